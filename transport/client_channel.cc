@@ -38,6 +38,8 @@ constexpr Millis kLinger{200};
 constexpr Millis kSilent{2'000};
 constexpr Millis kTurn{1'000};
 constexpr Millis kLookForDoor{500};
+// So long after its last frame, the data DEALER is not worth a redial. Calls are repeated by then.
+constexpr Millis kDataIdle{1'000};
 // Without any redial, libzmq discards the unread frames of a connection that ends, which may be the
 // last answers of a node that stops. With this pause, the DEALER is replaced long before it redials.
 constexpr int kRedialPutOffMs = std::numeric_limits<int>::max();
@@ -70,7 +72,8 @@ class ClientChannel::Impl {
   ~Impl() {
     stop_monitor(control());
     close_socket(monitor_, Millis{0});
-    for (auto& dealer : dealers_) close_socket(dealer.socket, kLinger);
+    close_socket(control(), kLinger);
+    close_data(kLinger);
   }
 
   bool is_ours() const { return pid_ == getpid(); }
@@ -78,6 +81,8 @@ class ClientChannel::Impl {
   Result<void> open();
   Result<void> connect(Millis timeout, const std::function<bool()>& give_up);
   void redial();
+  void stop_dialling();
+  void resume_dialling();
   Result<void> set_data_endpoint(const Endpoint& data);
   Result<void> send(Lane lane, Bytes& frame, Millis timeout);
   Result<std::optional<Frame>> recv(Millis timeout);
@@ -85,6 +90,7 @@ class ClientChannel::Impl {
   const RoutingId self_ = RoutingId::new_client();
   Waker waker_;
   std::optional<Error> refusal_;
+  bool was_cut_off_ = false;
 
  private:
   enum class State : unsigned char { kDialing, kFailed, kConnected };
@@ -103,7 +109,10 @@ class ClientChannel::Impl {
   void go_on_visiting();
   std::optional<Error> look_for_door();
   int wait(long most_ms, bool for_frames);
-  Result<void> open_data(const Endpoint& at);
+  Result<void> open_data();
+  void close_data(Millis linger);
+  void forget_data();
+  void watch_data();
   void renew_if_given_up(Lane lane);
   void watch();
   std::optional<std::size_t> seek(Millis pause);
@@ -122,12 +131,16 @@ class ClientChannel::Impl {
   std::size_t turn_ = 0;        // of the addresses of a name
   SteadyClock::time_point dialled_{};
   std::optional<Endpoint> data_at_;
+  zmq::socket_t data_monitor_;
+  int data_monitor_fd_ = -1;
+  SteadyClock::time_point data_sent_at_{};
   zmq::socket_t monitor_;
   std::uint64_t monitors_made_ = 0;
   State state_ = State::kDialing;
   // Since then the control connection has ended, and libzmq has announced no redial.
   std::optional<SteadyClock::time_point> ended_at_;
   bool has_failed_ = false;  // since the control socket was opened, so libzmq may be backing off
+  bool stopped_ = false;     // by stop_dialling()
   bool broke_ = false;  // a connection that stood is gone, and recv() has not said so yet
   Names names_;
 };
@@ -143,8 +156,7 @@ Result<void> ClientChannel::Impl::open() {
 Result<void> ClientChannel::Impl::open_control() {
   if (!security_.credential) return dial_control(at_);
   close_control();
-  close_socket(dealer_of(Lane::kData).socket, Millis{0});
-  data_at_.reset();
+  forget_data();
   listener_.reset();
   if (!at_) return {};
   security_.mode = is_this_machine(*at_) ? trust::Mode::kSecureMigrating : given_mode_;
@@ -185,6 +197,7 @@ Result<void> ClientChannel::Impl::dial_control(const std::optional<Endpoint>& to
 void ClientChannel::Impl::go_on_visiting() {
   const auto outcome = visit_->step(steady_now());
   if (!outcome) return;
+  was_cut_off_ |= !*outcome && visit_->has_met_door();
   visit_.reset();
   const bool refused = !*outcome && outcome->error().code == Code::kForbidden;
   refusal_ = refused ? std::optional(outcome->error()) : std::nullopt;
@@ -214,7 +227,7 @@ std::optional<Error> ClientChannel::Impl::look_for_door() {
 
 // Returns 0 if the time has passed.
 int ClientChannel::Impl::wait(long most_ms, bool for_frames) {
-  std::array<zmq_pollitem_t, 3> items{{{nullptr, waker_.fd(), ZMQ_POLLIN, 0}}};
+  std::array<zmq_pollitem_t, 4> items{{{nullptr, waker_.fd(), ZMQ_POLLIN, 0}}};
   std::size_t count = 1;
   if (visit_) {
     items[count++] = {nullptr, visit_->fd(), ZMQ_POLLIN, 0};
@@ -223,19 +236,47 @@ int ClientChannel::Impl::wait(long most_ms, bool for_frames) {
     items[count++] = {monitor_.handle(), 0, ZMQ_POLLIN, 0};
     if (for_frames) items[count++] = {control().handle(), 0, ZMQ_POLLIN, 0};
   }
-  return zmq_poll(items.data(), static_cast<int>(count), most_ms);
+  // By its descriptor, because asking the socket would cost each call further system calls.
+  if (data_monitor_) items[count++] = {nullptr, data_monitor_fd_, ZMQ_POLLIN, 0};
+  const int ready = zmq_poll(items.data(), static_cast<int>(count), most_ms);
+  if (ready > 0 && data_monitor_ && items[count - 1].revents != 0) watch_data();
+  return ready;
 }
 
-Result<void> ClientChannel::Impl::open_data(const Endpoint& at) {
+Result<void> ClientChannel::Impl::open_data() {
   auto dealer = make_dealer(context_, Lane::kData, self_, Threads::kShared);
   if (!dealer) return fail(dealer.error());
   if (listener_) prepare_after_visit(*dealer, *security_.credential, listener_->key);
-  auto watch = RedialWatch::dial(context_, *dealer, Lane::kData, at);
+  auto watch = RedialWatch::dial(context_, *dealer, Lane::kData, *data_at_);
   if (!watch) return fail(watch.error());
-  close_socket(dealer_of(Lane::kData).socket, kLinger);
+  close_data(kLinger);
+  // Without descriptors for a monitor, the DEALER works all the same.
+  auto monitor = make_monitor(context_, *dealer, std::to_string(++monitors_made_), ZMQ_EVENT_DISCONNECTED);
   dealer_of(Lane::kData) = {std::move(*dealer), std::move(*watch), SteadyClock::now()};
-  data_at_ = at;
+  data_sent_at_ = dealer_of(Lane::kData).opened;
+  if (!monitor) return {};
+  data_monitor_ = std::move(*monitor);
+  data_monitor_fd_ = data_monitor_.get(zmq::sockopt::fd);
+  // The descriptor announces only what comes after the monitor was found empty.
+  while (take_event(data_monitor_)) continue;
   return {};
+}
+
+void ClientChannel::Impl::close_data(Millis linger) {
+  stop_monitor(dealer_of(Lane::kData).socket);
+  close_socket(dealer_of(Lane::kData).socket, linger);
+  close_socket(data_monitor_, Millis{0});
+}
+
+void ClientChannel::Impl::forget_data() {
+  close_data(Millis{0});
+  data_at_.reset();
+}
+
+void ClientChannel::Impl::watch_data() {
+  bool ended = false;
+  while (take_event(data_monitor_)) ended = true;
+  if (ended && SteadyClock::now() - data_sent_at_ >= kDataIdle) close_data(Millis{0});
 }
 
 // If no new socket is to be had, the next call tries again.
@@ -246,7 +287,7 @@ void ClientChannel::Impl::renew_if_given_up(Lane lane) {
     watch();
     if (ended_at_ && now - *ended_at_ >= kRedialAfterError) static_cast<void>(open_control());
   } else if (dealer.watch.has_given_up(dealer.socket, now - dealer.opened)) {
-    static_cast<void>(open_data(*data_at_));
+    static_cast<void>(open_data());
   }
 }
 
@@ -277,16 +318,34 @@ void ClientChannel::Impl::watch() {
     state_ = number == ZMQ_EVENT_HANDSHAKE_SUCCEEDED ? State::kConnected : State::kFailed;
     has_failed_ = state_ == State::kFailed;
     if (stood && state_ == State::kFailed) broke_ = true;
+    was_cut_off_ |= number == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL || (stood && has_failed_);
     const bool redials = number == ZMQ_EVENT_CONNECT_RETRIED && !listener_;
     const bool goes_on = state_ == State::kConnected || redials;
     ended_at_ = goes_on ? std::nullopt : std::optional(SteadyClock::now());
   }
 }
 
+void ClientChannel::Impl::stop_dialling() {
+  if (!has_failed_) return;
+  close_control();
+  forget_data();
+  visit_.reset();
+  refusal_.reset();
+  broke_ = false;
+  stopped_ = true;
+}
+
+// If no socket is to be had, the next call tries again.
+void ClientChannel::Impl::resume_dialling() {
+  if (!stopped_) return;
+  dialled_ = SteadyClock::now();
+  stopped_ = !open_control();
+}
+
 void ClientChannel::Impl::redial() {
+  resume_dialling();
   watch();
-  close_socket(dealer_of(Lane::kData).socket, Millis{0});
-  data_at_.reset();
+  forget_data();
   if (has_failed_ && state_ != State::kConnected && open_control()) broke_ = false;
 }
 
@@ -295,6 +354,7 @@ Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bo
   const auto end = end_of(timeout);
   if (state_ == State::kFailed) state_ = State::kDialing;
   refusal_.reset();
+  was_cut_off_ = false;
   watch();
   for (std::size_t failed = 0; state_ != State::kConnected; watch()) {
     if (refusal_) return fail(*refusal_);
@@ -340,11 +400,17 @@ Result<void> ClientChannel::Impl::set_data_endpoint(const Endpoint& data) {
   if (data.host == node_.host && at_) at.host = at_->host;
   if (listener_) at.host = listener_->control.host;
   if (data_at_ == at) return {};
-  return open_data(at);
+  if (!at.is_numeric()) return fail(Code::kInvalid, "cannot connect to an unresolved host name: " + at.text());
+  close_data(kLinger);
+  data_at_ = at;
+  return {};
 }
 
 Result<void> ClientChannel::Impl::send(Lane lane, Bytes& frame, Millis timeout) {
   auto& dealer = dealer_of(lane);
+  if (lane == Lane::kData && data_at_ && !dealer.socket) {
+    if (auto opened = open_data(); !opened) return opened;
+  }
   if (!dealer.socket) return fail(Code::kInvalid, "the lane is not connected yet");
   // libzmq may have stopped redialling, and a caller that only sends must notice that too.
   if (lane == Lane::kControl && state_ != State::kConnected) renew_if_given_up(lane);
@@ -352,7 +418,9 @@ Result<void> ClientChannel::Impl::send(Lane lane, Bytes& frame, Millis timeout) 
   if (listener_ && ended_at_)
     return fail(Code::kUnreachable, "the connection to " + node_.text() + " broke");
   const auto end = end_of(timeout);
-  if (dealer.watch.never_connected(SteadyClock::now() - dealer.opened)) renew_if_given_up(lane);
+  const auto now = SteadyClock::now();
+  if (lane == Lane::kData) data_sent_at_ = now;
+  if (dealer.watch.never_connected(now - dealer.opened)) renew_if_given_up(lane);
   while (!dealer.socket || dealer.watch.put(dealer.socket, frame) != Put::kDone) {
     renew_if_given_up(lane);
     if (!dealer.socket) return fail(Code::kUnreachable, "the connection to " + node_.text() + " broke");
@@ -382,7 +450,7 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
     if (stood && state_ != State::kConnected) continue;  // The last frames go before the error.
     if (visiting && !visit_) return std::optional<Frame>{};  // The caller may have frames to send.
     const bool connected = state_ == State::kConnected;
-    if (!connected) {
+    if (!connected && !stopped_) {
       seek(kTurn);
       renew_if_given_up(Lane::kControl);
     }
@@ -391,7 +459,7 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
     }
     if (waker_.clear()) return std::optional<Frame>{};
     const auto left = left_ms(end);
-    const auto most = connected ? left : std::min<long>(left, kRedialAfterError.count());
+    const auto most = connected || stopped_ ? left : std::min<long>(left, kRedialAfterError.count());
     if (wait(most, true) == 0 && left == 0) return std::optional<Frame>{};
   }
 }
@@ -417,6 +485,9 @@ Result<void> ClientChannel::connect(Millis timeout, const std::function<bool()>&
   return impl_->connect(timeout, give_up);
 }
 void ClientChannel::redial() { impl_->redial(); }
+void ClientChannel::stop_dialling() { impl_->stop_dialling(); }
+void ClientChannel::resume_dialling() { impl_->resume_dialling(); }
+bool ClientChannel::was_cut_off() const { return impl_->was_cut_off_; }
 const Error* ClientChannel::refusal() const { return impl_->refusal_ ? &*impl_->refusal_ : nullptr; }
 Result<void> ClientChannel::set_data_endpoint(const Endpoint& data) {
   return impl_->set_data_endpoint(data);

@@ -6,6 +6,10 @@
 // redials by itself and keeps its routing id, but what was in flight is lost: recv() says so once,
 // by kUnreachable, so that a call that waits for its answer can end as "outcome unknown" at once.
 //
+// A node at its limit closes the least used connections, so the channel does not insist on a connection
+// that it does not use. The data DEALER is dialled by a send, and is closed if its connection ends
+// while it is idle. The owner decides about the control DEALER, with stop_dialling().
+//
 // Of a node that was given by its name all addresses are tried in turn, and they are looked up again
 // while none answers.
 //
@@ -51,6 +55,12 @@ class ClientChannel final {
   // After a failed dial or a broken connection, dials again now instead of after the backoff. Call
   // set_data_endpoint() again afterwards.
   void redial();
+  // After a failed dial or a broken connection, closes both lanes and dials no more until
+  // resume_dialling() or redial(). Call set_data_endpoint() again afterwards.
+  void stop_dialling();
+  void resume_dialling();
+  // Whether the other side has accepted a connection and closed it again, since connect() began.
+  bool was_cut_off() const;
   // Why the latest attempt to connect was refused, by the node or by this side. Null if it was not.
   const Error* refusal() const;
   // Until it is called, frames for the data lane are refused with kInvalid.

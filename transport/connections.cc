@@ -1,10 +1,15 @@
 #include "transport/connections.h"
 
 #include <fcntl.h>
+#include <sys/eventfd.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <functional>
 
+#include "core/base/check.h"
 #include "headrace/limits/security.h"
 #include "transport/file_limit.h"
 #include "transport/interfaces.h"
@@ -36,24 +41,43 @@ bool is_bulk_transfer(const TcpCounts& before, const TcpCounts& after) {
 }
 
 // Another thread may have closed or reused the descriptor. This function exists to detect that.
+// Returns 0 if the descriptor is no socket.
 ino_t socket_behind(int fd) {
   struct stat status {};
-  return unchecked([&] { return ::fstat(fd, &status); }) == 0 ? status.st_ino : 0;
+  const bool is_open = unchecked([&] { return ::fstat(fd, &status); }) == 0;
+  return is_open && S_ISSOCK(status.st_mode) ? status.st_ino : 0;
+}
+
+// Another thread may close `fd` at any time, which the thread sanitizer's dup3() does not expect.
+bool duplicate_into(const Descriptor& slot, int fd) {
+  return ::syscall(SYS_dup3, fd, slot.get(), O_CLOEXEC) >= 0;
 }
 
 }  // namespace
 
-void Connections::accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime now) {
-  Connection connection{fd, socket_behind(fd), now};
+Connections::Connections(bool secure)
+    : secure_(secure),
+      placeholder_(::eventfd(0, EFD_CLOEXEC)),
+      slot_(::fcntl(placeholder_.get(), F_DUPFD_CLOEXEC, 0)) {
+  HEADRACE_CHECK(slot_.get() >= 0);
+}
+
+std::size_t Connections::limit() { return std::min(limits::kConnections, file_limit() / 2); }
+
+bool Connections::accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime now) {
+  Connection connection{fd, socket_behind(fd), now, now};
   // libzmq may have closed the connection since, and the descriptor may mean something else now.
-  if (socket_end(fd, ::getsockname).port != port || socket_end(fd, ::getpeername).host.empty())
-    return;
+  if (connection.socket == 0 || socket_end(fd, ::getsockname).port != port ||
+      socket_end(fd, ::getpeername).host.empty())
+    return true;
   if (!secure_) connection.dialler = dialler_of(fd);
-  if (!secure_ && connection.dialler.kind == Dialler::Kind::kGone) shut(connection);
+  const bool shortage = connection.dialler.kind == Dialler::Kind::kShortage;
   const MutexLock lock(mutex_);
+  if (shortage || connection.dialler.kind == Dialler::Kind::kGone) shut(connection);
   connection.number = connection.used = ++uses_;
   table(lane).insert_or_assign(fd, connection);
   newest_fd_ = static_cast<std::size_t>(fd);
+  return !shortage;
 }
 
 std::optional<NodeId> Connections::ended(wire::Lane lane, int fd) {
@@ -73,7 +97,7 @@ bool Connections::is_answered(Connection& connection) const {
 
 std::size_t Connections::enforce_limits(MonoTime now) {
   const auto files = file_limit();
-  const auto most = std::min(limits::kConnections, files / 2);
+  const auto most = limit();
   const MutexLock lock(mutex_);
   // The kernel gives the lowest free descriptor, so a high one shows that few are left.
   const bool shortage = newest_fd_ >= files - files / 8;
@@ -85,28 +109,39 @@ std::size_t Connections::enforce_limits(MonoTime now) {
       if (!connection.closing) open.push_back(&connection);
     }
   }
-  std::size_t closed = 0;
-  // Closes the least recently used of the matching connections, until `keep` of them are left.
+  std::vector<Connection*> surplus;
+  // Picks the least recently used of the matching connections, until `keep` of them are left.
   const auto keep_only = [&](std::size_t keep, const auto& matches) {
     const auto others = std::partition(open.begin(), open.end(), matches);
-    const auto count = static_cast<std::size_t>(others - open.begin());
-    if (count <= keep) return;
+    if (static_cast<std::size_t>(others - open.begin()) <= keep) return;
     const auto kept = others - static_cast<std::ptrdiff_t>(keep);
     std::ranges::nth_element(open.begin(), kept, others, {}, &Connection::used);
-    std::for_each(open.begin(), kept, [](Connection* connection) { shut(*connection); });
-    closed += count - keep;
+    surplus.insert(surplus.end(), open.begin(), kept);
     open.erase(open.begin(), kept);
   };
+  // The places that the connections which do not match leave free.
+  const auto places_for = [&](const auto& matches) {
+    const auto others = static_cast<std::size_t>(std::ranges::count_if(open, std::not_fn(matches)));
+    return most - std::min(most, others);
+  };
   const auto is_silent = [](const Connection* connection) { return !connection->from; };
+  const auto is_idle = [now](const Connection* one) { return now - one->used_at >= kIdleAfter; };
+  const auto is_unused = [&](const Connection* one) { return is_idle(one) && is_silent(one); };
+  const auto is_idle_client = [&](const Connection* one) {
+    return is_idle(one) && one->from && one->from->is_client();
+  };
   keep_only(limits::kHandshakes, [&](Connection* connection) {
     return now - connection->accepted <= kHandshakeTime && !is_answered(*connection);
   });
-  // Silent connections go first, but newcomers need a share, because they are silent too.
-  const auto heard = open.size() - static_cast<std::size_t>(std::ranges::count_if(open, is_silent));
-  const auto silent_share = std::max(most - std::min(most, heard), most / 4);
+  // Nobody misses these two kinds, because a client dials again when it has a call.
+  keep_only(places_for(is_unused), is_unused);
+  keep_only(places_for(is_idle_client), is_idle_client);
+  // Newcomers get a share, so that a flood of them cannot displace the connections that are in use.
+  const auto silent_share = std::max(places_for(is_silent), most / 4);
   keep_only(shortage ? std::min(silent_share, kSilentInShortage) : silent_share, is_silent);
   keep_only(most, [](const Connection*) { return true; });
-  return closed;
+  for (Connection* connection : surplus) shut(*connection);
+  return surplus.size();
 }
 
 std::size_t Connections::close_stalled(MonoTime now) {
@@ -152,12 +187,13 @@ Connections::Connection* Connections::find(const Source& source) {
 }
 
 bool Connections::heard(const Source& source, const RoutingId& from,
-                        const trust::Certificate* certificate) {
+                        const trust::Certificate* certificate, MonoTime now) {
   const MutexLock lock(mutex_);
   auto* const found = find(source);
   if (found == nullptr) return false;
   Connection& connection = *found;
   connection.used = ++uses_;
+  connection.used_at = now;
   connection.certificate = certificate;
   const bool first = !connection.from;
   if (first || from != RoutingId::nameless()) connection.from = from;
@@ -189,14 +225,15 @@ std::size_t Connections::size() {
   return tables_[0].size() + tables_[1].size();
 }
 
-// A duplicate keeps its meaning between the second check and the shutdown. The first check avoids
-// duplicating a file, because closing any descriptor of a file releases the process's record locks.
+// Only a duplicate keeps its meaning between the second check and the shutdown. The slot makes sure
+// that there is a place for the duplicate. The first check avoids duplicating a file, because
+// closing any descriptor of a file releases the process's record locks.
 void Connections::shut(Connection& connection) {
   if (std::exchange(connection.closing, true)) return;
   if (socket_behind(connection.fd) != connection.socket) return;
-  const Descriptor duplicate(::fcntl(connection.fd, F_DUPFD_CLOEXEC, 0));
-  const int fd = duplicate ? duplicate.get() : connection.fd;
-  if (socket_behind(fd) == connection.socket) ::shutdown(fd, SHUT_RDWR);
+  if (!duplicate_into(slot_, connection.fd)) return;
+  if (socket_behind(slot_.get()) == connection.socket) ::shutdown(slot_.get(), SHUT_RDWR);
+  duplicate_into(slot_, placeholder_.get());
 }
 
 }  // namespace headrace::transport

@@ -29,10 +29,17 @@ namespace headrace::transport {
 
 class Connections final {
  public:
-  explicit Connections(bool secure) : secure_(secure) {}
+  // Takes two descriptors. Like a Waker, it ends the process if there are none.
+  explicit Connections(bool secure);
 
-  // Reports of the monitor. `port` is the lane's. ended() returns the node that was connected.
-  void accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime now);
+  // The most connections that stay open, under the present limit of open files.
+  static std::size_t limit();
+  // A client that waits for anything sends a frame each second.
+  static constexpr Millis kIdleAfter{3'000};
+
+  // Reports of the monitor. `port` is the lane's. accepted() returns false if it has closed the
+  // connection for lack of descriptors. ended() returns the node that was connected.
+  bool accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime now);
   std::optional<NodeId> ended(wire::Lane lane, int fd);
   // Closes the connections beyond the limits, and returns their number.
   std::size_t enforce_limits(MonoTime now);
@@ -56,7 +63,8 @@ class Connections final {
   };
   std::uint64_t ticket();
   // A frame has come. Returns whether it is the connection's first.
-  bool heard(const Source& source, const RoutingId& from, const trust::Certificate* certificate);
+  bool heard(const Source& source, const RoutingId& from, const trust::Certificate* certificate,
+             MonoTime now);
   void close(const Source& source);
   // Closes the connections of these keys, and returns the clients among them.
   std::vector<RoutingId> close_keys(const std::vector<trust::Key>& keys);
@@ -73,6 +81,7 @@ class Connections final {
     int fd = -1;
     ino_t socket = 0;
     MonoTime accepted{};
+    MonoTime used_at{};  // At the accept or at the latest frame.
     Dialler dialler{};
     std::uint64_t number = 0;  // The value of uses_ at the accept.
     std::uint64_t used = 0;    // The value of uses_ at the accept or at the latest frame.
@@ -89,9 +98,12 @@ class Connections final {
   }
   Connection* find(const Source& source) HEADRACE_REQUIRES(mutex_);
   bool is_answered(Connection& connection) const;
-  static void shut(Connection& connection);
+  void shut(Connection& connection) HEADRACE_REQUIRES(mutex_);
 
   const bool secure_;
+  // shut() puts a duplicate into the slot, and afterwards the placeholder again.
+  const Descriptor placeholder_;
+  const Descriptor slot_;
   Mutex mutex_;
   std::array<Table, 2> tables_ HEADRACE_GUARDED_BY(mutex_);
   std::uint64_t uses_ HEADRACE_GUARDED_BY(mutex_) = 0;

@@ -62,6 +62,7 @@ void Door::accept(MonoTime now) {
                                 SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!socket) {
       if (errno != EAGAIN && errno != ECONNABORTED) resume_at_ = now + kAcceptAgain;
+      if (errno == EMFILE || errno == ENFILE) news_.note_shortage();
       return;
     }
     if (!tcp_send(socket, offer_)) continue;

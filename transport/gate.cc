@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "headrace/limits/security.h"
 #include "transport/connection_property.h"
 #include "transport/sockets.h"
 #include "transport/steady_time.h"
@@ -99,7 +100,7 @@ void Gate::close(Millis flush) {
 }
 
 std::optional<Gate::Checked> Gate::check(wire::Lane lane, const RoutingId& from,
-                                         zmq::message_t& frame) {
+                                         zmq::message_t& frame, MonoTime now) {
   // ZMQ_SRCFD reads the same property.
   const auto descriptor = property_of(frame, "__fd");
   Connections::Source source{lane};
@@ -118,7 +119,7 @@ std::optional<Gate::Checked> Gate::check(wire::Lane lane, const RoutingId& from,
   const bool may_be_node =
       origin->admitted && (certificate == nullptr || certificate->role == trust::Role::kNode);
   if (from.is_client() || may_be_node)
-    return Checked{*origin, connections_.heard(source, from, certificate)};
+    return Checked{*origin, connections_.heard(source, from, certificate, now)};
   ++frames_refused_;
   if (!from.node()) return std::nullopt;  // The rest of a client's replaced connection.
   news_.note_once(LogCode::warning("security.node_refused"),
@@ -189,9 +190,13 @@ void Gate::read_monitors() {
         std::exchange(accepts, 0) > 0 ? connections_.enforce_limits(steady_now()) : 0;
     if (closed == 0) return;
     closed_for_limits_ += closed;
-    news_.note_once(LogCode::warning("network.connection_limit"),
-                    "too many incoming connections: closing the least used ones; if they are all "
-                    "wanted, raise the limit of open files (ulimit -n)");
+    news_.note_once(
+        LogCode::warning("network.connection_limit"),
+        "too many incoming connections: closing the least used ones; this node keeps up to " +
+            std::to_string(Connections::limit()) + " connections and " +
+            std::to_string(limits::kHandshakes) +
+            " unfinished handshakes; if they are all wanted, raise the limit of open files (ulimit "
+            "-n)");
   };
   for (bool more = true; std::exchange(more, false);) {
     for (const auto lane : {wire::Lane::kControl, wire::Lane::kData}) {
@@ -200,7 +205,10 @@ void Gate::read_monitors() {
       if (!event) continue;
       more = true;
       if (event->number == ZMQ_EVENT_ACCEPTED) {
-        connections_.accepted(lane, event->value, bound_.at(index).port, steady_now());
+        if (!connections_.accepted(lane, event->value, bound_.at(index).port, steady_now())) {
+          ++closed_for_limits_;
+          news_.note_shortage();
+        }
         if (++accepts >= kAcceptsBetweenLimits) enforce_limits();
       } else if (event->number == ZMQ_EVENT_DISCONNECTED) {
         const auto node = connections_.ended(lane, event->value);

@@ -48,7 +48,8 @@ class Gate final {
   };
   // Nothing: the frame must be dropped. Only a certificate with the role `node`, or an admitted
   // user, may send a node's frames, whatever the routing id claims.
-  std::optional<Checked> check(wire::Lane lane, const RoutingId& from, zmq::message_t& frame);
+  std::optional<Checked> check(wire::Lane lane, const RoutingId& from, zmq::message_t& frame,
+                               MonoTime now);
   // Closes the connections of revoked keys, and returns the clients among them.
   std::vector<RoutingId> cut_off(const std::vector<trust::Key>& keys);
 

@@ -149,7 +149,7 @@ Dialler dialler_of(int connection) {
   if (!kernel.is_open()) {
     // Anybody can bring about a shortage, so a shortage must not admit the dialler.
     const bool shortage = errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS;
-    return {shortage ? Kind::kGone : Kind::kUnknown};
+    return {shortage ? Kind::kShortage : Kind::kUnknown};
   }
   const auto ours = make_end(*here);
   const auto theirs = make_end(*there);

@@ -14,10 +14,11 @@ namespace headrace::transport {
 // The other end of an accepted connection.
 struct Dialler {
   enum class Kind : std::uint8_t {
-    kRemote,   // Another machine, or another network namespace.
-    kUser,     // A process of `user` on this machine.
-    kGone,     // The dialler has closed its socket, so nobody can tell whose it was.
-    kUnknown,  // This kernel does not answer the question.
+    kRemote,    // Another machine, or another network namespace.
+    kUser,      // A process of `user` on this machine.
+    kGone,      // The dialler has closed its socket, so nobody can tell whose it was.
+    kUnknown,   // This kernel does not answer the question.
+    kShortage,  // No descriptor or memory was left to ask the kernel.
   };
   Kind kind = Kind::kUnknown;
   uid_t user = 0;

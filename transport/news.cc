@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "transport/file_limit.h"
+
 namespace headrace::transport {
 
 void News::ended(const NodeId& node) {
@@ -23,6 +25,13 @@ void News::note_once(LogCode code, std::string text) {
   if (texts.size() == kNotesPerCode) text += "; further messages of this kind are not logged";
   items_.notes.push_back({code, std::move(text)});
   waker_.wake();
+}
+
+void News::note_shortage() {
+  note_once(LogCode::warning("network.out_of_descriptors"),
+            "out of file descriptors: this node cannot take new connections; raise the limit of "
+            "open files (ulimit -n), which is " +
+                std::to_string(file_limit()));
 }
 
 News::Items News::take() {

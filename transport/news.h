@@ -32,6 +32,7 @@ class News final {
   void ended(const NodeId& node);
   void connected(std::unique_ptr<UnixReceiver> receiver);
   void note_once(LogCode code, std::string text);
+  void note_shortage();  // An incoming connection has found no free descriptor.
 
   int fd() const { return waker_.fd(); }  // Readable when take() has something.
   Items take();

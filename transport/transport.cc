@@ -25,7 +25,7 @@ namespace {
 
 constexpr int kIoThreads = 2;
 // For libzmq's threads, the ROUTERs and what watches them, with some to spare.
-constexpr std::size_t kDescriptorsToStart = 28;
+constexpr std::size_t kDescriptorsToStart = 30;
 constexpr std::size_t kFirstWatched = 4;  // behind the waker, the ROUTERs and the news
 
 // Whatever a lane holds at once is allocated and freed over and over. glibc gives such blocks back to
@@ -93,6 +93,7 @@ class Transport::Impl {
   std::vector<std::unique_ptr<UnixReceiver>> receivers_;
   bool open_ = false;
   bool waits_ = false;  // poll() has gathered its descriptors, and has not returned from the wait.
+  MonoTime woke_at_{};
   std::vector<int> watched_;
   std::vector<pollfd> items_;
   std::array<int, 3> announcing_{-1, -1, -1};  // descriptors of the ROUTERs and the news
@@ -181,7 +182,8 @@ Turn Transport::Impl::poll(Nanos at_most, TransportEvents& events) {
   const int ready = ::poll(items_.data(), items_.size(), wait_ms(at_most));
   events.on_waited();
   waits_ = false;
-  dealers_.set_time(steady_now());
+  woke_at_ = steady_now();
+  dealers_.set_time(woke_at_);
   const auto is_ready = [&](std::size_t at) { return ready > 0 && items_[at].revents != 0; };
   Turn turn;
   turn.woken = is_ready(0) && waker_.clear();
@@ -232,7 +234,7 @@ bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
       continue;
     }
     // Only the body has the connection's properties after a poll.
-    const auto checked = gate_->check(lane, *from, body);
+    const auto checked = gate_->check(lane, *from, body, woke_at_);
     if (!checked) continue;
     if (checked->first && lane == Lane::kControl && from->node())
       dealers_.met(property_of(body, "Peer-Address"));

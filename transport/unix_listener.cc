@@ -22,6 +22,7 @@ void UnixListener::serve(MonoTime now) {
     Descriptor socket(::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!socket) {
       if (errno != EAGAIN && errno != ECONNABORTED) resume_at_ = now + kUnixAcceptAgain;
+      if (errno == EMFILE || errno == ENFILE) news_.note_shortage();
       return;
     }
     const auto most = std::min(file_limit() / 8, limits::kUnixConnections);

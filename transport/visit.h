@@ -38,6 +38,8 @@ class Visit final {
   // Nothing while the visit goes on. kUnreachable: no node answers. kForbidden: one side refuses
   // the other, and the message says why.
   std::optional<Result<Listener>> step(MonoTime now);
+  // The door has shown a certificate that this side trusts.
+  bool has_met_door() const { return offered_.has_value(); }
 
  private:
   Result<Listener> meet_plain() const;

@@ -6,7 +6,8 @@
 // The node's answer to a hello says who it is and where its data ROUTER is. When the connection
 // broke, or calls stay unanswered, the client says hello again; if another life of the node
 // answers, everything that is open is asked again. Calls that were never answered are repeated each
-// second until their deadline. Adds are repeated in their order (core/call/add_order.h).
+// second until their deadline. Adds are repeated in their order (core/call/add_order.h). A client without
+// calls and subscriptions does not dial again, because the node may have closed the connection to make room.
 //
 // With several endpoints, the client says hello each second, which also keeps Greeting::owner
 // fresh. When the connection breaks, the node stays silent or calls stall, a NodeSearch finds
@@ -120,6 +121,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
     Steady::time_point due{};  // of its newest entry in due_
     bool pauses = false;  // between two rounds
     std::shared_ptr<std::vector<Request::Done>> adders{};  // Of a joined add: one for each job.
+    unsigned breaks = 0;  // Of the connection, while the call was open.
     bool parked = false;  // It was sent to an earlier node, and the present node is refused.
   };
   // The newest adds, which are not yet a call.
@@ -145,8 +147,10 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   bool has_fallbacks() const { return dialing_.nodes.size() > 1; }
   // Whether a hello is due each second. With several endpoints, the search greets while offline.
   bool says_hello() const {
-    return has_fallbacks() ? online_ : !online_ || is_refused() || rule_.has_demand();
+    if (has_fallbacks()) return online_;
+    return online_ ? is_refused() || rule_.has_demand() : is_in_use() || hello_deadline_.has_value();
   }
+  bool is_in_use() const { return !pending_.empty() || !subscriptions_.empty(); }
   bool is_refused() const { return fit_ == OwnerRule::Fit::kRefused; }
   bool holds_work() const { return is_refused() || leaving_for_.has_value(); }
   bool is_held(const Pending& pending) const {
@@ -171,6 +175,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Result<void> check_cluster(const Greeting& node) const;
   Error nobody_there() const;
   Error silent_node() const;
+  Error crowded_node() const;
+  bool tries_again();
   Error no_room() const;
   bool is_online();
 
@@ -190,6 +196,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
 
   // On the client's thread.
   void run();
+  void dial_if_in_use();
   void dial_on_demand();
   void end_unsent(const Error& why, std::uint64_t last = UINT64_MAX);
   bool flush();
@@ -246,6 +253,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   wire::BlobAssembler blobs_;    // the client's thread
   Steady::time_point piece_at_{};  // likewise: the last one came
   Steady::time_point dialled_at_{};  // likewise
+  unsigned cut_offs_ = 0;  // likewise: of the present attempt to connect
   std::optional<Steady::time_point> hello_deadline_;  // likewise: set while a dial awaits the hello
   const std::shared_ptr<CallbackThread> callbacks_ = std::make_shared<CallbackThread>();
   std::atomic<std::size_t> waits_{0};  // pending calls in rounds

@@ -1,5 +1,6 @@
 // How a Connection reaches its node: at once in open(), or on demand on the client's thread.
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "core/base/words.h"
@@ -9,6 +10,12 @@
 #include "transport/thread.h"
 
 namespace headrace::client {
+namespace {
+
+constexpr unsigned kTriesAfterCutOff = 3;
+constexpr Millis kPauseAfterCutOff{50};  // It doubles with each try.
+
+}  // namespace
 
 Result<std::shared_ptr<Connection>> Connection::open(Dialing dialing,
                                                      transport::Security security) {
@@ -48,8 +55,33 @@ Error Connection::silent_node() const {
               "firewall; check the host and the node's process"};
 }
 
+Error Connection::crowded_node() const {
+  return {
+      Code::kUnreachable,
+      "no answer from " + node().text() +
+          ": each connection is accepted and then closed, as a node does at its limit of "
+          "connections, which is half of its limit of open files; if the node's log has "
+          "network.connection_limit or network.out_of_descriptors, raise that limit (ulimit -n)"};
+}
+
+// The other side has closed a new connection. A crowded node may have room after a pause.
+bool Connection::tries_again() {
+  if (cut_offs_ == kTriesAfterCutOff) {
+    cut_offs_ = 0;
+    return false;
+  }
+  std::this_thread::sleep_for(kPauseAfterCutOff * (1U << cut_offs_++));
+  channel_->redial();
+  return true;
+}
+
 Result<void> Connection::connect(const std::function<bool()>& give_up) {
+  const auto deadline = end_of(dialing_.timeout);
   auto there = channel_->connect(dialing_.timeout, give_up);
+  while (!there && there.error().code == Code::kUnreachable && channel_->was_cut_off()) {
+    if (Steady::now() >= deadline || !tries_again()) return fail(crowded_node());
+    there = channel_->connect(std::chrono::ceil<Millis>(deadline - Steady::now()), give_up);
+  }
   if (there || there.error().code == Code::kForbidden) return there;
   const auto code = there.error().code;
   if (code == Code::kTimeout) return fail(silent_node());
@@ -75,11 +107,26 @@ Result<void> Connection::greet() {
     flush();
     const auto left = std::chrono::ceil<Millis>(deadline - now);
     auto frame = channel_.recv(std::min(left, runtime::kInterruptLook));
-    if (!frame) return fail(nobody_there());
-    if (*frame) take(**frame);
+    if (!frame) {
+      if (!tries_again()) return fail(crowded_node());
+      if (auto there = connect(runtime::interrupted); !there) return there;
+      hello_at_ = {};
+    } else if (*frame) {
+      take(**frame);
+    }
   }
   first_ = hello_;
   return check_cluster(first_);
+}
+
+// While the client is offline.
+void Connection::dial_if_in_use() {
+  std::unique_lock lock(mutex_);
+  const bool is_idle = !is_in_use() && !hello_deadline_;
+  lock.unlock();
+  if (is_idle) return channel_->stop_dialling();
+  channel_->resume_dialling();
+  if (dialing_.on_demand) dial_on_demand();
 }
 
 // libzmq redials only every few seconds after a longer outage. A new call needs to know at once.
@@ -88,8 +135,7 @@ void Connection::dial_on_demand() {
   {
     const std::lock_guard lock(mutex_);
     if (online_ || closing_ || hello_deadline_) return;
-    const bool in_use = !pending_.empty() || !subscriptions_.empty();
-    if (!in_use || (!has_unsent() && Steady::now() - dialled_at_ < kRepeat)) return;
+    if (!is_in_use() || (!has_unsent() && Steady::now() - dialled_at_ < kRepeat)) return;
     calls_before = last_call_;
   }
   channel_->redial();
@@ -118,6 +164,7 @@ bool Connection::has_unsent() const {
 // Ends the attempt to connect, and fails the calls up to `last` that have waited for it.
 void Connection::end_unsent(const Error& why, std::uint64_t last) {
   hello_deadline_.reset();
+  cut_offs_ = 0;
   Ended ended;
   {
     const std::lock_guard lock(mutex_);

@@ -34,8 +34,8 @@ void Connection::run() {
   for (;;) {
     if (has_fallbacks()) {
       keep_a_node();
-    } else if (dialing_.on_demand) {
-      dial_on_demand();
+    } else if (!online_) {
+      dial_if_in_use();
     }
     const bool all = flush();
     const auto wait = all || !(online_ || hello_deadline_) ? until_due() : kBlocked;
@@ -223,6 +223,7 @@ void Connection::on_hello(const Greeting& hello) {
     judge_node(ended);
     online_ = true;
     hello_deadline_.reset();
+    cut_offs_ = 0;
     for (auto& builder : lanes_) {
       builder.clear();
       builder.set_head({wire::kProtocolVersion,
@@ -252,9 +253,9 @@ void Connection::send_all_again() {
 }
 
 // The connection is gone, and with it what was under way. The channel to a single endpoint dials
-// on by itself.
+// on by itself, as long as the client is in use.
 void Connection::on_broken() {
-  if (hello_deadline_) end_unsent(nobody_there());
+  if (std::exchange(hello_deadline_, std::nullopt) && !tries_again()) end_unsent(crowded_node());
   Ended ended;
   {
     const std::lock_guard lock(mutex_);
@@ -262,6 +263,7 @@ void Connection::on_broken() {
     end_joining();
     hello_at_ = {};
     drained_.notify_all();
+    for (auto& [number, pending] : pending_) ++pending.breaks;
     for (auto& builder : lanes_) builder.clear();
     end_sent([](const Pending& pending) { return !pending.request.repeatable(); },
              "the connection to the node at " + node().text() + " broke", ended);
@@ -318,8 +320,12 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   if (now >= request.deadline) {
     const bool has_cause = (online_ || has_fallbacks()) && !pending.wait_cause.empty();
     const bool is_unwanted = online_ && is_refused() && is_held(pending);
-    const auto why = is_unwanted ? rule_.why_refused(hello_)
-                                 : why_late() + (has_cause ? ": " + pending.wait_cause : "");
+    auto why = is_unwanted ? rule_.why_refused(hello_)
+                           : why_late() + (has_cause ? ": " + pending.wait_cause : "");
+    if (pending.breaks > 1) {
+      why += "; the connection was closed " + std::to_string(pending.breaks) +
+             " times, as happens when a node is at its limit of connections";
+    }
     auto error = given_up(pending, why);
     if (is_unwanted && !pending.sent) error.code = Code::kUnreachable;
     watch_for_stall(now, pending);

@@ -44,6 +44,11 @@ std::optional<Greeting> greeting_in(const transport::Frame& frame) {
   return std::nullopt;
 }
 
+Error failure_of(const transport::ClientChannel& channel, const Error& error) {
+  if (error.code != Code::kUnreachable || !channel.was_cut_off()) return error;
+  return {Code::kFull, "closed the connection, as a node does at its limit of connections"};
+}
+
 // The channel's messages for these two codes give advice that suits only a single endpoint.
 std::string reason_for_endpoint(const Error& failure) {
   if (failure.code == Code::kTimeout) return "no answer in time";
@@ -115,7 +120,7 @@ Result<Greeting> NodeSearch::reach(std::size_t index) {
   }
   const auto left = std::chrono::ceil<Millis>(deadline_ - Steady::now());
   if (auto there = channel->connect(left, [this] { return is_over(); }); !there) {
-    return fail(there.error());
+    return fail(failure_of(*channel, there.error()));
   }
   auto greeting = greet(*channel);
   if (!greeting || plan_.cluster.empty() || greeting->cluster == plan_.cluster) return greeting;
@@ -132,7 +137,7 @@ Result<Greeting> NodeSearch::greet(transport::ClientChannel& channel) {
       ask_at = now + kSearchHelloAgain;
     }
     const auto frame = channel.recv(std::chrono::ceil<Millis>(std::min(ask_at, deadline_) - now));
-    if (!frame) return fail(frame.error());
+    if (!frame) return fail(failure_of(channel, frame.error()));
     if (!*frame) continue;
     if (auto greeting = greeting_in(**frame)) return std::move(*greeting);
   }

@@ -4,17 +4,37 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <deque>
+#include <thread>
 
 #include "headrace/limits/security.h"
 #include "tests/unit/transport/secure_support.h"
+#include "transport/client_channel.h"
 
 namespace headrace::transport::test {
 namespace {
 
 constexpr MonoTime kAccepted{std::chrono::hours(1)};
+
+// Lowers the limit of open files while it exists.
+class FileLimit {
+ public:
+  explicit FileLimit(rlim_t files) {
+    ::getrlimit(RLIMIT_NOFILE, &before_);
+    const rlimit lowered{files, before_.rlim_max};
+    ::setrlimit(RLIMIT_NOFILE, &lowered);
+  }
+  ~FileLimit() { ::setrlimit(RLIMIT_NOFILE, &before_); }
+  FileLimit(const FileLimit&) = delete;
+  FileLimit& operator=(const FileLimit&) = delete;
+
+ private:
+  rlimit before_{};
+};
 
 struct Incoming {
   struct Ends {
@@ -28,12 +48,12 @@ struct Incoming {
     Descriptor dialler(::fcntl(connect_to(listener.at).get(), F_DUPFD_CLOEXEC, 512));
     auto accepted = listener.accept();
     const int fd = accepted.get();
-    connections.accepted(Lane::kControl, fd, listener.at.port, kAccepted);
+    connections.accepted(Lane::kControl, fd, listener.at.port, now);
     return open.emplace_back(
         Ends{std::move(dialler), std::move(accepted), {Lane::kControl, fd, connections.ticket()}});
   }
   bool hear(const Ends& ends, const trust::Certificate* certificate = nullptr) {
-    return connections.heard(ends.source, client, certificate);
+    return connections.heard(ends.source, client, certificate, now);
   }
   // As libzmq would send them.
   static void send_bytes(const Ends& ends, std::size_t count) {
@@ -41,13 +61,8 @@ struct Incoming {
     REQUIRE(turn_all({}, [&] { return tcp_counts(ends.accepted.get()).acknowledged >= count; }));
   }
   std::size_t enforce_with_file_limit(rlim_t files) {
-    rlimit before{};
-    ::getrlimit(RLIMIT_NOFILE, &before);
-    const rlimit lowered{files, before.rlim_max};
-    ::setrlimit(RLIMIT_NOFILE, &lowered);
-    const auto count = connections.enforce_limits(kAccepted);
-    ::setrlimit(RLIMIT_NOFILE, &before);
-    return count;
+    const FileLimit lowered(files);
+    return connections.enforce_limits(now);
   }
   // The positions of the connections that have been shut down.
   std::vector<std::size_t> closed() const {
@@ -58,6 +73,7 @@ struct Incoming {
     return found;
   }
 
+  MonoTime now = kAccepted;
   RawListener listener;
   Connections connections{true};
   RoutingId client = RoutingId::new_client();
@@ -92,6 +108,17 @@ TEST_CASE_METHOD(Incoming, "silent connections are closed before those that have
   while (open.size() < 102) accept();
   CHECK(enforce_with_file_limit(200) == 2);
   CHECK(closed() == Positions{50, 51});
+}
+
+TEST_CASE_METHOD(Incoming, "unused connections and idle clients are closed before newcomers") {
+  connections.heard(accept().source, RoutingId::peer(node_id(2), 0), nullptr, now);
+  while (open.size() < 49) hear(accept());
+  accept();
+  now += Connections::kIdleAfter;
+  hear(open[1]);
+  while (open.size() < 103) accept();
+  CHECK(enforce_with_file_limit(200) == 3);
+  CHECK(closed() == Positions{2, 3, 49});
 }
 
 TEST_CASE_METHOD(Incoming, "revoking a key closes its connections, and names their clients") {
@@ -137,6 +164,70 @@ TEST_CASE_METHOD(Incoming, "a descriptor that means a file by now keeps the file
   // Unlike F_GETLK, this command also reports the record locks of the calling process.
   REQUIRE(::fcntl(file.get(), F_OFD_GETLK, &lock) == 0);
   CHECK(lock.l_type == F_WRLCK);
+}
+
+// The undefined-behaviour sanitizer needs a free descriptor for some of its checks.
+#ifndef __SANITIZE_ADDRESS__
+rlim_t lowest_free_descriptor() {
+  return static_cast<rlim_t>(Descriptor(::dup(STDERR_FILENO)).get());
+}
+
+TEST_CASE_METHOD(Incoming, "without free descriptors, only the right socket is shut down") {
+  const auto& ends = accept();
+  const Descriptor original(::dup(ends.source.fd));
+  const auto unrelated = connect_to(listener.at);
+  std::deque<Connections> tries;
+  for (int i = 0; i < 100; ++i)
+    tries.emplace_back(true).accepted(Lane::kControl, ends.source.fd, listener.at.port, now);
+  std::atomic<bool> done{false};
+  std::atomic<unsigned> reuses{0};
+  {
+    const FileLimit full(lowest_free_descriptor());
+    std::thread other([&] {
+      while (!done)
+        ::syscall(SYS_dup3, ++reuses % 2 == 0 ? original.get() : unrelated.get(), ends.source.fd,
+                  0);
+      ::syscall(SYS_dup3, original.get(), ends.source.fd, 0);
+    });
+    for (auto& one : tries) {
+      for (const unsigned seen = reuses; reuses == seen;) std::this_thread::yield();
+      one.close(ends.source);
+    }
+    done = true;
+    other.join();
+    connections.close(ends.source);
+  }
+  CHECK_FALSE(is_closed(unrelated, Millis{0}));
+  CHECK(closed() == Positions{0});
+}
+
+TEST_CASE("a node that has no descriptor to check a connection says why it closes the connection") {
+  Station node(1, Security{});
+  const auto address = address_of(node.transport.control_endpoint()).value();
+  const Descriptor dialler(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const FileLimit one_left(lowest_free_descriptor() + 1);
+  REQUIRE(::connect(dialler.get(), address.get(), address.size) == 0);
+  CHECK(turn_all({&node},
+                 [&] { return node.has_logged("network.out_of_descriptors", "ulimit -n"); }));
+}
+#endif
+
+TEST_CASE(
+    "a client dials its data lane only for a frame, also after the node has closed the lane") {
+  const auto node = open_node(1);
+  const RawListener data;
+  auto client = std::move(ClientChannel::open(node.control_endpoint()).value());
+  REQUIRE(client.connect(kDeadline));
+  REQUIRE(client.set_data_endpoint(data.at));
+  for (int round = 0; round < 2; ++round) {
+    REQUIRE(client.recv(2 * kFirstRedial + Millis{100}));
+    CHECK_FALSE(data.accept(Millis{0}));
+    Bytes frame = "hello";
+    REQUIRE(client.send(Lane::kData, frame, kDeadline));
+    const auto connection = data.accept();
+    REQUIRE(connection);
+    if (round == 0) REQUIRE(client.recv(Millis{1'000}));  // The lane becomes idle.
+  }
 }
 
 TEST_CASE("a flood of idle connections is cut back, and members still get through") {

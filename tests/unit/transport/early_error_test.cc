@@ -100,7 +100,11 @@ TEST_CASE("a client dials its data lane again after a protocol error during the 
   const auto at = loopback(reserved);
   auto client = std::move(ClientChannel::open(control.control_endpoint()).value());
   REQUIRE(client.connect(kDeadline));
-  fail_early(at, [&] { CHECK(client.set_data_endpoint(at)); });
+  REQUIRE(client.set_data_endpoint(at));
+  fail_early(at, [&] {
+    Bytes frame = "first";
+    static_cast<void>(client.send(Lane::kData, frame, Millis{0}));
+  });
   Station receiver(2, Security{}, at);
   CHECK(turn_all({&receiver}, [&] {
     Bytes frame = "hello";

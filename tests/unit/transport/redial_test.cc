@@ -101,6 +101,8 @@ TEST_CASE("a client dials again after a protocol error, on both lanes") {
   const bool is_control = lane == Lane::kControl;
   auto client = std::move(ClientChannel::open(is_control ? at : loopback(elsewhere)).value());
   REQUIRE(client.set_data_endpoint(is_control ? loopback(elsewhere) : at));
+  Bytes first = "first";  // The data lane is dialled by its first frame.
+  static_cast<void>(client.send(Lane::kData, first, Millis{0}));
   CHECK(client.connect(kDeadline).error().code == Code::kUnreachable);
   const auto end = std::chrono::steady_clock::now() + kDeadline;
   while (foreign->refused() < 1) {
