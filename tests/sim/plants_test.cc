@@ -34,6 +34,23 @@ TEST_CASE("jobs of one place that run side by side are caught") {
   REQUIRE(caught("quick-limits", Plant::kIgnoresPlaces, Check::kLimits));
 }
 
+TEST_CASE("work that stands still without a stall is caught") {
+  REQUIRE(caught("standstills", Plant::kHidesStalls, Check::kStalls));
+}
+
+TEST_CASE("hung callbacks and clocks that go back are reported as stalls") {
+  using Cause = call::WaitingWork::Cause;
+  const auto is_reported = [](const char* scenario, Plant plant, Cause cause) {
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+      if (World(*find_scenario(scenario), seed, plant, nullptr).run().figures.stalls.contains(cause)) return true;
+    }
+    return false;
+  };
+  CHECK(is_reported("durable", Plant::kHangsCallbacks, Cause::kUndelivered));
+  CHECK(is_reported("schedules", Plant::kNone, Cause::kScheduleAhead));
+  CHECK(is_reported("standstills", Plant::kNone, Cause::kWorkersStuck));
+}
+
 TEST_CASE("a payload that changes on its way is caught") {
   REQUIRE(caught("steady", Plant::kSpoilsPayloads, Check::kWhole));
 }

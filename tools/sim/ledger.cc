@@ -53,7 +53,8 @@ const char* name_of(Check check) {
                                                               "a replica set has one primary",
                                                               "a quorum keeps the set running",
                                                               "an active job has a worker",
-                                                              "replicas are equal at rest"};
+                                                              "replicas are equal at rest",
+                                                              "stalls are reported, and only stalls"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 

@@ -57,8 +57,9 @@ enum class Check : unsigned {
   kSetServes,      // that node runs while the set has a quorum, and the set becomes whole again
   kHasWorker,      // no job of the set stays ACTIVE without a worker
   kReplicasEqual,  // all replicas have the same rows at rest
+  kStalls,         // work that stands still is reported as a stall, unless somebody has asked for the wait
 };
-inline constexpr std::size_t kChecks = 37;
+inline constexpr std::size_t kChecks = 38;
 const char* name_of(Check check);
 
 class Ledger final {

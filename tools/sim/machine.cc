@@ -192,6 +192,19 @@ void Machine::resume(bool told) {
   wake();
 }
 
+void Machine::set_standstill(Standstill kind) {
+  standstill_ = kind;
+  held_up_since_ = kNever;
+  if (!up() || kind != Standstill::kNone) return;
+  let_hanging_end();
+  if (store_) begin_commit();
+}
+
+bool Machine::is_held_up_by(Standstill kind) {
+  if (standstill_ == kind) held_up_since_ = std::min(held_up_since_, world_.events.now());
+  return standstill_ == kind;
+}
+
 void Machine::stop_consuming() {
   if (!up()) return;
   world_.trace.line(world_.events.now(), named() + " stops consuming");

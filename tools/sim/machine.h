@@ -77,6 +77,18 @@ enum class Plant : std::uint8_t {
   kMissesTimers,      // ... or misses its timers until then
   kSpoilsReplica,     // one replica has a row that the others lack
   kLeavesSetEarly,    // a host uses its own store as soon as a dissolution begins
+  kHidesStalls,       // no node reports a stall
+};
+
+// Ways in which work stands still although all processes run: see standstills.h.
+enum class Standstill : std::uint8_t {
+  kNone,
+  kHungDisk,      // of the first machine
+  kDeafHandlers,  // they go on past their time limit
+  kHandBacks,     // handlers return every job
+  kWriteOff,      // of the second machine
+  kLongJobs,
+  kSuspension,
 };
 
 struct Disk {
@@ -146,6 +158,8 @@ class Machine final {
   void leave();            // then it ends, once that is said
   void inherit(const std::vector<Tag>& tags);  // before its first start: in a store of format 1
   void let_hanging_end();  // handlers that would never return
+  void set_standstill(Standstill kind);
+  MonoTime held_up_since() const { return held_up_since_; }  // when that first took effect here
   bool up() const { return process_ != nullptr; }
   bool paused() const { return paused_; }
   bool consumes() const { return consumes_; }
@@ -228,6 +242,7 @@ class Machine final {
   void watch_for_spin(bool had_input);
   void set_timer();
   bool misses_timers() const;
+  bool is_held_up_by(Standstill kind);
   void check_marks();
   void check_invariants();
 
@@ -307,6 +322,8 @@ class Machine final {
   std::shared_ptr<Plane> kept_plane_;  // from one life of the Peer to the next
   bool paused_ = false;
   bool leaving_ = false;
+  Standstill standstill_ = Standstill::kNone;
+  MonoTime held_up_since_ = kNever;
   MonoTime last_job_mail_{};
   std::uint64_t last_job_kind_ = 0;
   std::uint64_t turns_ = 0;

@@ -207,7 +207,8 @@ void Machine::begin_run(const StartJob& action) {
       if (life == life_ && up() && process_->runs.contains(run)) plan_.crash();
     });
   }
-  if (tracked.plan.hangs && tracked.runs == 1 && !world_.calm) {
+  const bool is_long = standstill_ == Standstill::kLongJobs || standstill_ == Standstill::kDeafHandlers;
+  if (is_long || (tracked.plan.hangs && tracked.runs == 1 && !world_.calm)) {
     process.runs[action.run].hangs = true;
     return;
   }
@@ -222,6 +223,7 @@ void Machine::act(StopJob& action) {
   if (run == process_->runs.end()) return;
   run->second.stopping = true;
   if (action.over) world_.ledger.run_disowned(run->second.job->token);
+  if (run->second.hangs && is_held_up_by(Standstill::kDeafHandlers)) return;
   world_.events.after(Millis{world_.random.between(1, 50)}, [this, life = life_, n = action.run] {
     if (life == life_ && up()) end_run(n);
   });
@@ -254,7 +256,7 @@ void Machine::end_run(job::RunId number) {
   process_->runs.erase(at);
   --process_->consumers[run.consumer].running;
   process_->consumers[run.consumer].handed.finish(*run.job);
-  auto end = end_of(*run.job, run.stopping);
+  auto end = is_held_up_by(Standstill::kHandBacks) ? JobEnd{JobEnd::Kind::kHandBack, {}, {}, {}} : end_of(*run.job, run.stopping);
   if (program_ != nullptr) end.outputs = program_->outputs(*run.job, end.kind == JobEnd::Kind::kOk);
   if (end.error == Ledger::kCannotRun) {
     world_.ledger.run_refused(plan_.number, run.consumer, *run.job);

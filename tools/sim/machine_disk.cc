@@ -57,6 +57,7 @@ void Machine::submit(Commit commit) {
 void Machine::begin_commit() {
   Process& process = *process_;
   if (process.committing || process.pending.empty() || process.failed) return;
+  if (plan_.number == 0 && is_held_up_by(Standstill::kHungDisk)) return;
   process.committing = true;
   process.under_way = std::move(process.pending);
   process.pending.clear();

@@ -119,6 +119,19 @@ Scenario stalls() {
   return s;
 }
 
+Scenario standstills() {
+  Scenario s;
+  s.name = "standstills";
+  s.line = "work stands still in six ways: the faults are reported as stalls, and the requested waits are not";
+  s.nodes = 4;
+  s.owners = 2;
+  s.jobs = 120;
+  s.span = std::chrono::seconds{490};
+  s.slow = 0;
+  s.standstills = true;
+  return s;
+}
+
 Scenario retries() {
   Scenario s;
   s.name = "retries";
@@ -439,7 +452,7 @@ const std::vector<Scenario>& scenarios() {
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
       queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(),
       schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes(),
-      quick_limits(), quick_queues()});
+      quick_limits(), quick_queues(), standstills()});
   return all;
 }
 

@@ -48,6 +48,7 @@ void World::stop_some_job() {
 }
 
 void World::plan_operations() {
+  if (scenario_.standstills) return;
   if (scenario_.operations == 0 && scenario_.changes == 0 && !travels() && random_.chance(0.3)) {
     events_.after(Millis{400}, [this] { set_queue({{"topics", "work.b"}}); });
   }

@@ -53,6 +53,7 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
     machines_.push_back(std::make_unique<Machine>(around, plan_machine(i)));
   }
   gone_.resize(machines_.size());
+  standstills_ = std::make_unique<Standstills>(around, scenario_, machines_);
   if (scenario_.has_set()) {
     set_ = std::make_unique<ReplicaSet>(around, scenario_, machines_,
                                         [this](MachineNumber at, bool power) { end(at, power); });
@@ -154,6 +155,7 @@ Report World::run() {
   plan_faults();
   plan_events();
   if (set_) set_->plan();
+  standstills_->plan();
   events_.run_until(events_.now() + scenario_.span);
   calm();
   if (set_) set_->settle();
@@ -319,6 +321,7 @@ Report World::report() const {
   figures.callbacks = event_ledger_.deliveries();
   figures.durable = durable_ ? durable_->seen() : schedules_ ? schedules_->seen() : ledger_.travelled();
   if (set_) figures.durable.insert(set_->seen().begin(), set_->seen().end());
+  figures.stalls = standstills_->seen();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();
   return report;

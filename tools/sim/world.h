@@ -10,6 +10,7 @@
 #include "tools/sim/machine.h"
 #include "tools/sim/scenario.h"
 #include "tools/sim/shared_records.h"
+#include "tools/sim/standstills.h"
 
 namespace headrace::sim {
 
@@ -23,6 +24,7 @@ struct Figures {
   std::uint64_t callbacks = 0;  // of events of programs
   double seconds = 0;  // virtual
   std::map<std::string, std::uint64_t> durable;  // what became of the rows of streams, how often
+  std::set<call::WaitingWork::Cause> stalls;     // that nodes have reported
 };
 
 struct Report {
@@ -126,6 +128,7 @@ class World final {
   std::unique_ptr<DurablePrograms> durable_;  // if the scenario has any
   std::unique_ptr<SchedulePrograms> schedules_;  // likewise
   std::unique_ptr<ReplicaSet> set_;              // likewise
+  std::unique_ptr<Standstills> standstills_;
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;
   unsigned lookups_to_repeat_ = 0;
