@@ -27,7 +27,7 @@ class WorkerService final {
 
   void watch(const NodeObject& node) {
     node_ = node.node;
-    watcher_ = manager_.watch(node_->get());
+    watcher_ = manager_.watch(node_->get(), daemon::ServiceManager::Extend::kStop);
   }
 
   void ready(const std::string& status, bool has_store) {

@@ -60,7 +60,7 @@ ServiceManager::~ServiceManager() {
 }
 
 void ServiceManager::ready(std::string_view status) {
-  running_ = true;
+  stage_ = Stage::kRunning;
   send("READY=1\n" + status_assignment(status));
 }
 
@@ -70,17 +70,17 @@ void ServiceManager::reloading() const {
 }
 
 void ServiceManager::stopping(std::string_view status) {
-  running_ = false;
+  stage_ = Stage::kStopping;
   send("STOPPING=1\n" + status_assignment(status));
 }
 
-std::jthread ServiceManager::watch(const Node& node) const {
+std::jthread ServiceManager::watch(const Node& node, Extend extend) const {
   if (socket_ < 0) return {};
   const bool has_watchdog = watchdog_ > Micros{0};
   const auto beat = has_watchdog ? std::clamp(std::chrono::floor<Millis>(watchdog_ / 4),
                                               kShortestBeat, kLongestBeat)
                                  : kLongestBeat;
-  return std::jthread([this, &node, beat, has_watchdog](const std::stop_token& stop) {
+  return std::jthread([this, &node, extend, beat, has_watchdog](const std::stop_token& stop) {
     std::mutex mutex;
     std::condition_variable_any stopped;
     std::unique_lock lock(mutex);
@@ -88,7 +88,9 @@ std::jthread ServiceManager::watch(const Node& node) const {
       if (node.metrics({}, kLongestBeat)) {  // Only the loop can answer this call.
         if (has_watchdog) send("WATCHDOG=1");
         // systemd would apply an extension to the watchdog too.
-        if (!running_) send("EXTEND_TIMEOUT_USEC=" + std::to_string(kExtensionPerBeat.count()));
+        const Stage stage = stage_;
+        if (stage == Stage::kStopping || (stage == Stage::kStarting && extend != Extend::kStop))
+          send("EXTEND_TIMEOUT_USEC=" + std::to_string(kExtensionPerBeat.count()));
       }
       stopped.wait_for(lock, stop, beat, [] { return false; });
     }

@@ -9,6 +9,7 @@
 #include <sys/un.h>
 
 #include <atomic>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -32,17 +33,21 @@ class ServiceManager final {
 
   // Until the result is destroyed, a thread asks the node's loop for a sign of life at intervals.
   // Each answer feeds the watchdog, and extends the time limit of a start or a stop. A long drain
-  // is therefore not cut short, but a daemon that hangs is killed.
-  [[nodiscard]] std::jthread watch(const Node& node) const;
+  // is therefore not cut short, but a daemon that hangs is killed. Choose kStop if the start waits
+  // for other processes, because the loop also answers while those processes hang.
+  enum class Extend : std::uint8_t { kStartAndStop, kStop };
+  [[nodiscard]] std::jthread watch(const Node& node, Extend extend = Extend::kStartAndStop) const;
 
  private:
+  enum class Stage : std::uint8_t { kStarting, kRunning, kStopping };
+
   void send(const std::string& message) const;
 
   int socket_ = -1;
   sockaddr_un address_{};
   socklen_t address_size_ = 0;
-  Micros watchdog_{};                 // Zero if there is no watchdog.
-  std::atomic<bool> running_{false};  // Between ready() and stopping().
+  Micros watchdog_{};  // Zero if there is no watchdog.
+  std::atomic<Stage> stage_{Stage::kStarting};
 };
 
 }  // namespace headrace::daemon

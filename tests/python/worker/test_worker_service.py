@@ -46,6 +46,8 @@ def test_a_worker_reports_its_states_to_systemd_and_over_http(site, manager):
     worker, client = site.back_end(ANY_HTTP_PORT, "--drain=10m", app="shop:app", env=env)
     manager.next("WATCHDOG")
     assert "stores jobs in data" in manager.next("READY")["STATUS"]
+    # With extensions, a child that hangs before it is ready would never reach the time limit.
+    assert "EXTEND_TIMEOUT_USEC" not in manager.seen
     assert get(worker, "/healthz") == (200, "ok\n")
     wait_for(lambda: get(worker, "/readyz")[0] == 200, DEADLINE)
 
