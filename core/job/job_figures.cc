@@ -71,6 +71,12 @@ std::string JobOwner::why_waits(const Lane& lane) {
   if (!unreached.why.empty()) return unreached.why + "; the other consumers have no room";
   if (takers == Dispatcher::Are::kAtLimit)
     return "each node that consumes " + lane.topic + " holds as many jobs as " + queue + " allows";
+  for (const Window* window : dispatcher_.windows_for(lane.bundle)) {
+    if (!window->in_service() || !window->slowdown.active()) continue;
+    return "worker " + worker_name(window->key.node) + " is slowed down, because it failed " +
+           std::to_string(window->health.failures_in_a_row()) +
+           " jobs in a row, and no other consumer of " + lane.topic + " has room";
+  }
   return "the consumers of " + lane.topic + " are busy";
 }
 

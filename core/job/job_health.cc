@@ -13,12 +13,33 @@ namespace {
 
 constexpr std::size_t kShownError = 300;
 
-// Whether `other` is running a job, and could also run the jobs that `failing` fails. The short gap
-// between two of its jobs does not count.
+// Whether `wide` matches every topic of a job that `narrow` matches.
+bool covers(const TopicPattern& wide, const TopicPattern& narrow) {
+  const auto words_of = [](const TopicPattern& pattern) {
+    return pattern.form() == TopicPattern::Form::kRoot ? Words(">") : Words(pattern.text());
+  };
+  Words ours = words_of(wide), theirs = words_of(narrow);
+  while (ours.more() && theirs.more()) {
+    const auto our_word = ours.next(), their_word = theirs.next();
+    if (our_word == ">") return true;
+    if (their_word == ">" || (our_word != "*" && our_word != their_word)) return false;
+  }
+  return !ours.more() && !theirs.more();
+}
+
+bool covers(const TopicSet& wide, const TopicSet& narrow) {
+  return std::ranges::all_of(narrow.patterns(), [&](const TopicPattern& pattern) {
+    return std::ranges::any_of(wide.patterns(),
+                               [&](const TopicPattern& one) { return covers(one, pattern); });
+  });
+}
+
+// Whether `other` is running a job, and could run all jobs of `failing`, because a slowdown holds up
+// all its topics. The short gap between two of its jobs does not count.
 bool works_beside(const Window& failing, const Window& other, MonoTime now) {
   return other.queue == failing.queue && other.in_service() && !other.slowdown.fails_quickly() &&
          (other.held() > 0 || other.last_outcome + Slowdown::kReviewEvery > now) &&
-         other.feed->topics.matches(failing.health.last_topic());
+         failing.feed != nullptr && covers(other.feed->topics, failing.feed->topics);
 }
 
 void review_slowdown(Dispatcher& dispatcher, Window& window, MonoTime now) {

@@ -260,9 +260,10 @@ TEST_CASE_METHOD(BrokenFarm, "a worker is paused if it fails the retries that an
 }
 
 TEST_CASE_METHOD(BrokenFarm, "a worker that fails at once is slowed down beside a busy worker") {
-  w.add_many(std::vector(80, spec()));
+  const auto ids = w.add_many(std::vector(80, spec()));
   REQUIRE(fail_at_once() == limits::kFailuresBeforePause);
   CHECK_THAT(w.log().notes.back(), Catch::Contains("is slowed down"));
+  CHECK_THAT(w.info(ids.back()).value().why, Catch::Contains("is slowed down"));
 
   SECTION("its rests double up to a minute") {
     CHECK(fail_for(std::chrono::seconds{1 + 2 + 4 + 8 + 16 + 32}) == 6);
@@ -300,6 +301,25 @@ TEST_CASE_METHOD(BrokenFarm, "a worker that fails at once is slowed down beside 
 TEST_CASE_METHOD(BrokenFarm, "a worker is not slowed down against its will, or for no gain") {
   w.add_many(std::vector(30, spec()));
   CHECK(fail_at_once(GENERATE(RunEnd::kFailsUnpausably, RunEnd::kCannotRun)) == 30);
+}
+
+TEST_CASE("a worker is slowed down only beside a worker that takes all its topics") {
+  const auto [of_busy, of_failing, is_slowed] =
+      GENERATE(table<std::string, std::string, bool>({{"render.a", "render.*", false},
+                                                      {"render.*", "render.>", false},
+                                                      {"render.>", "*", false},
+                                                      {"*.a", "render.*", false},
+                                                      {"render.*", "render.a", true},
+                                                      {"render.>", "render.*", true},
+                                                      {"*", "render.>", true}}));
+  OwnerWorld w;
+  w.consumer(2, of_busy, kOneAtATime);
+  w.add(spec("render.a"));
+  TestConsumer& failing = w.consumer(3, of_failing, kOneAtATime);
+  w.add_many(std::vector(30, spec("render.a")));
+  std::size_t failed = 0;
+  for (; !failing.held.empty(); ++failed) end_run(w, failing, RunEnd::kFails, Millis{5});
+  CHECK(failed == (is_slowed ? limits::kFailuresBeforePause : 30));
 }
 
 TEST_CASE("a batch of bad jobs pauses nobody, however the workers share it") {
