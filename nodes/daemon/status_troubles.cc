@@ -19,8 +19,14 @@ namespace {
 constexpr Severity kWarning = Severity::kWarning, kCritical = Severity::kCritical;
 // A busy node answers pings late, so a smaller difference may be an error of the measurement.
 constexpr Millis kLargestSkew{5'000};
-// By then, a new member has been pinged, or has been suspected if no node reaches it.
-constexpr Millis kPingedWithin{10'000};
+
+// By then, a new member has been pinged, or has been suspected if no node reaches it. A node pings
+// one member a second, and a new member may have to wait for the end of the next round.
+Millis pinged_within(const Survey& survey) {
+  const auto members = std::ranges::count_if(
+      survey.nodes, [](const SurveyedNode& node) { return is_live(node.member); });
+  return std::max<Millis>(Millis{10'000}, 2 * members * Millis{1'000});
+}
 
 std::string last_backup_sentence(const std::optional<Micros>& age) {
   return age ? "Its last backup was " + format_age(*age) + " ago." : "No backup of it is known.";
@@ -109,6 +115,15 @@ class TroubleFinder final {
            (parts.empty() ? "." : ").");
   }
 
+  // A snapshot or a copy is not recorded as a backup, but a restore is. After a restore, the offline
+  // node is the one that ran on the empty disk, so only its namesake has a backup.
+  static bool may_need_restore(const OwnerInfo& owner, const SurveyedNode& namesake,
+                               bool is_needed) {
+    const bool has_backup = owner.last_backup.has_value();
+    const bool may_be_restored = namesake.report && namesake.report->last_backup;
+    return may_be_restored ? is_needed && has_backup : is_needed || has_backup;
+  }
+
   void check_owner(const OwnerInfo& owner) {
     const SurveyedNode* node = find_node(survey_, owner.id);
     if ((node != nullptr && is_live(node->member)) || is_replica_set(survey_, owner.id)) return;
@@ -135,11 +150,10 @@ class TroubleFinder final {
       suggest_new_home(queue, remedies);
     }
     const bool is_needed = is_home || owner.unfinished != 0U;
-    // After a restore, the offline node is the one that ran on the empty disk, and has no backup.
-    if (namesake != nullptr && owner.last_backup &&
-        (is_needed || !namesake->report || !namesake->report->last_backup)) {
+    if (namesake != nullptr && may_need_restore(owner, *namesake, is_needed)) {
       remedies.insert(remedies.begin(),
-                      {"To restore its data, after you have stopped the other node",
+                      {"To restore its data from a backup or a copy, after you have stopped the "
+                       "other node",
                        "headrace store restore BACKUP --config /etc/headrace/node.toml"});
     }
     remedies.push_back({hosts_a_set(owner)
@@ -210,7 +224,7 @@ class TroubleFinder final {
     const SurveyedNode* asked = find_node(survey_, survey_.asked);
     // A member stays alive only while some node reaches it.
     if (asked != nullptr && member.id != survey_.asked && member.state == "alive" &&
-        !member.round_trip && survey_.time - member.since >= kPingedWithin) {
+        !member.round_trip && survey_.time - member.since >= pinged_within(survey_)) {
       return add(
           "node.silent", severity, name,
           name + " is running, but " + asked->member.name + " has never reached it at " +
@@ -389,9 +403,10 @@ class TroubleFinder final {
     const auto similar = closest_word(topic.name, consumed);
     const auto offline = offline_workers();
     const bool has_run = topic.figures.run.count > 0;
-    const bool is_slip = !has_run && !similar.empty() && similar != topic.name;
-    if (is_slip) message += " Did you mean " + similar + '?';
-    if (is_slip || (!has_run && !consumed.empty() && offline.empty())) {
+    if (!has_run && !similar.empty() && similar != topic.name)
+      message += " Did you mean " + similar + '?';
+    // An owner forgets its runs when it restarts, and an offline worker's topics are not known.
+    if (!has_run && !consumed.empty() && offline.empty()) {
       return remedies.push_back(
           {"If the topic is a mistake",
            command("job stop --topic " + shell_word(topic.name) + " --everywhere")});
@@ -406,9 +421,10 @@ class TroubleFinder final {
           " offline.";
       remedies.push_back({"To see which workers are offline", command("members --all")});
       // The unit of the Debian package names its worker HOST/INSTANCE.
-      if (const auto slash = worker->name.find('/'); slash != std::string::npos) {
+      const auto slash = worker->name.find('/');
+      if (offline.size() == 1 && slash != std::string::npos) {
         remedies.push_back(
-            {"To start that worker's service, on its host",
+            {"If that worker takes these jobs and is a systemd service, on its host",
              "systemctl start " + shell_word("headrace-worker@" + worker->name.substr(slash + 1))});
       }
     }

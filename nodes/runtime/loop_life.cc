@@ -32,6 +32,26 @@ unsigned usable_cores() {
   return std::max(std::thread::hardware_concurrency(), 1U);
 }
 
+// The size of a node's store and replica. Measuring visits every file, so a result is kept a while.
+class StoreSize final {
+ public:
+  explicit StoreSize(std::filesystem::path data) : data_(std::move(data)) {}
+
+  std::uint64_t bytes() {
+    const auto now = std::chrono::steady_clock::now();
+    if (now >= valid_until_) {
+      bytes_ = size_of_files(data_ / "db") + size_of_files(data_ / "replica" / "db");
+      valid_until_ = now + std::chrono::minutes{1};
+    }
+    return bytes_;
+  }
+
+ private:
+  std::filesystem::path data_;
+  std::uint64_t bytes_ = 0;
+  std::chrono::steady_clock::time_point valid_until_{};
+};
+
 }  // namespace
 
 Result<std::unique_ptr<Storage>> open_storage(const Setup& setup) {
@@ -99,13 +119,14 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   if (storage_) {
     config.disk_bytes = setup.internal.store.space(setup.options.data).value_or(DiskSpace{}).total;
     config.place = place_of_store(setup.options.data);
-    config.disk = [&store = setup.internal.store, data = setup.options.data] {
+    config.disk = [&store = setup.internal.store, data = setup.options.data,
+                   size = StoreSize(setup.options.data)]() mutable {
       const auto space = store.space(data).value_or(DiskSpace{});
       const auto reserve = std::min(store.reserve, space.total / 10);
       call::NodeReport::Disk disk{space.total, space.free, reserve + reserve / 4 + store.ballast};
       if (disk.free < std::max(disk.needed, nearly_full_below(disk.total))) {
         disk.directory = data.native();
-        disk.store = size_of_files(data / "db");
+        disk.store = size.bytes();
       }
       return disk;
     };

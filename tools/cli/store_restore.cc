@@ -289,6 +289,10 @@ int run_store_restore(const Arguments& arguments) {
   std::cout << "Restored " << data->string() << ". You can now start the node.\n";
   if (!replaced->empty()) std::cout << "The replaced store is in " << replaced->string() << ".\n";
   if (!effects->lost.empty() && !replaced->empty()) {
+    if (effects->lost.size() > limits::kFindLimit) {
+      std::cout << "The next command lists only " << limits::kFindLimit << " of the "
+                << effects->lost.size() << " lost jobs, because a list can be no longer.\n";
+    }
     std::cout << "To see the lost jobs with their parameters, run:\n  headrace job list --data "
               << shell_word(replaced->string())
               << " --state queued,delayed,active --newest --json --limit "

@@ -290,7 +290,7 @@ def test_jobs_that_no_worker_takes_are_a_warning_after_a_while(site):
 
 def test_jobs_whose_workers_are_down_get_the_advice_to_start_a_worker(site):
     worker = site.worker("birch/render", "frame", "true")
-    site.run("job add frame --wait 50")
+    other = site.worker("birch/film", "frames", "true")  # Its topic makes "frame" look like a slip.
     worker.stop()
     site.add("frame")
     site.wait(lambda status: "birch/render is offline" in str(status), "--max-wait=0s")
@@ -299,6 +299,10 @@ def test_jobs_whose_workers_are_down_get_the_advice_to_start_a_worker(site):
     assert "systemctl start headrace-worker@render" in commands
     assert not any("job stop" in command for command in commands)
     assert "birch/render" in site.apply(trouble, "members --all")
+
+    other.stop()
+    site.wait(lambda status: "and 1 more are offline" in str(status), "--max-wait=0s")
+    assert "systemctl" not in str(site.expect("jobs.unconsumed"))
 
 
 def test_queues_that_hold_or_refuse_jobs_are_warnings(site):
@@ -359,7 +363,8 @@ def test_dead_and_stalled_durable_events_are_warnings(site):
 
 
 @needs_root
-def test_a_full_disk_is_critical(machine):
+@pytest.mark.parametrize("folder", [".", "replica/db"])
+def test_a_full_disk_is_critical(machine, folder):
     disk = machine.home() / "birch"
     disk.mkdir()
     mount = ["mount", "-t", "tmpfs", "-o", "size=100m,mode=700", "tmpfs", disk]
@@ -368,10 +373,11 @@ def test_a_full_disk_is_critical(machine):
     machine.cleanup.callback(subprocess.run, ["umount", "--lazy", disk], check=True)
     site = Site(machine)
     assert site.status()["status"] == "ok"
+    (disk / folder).mkdir(parents=True, exist_ok=True)
 
     def leave_free(megabytes):
         about = os.statvfs(disk)
-        with (disk / "filler").open("ab") as filler:
+        with (disk / folder / "filler").open("ab") as filler:
             filler.write(bytes(about.f_bavail * about.f_frsize - (megabytes << 20)))
 
     leave_free(15)
@@ -381,10 +387,11 @@ def test_a_full_disk_is_critical(machine):
     trouble = site.expect("disk.full", options=("--max-wait", "1h"))["disk.full"]
     assert trouble["severity"] == "critical"
     assert "!" in row(site.text(), "birch")
-    # The store is far too small to make room, so the only remedy finds what fills the disk.
-    (remedy,) = trouble["remedies"]
+    # Deleting jobs can make room only if the store or the replica is what fills the disk.
+    remedy, *others = trouble["remedies"]
+    assert ["job remove" in one["command"] for one in others] == ([] if folder == "." else [True])
     assert str(disk) in run_command(["sh", "-c", remedy["command"]]).stdout
-    (disk / "filler").unlink()
+    (disk / folder / "filler").unlink()
     site.wait(lambda status: status["status"] == "ok", "--max-wait", "1h")
 
 

@@ -219,7 +219,10 @@ TEST_CASE("A worker that is alive but was never reached is blamed on the firewal
       {{.name = "render", .state = "alive", .endpoint = "tcp://birch:40001", .tags = {}}, true});
   CHECK_THAT(advice_of(survey), Catch::Contains("anvil has never reached it at tcp://birch:40001"));
   CHECK_THAT(advice_of(survey), !Catch::Contains("frozen"));
-  survey.nodes.back().member.round_trip = Millis{1};
+  SECTION("unless it has answered before") { survey.nodes.back().member.round_trip = Millis{1}; }
+  SECTION("unless its turn for a ping may not have come") {
+    for (int i = 0; i < 60; ++i) add_owner(survey, "host" + std::to_string(i));
+  }
   CHECK_THAT(advice_of(survey), Catch::Contains("frozen") && !Catch::Contains("disk"));
 }
 
@@ -242,6 +245,12 @@ TEST_CASE("A restore is suggested for a replaced owner, but not once it has been
   CHECK_THAT(advice_of(survey), Catch::Contains("store restore"));
   std::swap(offline.last_backup, running.report->last_backup);
   CHECK_THAT(advice_of(survey), Catch::Contains("host forget") && !Catch::Contains("restore"));
+  offline.unfinished = 3;
+  CHECK_THAT(advice_of(survey), !Catch::Contains("restore"));
+  running.report->last_backup.reset();  // A snapshot may exist, of which no node knows.
+  CHECK_THAT(advice_of(survey), Catch::Contains("store restore"));
+  offline.unfinished = 0;
+  CHECK_THAT(advice_of(survey), !Catch::Contains("restore"));
 }
 
 TEST_CASE("A suggested command quotes a name, and uses the ID if the name is ambiguous") {
