@@ -115,8 +115,9 @@ void tell_followed_address(const Node& node, const NodeOptions& chosen) {
 
 // Beside a daemon on its usual port, a worker prefers the ports that the firewall rules of
 // docs/operations/network.md admit. Each node takes three. That page leaves 7430 to the user.
+// The highest ports come first, because users tend to number their own nodes upwards.
 Result<Node> open_beside_daemon(NodeOptions chosen, const runtime::InternalOptions& internal) {
-  constexpr std::array<std::uint16_t, 7> kWorkerPorts{7423, 7426, 7433, 7436, 7439, 7442, 7445};
+  constexpr std::array<std::uint16_t, 7> kWorkerPorts{7445, 7442, 7439, 7436, 7433, 7426, 7423};
   const auto daemon = transport::Endpoint::parse(chosen.join.front());
   auto own = transport::Endpoint::parse(chosen.listen);
   if (daemon && own && daemon->port == transport::kDefaultPort) {
