@@ -16,12 +16,17 @@ bool is_at_concurrency(const Queue& queue) {
 
 }  // namespace
 
-std::vector<QueueWait> QueueInspector::waits(MonoTime now) {
+std::vector<QueueWait> QueueInspector::waits(const Now& now) {
   const auto deadlocked = deadlocked_queues();
   std::vector<QueueWait> found;
   for (const Queue& queue : owner_.queues_.all()) {
-    const bool loops = queue.unfinished > 0 && now < queue.hand_back_loop.until &&
-                       queue.hand_back_loop.outcomes == queue.outcomes();
+    const bool hands_back = queue.unfinished > 0 && now.mono < queue.hand_back_loop.until &&
+                            queue.hand_back_loop.outcomes == queue.outcomes();
+    const FirstRuns first = hands_back ? first_runs(queue, now.wall) : FirstRuns{queue.running};
+    // The jobs that were handed back may wait for a long job, or for workers that run other queues.
+    const bool loops = hands_back && !first.one_is_long &&
+                       (queue.running > 0 || queue.waiting == 0 ||
+                        wait_for_consumers(queue).cause != WaitCause::kBusyWorkers);
     if (queue.waiting == 0 && !loops) continue;
     const bool is_paced = queue.spec.interval != Nanos{} && owner_.queues_.room(queue) == 0;
     if (queue.spec.suspended) {
@@ -38,18 +43,21 @@ std::vector<QueueWait> QueueInspector::waits(MonoTime now) {
     } else {
       found.push_back(wait_for_consumers(queue));
     }
-    found.back().running = loops ? count_first_runs(queue) : queue.running;
+    found.back().running = first.count;
   }
   return found;
 }
 
-std::uint64_t QueueInspector::count_first_runs(const Queue& queue) {
-  std::uint64_t count = 0;
+QueueInspector::FirstRuns QueueInspector::first_runs(const Queue& queue, WallTime now) {
+  constexpr Millis kLongRun{5'000};
+  FirstRuns runs;
   for (const auto& [number, active] : owner_.active_) {
     const Job& job = *active.job;
-    count += job.course->hand_backs == 0 && owner_.queues_.lane(job.lane).queue == &queue ? 1U : 0U;
+    if (job.course->hand_backs > 0 || owner_.queues_.lane(job.lane).queue != &queue) continue;
+    ++runs.count;
+    runs.one_is_long |= now - job.started.value_or(now) >= kLongRun;
   }
-  return count;
+  return runs;
 }
 
 // The largest set of queues at their concurrency in which each run waits for a job of the set.

@@ -27,11 +27,17 @@ class QueueInspector final {
   explicit QueueInspector(JobOwner& owner) : owner_(owner) {}
 
   // One entry for each queue that has ready jobs, or whose jobs are handed back again and again.
-  std::vector<QueueWait> waits(MonoTime now);
+  std::vector<QueueWait> waits(const Now& now);
 
  private:
+  // The running jobs that have never been handed back.
+  struct FirstRuns {
+    std::uint64_t count = 0;
+    bool one_is_long = false;
+  };
+
   std::set<const Queue*> deadlocked_queues();
-  std::uint64_t count_first_runs(const Queue& queue);
+  FirstRuns first_runs(const Queue& queue, WallTime now);
   QueueWait wait_for_consumers(const Queue& queue);
 
   JobOwner& owner_;

@@ -78,7 +78,7 @@ Result<Answer> Peer::answer(const Caller&, call::ReadReport& call) {
       report.silent_seed = seed;
   }
   if (const StoreParts* parts = store()) {
-    if (config.disk) report.disk = config.disk();
+    if (config.disk && call.probe != Probe::kAdd) report.disk = config.disk();
     report.disk.full = !parts->room;
     if (const auto backup = config.last_backup ? config.last_backup() : std::nullopt)
       report.last_backup = turn_.wall - std::clamp(*backup, WallTime{}, turn_.wall);

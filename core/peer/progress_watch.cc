@@ -61,7 +61,7 @@ void ProgressWatch::look() {
     measure(Part::kHost,
             {.cause = Work::Cause::kWrittenOff, .count = store_->owner->counts().unfinished}, {});
   }
-  for (auto& wait : job::QueueInspector(*store_->owner).waits(node_.turn.mono))
+  for (auto& wait : job::QueueInspector(*store_->owner).waits(node_.turn))
     look_at_queue(std::move(wait));
   look_at_destinations();
   look_at_schedules();

@@ -31,6 +31,8 @@ Result<void> check_readiness(CallTarget& target, Millis timeout) {
     }
     if (!facts.refusal.empty()) return fail(Code::kUnreachable, where + facts.refusal);
     const bool stores_job = facts.owner.is_zero();
+    if (stores_job && report.outbox.empty())
+      return {};  // No store here, and an owner of 0.1 or 0.2.
     if (stores_job && facts.last_sync && *facts.last_sync < progress::kSyncIsFresh) return {};
     const auto stalls = progress::find_stalls(facts, progress::kUsualMaxWait);
     const bool hangs =

@@ -144,6 +144,7 @@ class Relay final {
   std::uint64_t sent_ = 0;
   std::string stands_behind_;              // the node that was last noted to have the table
   std::optional<MonoTime> refused_since_;  // the node has taken no row
+  MonoTime trusts_holder_from_{};
   MonoTime moved_ = mono_now(), mark_at_{}, purge_at_{};
 };
 
@@ -357,7 +358,9 @@ Result<void> Relay::rest(const Pass& pass) {
                    now);
   }
   // The node that has the lease reports its own stall.
-  if (pass.left == Left::kEmpty || pass.left == Left::kToAnother) pulse_->beat();
+  const bool holder_works =
+      pass.left == Left::kToAnother && now >= trusts_holder_from_ && !lease_.holder_is_stuck(now);
+  if (pass.left == Left::kEmpty || holder_works) pulse_->beat();
   if (pass.left == Left::kToAnother) {
     pause(kLook);
   } else if (pass.rows == 0 && pass.left != Left::kMore) {
@@ -377,6 +380,8 @@ bool Relay::gives_way() {
   if (!connection_ || !refused_since_ || mono_now() - *refused_since_ < options_.lease * 3 / 4)
     return false;
   refused_since_.reset();
+  // If the next holder is refused too, the lease comes back by then, and the stall goes on.
+  trusts_holder_from_ = mono_now() + 2 * options_.lease;
   return mark() && asked(lease_.release(*connection_));
 }
 

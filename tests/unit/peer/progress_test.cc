@@ -133,6 +133,18 @@ TEST_CASE("Jobs that are handed back again and again stall their queue until one
   w.pass_without_stall(60s);
 }
 
+TEST_CASE("A job that polls with hand-backs is no stall while a long job of its queue runs") {
+  ProgressWorld w;
+  auto& worker = w.worker(2);
+  w.add_jobs(2);
+  REQUIRE(w.until([&] { return worker.started.size() == 2; }));
+  for (std::size_t ended = 1, second = 0; second < 75; ++second) {
+    for (const auto started = worker.started.size(); ended < started;)
+      w.finish(worker, ended++, {JobEnd::Kind::kHandBack, {}, {}, {}});
+    w.pass_without_stall(1s);
+  }
+}
+
 TEST_CASE("Runs that wait for each other's full queues are a stall, and a working child is none") {
   ProgressWorld w;
   for (const char* name : {"a", "b"}) w.set({{"topics", name}, {"concurrency", 1}}, name);
