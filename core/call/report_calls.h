@@ -22,7 +22,7 @@ struct NodeReport {
     bool full = false;         // The store refuses new work.
     // The next two are reported only if the disk is nearly full, and not by release 0.3.
     Bytes directory{};        // The data directory.
-    std::uint64_t store = 0;  // The size of the node's own store in that directory.
+    std::uint64_t store = 0;  // The size of the node's store and replica in that directory.
 
     void fields(auto& f) {
       f.number(total).number(free).number(needed).flag(full);

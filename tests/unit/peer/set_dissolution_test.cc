@@ -175,9 +175,10 @@ TEST_CASE("A dissolution with another successor waits for the jobs of the failed
   w.advance(Millis{1000});
   CHECK_THAT(w.headway(*w.set, to_host)->awaited, Catch::Contains("from an earlier attempt"));
   auto& worker = w.worker(4);
-  CHECK(w.run(worker, 1) == std::vector{first});
+  w.advance(Millis{3000});
+  CHECK(worker.started.size() == 1);
+  CHECK(w.run(worker, 2) == std::vector{first, second});
   w.dissolve();
-  CHECK(w.run(worker, 1, 1) == std::vector{second});
 }
 
 TEST_CASE("An add whose answer is lost makes no second job after the set has retired") {
