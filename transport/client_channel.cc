@@ -27,9 +27,9 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using wire::Lane;
 
-constexpr int kWatched = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |
-                         ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |
-                         ZMQ_EVENT_CONNECT_RETRIED | ZMQ_EVENT_DISCONNECTED;
+constexpr int kWatchedForData = ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
+                                ZMQ_EVENT_HANDSHAKE_FAILED_AUTH | ZMQ_EVENT_DISCONNECTED;
+constexpr int kWatched = kWatchedForData | ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_CONNECT_RETRIED;
 
 // A call's last words, "bye" or a cancel, get this long to leave.
 constexpr Millis kLinger{200};
@@ -68,7 +68,9 @@ class ClientChannel::Impl {
       : node_(node),
         given_mode_(security.mode),
         security_(std::move(security)),
-        names_([this] { waker_.wake(); }, std::move(look_up)) {}
+        look_up_(std::move(look_up)) {
+    forget_names();
+  }
   ~Impl() {
     stop_monitor(control());
     close_socket(monitor_, Millis{0});
@@ -115,6 +117,8 @@ class ClientChannel::Impl {
   void watch_data();
   void renew_if_given_up(Lane lane);
   void watch();
+  void forget_names() { names_.emplace([this] { waker_.wake(); }, look_up_); }
+  std::optional<Names::Hosts> addresses();
   std::optional<std::size_t> seek(Millis pause);
 
   const Endpoint node_;
@@ -134,6 +138,8 @@ class ClientChannel::Impl {
   zmq::socket_t data_monitor_;
   int data_monitor_fd_ = -1;
   SteadyClock::time_point data_sent_at_{};
+  bool data_handshake_failed_ = false;  // libzmq reports the end of that connection next
+  std::optional<SteadyClock::time_point> report_data_loss_at_;
   zmq::socket_t monitor_;
   std::uint64_t monitors_made_ = 0;
   State state_ = State::kDialing;
@@ -142,7 +148,9 @@ class ClientChannel::Impl {
   bool has_failed_ = false;  // since the control socket was opened, so libzmq may be backing off
   bool stopped_ = false;     // by stop_dialling()
   bool broke_ = false;  // a connection that stood is gone, and recv() has not said so yet
-  Names names_;
+  const Names::LookUp look_up_;
+  Names::Hosts last_hosts_;
+  std::optional<Names> names_;
 };
 
 Result<void> ClientChannel::Impl::open() {
@@ -251,14 +259,14 @@ Result<void> ClientChannel::Impl::open_data() {
   if (!watch) return fail(watch.error());
   close_data(kLinger);
   // Without descriptors for a monitor, the DEALER works all the same.
-  auto monitor = make_monitor(context_, *dealer, std::to_string(++monitors_made_), ZMQ_EVENT_DISCONNECTED);
+  auto monitor = make_monitor(context_, *dealer, std::to_string(++monitors_made_), kWatchedForData);
   dealer_of(Lane::kData) = {std::move(*dealer), std::move(*watch), SteadyClock::now()};
   data_sent_at_ = dealer_of(Lane::kData).opened;
   if (!monitor) return {};
   data_monitor_ = std::move(*monitor);
   data_monitor_fd_ = data_monitor_.get(zmq::sockopt::fd);
   // The descriptor announces only what comes after the monitor was found empty.
-  while (take_event(data_monitor_)) continue;
+  watch_data();
   return {};
 }
 
@@ -266,17 +274,29 @@ void ClientChannel::Impl::close_data(Millis linger) {
   stop_monitor(dealer_of(Lane::kData).socket);
   close_socket(dealer_of(Lane::kData).socket, linger);
   close_socket(data_monitor_, Millis{0});
+  data_handshake_failed_ = false;
 }
 
 void ClientChannel::Impl::forget_data() {
   close_data(Millis{0});
   data_at_.reset();
+  report_data_loss_at_.reset();
 }
 
+// After a failed handshake the frames are still queued, so the DEALER stays and libzmq redials. With a
+// credential libzmq does not redial, and recv() reports the loss. That report waits a moment, because
+// the caller then dials again at once.
 void ClientChannel::Impl::watch_data() {
-  bool ended = false;
-  while (take_event(data_monitor_)) ended = true;
-  if (ended && SteadyClock::now() - data_sent_at_ >= kDataIdle) close_data(Millis{0});
+  while (const auto event = take_event(data_monitor_)) {
+    if (event->number != ZMQ_EVENT_DISCONNECTED) {
+      data_handshake_failed_ = true;
+      if (listener_ && !report_data_loss_at_)
+        report_data_loss_at_ = dealer_of(Lane::kData).opened + kRedialAfterError;
+    } else if (!std::exchange(data_handshake_failed_, false) &&
+               SteadyClock::now() - data_sent_at_ >= kDataIdle) {
+      close_data(Millis{0});
+    }
+  }
 }
 
 // If no new socket is to be had, the next call tries again.
@@ -291,11 +311,20 @@ void ClientChannel::Impl::renew_if_given_up(Lane lane) {
   }
 }
 
+// The earlier addresses serve if the name server fails, or stays silent after resume_dialling().
+std::optional<Names::Hosts> ClientChannel::Impl::addresses() {
+  auto hosts = names_->addresses(node_.host);
+  if (hosts && !hosts->empty()) last_hosts_ = *hosts;
+  const bool awaits_answer = !hosts && !at_ && SteadyClock::now() - dialled_ < kSilent;
+  if (awaits_answer || last_hosts_.empty()) return hosts;
+  return last_hosts_;
+}
+
 // Goes on to the next address of a node that was given by its name, if the last one has failed and
 // `pause` has passed since. How many addresses there are; nothing while nobody knows.
 std::optional<std::size_t> ClientChannel::Impl::seek(Millis pause) {
   if (node_.is_numeric()) return 1;
-  const auto hosts = names_.addresses(node_.host);
+  const auto hosts = addresses();
   if (!hosts || hosts->empty()) return hosts ? std::optional<std::size_t>(0) : std::nullopt;
   const auto waited = SteadyClock::now() - dialled_;
   const bool failed = state_ == State::kFailed && waited >= pause;
@@ -305,7 +334,10 @@ std::optional<std::size_t> ClientChannel::Impl::seek(Millis pause) {
   const Endpoint next{(*hosts)[turn_++ % hosts->size()], node_.port};
   if (at_ == next) return hosts->size();  // libzmq dials on
   at_ = next;
-  if (!open_control()) state_ = State::kFailed;
+  if (!open_control()) {
+    state_ = State::kFailed;
+    ended_at_ = dialled_;
+  }
   return hosts->size();
 }
 
@@ -339,7 +371,15 @@ void ClientChannel::Impl::stop_dialling() {
 void ClientChannel::Impl::resume_dialling() {
   if (!stopped_) return;
   dialled_ = SteadyClock::now();
-  stopped_ = !open_control();
+  if (node_.is_numeric()) {
+    stopped_ = !open_control();
+    return;
+  }
+  // The name may have moved meanwhile. seek() dials when the name server has answered.
+  forget_names();
+  at_.reset();
+  turn_ = 0;
+  stopped_ = false;
 }
 
 void ClientChannel::Impl::redial() {
@@ -451,15 +491,23 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
     if (visiting && !visit_) return std::optional<Frame>{};  // The caller may have frames to send.
     const bool connected = state_ == State::kConnected;
     if (!connected && !stopped_) {
+      const bool had_address = at_.has_value();
       seek(kTurn);
+      if (!had_address && at_) return std::optional<Frame>{};  // The caller may have frames to send.
       renew_if_given_up(Lane::kControl);
+    }
+    if (report_data_loss_at_ && SteadyClock::now() >= *report_data_loss_at_) {
+      report_data_loss_at_.reset();
+      close_data(Millis{0});
+      broke_ = true;
     }
     if (std::exchange(broke_, false)) {
       return fail(Code::kUnreachable, "the connection to " + node_.text() + " broke");
     }
     if (waker_.clear()) return std::optional<Frame>{};
     const auto left = left_ms(end);
-    const auto most = connected || stopped_ ? left : std::min<long>(left, kRedialAfterError.count());
+    auto most = connected || stopped_ ? left : std::min<long>(left, kRedialAfterError.count());
+    if (report_data_loss_at_) most = std::min(most, left_ms(*report_data_loss_at_));
     if (wait(most, true) == 0 && left == 0) return std::optional<Frame>{};
   }
 }

@@ -1,8 +1,10 @@
 #include "transport/gate.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <charconv>
 #include <cstring>
+#include <thread>
 #include <utility>
 
 #include "headrace/limits/security.h"
@@ -24,6 +26,10 @@ enum ZapPart : std::uint8_t {
   kZapKey = 8,
 };
 constexpr int kZapAnswersAtOnce = 32;  // The door gets its turn in between.
+constexpr int kRouterEvents = ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_ACCEPT_FAILED | ZMQ_EVENT_DISCONNECTED;
+// Without a free descriptor, libzmq repeats accept() without a pause and reports each failure. The gate
+// reads those reports in batches, so that its thread does not spin too.
+constexpr Millis kPauseInShortage{1};
 
 }  // namespace
 
@@ -70,8 +76,7 @@ Result<void> Gate::open_router(wire::Lane lane, Endpoint at, bool or_any_port) {
   auto made = make_router(context_, lane, secure ? security_.credential.get() : nullptr);
   if (!made) return fail(made.error());
   auto& socket = router(lane) = std::move(*made);
-  auto monitor =
-      make_monitor(context_, socket, zap_domain(lane), ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED);
+  auto monitor = make_monitor(context_, socket, zap_domain(lane), kRouterEvents);
   if (!monitor) return fail(monitor.error());
   const auto index = static_cast<std::size_t>(lane);
   monitors_.at(index) = std::move(*monitor);
@@ -185,6 +190,7 @@ void Gate::read_monitors() {
   // Under a flood the monitors never run dry, so the limits cannot wait for that.
   constexpr int kAcceptsBetweenLimits = 16;
   int accepts = 0;
+  bool shortage = false;
   const auto enforce_limits = [&] {
     const auto closed =
         std::exchange(accepts, 0) > 0 ? connections_.enforce_limits(steady_now()) : 0;
@@ -210,6 +216,9 @@ void Gate::read_monitors() {
           news_.note_shortage();
         }
         if (++accepts >= kAcceptsBetweenLimits) enforce_limits();
+      } else if (event->number == ZMQ_EVENT_ACCEPT_FAILED) {
+        const bool no_descriptor = event->value == EMFILE || event->value == ENFILE;
+        if (no_descriptor && !std::exchange(shortage, true)) news_.note_shortage();
       } else if (event->number == ZMQ_EVENT_DISCONNECTED) {
         const auto node = connections_.ended(lane, event->value);
         if (node && lane == wire::Lane::kControl) news_.ended(*node);
@@ -217,6 +226,7 @@ void Gate::read_monitors() {
     }
   }
   enforce_limits();
+  if (shortage) std::this_thread::sleep_for(kPauseInShortage);
 }
 
 // False if no request waits.

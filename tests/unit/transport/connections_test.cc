@@ -201,16 +201,34 @@ TEST_CASE_METHOD(Incoming, "without free descriptors, only the right socket is s
   CHECK(closed() == Positions{0});
 }
 
-TEST_CASE("a node that has no descriptor to check a connection says why it closes the connection") {
+TEST_CASE("a node that has no descriptor to accept or check a connection says so") {
   Station node(1, Security{});
   const auto address = address_of(node.transport.control_endpoint()).value();
   const Descriptor dialler(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const FileLimit one_left(lowest_free_descriptor() + 1);
+  const rlim_t left = GENERATE(0U, 1U);
+  const FileLimit lowered(lowest_free_descriptor() + left);
   REQUIRE(::connect(dialler.get(), address.get(), address.size) == 0);
   CHECK(turn_all({&node},
                  [&] { return node.has_logged("network.out_of_descriptors", "ulimit -n"); }));
 }
 #endif
+
+// Answers the handshake as a plain ROUTER (ZeroMQ RFC 23), and waits for the text.
+bool receives(const Descriptor& connection, BytesView text) {
+  using namespace std::string_literals;
+  Bytes handshake = "\xff\0\0\0\0\0\0\0\0\x7f\3\0NULL"s;
+  handshake.resize(64);
+  REQUIRE(tcp_send(connection, handshake));
+  Bytes received;
+  const auto arrives = [&](BytesView wanted) {
+    return turn_all({}, [&] {
+      for (char byte = 0; ::recv(connection.get(), &byte, 1, MSG_DONTWAIT) == 1;) received += byte;
+      return received.find(wanted) != Bytes::npos;
+    });
+  };
+  return arrives("READY") && tcp_send(connection, "\4\34\5READY\13Socket-Type\0\0\0\6ROUTER"s) &&
+         arrives(text);
+}
 
 TEST_CASE(
     "a client dials its data lane only for a frame, also after the node has closed the lane") {
@@ -219,15 +237,57 @@ TEST_CASE(
   auto client = std::move(ClientChannel::open(node.control_endpoint()).value());
   REQUIRE(client.connect(kDeadline));
   REQUIRE(client.set_data_endpoint(data.at));
-  for (int round = 0; round < 2; ++round) {
+  const auto dials = [&] {
     REQUIRE(client.recv(2 * kFirstRedial + Millis{100}));
-    CHECK_FALSE(data.accept(Millis{0}));
-    Bytes frame = "hello";
-    REQUIRE(client.send(Lane::kData, frame, kDeadline));
-    const auto connection = data.accept();
-    REQUIRE(connection);
-    if (round == 0) REQUIRE(client.recv(Millis{1'000}));  // The lane becomes idle.
+    return static_cast<bool>(data.accept(Millis{0}));
+  };
+  CHECK_FALSE(dials());
+  Bytes frame = "first";
+  REQUIRE(client.send(Lane::kData, frame, kDeadline));
+  {
+    const auto unanswered = data.accept();
+    REQUIRE(client.recv(Millis{1'000}));  // The lane becomes idle, but its frame is still queued.
   }
+  REQUIRE(client.recv(Millis{50}));
+  REQUIRE(receives(data.accept(), "first"));
+  // libzmq may redial once before the client has seen the end of the connection.
+  if (dials()) CHECK_FALSE(dials());
+  frame = "second";
+  REQUIRE(client.send(Lane::kData, frame, kDeadline));
+  CHECK(receives(data.accept(), "second"));
+}
+
+TEST_CASE("a client with a credential is told that the handshake of its data lane has failed") {
+  Station node(1, secured(1));
+  const RawListener data;
+  auto client = std::move(ClientChannel::open(node.address(), {}, secured(2)).value());
+  REQUIRE(turn_all({&node}, [&] { return client.connect(kDeadline).has_value(); }));
+  REQUIRE(client.set_data_endpoint(data.at));
+  Bytes frame = "lost";
+  REQUIRE(client.send(Lane::kData, frame, kDeadline));
+  REQUIRE(data.accept());
+  CHECK(turn_all({}, [&] { return !client.recv(Millis{10}); }));
+}
+
+TEST_CASE("a client that resumes dialling follows its node's name, or keeps the last address") {
+  const bool moves = GENERATE(true, false);
+  const ReservedPort reserved;
+  std::optional<Transport> node(open_node(1, reserved.port));
+  const auto asked = std::make_shared<std::atomic<bool>>(false);
+  const auto look_up = [asked, moves](const std::string&) {
+    if (!asked->exchange(true)) return Names::Hosts{"127.0.0.1"};
+    return moves ? Names::Hosts{"127.0.0.2"} : Names::Hosts{};
+  };
+  auto client = std::move(ClientChannel::open({"some.host", reserved.port}, look_up).value());
+  REQUIRE(client.connect(kDeadline));
+  node.reset();
+  REQUIRE(turn_all({}, [&] { return !client.recv(Millis{10}); }));
+  client.stop_dialling();
+  const auto next = Transport::open(
+      {.node = node_id(1), .listen = {moves ? "127.0.0.2" : "127.0.0.1", reserved.port}});
+  REQUIRE(next);
+  client.redial();
+  CHECK(client.connect(kDeadline));
 }
 
 TEST_CASE("a flood of idle connections is cut back, and members still get through") {
