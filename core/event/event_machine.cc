@@ -324,10 +324,14 @@ void EventMachine::cancel_removal(const NodeId& node) {
   std::erase_if(leaving_, [&](const auto& one) { return one.first == node; });
 }
 
+// The receiving end of a lane goes only if remove_leaving_member() has just been called. A node that was
+// taken for dead may return in the same life, and its next events then belong to the old session.
 void EventMachine::forget_member(const NodeId& node, MonoTime now) {
+  const bool has_left =
+      std::ranges::any_of(leaving_, [&](const auto& one) { return one.first == node; });
   remove_member(node, now);
   sender_.forget_member(node);
-  intake_.forget_member(node);
+  if (has_left) intake_.forget_member(node);
 }
 
 void EventMachine::receive(const NodeId& from, Incarnation life, BytesView message,

@@ -19,9 +19,10 @@ bool ByteWindowReceiver::hear(Incarnation life) {
 }
 
 bool ByteWindowReceiver::on_frame(Incarnation life, const wire::LaneHead& head) {
-  if (!hear(life)) return false;
-  if (head.session != session_) {
-    due_ = true;
+  const bool current_life = hear(life);
+  if (!current_life || head.session != session_) {
+    lost_ += head.size;
+    due_ |= current_life;
     return false;
   }
   if (head.offset < passed_) return false;  // given up as lost already

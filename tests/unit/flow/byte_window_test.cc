@@ -217,9 +217,12 @@ TEST_CASE("a new life of either end begins a session") {
   REQUIRE(state);
   CHECK(state->limit == 100);
   CHECK(state->released == 0);
+  CHECK_FALSE(lane.receiver.on_frame(3, lane.sender.use(20)));
+  CHECK(lane.receiver.lost() == 20);
 
   ByteWindowReceiver restarted(8, 100);
   CHECK_FALSE(restarted.on_frame(4, reborn.use(10)));
+  CHECK(restarted.lost() == 10);
   state = restarted.collect(at(4));
   REQUIRE(state);
   CHECK(reborn.on_state(*state, at(4)));

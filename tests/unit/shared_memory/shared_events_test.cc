@@ -255,11 +255,20 @@ TEST_CASE("a forgotten node leaves no lane behind, and gets events again if it r
   CHECK(lanes() == (by_publisher ? 0 : 1));
   world.stations[1]->advertised = false;
   world.settle();
-  if (!by_publisher) world.publish("lost with the session");
-  world.live(Millis{100});
+  const Seen payloads{"a", Bytes(kSmallest, 'b')};
+  for (const auto& payload : payloads) world.publish(payload);
+  world.settle();
+  CHECK(world.received(1, payloads));
+}
+
+TEST_CASE("the session of a publisher that has left is forgotten, and later frames count as lost") {
+  SharingWorld world;
+  world[1].remove_leaving_member(world.stations[0]->id);
+  world[1].forget_member(world.stations[0]->id);
   world.publish("a");
   world.settle();
-  CHECK(world.received(1, {"a"}));
+  CHECK(world.received(1, {}));
+  CHECK(world.metric(1, "event_lost_bytes_total") > 0);
 }
 
 // The undefined-behaviour sanitizer needs a free descriptor for some of its checks.
