@@ -12,6 +12,8 @@ namespace {
 using Part = LineName::Part;
 constexpr std::size_t kPageBytes = 1 << 20;
 constexpr std::size_t kNameAt = 18, kBehindName = 10;  // in a key
+// The DEAD rows above kAdoptedRows. Release 0.3 would erase them from Part::kDead.
+constexpr auto kAdoptedPart = static_cast<Part>('e');
 
 // Calls use(number, value) for the rows of one part, while it says true.
 Result<void> walk_part(const Snapshot& store, const LineName& line, Part part, Number first,
@@ -43,11 +45,6 @@ Result<void> rebuild_head(const Snapshot& store, FoundLine& line) {
   std::optional<Number> first;
   for (const Part part : {Part::kLife, Part::kChunk, Part::kDead, Part::kSent}) {
     auto walked = walk_part(store, line.name, part, 1, [&](Number number, BytesView value) {
-      if (part == Part::kDead && number > kAdoptedRows) {
-        head.stream.adopted = number - kAdoptedRows;
-        ++head.counts.dead;
-        return true;
-      }
       head.tail = std::max(head.tail, number);
       if (part == Part::kChunk) {
         if (!first) first = read_chunk(number, value).value_or(Chunk{number}).first;
@@ -64,6 +61,17 @@ Result<void> rebuild_head(const Snapshot& store, FoundLine& line) {
   return {};
 }
 
+// A head that release 0.3 has written lacks `adopted`, but still counts the rows as DEAD.
+Result<void> find_adopted_rows(const Snapshot& store, FoundLine& line) {
+  Head& head = line.head;
+  const Number first = kAdoptedRows + std::min(head.stream.adopted, kLastNumber) + 1;
+  return walk_part(store, line.name, kAdoptedPart, first, [&](Number number, BytesView) {
+    head.stream.adopted = number - kAdoptedRows;
+    if (line.rebuilt) ++head.counts.dead;
+    return true;
+  });
+}
+
 Result<void> read_line(const Snapshot& store, FoundLine& line, WriteBatch& mend) {
   const LineName& name = line.name;
   const auto head = store.get(name.key(Part::kHead));
@@ -75,12 +83,11 @@ Result<void> read_line(const Snapshot& store, FoundLine& line, WriteBatch& mend)
                  "the delivery state of a destination is damaged");
     if (auto rebuilt = rebuild_head(store, line); !rebuilt) return rebuilt;
   }
+  if (auto found = find_adopted_rows(store, line); !found) return found;
   for (const Part part : {Part::kChunk, Part::kDead, Part::kSent}) {
     const auto last = part == Part::kChunk ? line.head.tail : line.head.done;
     auto swept = walk_part(store, name, part, last + 1, [&](Number number, BytesView) {
-      const bool is_adopted = part == Part::kDead && number > kAdoptedRows &&
-                              number <= kAdoptedRows + line.head.stream.adopted;
-      if (!is_adopted) mend.erase(name.key(part, number));
+      mend.erase(name.key(part, number));
       return true;
     });
     if (!swept) return swept;
@@ -106,6 +113,7 @@ Bytes LineName::prefix() const {
 }
 
 Bytes LineName::key(Part part, Number number) const {
+  if (part == Part::kDead && number > kAdoptedRows) part = kAdoptedPart;
   Bytes bytes = prefix();
   bytes.append(1 + sizeof number, static_cast<char>(part));
   store_big_endian(&bytes[bytes.size() - sizeof number], number);
@@ -180,9 +188,10 @@ Result<Page> read_page(const Snapshot& store, const LineName& line, RowState sta
     if (read >= kPageBytes) page.next = number;
     return page.next == 0;
   };
-  return walk_part(store, line, shelf_of(state), after + 1, take).map([&] {
-    return std::move(page);
-  });
+  auto walked = walk_part(store, line, shelf_of(state), after + 1, take);
+  if (walked && state == RowState::kDead && page.next == 0 && last > kAdoptedRows)
+    walked = walk_part(store, line, kAdoptedPart, after + 1, take);
+  return walked.map([&] { return std::move(page); });
 }
 
 Result<std::vector<FoundLine>> find_lines(const Snapshot& store, WriteBatch& mend) {

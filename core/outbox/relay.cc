@@ -114,6 +114,10 @@ void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& 
                              std::optional<DurableRecord> record) {
   const bool own = node == config_.self;
   if (!record) {
+    // The registration may return with the same generation, without the events of the meantime.
+    for (const auto& [to, stream] : streams_) {
+      if (to.second == name && stream->head().stream.namesake == node) stream->share_with(turn, {});
+    }
     if (!registrations_.remove(node, name)) return;
     streams_.at({node, name})->drop(turn);
     if (!own) return;

@@ -20,13 +20,17 @@ struct Relay::Forward {
     const Head::OfStream& source = from->head().stream;
     const Number shared_after =
         source.namesake == to->name().node ? source.shared_after : kLastNumber;
+    Number last_seen = last_gone();
+    bool has_gap = false;  // A page leaves out the rows that are missing or damaged.
     for (Shelved& one : page.rows) {
       if (one.number <= last_gone() || one.number > end) continue;
+      has_gap |= one.number != std::exchange(last_seen, one.number) + 1;
       if (one.number > shared_after && !EventRow::is_again(one.row)) continue;
       EventRow::set(one.row, EventRow::kChosen, false);  // The new receiver applies its own filter.
       to->append(turn, one.row);
       ++count;
     }
+    if (has_gap || last_seen < end) turn.found_damage();
     to->restart_sharing(turn);
     if (end > last_gone()) from->part_with(turn, end);
   }
@@ -76,16 +80,21 @@ Result<void> Relay::check_forward(const Stream& from, const Stream& to) const {
                 "events can be forwarded only to a registration at another node that has the same "
                 "name and the same topic");
   }
+  // Only this stream holds events that were published with `local`, which must stay at their node.
+  if (from.name().node == config_.self) {
+    return fail(Code::kInvalid,
+                "node " + config_.name + " cannot forward the events of its own registration");
+  }
   if (!conditions_.room)
     return fail(Code::kFull, "the disk of node " + config_.name + " is full; free some space");
   if (&from == moving_) {
     return fail(Code::kInUse,
                 "the events are moving to a replica set; forward them at the set afterwards");
   }
-  if (!from.why().empty()) return {};
+  if (from.head().paused || !there_.contains(from.name().node)) return {};
   return fail(Code::kInUse, "node " + old->record.node_name +
-                                " is online and receives its events; to forward them "
-                                "nevertheless, pause its stream first");
+                                " is online; to forward its events nevertheless, pause its "
+                                "stream first");
 }
 
 void Relay::forward(Turn& turn, const call::ChangeOutbox& call, Line::Counted done) {

@@ -19,16 +19,19 @@ TEST_CASE("Schedules have the bytes of the specification") {
   const ScheduleDefinition what{{"@daily"},       "UTC",     "x",      CatchUp::kAll,
                                 Overlap::kCancel, Millis{5}, micros(6)};
   const Declarer by{DeclaredBy::kFile, "f", kOne, "n", "h"};
-  same("call_change_schedule",
-       test::encoded(5, call::ChangeSchedule{call::ChangeSchedule::How::kRun,
-                                             "s",
-                                             ChangeId::from_raw(kJob.raw()),
-                                             by,
-                                             what,
-                                             {9},
-                                             kTwo,
-                                             micros(7),
-                                             true}));
+  call::ChangeSchedule change{call::ChangeSchedule::How::kRun,
+                              "s",
+                              ChangeId::from_raw(kJob.raw()),
+                              by,
+                              what,
+                              {9},
+                              kTwo,
+                              micros(7),
+                              true};
+  same("call_change_schedule", test::encoded(5, change));
+  change.how = call::ChangeSchedule::How::kMove;
+  change.to = kOne;
+  same("call_move_schedule", test::encoded(5, change));
   same("call_view_schedules", test::encoded(5, call::ViewSchedules{"s", true}));
   same("schedule_body", call::to_bytes(schedule::Record{
                             what, by, kTwo, "t", 8, micros(7), true, {{by, micros(9), true}}}));

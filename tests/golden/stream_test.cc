@@ -50,6 +50,8 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
   same("call_view_outbox_at", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9, kOne});
   same("call_change_outbox_at",
        call::ChangeOutbox{false, call::ChangeOutbox::How::kDiscard, "b", {}, kOne, 7});
+  same("call_forward_outbox",
+       call::ChangeOutbox{false, call::ChangeOutbox::How::kForward, "b", {}, kOne, 0, "c"});
 }
 
 }  // namespace headrace::wire

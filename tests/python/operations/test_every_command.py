@@ -121,6 +121,7 @@ ROWS = [
     Row("schedule suspend", "$new", SCHEDULE, before=ADD_SCHEDULE),
     Row("schedule resume", "nightly", SCHEDULE),
     Row("schedule run", "$new", "id event skipped", before=ADD_SCHEDULE),
+    Row("schedule move", "$new birch", SCHEDULE, before=ADD_SCHEDULE),
     Row("schedule remove", "$new", "removed", before=ADD_SCHEDULE),
     Row("worker", f"tasks:app --processes 1 {LISTEN}", "name id data listen tasks",
         until="tasks", wide=True),
@@ -174,6 +175,8 @@ ALL_ROWS += [
     Row("replicas dissolve", "main --heir solo --yes", ""),
     Row("store salvage", "replica.kept-1", ""),  # In replicas/test_replica_salvage.py.
 ]
+# This needs a lost receiver. replicas/test_replica_routing.py checks its output.
+ALL_ROWS.append(Row("outbox forward", "billing@anvil billing@birch", ""))
 KEY_COMMANDS = {"pair", "keygen", "keys", "revoke"}
 # These take --node, but a missing node is not an immediate error for them.
 PATIENT_COMMANDS = {"status", "store backup", "worker", "revoke"}

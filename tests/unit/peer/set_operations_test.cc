@@ -53,6 +53,26 @@ void store_dead_events(TestPeer& at, const TestPeer& reader) {
   REQUIRE(at.store.write(rows, true));
 }
 
+// Does to the stream to `reader` what release 0.3 does as a primary.
+void open_as_release_0_3(TestPeer& at, const TestPeer& reader) {
+  using Part = outbox::LineName::Part;
+  const outbox::LineName name{outbox::LineName::Kind::kStream, reader.id(), "audit"};
+  const auto store = at.store.snapshot().value();
+  outbox::Head head;
+  const Bytes sealed = store->get(name.key(Part::kHead)).value().value();
+  REQUIRE(call::from_bytes(outbox::unsealed(sealed), head));
+  head.stream = {.acked = head.stream.acked};
+  WriteBatch rows;
+  outbox::put_row(rows, name.key(Part::kHead), head);
+  const Bytes dead = name.prefix() + static_cast<char>(Part::kDead);
+  const auto erase = [&](BytesView rest, BytesView) {
+    rows.erase(dead + Bytes(rest));
+    return true;
+  };
+  REQUIRE(outbox::walk(*store, dead, name.key(Part::kDead, head.done + 1), erase));
+  REQUIRE(at.store.write(rows, true));
+}
+
 }  // namespace
 
 TEST_CASE("A replacement gets each waiting event once and in order, also across a restart") {
@@ -106,6 +126,44 @@ TEST_CASE("An event that reached the set after its replacement receiver is forwa
   CHECK(stored_events(w, next, "audit/inbox") == EventNumbers{1});
 }
 
+TEST_CASE("A replacement that was spent and is declared again gets the events of the meantime") {
+  SetWorld w;
+  lose_reader(w, audit_reader(w));
+  auto& next = w.node(true);
+  const call::Declare once{"audit", {.wanted = {.topic = "news", .count = 1}}};
+  w.call_at(next, once).value();
+  for (std::uint64_t n = 1; n <= 2; ++n) {
+    w.advance(Millis{3000});
+    w.call_at(w.host, durable_publish(false, n)).value();
+  }
+  w.call_at(next, call::Declare{"audit", {.wanted = {.topic = "news"}}}).value();
+  w.advance(Millis{3000});
+  w.call_at(w.host, audit_forward("node-3", "node-4")).value();
+  w.advance(Millis{1000});
+  CHECK(std::ranges::count(stored_events(w, next, "audit/inbox"), 2U) == 1);
+}
+
+TEST_CASE("The commit that forwards past a missing event reports the damage") {
+  SetWorld w;
+  auto& old = audit_reader(w);
+  lose_reader(w, old);
+  for (std::uint64_t n = 1; n <= 3; ++n) w.call_at(w.host, durable_publish(false, n)).value();
+  audit_reader(w);
+  const outbox::LineName name{outbox::LineName::Kind::kStream, old.id(), "audit"};
+  const bool is_damaged = GENERATE(false, true);
+  WriteBatch damage;
+  if (is_damaged) damage.erase(name.key(outbox::LineName::Part::kChunk, 2));
+  REQUIRE(w.host.store.write(damage, true));
+  w.host.reads_stand_still = true;
+  w.begin(w.host, audit_forward("node-3", "node-4"));
+  w.settle();
+  const auto rows = w.host.store.snapshot().value();
+  for (auto& read : std::exchange(w.host.reads, {})) w.host.peer->on_read(w.now, read.task(*rows));
+  const auto output = w.host.peer->end_turn(w.now);
+  REQUIRE(SetWorld::destination(w.host, "audit@node-3").pending == 0);
+  CHECK(std::ranges::any_of(output.commits, &Commit::damage) == is_damaged);
+}
+
 TEST_CASE("Events are not forwarded from a working receiver, or to an unlike registration") {
   SetWorld w;
   auto& old = audit_reader(w);
@@ -114,6 +172,10 @@ TEST_CASE("Events are not forwarded from a working receiver, or to an unlike reg
   const auto code = [&](TestPeer& at, const call::ChangeOutbox& call) {
     return w.call_at(at, call).error().code;
   };
+  CHECK(code(w.host, audit_forward("node-3", "node-4")) == Code::kInUse);
+  w.call_at(old, call::ChangeOutbox{.how = Outbox::kPause, .destination = "audit"}).value();
+  CHECK(code(old, audit_forward("node-3", "node-4")) == Code::kInvalid);
+  w.call_at(w.host, call::ChangeOutbox{.how = Outbox::kStop}).value();
   CHECK(code(w.host, audit_forward("node-3", "node-4")) == Code::kInUse);
   lose_reader(w, old);
   CHECK(code(w.host, audit_forward("node-3", "node-5")) == Code::kInvalid);
@@ -145,6 +207,7 @@ TEST_CASE("The DEAD events of a host's stream move to the set once, and can be r
   CHECK(stored_events(w, w.host, "audit", RowState::kDead).empty());
 
   w.call_at(w.host, durable_publish(false, 3)).value();
+  if (GENERATE(false, true)) open_as_release_0_3(*w.set, reader);
   w.fail_over();
   w.advance(Millis{3000});
   CHECK(stored_events(w, *w.set, "audit", RowState::kDead) == EventNumbers{1, 2});
