@@ -263,7 +263,9 @@ int run_replicas_remove(const Arguments& arguments) {
       "replicas remove", "NAME NODE [OPTION...]",
       "Remove the host NODE from the replica set NAME. NODE may be offline. The set keeps all its "
       "jobs, and NODE uses its own store again. The command refuses if the remaining hosts that "
-      "are online and intact would not be a majority.");
+      "are online would not be a majority. If NODE is online and intact, damaged hosts do not "
+      "count for that majority. Do not remove an intact host that is only briefly offline while "
+      "another host is damaged.");
   options.positional("name");
   options.positional("host");
   options.add()("force",

@@ -89,7 +89,9 @@ Result<void> KeptReplica::copy_from(const std::filesystem::path& directory) {
   });
   if (!repaired) return fail(repaired.error());
   summary_.superseded = hosting::was_superseded(directory);
-  summary_.damaged = !repaired->before.sound();
+  // The damage that the set's node has met may pass every checksum.
+  summary_.damaged =
+      !repaired->before.sound() || std::filesystem::exists(directory / "damaged-row", ignored);
   LevelDbOptions options;
   options.reserve = options.ballast = 0;
   auto store = LevelDbStore::open(copy, std::move(options));

@@ -86,6 +86,7 @@ Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& d
   if (!*there) return std::nullopt;
   const auto place = from.place();
   const auto damage = from.damage();
+  const auto damaged_row = from.damaged_row();
   const auto made = back_up(from.replica(), to.replica(), leave_replica_rows);
   if (from.place() != place)
     return fail(Code::kStore, "the host replaced its replica during the backup; try again");
@@ -94,11 +95,15 @@ Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& d
                 .value_or("")
                 .empty();
   };
-  if (!made && (damage || has_damaged_files())) {
+  if (!made && (damage || damaged_row || has_damaged_files())) {
     print_warning("the copy lacks the replica, which is damaged; back up another host of the set");
     return std::nullopt;
   }
   if (!made) return fail(Code::kStore, "cannot copy the replica: " + made.error().message);
+  if (damaged_row) {
+    print_warning("the replica in the copy is damaged; back up another host of the set");
+    if (auto marked = to.mark_damaged_row(*damaged_row); !marked) return fail(marked.error());
+  }
   return (damage ? to.mark_damaged(*damage) : Result<void>()).map([&] {
     return std::optional(*made);
   });
@@ -134,6 +139,8 @@ Result<std::optional<Survey>> survey_replica(const std::filesystem::path& data) 
   }
   if (const auto why = directory.damage())
     found->files.notes.push_back("its host does not use it: " + *why);
+  if (const auto why = directory.damaged_row())
+    found->files.damage.push_back("the set's node has met damage in it: " + *why);
   return std::move(*found);
 }
 

@@ -66,7 +66,8 @@ struct SalvageReport {
 
 class JobSalvage final {
  public:
-  JobSalvage(CallTarget& target, SalvagedIds& done) : target_(target), done_(done) {}
+  JobSalvage(CallTarget& target, SalvagedIds& done, bool is_same_set)
+      : target_(target), done_(done), is_same_set_(is_same_set) {}
 
   Result<SalvageReport> run(KeptReplica& kept) && {
     for (const auto number : kept.unfinished()) {
@@ -75,7 +76,7 @@ class JobSalvage final {
         ++report_.earlier;
       } else if (!found.damage.empty()) {
         report_.failed.push_back({found.job.id, found.damage});
-      } else if (auto taken = take(std::move(found)); !taken) {
+      } else if (auto taken = take(std::move(found), number); !taken) {
         return fail(taken.error());
       }
     }
@@ -94,18 +95,28 @@ class JobSalvage final {
 
   // The set's node counts its IDs up. After a rollback or a recovery, it may have given the same ID
   // to another job, or may still do so. So such an ID stays only if the set has this very job.
-  Result<void> choose_id(Found& found) {
+  Result<void> choose_id(Found& found, std::uint64_t number) {
     if (!found.generated_at || !found.job.id) return {};
-    const auto known = ask(target_, call::GetJob{*found.job.id}, kSalvageAnswersWithin);
-    if (!known && known.error().code != Code::kNotFound) return fail(known.error());
-    if (known && known->added == *found.generated_at) return {};
+    // GetJob would go on to the other owners, and fail if one of them is offline.
+    call::FindJobs same{.query = {JobQuery::Detail::kBrief}};
+    same.filter.limit = 1;
+    same.filter.id_part = found.job.id->hex();
+    same.filter.since = *found.generated_at;
+    same.filter.until = *found.generated_at + Micros{1};
+    if (is_same_set_) {  // The job has the same number there, which saves a search of all jobs.
+      same.query.above = number - 1;
+      same.query.below = number + 1;
+    }
+    const auto known = ask(target_, std::move(same), kSalvageAnswersWithin);
+    if (!known) return fail(known.error());
+    if (!known->jobs.empty()) return {};
     report_.new_ids.push_back({found.job.id, "its new ID is " + spare_id(found).hex()});
     found.job.id = spare_id(found);
     return {};
   }
 
-  Result<void> take(Found found) {
-    if (auto chosen = choose_id(found); !chosen) return chosen;
+  Result<void> take(Found found, std::uint64_t number) {
+    if (auto chosen = choose_id(found, number); !chosen) return chosen;
     const NewJob& job = found.job;
     const auto bytes =
         job.topic.size() + job.params.size() + job.payload.size() + job.extras->bytes();
@@ -167,6 +178,7 @@ class JobSalvage final {
 
   CallTarget& target_;
   SalvagedIds& done_;
+  bool is_same_set_;
   std::vector<Found> batch_;
   std::size_t bytes_ = 0;
   std::map<std::string, std::string> refusals_;  // By queue.
@@ -249,7 +261,6 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
   if (kept.durable_events > 0)
     std::cout << "Waiting durable events, which cannot be added: " << kept.durable_events << '\n';
   if (kept.lost > 0) std::cout << "Jobs that are too damaged to be read: " << kept.lost << '\n';
-  if (kept.damaged) std::cout << "The replica is damaged, so further jobs may be lost.\n";
 }
 
 }  // namespace
@@ -266,7 +277,8 @@ int run_store_salvage(const Arguments& arguments) {
       "IDs, unless the set may use such an ID again. Their "
       "attempts and checkpoints start again. In a full queue with drop_oldest, they push newer "
       "jobs out. Finished jobs and durable events are not added. You can repeat "
-      "the command, which adds no job twice. The exit code is 1 if a job could not be added.");
+      "the command, which adds no job twice. The exit code is 1 if a job could not be added, or "
+      "if the replica is damaged.");
   options.positional("dir");
   options.add()("any-owner",
                 "Add the jobs wherever the node in --node stores jobs, for example because the set "
@@ -284,17 +296,24 @@ int run_store_salvage(const Arguments& arguments) {
   const auto kept = KeptReplica::open(directory);
   if (!kept) return ended(options, kept.error());
   const KeptReplica::Summary& summary = (*kept)->summary();
-  if (!options.has("any-owner")) client = reach_recovered_set(options, std::move(*client), summary);
+  const bool is_same_set = !options.has("any-owner");
+  if (is_same_set) client = reach_recovered_set(options, std::move(*client), summary);
   if (!client) return failure(client.error());
   auto done = SalvagedIds::open(directory / "salvaged-jobs");
   if (!done) return failure(done.error());
-  const auto report = JobSalvage(*client::connection_of(*client), *done).run(**kept);
+  const auto report = JobSalvage(*client::connection_of(*client), *done, is_same_set).run(**kept);
   if (!report) {
     return failure({report.error().code,
                     report.error().message + "; repeat the command to add the remaining jobs"});
   }
   print_salvage(options, summary, *report);
-  if (!report->failed.empty() || summary.lost > 0) return kFailure;
+  if (summary.damaged) {
+    print_warning(
+        "the replica is damaged, so further jobs may be lost without a trace; to end the "
+        "warning of `headrace status`, delete " +
+        (directory / "unsalvaged").string());
+  }
+  if (!report->failed.empty() || summary.lost > 0 || summary.damaged) return kFailure;
   const auto cleared = hosting::mark_salvaged(directory);
   return cleared ? kDone : failure(cleared.error());
 }

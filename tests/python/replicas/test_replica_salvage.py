@@ -115,6 +115,8 @@ def test_a_job_whose_id_the_set_has_given_out_again_is_added_under_a_new_id(tmp_
         shutil.copytree(tmp_path / "snapshot", database, dirs_exist_ok=True)
         host.start()
         assert add_with_generated_id(site, "report") == denied
+        site.start("offline")
+        site["offline"].kill()
 
         [renamed] = site.json("store", "salvage", "kept")["new_ids"]
         assert renamed["id"] == denied
@@ -142,6 +144,12 @@ def test_salvage_fails_for_unreadable_jobs_and_for_the_files_of_another_user(tmp
         kept = shutil.copytree(host.data / "replica", tmp_path / "kept")
         host.start()
         (kept / "unsalvaged").touch()
+        traceless = shutil.copytree(kept, tmp_path / "traceless")
+        (traceless / "db/CURRENT").write_text("damaged")
+        report = site.json("store", "salvage", traceless, "--any-owner", code=1)
+        assert (report["damaged"], report["lost"], report["failed"]) == (True, 0, [])
+        assert (traceless / "unsalvaged").exists()
+
         for table in (kept / "db").glob("*.ldb"):
             table.write_bytes(table.read_bytes().replace(texts[30][2_000:2_016], bytes(16)))
         assert site.json("store", "salvage", kept, "--any-owner", code=1)["lost"] > 0

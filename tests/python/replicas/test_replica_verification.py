@@ -79,6 +79,10 @@ def test_a_primary_that_meets_damage_does_not_cost_the_quorum(tmp_path):
         # The host remembers the damage, even if no verification finds it again.
         site["b"].stop()
         table.write_bytes(intact)
+        assert "has met damage" in site.run("store", "check", "b", code=1).stdout
+        backup = site.run("store", "backup", "copy", "--data", "b")
+        assert "the replica in the copy is damaged" in backup.stderr
+        assert "has met damage" in site.run("store", "check", "copy", code=1).stdout
         site["b"].start()
         site["b"].process.wait_for_log("replica.damaged", timeout=DEADLINE)
         site.wait(lambda info: info["primary"] == "a" and "damaged" in trouble_of(info, "b"))
