@@ -579,7 +579,7 @@ void EventSender::on_period(MonoTime now) {
   for (const auto& [node, lane] : lanes_) {
     if (!needs_period(*lane)) continue;
     lane->window.on_period();
-    lane->tell = lane->dropped != lane->told;
+    lane->tell |= lane->dropped != lane->told;  // An offer of the pool may be waiting.
     set_due(*lane);
     beat_ = true;
   }

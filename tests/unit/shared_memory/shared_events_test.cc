@@ -62,6 +62,19 @@ TEST_CASE("payloads from the threshold to the limit are shared, and other nodes 
   CHECK(world.metric(0, "event_backlog_bytes") == 0);
 }
 
+TEST_CASE("the pool is offered although a timer fires before the offer has left") {
+  World world(2, false, 2);
+  REQUIRE(world[1].add_registration({"*"}, [](const Event&) {}));
+  world.settle();
+  const Bytes payload(kSmallest, 'a');
+  REQUIRE(world[0].publish("a", {}, payload, kNone));
+  world.pass(Millis{250});
+  world.settle();
+  REQUIRE(world[0].publish("a", {}, payload, kNone));
+  world.settle();
+  CHECK(test::metric(world[1], "events_shared_total") == 1);
+}
+
 TEST_CASE("shared payloads fill the window by their real size") {
   SharingWorld world;
   constexpr std::size_t kSize = 128 << 10;
