@@ -212,7 +212,8 @@ def full_disk(folder):
         with headrace.Node(join=[owner.endpoint], owner=owner.endpoint) as node:
             node.wait_ready(20)
             added, why = fill(node, os.urandom(60_000), 2000)
-            free = shutil.disk_usage(disk).free >> 20
+            # A compaction may have begun since then, and takes several MiB for a moment.
+            free = int(owner.stderr.wait_for_match(r"is full \((\d+) MiB")[1])
             say(f"full after {len(added)} jobs of 60 kB, with {free} MiB free: {why}")
             assert "disk" in why and owner.name in why, why
             assert free >= 8, "it was noticed too late"
