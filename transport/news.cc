@@ -28,7 +28,7 @@ void News::note_once(LogCode code, std::string text) {
 }
 
 void News::note_shortage() {
-  note_once(LogCode::warning("network.out_of_descriptors"),
+  note_once(LogCode::warning("network.accept_failed"),
             "out of file descriptors: this node cannot take new connections; raise the limit of "
             "open files (ulimit -n), which is " +
                 std::to_string(file_limit()));

@@ -6,6 +6,7 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/instances.h"
 #include "bindings/python/node.h"
 #include "nodes/daemon/monitor.h"
 #include "nodes/daemon/service_manager.h"
@@ -58,6 +59,13 @@ class WorkerService final {
 };
 
 }  // namespace
+}  // namespace headrace::python
+
+template <>
+class pybind11::detail::type_caster<headrace::python::WorkerService>
+    : public headrace::python::CheckedCaster<headrace::python::WorkerService> {};
+
+namespace headrace::python {
 
 void bind_worker_service(py::module_& module) {
   py::class_<WorkerService>(module, "_Service")

@@ -208,8 +208,7 @@ TEST_CASE("a node that has no descriptor to accept or check a connection says so
   const rlim_t left = GENERATE(0U, 1U);
   const FileLimit lowered(lowest_free_descriptor() + left);
   REQUIRE(::connect(dialler.get(), address.get(), address.size) == 0);
-  CHECK(turn_all({&node},
-                 [&] { return node.has_logged("network.out_of_descriptors", "ulimit -n"); }));
+  CHECK(turn_all({&node}, [&] { return node.has_logged("network.accept_failed", "ulimit -n"); }));
 }
 #endif
 
