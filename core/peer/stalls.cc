@@ -15,8 +15,8 @@ std::string counted(std::uint64_t count, const std::string& noun) {
 
 std::string first_sentence(const call::WaitingWork& work, const std::string& node) {
   const std::string age = format_age(work.age);
-  const std::string queue = "Queue " + work.subject + " has made no progress at " + node + " for " +
-                            age + ", with " + counted(work.count, "unfinished job");
+  std::string queue = "Queue " + work.subject + " has made no progress at " + node + " for " + age +
+                      ", with " + counted(work.count, "unfinished job");
   switch (work.cause) {
     case Cause::kUnfinishedWrite:
       return "The store of " + node + " has not finished a write for " + age;

@@ -5,7 +5,7 @@
 namespace headrace {
 namespace {
 
-using Outbox = call::ChangeOutbox::How;
+using OutboxChange = call::ChangeOutbox::How;
 using EventNumbers = std::vector<std::uint64_t>;
 
 TestPeer& audit_reader(SetWorld& w, const std::string& topic = "news") {
@@ -34,7 +34,7 @@ EventNumbers stored_events(SetWorld& w, TestPeer& at, const std::string& destina
 }
 
 call::ChangeOutbox audit_forward(const std::string& from, const std::string& to) {
-  return {.how = Outbox::kForward, .destination = "audit@" + from, .to = "audit@" + to};
+  return {.how = OutboxChange::kForward, .destination = "audit@" + from, .to = "audit@" + to};
 }
 
 // Gives a stopped node's stream to `reader` the DEAD events 1 and 2, as two refusals would have.
@@ -173,9 +173,9 @@ TEST_CASE("Events are not forwarded from a working receiver, or to an unlike reg
     return w.call_at(at, call).error().code;
   };
   CHECK(code(w.host, audit_forward("node-3", "node-4")) == Code::kInUse);
-  w.call_at(old, call::ChangeOutbox{.how = Outbox::kPause, .destination = "audit"}).value();
+  w.call_at(old, call::ChangeOutbox{.how = OutboxChange::kPause, .destination = "audit"}).value();
   CHECK(code(old, audit_forward("node-3", "node-4")) == Code::kInvalid);
-  w.call_at(w.host, call::ChangeOutbox{.how = Outbox::kStop}).value();
+  w.call_at(w.host, call::ChangeOutbox{.how = OutboxChange::kStop}).value();
   CHECK(code(w.host, audit_forward("node-3", "node-4")) == Code::kInUse);
   lose_reader(w, old);
   CHECK(code(w.host, audit_forward("node-3", "node-5")) == Code::kInvalid);
@@ -199,7 +199,7 @@ TEST_CASE("The DEAD events of a host's stream move to the set once, and can be r
   w.advance(Millis{1000});
   if (GENERATE(false, true)) w.start_again(w.host);
   CHECK(w.report(w.host).moving == 2);
-  w.call_at(w.host, call::ChangeOutbox{.how = Outbox::kDiscard}).value();
+  w.call_at(w.host, call::ChangeOutbox{.how = OutboxChange::kDiscard}).value();
   CHECK(SetWorld::destination(w.host, "audit").dead == 2);  // They are under way.
   w.loses = {};
   REQUIRE(w.until([&] { return w.report(w.host).moving == 0; }));
@@ -211,7 +211,7 @@ TEST_CASE("The DEAD events of a host's stream move to the set once, and can be r
   w.fail_over();
   w.advance(Millis{3000});
   CHECK(stored_events(w, *w.set, "audit", RowState::kDead) == EventNumbers{1, 2});
-  w.call_at(*w.set, call::ChangeOutbox{.how = Outbox::kRetry}).value();
+  w.call_at(*w.set, call::ChangeOutbox{.how = OutboxChange::kRetry}).value();
   w.advance(Millis{1000});
   CHECK(stored_events(w, reader, "audit/inbox") == EventNumbers{3, 1, 2});
   CHECK(SetWorld::destination(*w.set, "audit").dead == 0);
