@@ -55,7 +55,7 @@ QueueInspector::FirstRuns QueueInspector::first_runs(const Queue& queue, WallTim
     const Job& job = *active.job;
     if (job.course->hand_backs > 0 || owner_.queues_.lane(job.lane).queue != &queue) continue;
     ++runs.count;
-    runs.one_is_long |= now - job.started.value_or(now) >= kLongRun;
+    runs.one_is_long |= now - job.dispatch->started >= kLongRun;
   }
   return runs;
 }
