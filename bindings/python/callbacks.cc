@@ -82,7 +82,8 @@ JobOutcome failed_now(const RunningJob& job) {
   const auto failure = describe(exception);
   log_failure(exception, job);
   try {
-    return failed(exception, failure);
+    const auto deciding = py::module_::import("headrace._outcome").attr("deciding")(exception);
+    return failed(deciding, failure);
   } catch (const std::exception& error) {  // a str() that raises, an `after` that is no duration
     PyErr_Clear();
     return JobOutcome::fail(failure.line + ": " + error.what(), {}, failure.traceback);

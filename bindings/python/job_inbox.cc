@@ -39,6 +39,7 @@ class JobArrivals final {
   struct Batch {
     std::vector<InboxJob> jobs;
     std::vector<InboxTicket> news;  // The attempts whose stop reason or RunNews has changed.
+    std::vector<int> ended;         // The tags of the consumers that have stopped and have no jobs.
   };
 
   JobArrivals() = default;
@@ -80,6 +81,22 @@ class JobArrivals final {
   bool closed_ = false;
 };
 
+// Belongs to a consumer's handler, which the node destroys after the consumer's last attempt.
+class ConsumerEnd final {
+ public:
+  ConsumerEnd(std::shared_ptr<JobArrivals> arrivals, int tag)
+      : arrivals_(std::move(arrivals)), tag_(tag) {}
+  ~ConsumerEnd() {
+    arrivals_->add([this](JobArrivals::Batch& batch) { batch.ended.push_back(tag_); });
+  }
+  ConsumerEnd(const ConsumerEnd&) = delete;
+  ConsumerEnd& operator=(const ConsumerEnd&) = delete;
+
+ private:
+  const std::shared_ptr<JobArrivals> arrivals_;
+  const int tag_;
+};
+
 // The Python object. The GIL guards it. Calls for an attempt that has finished have no effect.
 class JobInbox final {
  public:
@@ -99,12 +116,14 @@ class JobInbox final {
     auto batch = arrivals_->take_batch(false);
     py::list jobs;
     py::list news;
+    py::list ended;
     for (InboxJob& one : batch.jobs) {
       jobs.append(py::make_tuple(one.ticket, one.tag, to_running_job(one.job)));
       running_->emplace(one.ticket, std::move(one));
     }
     for (const InboxTicket ticket : batch.news) news.append(ticket);
-    return py::make_tuple(jobs, news);
+    for (const int tag : batch.ended) ended.append(tag);
+    return py::make_tuple(jobs, news, ended);
   }
 
   void succeed(InboxTicket ticket, const py::object& result) {
@@ -183,7 +202,8 @@ class pybind11::detail::type_caster<headrace::python::JobInbox>
 namespace headrace::python {
 
 std::function<JobOutcome(RunningJob&)> inbox_handler(py::handle inbox, int tag) {
-  return [arrivals = inbox.cast<JobInbox&>().arrivals(), tag](RunningJob& job) {
+  const auto& arrivals = inbox.cast<JobInbox&>().arrivals();
+  return [arrivals, tag, end = std::make_shared<ConsumerEnd>(arrivals, tag)](RunningJob& job) {
     const InboxTicket ticket = arrivals->next_ticket();
     const InboxJob one{ticket, tag, job.defer(), {}};
     // The loop ignores news that precedes the job, so an early stop is reported again below.

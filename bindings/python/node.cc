@@ -38,6 +38,7 @@ namespace {
 struct ConsumerObject {
   std::shared_ptr<OpenNode> node;
   Consumer handle;
+  std::weak_ptr<Kept> function{};  // Expires when a stopped consumer's last handler has returned.
 };
 
 std::vector<std::string> one_or_more_texts(const py::object& given, const char* what) {
@@ -118,13 +119,14 @@ std::string split_topics(const py::object& topics, ConsumerOptions& options) {
 py::object consume(const NodeObject& self, const py::object& topics, const py::object& function,
                    const Slots& slots) {
   auto& node = self.node->get();
-  auto handler = job_handler(self.node->keep(to_function(function, "fn", "job")));
+  const auto kept = self.node->keep(to_function(function, "fn", "job"));
+  auto handler = job_handler(kept);
   auto options = to_options(slots);
   auto text = split_topics(topics, options);
   const auto remember = replace_redefined(py::cast(&self), "stop", from_text(text), function);
   auto handle = take(node.consume(std::move(text), std::move(handler), options));
   handle.keep();
-  return remember(ConsumerObject{self.node, std::move(handle)});
+  return remember(ConsumerObject{self.node, std::move(handle), kept});
 }
 
 ConsumerObject consume_into(const NodeObject& self, const py::object& inbox, int tag,
@@ -239,6 +241,7 @@ void bind_handles(py::module_& module) {
             self.handle.stop();
             drop_kept();
           })
+      .def("_has_ended", [](const ConsumerObject& self) { return self.function.expired(); })
       .def("_interrupt", [](ConsumerObject& self) {
         self.node->get();
         self.handle.interrupt();

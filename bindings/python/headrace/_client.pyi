@@ -166,7 +166,7 @@ class Client:
 
     # The methods named `_..._later`, here and in Node, Jobs and JobHandle, never block. Each
     # returns a future, which a thread of Headrace settles. If too many calls are in progress, the
-    # method does nothing and returns None. Make the blocking call on a thread in that case.
+    # method does nothing and returns None. Try again later, or make the blocking call on a thread.
     # Cancelling the future of a request ends the request. The other futures cannot be cancelled.
     def _publish_later(
         self,

@@ -7,7 +7,7 @@ import sysconfig
 import traceback
 
 from . import _log
-from ._outcome import Cancel, GiveUp, HandBack, Retry
+from ._outcome import Cancel, GiveUp, HandBack, Retry, deciding, members
 
 _LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, "<frozen ")
 _PACKAGES = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
@@ -33,10 +33,11 @@ def describe(exception: BaseException, most: int) -> tuple[str, str]:
 
 def log(exception: BaseException, job: str, topic: str, attempt: int) -> None:
     """What the handler asked for itself is no news; all else is a warning."""
-    line = _clean(_line(exception, traceback.TracebackException.from_exception(exception)))
-    what = "was handed back" if isinstance(exception, HandBack) else "failed"
+    cause = deciding(exception)
+    line = _clean(_line(cause, traceback.TracebackException.from_exception(cause)))
+    what = "was handed back" if isinstance(cause, HandBack) else "failed"
     message = (f"job %s at %s {what}, attempt %d: %s", job, topic, attempt, line)
-    if isinstance(exception, (Cancel, GiveUp, HandBack, Retry)):
+    if all(isinstance(each, (Cancel, GiveUp, HandBack, Retry)) for each in members(exception)):
         _log.info("job.handler_declined", *message)
     else:
         _log.warning("job.handler_failed", *message, exception=exception)

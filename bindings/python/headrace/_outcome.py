@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+
 from ._headrace import _to_seconds
 from ._types import Seconds
 
@@ -63,3 +65,38 @@ class Retry(Exception):
         if after is not None:
             _to_seconds(after, f"Retry({why!r}): after")
         self.after = after
+
+
+def members(exception: BaseException) -> list[BaseException]:
+    """Returns the exceptions in a group at any depth, or else the exception itself."""
+    # In Python 3.10, anyio and others take the class from the package exceptiongroup.
+    home = sys.modules.get("builtins" if sys.version_info >= (3, 11) else "exceptiongroup")
+    if not isinstance(exception, getattr(home, "BaseExceptionGroup", ())):
+        return [exception]
+    return [member for each in exception.exceptions for member in members(each)]  # type: ignore[attr-defined]
+
+
+def deciding(exception: BaseException) -> BaseException:
+    """Returns the exception that decides the outcome of an attempt, which may be inside a group.
+
+    `HandBack` and a cancellation count no attempt, so they do not outweigh an ordinary exception.
+    """
+    inside = members(exception)
+    if inside[0] is exception:
+        return exception
+    for kind in KeyboardInterrupt, GeneratorExit, Cancel, GiveUp:
+        for member in inside:
+            if isinstance(member, kind):
+                return member
+    if retries := [member for member in inside if isinstance(member, Retry)]:
+        return max(retries, key=_delay)
+    cancelled = getattr(sys.modules.get("asyncio"), "CancelledError", ())
+    others = [member for member in inside if not isinstance(member, cancelled)]
+    if not all(isinstance(member, HandBack) for member in others):
+        return exception
+    return max(others or inside, key=_delay)
+
+
+def _delay(exception: BaseException) -> float:
+    after = getattr(exception, "after", None)
+    return -1 if after is None else _to_seconds(after, "after")

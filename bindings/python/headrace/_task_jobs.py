@@ -52,7 +52,7 @@ class StoredJob:
         from ._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
         from .aio._jobs import Jobs  # noqa: PLC0415
 
-        return task_info(await Jobs(self._app.client.jobs).get(self.id, timeout))
+        return task_info(await Jobs(self._app.client).get(self.id, timeout))
 
     def _find(self) -> JobHandle:
         if self._handle is None:

@@ -45,10 +45,10 @@ class DirectRoute(Route):
         return StoredJob(self._app, handle.id, handle)
 
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
-        from .aio._calls import without_thread  # noqa: PLC0415 - asyncio is slow to import
+        from .aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
-        jobs = self._app.client.jobs
-        handle = await without_thread(jobs._add_later, jobs.add, topic, params, **options)
+        client = self._app.client
+        handle = await in_order(client, client.jobs._add_later, topic, params, **options)
         return StoredJob(self._app, handle.id, handle)
 
     def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
@@ -57,11 +57,11 @@ class DirectRoute(Route):
         return [StoredJob(self._app, handle.id, handle) for handle in handles]
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
-        from .aio._calls import without_thread  # noqa: PLC0415 - asyncio is slow to import
+        from .aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
-        jobs, specs = self._app.client.jobs, _specs(topic, calls, options)
+        client, specs = self._app.client, _specs(topic, calls, options)
         with _explaining_size(calls):
-            handles = await without_thread(jobs._add_many_later, jobs.add_many, specs)
+            handles = await in_order(client, client.jobs._add_many_later, specs)
         return [StoredJob(self._app, handle.id, handle) for handle in handles]
 
 

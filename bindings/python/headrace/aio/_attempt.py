@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Any
 
 from .._headrace import Closed, Full, JobInfo, RunningJob
 from .._job_context import running
+from .._outcome import deciding
 from .._types import Seconds
-from ._calls import Deadline, release
+from ._calls import Deadline, release, start_task
 
 if TYPE_CHECKING:
     from .._headrace import _JobInbox
@@ -86,7 +87,7 @@ class Attempt:
         self._ticket = ticket
         self._slots = slots
         runner.attempts[ticket] = _unfinished[job] = self
-        self.task = runner.loop.create_task(self._run(handler))
+        self.task = start_task(runner.loop, self._run, handler)
         self.task.add_done_callback(self._never_started)
 
     @staticmethod
@@ -228,16 +229,18 @@ class Attempt:
                 await self._slots.until_free()
             self._take_slot()
             result = await handler(self.job)
-        except asyncio.CancelledError as error:
+        except BaseException as error:
+            cause = deciding(error)
+            if isinstance(cause, KeyboardInterrupt | GeneratorExit):
+                inbox.fail(self._ticket, None)
+                # The loop raises it too, so asyncio need not log it as never retrieved.
+                self.task.add_done_callback(lambda task: task.exception())
+                raise cause from cause.__cause__
             # The node knows the stop reason, and turns a requeue into the matching outcome. Any
             # other cancellation is the handler's own failure.
             by_headrace = self._cancelled_for is not None or self.runner.ended.done()
-            inbox.fail(self._ticket, None if by_headrace else error)
-        except (KeyboardInterrupt, GeneratorExit):
-            inbox.fail(self._ticket, None)
-            raise
-        except BaseException as error:
-            inbox.fail(self._ticket, error)
+            is_requeued = by_headrace and isinstance(cause, asyncio.CancelledError)
+            inbox.fail(self._ticket, None if is_requeued else error)
         else:
             inbox.succeed(self._ticket, result)
         finally:

@@ -29,6 +29,26 @@ def release(waiter: asyncio.Future[None]) -> None:
         waiter.set_result(None)
 
 
+def start_task(
+    loop: asyncio.AbstractEventLoop,
+    function: Callable[..., Coroutine[Any, Any, T]],
+    *args: object,
+    name: str | None = None,
+) -> asyncio.Task[T]:
+    """Returns a task for `function(*args)`, which starts only after the caller has yielded.
+
+    `create_task()` does not promise that: an eager task factory starts the coroutine at once.
+    """
+    if loop.get_task_factory() is None:
+        return loop.create_task(function(*args), name=name)
+
+    async def start_later() -> T:
+        await asyncio.sleep(0)
+        return await function(*args)
+
+    return loop.create_task(start_later(), name=name)
+
+
 def when_done(future: Future[Any]) -> asyncio.Future[None]:
     """Returns a future of the running loop that is done when `future` is done."""
     loop = asyncio.get_running_loop()
@@ -110,7 +130,10 @@ def start_thread(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs)
 async def without_thread(
     later: Callable[..., Future[T] | None], now: Callable[..., T], /, *args: Any, **kwargs: Any
 ) -> T:
-    """Calls the non-blocking form `later`, or `now` on the pool if too many calls are pending."""
+    """Calls the non-blocking form `later`, or `now` on the pool if too many calls are pending.
+
+    Such calls can overtake each other, so jobs and events are sent with `in_order()`.
+    """
     future = later(*args, **kwargs)
     return await (blocking(now, *args, **kwargs) if future is None else settled(future))
 

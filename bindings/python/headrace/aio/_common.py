@@ -31,7 +31,7 @@ class Common:
     @property
     def jobs(self) -> Jobs:
         """Adds, finds and changes jobs."""
-        return Jobs(self._sync.jobs)
+        return Jobs(self._sync)
 
     @property
     def queues(self) -> Queues:

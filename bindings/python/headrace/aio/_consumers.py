@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import threading
 import weakref
 from contextlib import suppress
@@ -10,7 +11,7 @@ from contextvars import Context
 
 from .._headrace import Closed, Consumer, Node, _JobInbox
 from ._attempt import Attempt, Handler, Runner, Slots
-from ._calls import release
+from ._calls import release, start_task
 
 _CLEAN_UP_WITHIN = 3.0
 
@@ -31,8 +32,9 @@ class AsyncConsumers:
         self._lock = threading.Lock()
         self._runner: Runner | None = None
         self._guard: asyncio.Task[None] | None = None
-        self._handlers: list[tuple[Handler, Slots]] = []  # A job's tag is the index.
-        self._consumers: list[Consumer] = []
+        # By the tag that their jobs carry. A stopped consumer stays until its last job has ended.
+        self._consumers: dict[int, tuple[Consumer, Handler, Slots]] = {}
+        self._tags = itertools.count()
         self._stopped = False
 
     def consume(
@@ -50,10 +52,9 @@ class AsyncConsumers:
             if self._runner is None:
                 self._runner = Runner(_JobInbox(), self._loop)
                 self._loop.call_soon_threadsafe(self._attach, self._runner, context=Context())
-            tag = len(self._handlers)
-            self._handlers.append((handler, Slots(parallel)))
+            tag = next(self._tags)
             consumer = self._node._consume_into(self._runner.inbox, tag, topics, parallel, hwm, lwm)
-            self._consumers.append(consumer)
+            self._consumers[tag] = consumer, handler, Slots(parallel)
             return consumer
 
     def is_calling(self) -> bool:
@@ -87,11 +88,12 @@ class AsyncConsumers:
             self._loop.remove_reader(runner.inbox.fileno())
             release(runner.ended)
         runner.inbox.close()
+        self._consumers.clear()
 
     def _stop(self) -> None:
         with self._lock:
             self._stopped = True
-        for consumer in self._consumers:
+        for consumer, _, _ in list(self._consumers.values()):
             with suppress(Closed):  # The process is a forked child.
                 consumer._interrupt()
 
@@ -106,25 +108,27 @@ class AsyncConsumers:
         self._loop.add_reader(runner.inbox.fileno(), read)
         # A loop does not report that it closes, but it then drops its readers.
         weakref.finalize(read, self._abandon, runner).atexit = False
-        self._guard = self._loop.create_task(self._await_end(runner), name="headrace-consumers")
+        self._guard = start_task(self._loop, self._await_end, runner, name="headrace-consumers")
 
     def _abandon(self, runner: Runner) -> None:
         if self._loop.is_closed():
-            self._stop()
-            runner.inbox.close()
+            self.close()
             for attempt in list(runner.attempts.values()):
                 attempt.forget()
 
     def _deliver(self, runner: Runner) -> None:
-        jobs, news = runner.inbox.take()
+        with self._lock:  # A job can arrive before consume() has recorded the job's consumer.
+            jobs, news, ended = runner.inbox.take()
         for ticket, tag, job in jobs:
             if self._stopped or runner.ended.done():
                 runner.inbox.fail(ticket, None)
             else:
-                Attempt(runner, ticket, job, *self._handlers[tag])
+                Attempt(runner, ticket, job, *self._consumers[tag][1:])
         for ticket in news:
             if attempt := runner.attempts.get(ticket):
                 attempt.on_news()
+        for tag in ended:
+            self._consumers.pop(tag, None)  # The tag of a refused consume() has no entry.
 
     async def _await_end(self, runner: Runner) -> None:
         try:

@@ -15,6 +15,7 @@ from .._handler_checks import check_signature
 from .._headrace import Closed, Event, Invalid, Published, Reply, Timeout
 from .._types import Overflow, Params, Payload, Seconds
 from ._calls import Deadline, blocking, forwarded, without_thread
+from ._order import in_order
 from ._registration import Registration, close_registrations
 from ._subscription import Subscription
 from ._wakeups import TIME_SLICE, Wakeup
@@ -105,8 +106,7 @@ class _Events:
         options: dict[str, Any] = {"retain": retain, "local": local, "require": require}
         options.update((name, value) for name, value in given.items() if value is not None)
         later = self._sync._publish_durable_later
-        now: Callable[..., Any] = partial(self._sync.publish, durable=True)
-        return await without_thread(later, now, topic, params, payload, timeout, **options)
+        return await in_order(self._sync, later, topic, params, payload, timeout=timeout, **options)
 
     async def request(
         self,
@@ -323,8 +323,17 @@ class ClientEvents(_Events):
 
         If you cancel the call, the event may still be published.
         """
-        later, now = self._sync._publish_later, self._sync.publish
-        return await without_thread(later, now, topic, params, payload, timeout, headers, retain)
+        later = self._sync._publish_later
+        return await in_order(
+            self._sync,
+            later,
+            topic,
+            params,
+            payload,
+            timeout=timeout,
+            headers=headers,
+            retain=retain,
+        )
 
     @overload
     def subscribe(

@@ -12,6 +12,7 @@ from .._reports import Tally
 from .._types import JobFilter, JobOptions, JobSpec, Level, Params, Payload, Seconds, StopReason
 from ._attempt import Attempt
 from ._calls import Deadline, blocking, forwarded, pooled, without_thread
+from ._order import in_order
 from ._waits import job_info, job_result
 
 if TYPE_CHECKING:
@@ -134,8 +135,9 @@ class JobHandle:
 class Jobs:
     """The async form of `headrace.Jobs`. Instead of `submit()`, run several `add()` at once."""
 
-    def __init__(self, sync: _headrace.Jobs) -> None:
-        self._sync = sync
+    def __init__(self, host: _headrace.Node | _headrace.Client) -> None:
+        self._host = host
+        self._sync = host.jobs
 
     async def add(
         self,
@@ -147,17 +149,17 @@ class Jobs:
         **options: Unpack[JobOptions],
     ) -> JobHandle:
         """Adds a job like `headrace.Jobs.add()`. If you cancel the call, the job may be stored."""
-        later, now = self._sync._add_later, self._sync.add
+        later = self._sync._add_later
         return JobHandle(
-            await without_thread(later, now, topic, params, payload, timeout=timeout, **options)
+            await in_order(self._host, later, topic, params, payload, timeout=timeout, **options)
         )
 
     async def add_many(
         self, jobs: Iterable[JobSpec | Mapping[str, Any]], timeout: Seconds = 30.0
     ) -> list[JobHandle]:
         """Adds up to 100,000 jobs in one commit, either all or none."""
-        later, now = self._sync._add_many_later, self._sync.add_many
-        return [JobHandle(one) for one in await without_thread(later, now, list(jobs), timeout)]
+        added = await in_order(self._host, self._sync._add_many_later, list(jobs), timeout=timeout)
+        return [JobHandle(one) for one in added]
 
     async def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
         """Fetches a job's current state like `headrace.Jobs.get()`."""

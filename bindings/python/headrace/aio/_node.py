@@ -14,7 +14,7 @@ from .. import _handler_checks, _headrace, _redefinitions
 from .._headrace import Closed, Consumer, Invalid, Member, Timeout
 from .._schedule_spec import HandlerOptions, Whens, when_texts
 from .._types import Seconds
-from ._calls import Deadline, blocking, release, settled, start_thread, when_done
+from ._calls import Deadline, blocking, release, settled, start_task, start_thread, when_done
 from ._common import Common
 from ._consumers import AsyncConsumers
 from ._events import NodeEvents
@@ -75,7 +75,7 @@ class Node(Common, NodeEvents):
         self._opened = False
         self._opening = False
         self._closing: asyncio.Task[None] | None = None
-        self._on_threads: list[Consumer] = []
+        self._on_threads: set[Consumer] = set()  # schedule() adds from another thread.
         self._stopped = False
         self._runs: set[asyncio.Future[None]] = set()
 
@@ -150,7 +150,7 @@ class Node(Common, NodeEvents):
             await settled(start_thread(self._sync.close, drain, hand_over=hand_over, retire=retire))
             return
         if self._closing is None:
-            self._closing = self._loop.create_task(self._close(seconds, hand_over, retire))
+            self._closing = start_task(self._loop, self._close, seconds, hand_over, retire)
         await asyncio.shield(self._closing)
 
     async def _close(self, drain: float, hand_over: bool, retire: bool) -> None:
@@ -165,7 +165,7 @@ class Node(Common, NodeEvents):
 
     async def _drain_and_close(self, deadline: Deadline) -> None:
         try:
-            for consumer in self._on_threads:
+            for consumer in self._on_threads.copy():
                 consumer._interrupt()
             await self._consumers.drain(deadline.left())
             await self._close_events(deadline.left())
@@ -247,8 +247,10 @@ class Node(Common, NodeEvents):
         if self._closing is not None:
             raise Closed("the node is closed")
         if not _handler_checks.is_async(fn):
-            self._on_threads.append(node.consume(topics, handler, parallel, hwm, lwm))
-            return self._on_threads[-1]
+            self._on_threads -= {each for each in self._on_threads.copy() if each._has_ended()}
+            consumer = node.consume(topics, handler, parallel, hwm, lwm)
+            self._on_threads.add(consumer)
+            return consumer
         _handler_checks.check_signature(fn, "fn", "job")
         label = topics if isinstance(topics, str) else str(topics)
         remember = _redefinitions.replace(node, "stop", label, fn)

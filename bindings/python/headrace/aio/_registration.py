@@ -12,6 +12,7 @@ from time import monotonic
 
 from .. import _failure, _headrace
 from .._headrace import Closed, Error, Event, Invalid
+from ._calls import start_task
 from ._wakeups import TIME_SLICE, Wakeup
 
 _CANCEL_PATIENCE = 1.0
@@ -40,7 +41,8 @@ class Registration:
         self._wakeup = Wakeup(self._reader)
         self._ended = False
         self._worker: asyncio.Task[None] | None = None
-        self._supervisor = asyncio.create_task(self._supervise(), name=f"headrace {topic}")
+        loop = asyncio.get_running_loop()
+        self._supervisor = start_task(loop, self._supervise, name=f"headrace {topic}")
         self._supervisor.add_done_callback(self._release)
 
     @property
@@ -80,8 +82,9 @@ class Registration:
         The end of the program cancels both tasks. A handler that awaits a cancelled future ends
         only the worker, and has failed.
         """
+        loop = asyncio.get_running_loop()
         while True:
-            self._worker = worker = asyncio.create_task(self._work(), name=f"on {self._topic}")
+            self._worker = worker = start_task(loop, self._work, name=f"on {self._topic}")
             await asyncio.wait([worker])
             try:
                 return worker.result()

@@ -11,7 +11,7 @@ from typing import Any
 from .. import _headrace
 from .._app import App
 from .._headrace import Invalid, NotFound
-from .._outcome import Cancel, GiveUp, HandBack
+from .._outcome import Cancel, GiveUp, HandBack, deciding
 from .._task import Task
 from .._types import JobState
 from ._job import Attempt, QueuedJob, as_stored
@@ -80,7 +80,7 @@ class MemoryStore:
         try:
             yield attempt
         except BaseException as exception:
-            state = _state_after(job, exception, retry)
+            state = _state_after(job, deciding(exception), retry)
             if state != "QUEUED":
                 job._exception = exception
                 _finish(job, state)
