@@ -189,7 +189,8 @@ def test_job_lines_have_the_common_format_and_reach_a_handler_that_a_task_adds(s
     lines = worker.log().splitlines()
     assert "added worker.job_ended" in lines
     prefix = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3} INFO \[\d+\] job "
-    assert len([line for line in lines if re.match(prefix, line)]) == 4
+    # The added handler prints the fourth line, which the worker does not repeat.
+    assert len([line for line in lines if re.match(prefix, line)]) == 3
 
 
 def test_the_log_level_turns_the_job_lines_off(site):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import os
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -44,7 +45,25 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
         # The worker's processes would each report that all the others come and go.
         routine = {"member.met", "member.left", "member.back", "member.lost"}
         self.addFilter(lambda record: getattr(record, "headrace_code", None) not in routine)
+        self.addFilter(lambda record: not self._is_printed_elsewhere(record))
         self._prefix = (0, "")  # A time in milliseconds, and the beginning of its lines.
+
+    def _is_printed_elsewhere(self, record: logging.LogRecord) -> bool:
+        """Whether a handler of the application, such as Django's `console`, prints the record."""
+        streams = (sys.stderr, sys.stdout, sys.__stderr__, sys.__stdout__)
+        logger: logging.Logger | None = logging.getLogger(record.name)
+        while logger is not None:
+            for handler in logger.handlers:
+                if (
+                    not isinstance(handler, _Console)
+                    and isinstance(handler, logging.StreamHandler)
+                    and handler.stream in streams
+                    and record.levelno >= handler.level
+                    and handler.filter(record)
+                ):
+                    return True
+            logger = logger.parent
+        return False
 
     def info(self, code: str, text: str) -> None:
         """Writes a line in `_FORMAT`. Two `LogRecord`s would cost more than a quick job does."""
