@@ -126,6 +126,8 @@ class RelayObject final {
     stop_ = {};
   }
   void stop() { stop_.request_stop(); }
+  // Before the first run().
+  void create_queues() { options_.create_queues = true; }
 
   void run(py::handle open, py::handle note) {
     waiting([&, &node = node_->get(), stop = stop_.get_token()] {
@@ -158,7 +160,7 @@ class RelayObject final {
   }
 
   const std::shared_ptr<OpenNode> node_;
-  const database::RelayOptions options_;
+  database::RelayOptions options_;
   std::stop_source stop_;
 };
 
@@ -183,6 +185,7 @@ void bind_database(py::module_& module, NodeClass& node) {
   py::class_<RelayObject>(module, "_Relay")
       .def("arm", &RelayObject::arm)
       .def("stop", &RelayObject::stop)
+      .def("create_queues", &RelayObject::create_queues)
       .def("run", &RelayObject::run)
       .def("once", &RelayObject::once);
   module.def("_make_relay", [](const NodeObject& of, py::handle table, py::handle batch,

@@ -15,6 +15,10 @@ const DurableEvent* event_of(const Row& row) {
   return row.item ? std::get_if<DurableEvent>(&*row.item) : nullptr;
 }
 
+bool is_not_found(const Result<Committed>& done) {
+  return !done && done.error().code == Code::kNotFound;
+}
+
 }  // namespace
 
 Delivery::Delivery(Node& node, const RelayOptions& options, Watchdog& watchdog,
@@ -33,14 +37,11 @@ bool Delivery::needs_destination(const Row& row) const {
 }
 
 Result<void> Delivery::deliver(std::span<const Row> rows, Verdicts& verdicts) {
-  auto done = store(rows);
   // A queue or a registration may be unknown only because the node has just started.
-  while (!done && done.error().code == Code::kNotFound &&
-         runtime::mono_now() < began_ + kToMeetOthers) {
-    if (stop_.stop_requested()) return fail(done.error());
-    std::this_thread::sleep_for(kAskOthersAgain);
-    done = store(rows);
-  }
+  auto done = store_patiently(rows, began_ + kToMeetOthers);
+  if (is_not_found(done) && options_.create_queues && rows.size() == 1)
+    done = store_in_new_queue(rows[0], done.error());
+  if (is_not_found(done) && stop_.stop_requested()) return fail(done.error());
   if (done) {
     judge(rows, *done, verdicts);
     return {};
@@ -65,6 +66,27 @@ Result<void> Delivery::deliver(std::span<const Row> rows, Verdicts& verdicts) {
   }
   verdicts.dead.push_back({rows[0].key, printable(why)});
   return {};
+}
+
+// Returns `refusal` if the row names no queue, or if the queue cannot be created at all.
+Result<Committed> Delivery::store_in_new_queue(const Row& row, const Error& refusal) {
+  const auto* job = row.item ? std::get_if<JobSpec>(&*row.item) : nullptr;
+  if (job == nullptr || job->queue.empty() || !node_.wait_ready(Millis{0})) return fail(refusal);
+  const auto created = node_.queues().declare(job->queue, {}, false, kLeastCommitTime);
+  if (created) return store_patiently({&row, 1}, runtime::mono_now() + kToMeetOthers);
+  const Code code = created.error().code;
+  const bool lasts = code == Code::kInvalid || code == Code::kFull || code == Code::kForbidden;
+  return fail(lasts ? refusal : created.error());
+}
+
+// Tries again while a queue or a registration is unknown, because another node may know it.
+Result<Committed> Delivery::store_patiently(std::span<const Row> rows, MonoTime until) {
+  auto done = store(rows);
+  while (is_not_found(done) && runtime::mono_now() < until && !stop_.stop_requested()) {
+    std::this_thread::sleep_for(kAskOthersAgain);
+    done = store(rows);
+  }
+  return done;
 }
 
 Result<Committed> Delivery::store(std::span<const Row> rows) {

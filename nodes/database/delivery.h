@@ -29,6 +29,8 @@ class Delivery final {
   };
 
   bool needs_destination(const Row& row) const;
+  Result<Committed> store_in_new_queue(const Row& row, const Error& refusal);
+  Result<Committed> store_patiently(std::span<const Row> rows, MonoTime until);
   Result<Committed> store(std::span<const Row> rows);
   void judge(std::span<const Row> rows, const Committed& committed, Verdicts& verdicts);
 

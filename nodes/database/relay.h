@@ -29,6 +29,7 @@ struct RelayOptions {
   Millis keep_sent{0};        // for so long rows stay as SENT
   NoDestination no_destination = NoDestination::kDrop;
   Log note = [](LogCode, const std::string&) {};
+  bool create_queues = false;  // Creates a job's unknown queue, instead of marking the row DEAD.
 };
 
 // Until it is told to stop, or the node closes. What fails is noted, and tried again.

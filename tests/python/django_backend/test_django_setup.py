@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import re
+from importlib.util import find_spec
 
 import pytest
 from django_site import Site, postgresql, sqlite
 from processes import reserved_endpoint
+
+FRAMEWORK = "django_tasks" if find_spec("django_tasks") else "django.tasks"
 
 
 @pytest.fixture(params=["sqlite", pytest.param("postgresql", marks=pytest.mark.ci)])
@@ -53,6 +56,7 @@ def test_the_options_of_a_job_follow_the_task_and_the_settings(tmp_path):
     site = Site(tmp_path)
     site.settings["DATABASES"]["orders"] = sqlite(tmp_path / "orders.db")
     site.settings["USE_TZ"] = False
+    site.settings["TASKS"]["dummy"] = {"BACKEND": f"{FRAMEWORK}.backends.dummy.DummyBackend"}
     site.options |= {"DATABASE": "orders", "MAX_ATTEMPTS": 5, "PREFIX": "site"}
     site.run("""
         import json
@@ -69,6 +73,24 @@ def test_the_options_of_a_job_follow_the_task_and_the_settings(tmp_path):
 
         assert options(echo) == {"max_attempts": 5}
         assert options(cancel) == options(third_time_lucky) == {"max_attempts": 3}
+
+        keyed = task_options(key="order-17", max_attempts=None)(cancel.using())
+        twice = task_options(max_attempts=2)(keyed).using(priority=1)
+        assert options(twice) == {"key": "order-17", "max_attempts": 2, "priority": 5}
+        assert options(keyed) == {"key": "order-17", "max_attempts": 5}
+        assert options(cancel) == options(cancel.using()) == {"max_attempts": 3}
+        # A task of another backend has Django's own class.
+        import shop.tasks
+        shop.tasks.undeclared = plain = task(backend="dummy")(undeclared)
+        moved = plain.using(backend="default")
+        task_options(key="order-18")(moved).enqueue()
+        with connections["orders"].cursor() as cursor:
+            cursor.execute("SELECT count(*) FROM headrace_outbox WHERE options LIKE '%order-18%'")
+            assert cursor.fetchone() == (1,)
+        assert options(moved) == {"max_attempts": 5}
+        assert task_options(max_attempts=4)(decline) is decline
+        assert options(decline) == {"max_attempts": 4}
+
         noon = options(echo.using(run_after=datetime(2040, 1, 1, 12)))["not_before"]
         assert noon == "2040-01-01T12:00:00+01:00"
         steps = [-100, -50, -49, -10, -9, -2, -1, 1, 2, 9, 10, 49, 50, 99, 100]

@@ -12,6 +12,15 @@ from django_site import Site, postgresql
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     site = Site(tmp_path_factory.mktemp("site"))
+    site.settings["LOGGING"] = {
+        "version": 1,
+        "disable_existing_loggers": False,
+        "handlers": {"console": {"class": "logging.StreamHandler", "level": "WARNING"}},
+        "loggers": {
+            "django": {"handlers": ["console"], "level": "INFO"},
+            "shop": {"handlers": ["console"], "level": "INFO"},
+        },
+    }
     # An older worker could not store this job, because the job's queue did not exist yet.
     site.early_id = site.run("""
         call_command("migrate", verbosity=0)
@@ -22,7 +31,7 @@ def site(tmp_path_factory):
         assert (early.status, early.errors[0].traceback) == ("FAILED", "no queue")
         print(early.id)
     """)
-    with site.worker("--threads", "2"):
+    with site.worker("--threads", "2") as site.process:
         yield site
 
 
@@ -61,9 +70,10 @@ def test_a_failure_has_the_class_and_the_traceback_of_its_exception(site):
             assert "task_finished Backend FAILED" in sent(result)
         assert finished(unserializable.enqueue()).errors[0].exception_class is TypeError
 
-        result = finished(cancel.enqueue())
-        assert [error.exception_class for error in result.errors] == [headrace.Cancel]
-        assert (result.status, result.attempts) == ("FAILED", 1)
+        for result in cancel.enqueue(), cancel_in_group.enqueue():
+            assert [error.exception_class for error in finished(result).errors] == [headrace.Cancel]
+            assert (result.status, result.attempts) == ("FAILED", 1)
+            assert "task_finished Backend FAILED" in sent(result)
     """)
 
 
@@ -126,6 +136,80 @@ def test_only_declared_tasks_run_and_a_job_survives_a_missing_queue(site):
         assert "colorsys" not in sys.modules
         assert finished(echo.get_result("{site.early_id}")).status == "SUCCESSFUL"
     """)
+
+
+def test_each_line_of_the_log_appears_once(site):
+    id = site.run("print(finished(log.enqueue()).id)")
+    site.process.wait_for_log(f"job {id} at django.shop.tasks.log returned")
+    lines = ["warning of the shop", "detail of the shop", "warning of Django", "of a library"]
+    assert [site.process.log().count(line) for line in lines] == [1, 1, 1, 1]
+
+
+def test_a_copy_of_a_task_runs_with_its_own_attempts(site):
+    site.run("""
+        app.client.queues["default"].set(backoff="1ms")
+        result = finished(task_options(max_attempts=2)(decline.using()).enqueue())
+        assert result.attempts == 2
+        assert finished(decline.enqueue()).attempts == 1
+    """)
+
+
+def test_with_empty_queues_a_job_can_name_any_queue(tmp_path):
+    site = Site(tmp_path)
+    site.settings["TASKS"]["default"]["QUEUES"] = []
+    site.manage("migrate")
+    with site.worker() as worker:
+        site.run("""
+            app.client.queues["limited"].set(concurrency=1)
+            names = ["tenant-1", "limited", "default", "tenant-2", "tenant-1"]
+            with transaction.atomic():
+                results = [echo.using(queue_name=name).enqueue() for name in names]
+            assert [finished(result).status for result in results] == ["SUCCESSFUL"] * 5
+            assert [app.client.jobs.get(result.id).queue for result in results] == names
+            assert app.client.queues["limited"].info().options == {"concurrency": 1}
+            assert "queue name" in raises(headrace.Invalid, echo.using(queue_name="a b").enqueue)
+        """)
+    assert "DEAD" not in worker.log()
+
+
+def test_a_queue_outside_queues_is_not_created(site):
+    site.run("""
+        from headrace import outbox
+        id = outbox.add(connection, "django.shop.tasks.echo", queue="misspelled")
+        assert "no queue" in finished(echo.get_result(id)).errors[0].traceback
+    """)
+
+
+@pytest.mark.ci
+@pytest.mark.skipif(postgres.PROGRAMS is None, reason=postgres.MISSING)
+@pytest.mark.parametrize("pool", [False, {"min_size": 0, "max_size": 1, "timeout": 10}])
+def test_a_job_that_uses_no_database_holds_no_connection(tmp_path, pool):
+    with postgres.Server("fsync=off") as server:
+        options = {"pool": pool, "application_name": "shop"}
+        site = Site(tmp_path, postgresql(server, OPTIONS=options))
+        site.manage("migrate")
+        with site.worker("--threads", "4"):
+            site.run("""
+                def count_connections():
+                    with connection.cursor() as cursor:
+                        cursor.execute(
+                            "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'shop'"
+                        )
+                        return cursor.fetchone()[0]
+
+                idlers = [idle.enqueue(), idle.enqueue(), idle.enqueue(), aidle.enqueue()]
+                for result in idlers:
+                    until(result, lambda result: "task_started Backend RUNNING" in sent(result))
+                # Those of the relay and of this script remain.
+                until(result, lambda _: count_connections() == 2)
+                assert finished(query.enqueue()).return_value == 7
+
+                app.client.jobs.stop(idlers.pop().id)
+                for task in aquery, query, aquery, query:
+                    assert finished(task.enqueue()).return_value == 7
+                for result in idlers:
+                    app.client.jobs.stop(result.id)
+            """)
 
 
 @pytest.mark.ci

@@ -19,7 +19,14 @@ from .._app import App
 from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
 from . import _calls, _checks, _results
-from ._declarations import declaration, declared_tasks, import_tasks, options_of, without_schedule
+from ._declarations import (
+    BackendTask,
+    declaration,
+    declared_tasks,
+    import_tasks,
+    options_of,
+    without_schedule,
+)
 from ._framework import BaseTaskBackend, exceptions, signals
 
 # A row that waits is a second try, and says more than the row that failed.
@@ -36,6 +43,7 @@ class Backend(BaseTaskBackend):
     Enqueueing needs no running node. docs/guides/django.md describes the `OPTIONS`.
     """
 
+    task_class = BackendTask
     supports_defer = True
     supports_async_task = True
     supports_get_result = True

@@ -1,13 +1,14 @@
-# mypy: disable-error-code="import-untyped"
+# mypy: allow-subclassing-any, disable-error-code="import-untyped"
 """Finds the functions that a project has declared as tasks, and holds their job options."""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, fields, replace
 from importlib import import_module
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from django.apps import apps
 from django.conf import settings
@@ -29,11 +30,24 @@ if TYPE_CHECKING:
     from .._task_options import TaskOptions
 
 _Decorated = TypeVar("_Decorated")
-"""A function or a Django task, which the decorator returns unchanged."""
+"""A function or a Django task."""
 
 # Django's own decorator has the priority and the queue, and an outbox has one durability level.
 _KEYWORDS = [name for name in TASK_KEYWORDS if name not in ("name", "priority", "queue", "level")]
 _ATTRIBUTE = "_headrace_options"
+
+
+@dataclass(frozen=True, kw_only=True, eq=False)
+class BackendTask(base.Task):
+    """The tasks of the backend. A declared task shares its function's options with all copies."""
+
+    own_options: Mapping[str, Any] | None = field(default=None, repr=False)
+    """The further options of a copy, or `None` in a declared task."""
+
+    def using(self, **changes: Any) -> Any:
+        copy = super().using(**changes)
+        object.__setattr__(copy, "own_options", self.own_options or {})
+        return copy
 
 
 def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Decorated]:
@@ -41,6 +55,9 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Deco
 
     Put it above or below Django's `@task`. Other backends ignore the options. The time zone of a
     schedule is `TIME_ZONE` unless you pass `tz`.
+
+    For a copy from Django's using(), the decorator returns another copy with the job options, and
+    the declared task keeps its own.
     """
     for name, ours in ("priority", "priority"), ("queue", "queue_name"):
         if name in options:
@@ -50,17 +67,40 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Deco
     merge_job_options({}, without_schedule(options))
 
     def decorate(task: _Decorated) -> _Decorated:
-        # The options belong to the function, because Task.using() makes copies of the task.
-        function = getattr(task, "func", task)
-        setattr(function, _ATTRIBUTE, {**getattr(function, _ATTRIBUTE, {}), **options})
-        return task
+        own = without_schedule(options) if _is_copy(task) else {}
+        # A function has one topic, and therefore one schedule.
+        if shared := {name: value for name, value in options.items() if name not in own}:
+            function = getattr(task, "func", task)
+            setattr(function, _ATTRIBUTE, {**getattr(function, _ATTRIBUTE, {}), **shared})
+        return cast(_Decorated, _copy_with(task, own)) if own else task
 
     return decorate
 
 
+def _is_copy(task: Any) -> bool:
+    if isinstance(task, BackendTask):
+        return task.own_options is not None
+    # A task of another backend does not record that it is a copy.
+    declared = declaration(task.module_path) if isinstance(task, base.Task) else None
+    return declared is not None and declared is not task and declared.func is task.func
+
+
+def _copy_with(task: Any, options: Mapping[str, Any]) -> BackendTask:
+    if isinstance(task, BackendTask):
+        return replace(task, own_options={**(task.own_options or {}), **options})
+    if type(task) is not base.Task:
+        raise TypeError(
+            f"task_options() cannot copy {task.module_path}, because the task's backend has a task "
+            "class of its own; put task_options() at the task's declaration"
+        )
+    return BackendTask(
+        **{each.name: getattr(task, each.name) for each in fields(task)}, own_options=options
+    )
+
+
 def options_of(task: Any) -> dict[str, Any]:
     """Returns the keywords that `task_options()` received for a task."""
-    return dict(getattr(task.func, _ATTRIBUTE, {}))
+    return {**getattr(task.func, _ATTRIBUTE, {}), **(getattr(task, "own_options", None) or {})}
 
 
 def without_schedule(options: Mapping[str, Any]) -> dict[str, Any]:
@@ -95,6 +135,7 @@ def declared_tasks() -> dict[str, Any]:
     """Returns the Django tasks of all imported modules, by their dotted paths."""
     tasks = [task for module in list(sys.modules.values()) for task in instances(base.Task, module)]
     # A variable elsewhere may hold a copy from using(), and the declaration takes precedence.
+    tasks.sort(key=_is_copy, reverse=True)
     return {task.module_path: declaration(task.module_path) or task for task in tasks}
 
 

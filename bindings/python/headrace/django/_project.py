@@ -17,6 +17,7 @@ from django.apps import apps
 from django.conf import settings
 from django.db import close_old_connections
 
+from .. import outbox
 from .._app import App
 from .._headrace import Invalid, Node, RunningJob
 from .._task import Task
@@ -26,27 +27,52 @@ from ._declarations import declared_tasks, import_tasks, instances
 from ._framework import backends
 
 
+class _Connections:
+    """Looks after the database connections of the jobs of one process."""
+
+    def __init__(self, database: str) -> None:
+        self._probe = _database.Probe(database)
+        self._pooled = _database.pooled_databases()
+        self._async_jobs = 0
+
+    @contextmanager
+    def of_job(self) -> Iterator[None]:
+        _database.prepare_for_job(self._probe)
+        try:
+            yield
+        finally:
+            close_old_connections()
+
+    @asynccontextmanager
+    async def of_async_job(self) -> AsyncIterator[None]:
+        """The async jobs share one thread's connections, so only the last job may return them."""
+        self._async_jobs += 1
+        try:
+            await sync_to_async(_database.prepare_for_job)(self._probe)
+            yield
+        finally:
+            self._async_jobs -= 1
+            if self._pooled and not self._async_jobs:
+                await sync_to_async(_database.return_to_pools)(self._pooled)
+
+
 class _ManagedTask:
     """Runs the jobs of a task with healthy database connections."""
 
-    def __init__(self, task: Task[..., Any], database: str) -> None:
+    def __init__(self, task: Task[..., Any], connections: _Connections) -> None:
         self._task = task
-        self._database = database
+        self._connections = connections
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._task, name)
 
     def run_job(self, job: RunningJob) -> Any:
-        _database.prepare_for_job(self._database)
-        try:
+        with self._connections.of_job():
             return self._task.run_job(job)
-        finally:
-            close_old_connections()
 
     async def arun_job(self, job: RunningJob) -> Any:
-        # The async jobs of a process share one thread's connections, so no job may close them.
-        await sync_to_async(_database.prepare_for_job)(self._database)
-        return await self._task.arun_job(job)
+        async with self._connections.of_async_job():
+            return await self._task.arun_job(job)
 
 
 class Project(App):
@@ -60,12 +86,13 @@ class Project(App):
             _running.define(backend, task)
         found = (app for module in modules for app in instances(App, module))
         self._apps: list[App] = list(dict.fromkeys([backend.app, *found]))
+        connections = _Connections(backend.database)
         tasks: dict[str, Any] = {}
         for app in self._apps:
             for topic, task in app.tasks.items():
                 if topic in tasks:
                     raise Invalid(f"two apps have a task with the topic {topic!r}; rename one")
-                tasks[topic] = _ManagedTask(task, backend.database)
+                tasks[topic] = _ManagedTask(task, connections)
         self.tasks = tasks
 
     def prepare(self, node: Node) -> None:
@@ -77,7 +104,10 @@ class Project(App):
                 node.queues[name].set()
         _database.retry_dead_rows(backend.database, f"{backend.prefix}.")
         for table in sorted({app.table for app in self._apps}):
-            node.relay(source, table=table)
+            if table == outbox.TABLE and _takes_any_queue(backend.database):
+                _database.QueueCreatingRelay(node, source).start()
+            else:
+                node.relay(source, table=table)
 
     def declare_schedules(self, node: Node) -> None:
         for app in self._apps:
@@ -100,6 +130,12 @@ class Project(App):
             for app in self._apps:
                 await stack.enter_async_context(app.running_on_loop())
             yield
+
+
+def _takes_any_queue(database: str) -> bool:
+    """Whether a backend with empty `QUEUES` writes to this outbox, which has one active relay."""
+    ours = (backend for backend in backends.all() if isinstance(backend, Backend))
+    return any(backend.database == database and not backend.queues for backend in ours)
 
 
 @cache

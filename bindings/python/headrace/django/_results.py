@@ -12,6 +12,7 @@ from datetime import datetime
 from typing import Any
 
 from .._headrace import JobInfo, RunningJob
+from .._outcome import deciding
 from ._calls import local
 from ._framework import base
 
@@ -35,7 +36,7 @@ def update(result: Any, **fields: object) -> None:
 
 
 def task_error(exception: BaseException) -> Any:
-    kind = type(exception)
+    kind = type(deciding(exception))
     return base.TaskError(
         exception_class_path=f"{kind.__module__}.{kind.__qualname__}",
         traceback="".join(traceback.format_exception(exception)),

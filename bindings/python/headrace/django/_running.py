@@ -17,7 +17,7 @@ from django.conf import settings
 from .._annotations import signature_of
 from .._headrace import Error, Invalid
 from .._job_context import current_job
-from .._outcome import Cancel, GiveUp, HandBack
+from .._outcome import Cancel, GiveUp, HandBack, deciding
 from . import _calls, _results
 from ._backend import Backend
 from ._framework import base, signals
@@ -47,9 +47,8 @@ class _Attempt:
     def fail(self, exception: BaseException) -> None:
         """Call this while `exception` is being handled, because Django's receiver logs it."""
         is_interrupted = self._job.stop_reason in ("closing", "lost")
-        if isinstance(exception, HandBack) or (
-            is_interrupted and isinstance(exception, CancelledError)
-        ):
+        cause = deciding(exception)
+        if isinstance(cause, HandBack) or (is_interrupted and isinstance(cause, CancelledError)):
             self._finish(Status.READY)
             return
         error = _results.task_error(exception)
@@ -59,7 +58,7 @@ class _Attempt:
         # An unlimited number of attempts is no int.
         most = str(self._backend.task_options(self._result.task)["max_attempts"])
         is_last = most.isdecimal() and self._job.attempt >= int(most)
-        is_final = is_last or isinstance(exception, Cancel | GiveUp)
+        is_final = is_last or isinstance(cause, Cancel | GiveUp)
         self._finish(Status.FAILED if is_final else Status.READY)
 
     def _finish(self, status: Any, **fields: object) -> None:

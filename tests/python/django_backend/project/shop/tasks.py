@@ -1,3 +1,5 @@
+import asyncio
+import logging
 import os
 import time
 from decimal import Decimal
@@ -46,6 +48,32 @@ def third_time_lucky(context):
 @task_options(max_attempts=3)
 def cancel():
     raise headrace.Cancel("never")
+
+
+@task_options(max_attempts=3)
+@task
+async def cancel_in_group():
+    async with asyncio.TaskGroup():
+        raise headrace.Cancel("never")
+
+
+@task
+def log():
+    logging.getLogger("shop.tasks").warning("a warning of the shop")
+    logging.getLogger("shop.tasks").info("a detail of the shop")
+    logging.getLogger("django.request").warning("a warning of Django")
+    logging.getLogger("library").warning("a warning of a library")
+
+
+@task
+def idle():
+    while not headrace.current_job().stopping:
+        time.sleep(0.01)
+
+
+@task
+async def aidle():
+    await asyncio.Event().wait()
 
 
 @task_options(schedule="0 3 1 1 *")
