@@ -11,6 +11,7 @@ from typing import Any, Literal
 from ._headrace import Ext, JobInfo
 from ._reports import Progress
 from ._types import JobState
+from ._values.corrections import detach
 
 
 @dataclass(frozen=True)
@@ -71,12 +72,12 @@ def task_info(job: JobInfo) -> TaskInfo:
 
 
 def to_json(value: object) -> object:
-    """Replaces the values that JSON lacks."""
+    """Replaces the values that JSON lacks, and leaves out the corrections of models."""
     match value:
         case dict():
-            return {key: to_json(item) for key, item in value.items()}
+            return {key: to_json(item) for key, item in detach(value)[0].items()}
         case list():
-            return [to_json(item) for item in value]
+            return [to_json(item) for item in detach(value)[0]]
         case Progress():
             return to_json(vars(value))
         case Ext():

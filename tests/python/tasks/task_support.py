@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import threading
+from collections import OrderedDict, deque
 from contextlib import ExitStack, contextmanager
 
 from headrace._values import Signature
 from headrace.aio._consumers import AsyncConsumers
+from headrace.testing._job import as_stored
 
 
 @contextmanager
@@ -55,3 +58,42 @@ def stored(annotation, value):
 
 def restored(annotation, plain):
     return Signature(echo_function(annotation)).decode_arguments({"value": plain})[1]["value"]
+
+
+def as_argument(annotation, value):
+    """Returns what a task receives. As in a worker, the receiver builds its own converters."""
+    params = as_stored(Signature(echo_function(annotation)).encode_arguments((value,), {}))
+    return Signature(echo_function(annotation)).decode_arguments(params)[1]["value"]
+
+
+def as_result(annotation, value):
+    plain = as_stored(Signature(echo_function(annotation)).encode_result(value))
+    return Signature(echo_function(annotation)).decode_result(plain)
+
+
+def exact(value, loosely=False, set_fields=True):
+    """Returns a form in which two values are equal only if their types are, at every level.
+
+    With `loosely`, single values are compared with ==, so that Decimal("1.0") equals 1.
+    """
+
+    def inner(part):
+        return exact(part, loosely, set_fields)
+
+    if hasattr(value, "model_fields_set"):
+        hidden = value.__pydantic_extra__, value.__pydantic_private__
+        given = frozenset(value.model_fields_set) if set_fields else None
+        return type(value), inner(vars(value)), inner(hidden), given
+    if dataclasses.is_dataclass(value):
+        return type(value), inner(vars(value))
+    if isinstance(value, OrderedDict):
+        return OrderedDict, inner(list(value.items()))
+    if isinstance(value, dict):
+        return dict, {inner(key): inner(item) for key, item in value.items()}
+    if isinstance(value, set | frozenset):
+        return type(value), frozenset(map(inner, value))
+    if isinstance(value, list | tuple | deque):
+        return type(value), tuple(map(inner, value))
+    if hasattr(value, "tobytes"):
+        return type(value), value.dtype, value.shape, value.tobytes()
+    return value if loosely else (type(value), repr(value))

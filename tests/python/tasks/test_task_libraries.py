@@ -86,6 +86,7 @@ def test_a_numpy_scalar_is_accepted_for_a_number_of_python():
         (np.ndarray, [1.0], "expected ndarray, found list"),
         (np.ndarray, np.ma.masked_array([1.0]), "found MaskedArray"),
         (np.int8, 128, "out of range"),
+        (np.float32, 1e300, "out of range"),
         (Any, np.arange(2), "annotate the value as ndarray"),
         (NDArray[np.object_], None, "dtype object"),
         (bytes, memoryview(OBJECT_ARRAYS[0]), "addresses of Python objects"),
@@ -187,6 +188,35 @@ def test_a_dict_in_place_of_a_model_is_refused():
 def test_a_secret_is_refused_instead_of_arriving_as_asterisks():
     with pytest.raises(headrace.Invalid, match="holds a secret"):
         stored(Basket[Login], Basket[Login](items=[Login(password="x")]))
+
+
+@pytest.mark.parametrize("first", ["frozen", "real"])
+def test_dates_work_inside_and_outside_of_freezegun(first):
+    done = run_script(
+        """
+        import datetime, sys
+        import freezegun, headrace, headrace.testing
+
+        def check(annotations):
+            def remind(day, at, naive): return [day, at, naive]
+            remind.__annotations__ = annotations
+            now = datetime.datetime.now(datetime.timezone.utc)
+            values = [datetime.date.today(), now, datetime.datetime.now()]
+            with headrace.testing.AppTester() as tester:
+                headrace.App("shop").task(remind).enqueue(*values)
+                assert list(map(tester.jobs[0].arguments.get, annotations)) == values
+
+        real = {"day": datetime.date, "at": datetime.datetime, "naive": datetime.datetime | None}
+        texts = {"day": "datetime.date", "at": "datetime.datetime", "naive": "datetime.datetime"}
+        if sys.argv[1] == "real":
+            check(real)
+        with freezegun.freeze_time("2027-03-04"):
+            check(real), check(texts)
+        check(real), check(texts)
+        """,
+        first,
+    )
+    assert done.returncode == 0, done.stderr
 
 
 def test_enqueueing_imports_neither_the_libraries_nor_asyncio(node):

@@ -13,7 +13,7 @@ from uuid import UUID
 import headrace
 import pytest
 from headrace._values import Signature
-from task_support import echo_function, working
+from task_support import echo_function, exact, working
 from task_types import Access, Color, Planet, Size
 
 TEXTS = ["", "1", "red", "2027-01-04", "$type", "$bytes", 'ä\0"\\ 🐟', str(UUID(int=5))]
@@ -82,19 +82,6 @@ def some_type(dice, depth, hashable=False):
         case _:
             cls = TypedDict("Typed", {"a": first, "b": second})  # noqa: UP013
     return cls, lambda dice: cls(a=one(dice), b=other(dice))
-
-
-def exact(value):
-    """Returns a form in which two values are equal only if their types are, at every level."""
-    if dataclasses.is_dataclass(value):
-        return type(value), exact(vars(value))
-    if isinstance(value, dict):
-        return dict, {exact(key): exact(item) for key, item in value.items()}
-    if isinstance(value, frozenset):
-        return frozenset, frozenset(map(exact, value))
-    if isinstance(value, list | tuple):
-        return type(value), tuple(map(exact, value))
-    return type(value), repr(value)
 
 
 @pytest.mark.parametrize("seed", range(4))

@@ -1,6 +1,7 @@
 """The stored form of each kind of value, and the errors for values that do not fit."""
 
 import collections
+import enum
 import functools
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -9,7 +10,7 @@ from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from fractions import Fraction
 from ipaddress import IPv4Address
-from pathlib import Path
+from pathlib import Path, PurePath, PureWindowsPath
 from typing import Annotated, Any, Literal, Optional, TypedDict, TypeVar
 from uuid import UUID
 from zoneinfo import ZoneInfo
@@ -44,6 +45,22 @@ T = TypeVar("T")
 Pair = TypeAliasType("Pair", tuple[T, T], type_params=(T,))
 Nested = TypeAliasType("Nested", "Decimal | list[Nested]")
 Folder = dict[str, "Folder | date"]
+
+
+class Answer(enum.Enum):
+    UNKNOWN = None
+
+
+class FineTime(datetime):
+    """Has the attribute of pandas.Timestamp."""
+
+    nanosecond = 1
+
+
+class Money(Decimal):
+    def __str__(self):
+        return f"{self:.0f}"
+
 
 FORMS = [
     (None, None, None),
@@ -100,6 +117,12 @@ FORMS = [
     (Decimal | str, Decimal(1), {"$type": "Decimal", "$value": "1"}),
     (Cat | Dog, Dog("Rex"), {"$type": "Dog", "$value": {"name": "Rex"}}),
     (Any, {"a": [1, b"x", NOON]}, {"a": [1, b"x", NOON]}),
+    (float, 2**53 + 1, 2**53 + 1),
+    (dict, {"a": 1}, {"a": 1}),
+    (dict, {2: "b", "a": None}, ["$pairs", [2, "b"], ["a", None]]),
+    (dict[str, Any], {"a": [{1: 2}]}, ["$pairs", ["a", [["$pairs", [1, 2]]]]]),
+    (collections.Counter, collections.Counter([1, 1]), ["$pairs", [1, 2]]),
+    (dict | list, [[1, 2]], [[1, 2]]),
 ]
 
 
@@ -117,6 +140,8 @@ def test_a_value_has_a_plain_form_from_which_it_returns(annotation, value, form)
         (int, Size.LARGE, 2),
         (list[int], (1, 2), [1, 2]),
         (Iterable[int], range(2), [0, 1]),
+        (Iterable[int] | Iterable[str], iter("ab"), ["a", "b"]),
+        (Decimal, Money("9.90"), Decimal("9.90")),
         (Any, (1, Size.SMALL), [1, 1]),
         (datetime, NOON.astimezone(ZoneInfo("Europe/Berlin")), NOON),
     ],
@@ -173,7 +198,18 @@ def test_an_alias_can_refer_to_itself():
         (Address, {"city": "Bonn", "zip": 1}, "Address has no field 'zip'"),
         (Any, [Decimal(1)], "value[0]: cannot store Decimal without its type; annotate"),
         (Any, datetime(2027, 1, 4), "cannot store datetime without its type"),
-        (dict, {1: 2}, "a key that is not a str needs an annotation"),
+        (Any, {1: 2}, "a key that is not a str needs an annotation"),
+        (dict, {(1, 2): 3}, "a tuple needs an annotation"),
+        (dict, {1: ["$pairs"]}, "would arrive as a dict"),
+        (set, {(1, 2)}, "[1, 2] would arrive as a list or a dict, which is not hashable"),
+        (dict[tuple, int], {((1,),): 2}, "not hashable"),
+        (float, 2**64 + 1, "a float cannot hold this int exactly"),
+        (complex, 2**53 + 1, "a float cannot hold this int exactly"),
+        (PurePath, PureWindowsPath("c:/a"), "the PureWindowsPath would arrive as"),
+        (enum.Enum, Color.RED, "the subclass Color would arrive as Enum"),
+        (Literal[Color.RED, "red"], "red", "'red' would arrive as <Color.RED"),
+        (Answer | None, Answer.UNKNOWN, "would arrive as None"),
+        (datetime, FineTime(2027, 1, 4), "the nanoseconds would be lost"),
     ],
 )
 def test_a_wrong_argument_is_refused_with_its_path(annotation, value, message):

@@ -18,7 +18,8 @@ from .._annotations import annotations_of, signature_of
 from .._headrace import Ext
 from . import scalars
 from .containers import UNTYPED, Entries, FixedTuple, Items
-from .converter import Converter, Unsupported
+from .converter import Converter, Unsupported, real_class
+from .corrections import without_corrections
 from .numpy_values import numpy_converter
 from .records import Record, Registered, TypedKeys
 from .registry import registered
@@ -36,9 +37,9 @@ _SCALARS: dict[type, Converter] = {
     bytes: scalars.Binary(bytes),
     bytearray: scalars.Binary(bytearray),
     memoryview: scalars.Binary(memoryview),
-    date: scalars.Date(),
+    real_class(date): scalars.Date(),
     time: scalars.Time(),
-    datetime: scalars.DateTime(),
+    real_class(datetime): scalars.DateTime(),
     timedelta: scalars.TimeDelta(),
     Ext: scalars.Exact(Ext),
 }
@@ -82,9 +83,15 @@ def nullable(converter: Converter) -> Converter:
 
 
 class Compiler:
-    """Builds the converters of one function. Each method may raise Unsupported."""
+    """Builds the converters for the arguments or the result of one function.
 
-    def __init__(self, local_names: Mapping[str, Any]) -> None:
+    Each method may raise Unsupported.
+    """
+
+    def __init__(self, local_names: Mapping[str, Any], for_result: bool) -> None:
+        self.has_models = False
+        """Whether a converter can attach corrections to its form."""
+        self._for_result = for_result
         self._local_names = local_names
         self._known: dict[object, Converter] = {}
         self._in_progress: dict[object, Deferred] = {}
@@ -117,12 +124,17 @@ class Compiler:
             return self._type_alias(origin, arguments, scope)
         if not isinstance(origin, type):
             raise Unsupported(f"{annotation!r} is not a type whose values can be stored")
+        origin = real_class(origin)
         if origin in registered:
             return Registered(origin, *registered[origin])
         if origin is tuple and annotation not in (tuple, typing.Tuple) and ... not in arguments:  # noqa: UP006
             items = () if arguments == ((),) else arguments  # Python 3.10 writes tuple[()] so.
             return FixedTuple(tuple(self.compile(item, scope) for item in items))
         return numpy_converter(origin, arguments) or self._class(origin, arguments, scope)
+
+    def forget(self) -> None:
+        """Drops the records that a failed `compile()` has left without some of their fields."""
+        self._known.clear()
 
     def _alias(self, key: object, name: str, value: Any, scope: Scope) -> Converter:
         """Compiles the value of a name, which may refer to the name itself."""
@@ -152,8 +164,11 @@ class Compiler:
     def _union(self, annotations: tuple[Any, ...], scope: Scope) -> Converter:
         members = [self.compile(annotation, scope) for annotation in annotations]
         others = [member for member in members if member is not _NONE]
-        converter = others[0] if len(others) == 1 else OneOf(others)
+        converter = others[0] if len(others) == 1 else OneOf(others, self._bare)
         return converter if len(others) == len(members) else nullable(converter)
+
+    def _bare(self, plain: Any) -> Any:
+        return without_corrections(plain) if self.has_models else plain
 
     def _class(self, cls: type, arguments: tuple[Any, ...], scope: Scope) -> Converter:
         if cls in _SCALARS:
@@ -161,7 +176,7 @@ class Compiler:
         if issubclass(cls, Enum):
             return scalars.Enumeration(cls)
         if cls not in _COLLECTIONS and cls not in _MAPPINGS and not _is_record(cls):
-            return _library_class(cls)
+            return _standard_class(cls) or self._pydantic_class(cls)
 
         inner = tuple(self.compile(each, scope) for each in arguments if each is not ...)
         key = cls, inner
@@ -173,11 +188,30 @@ class Compiler:
         elif cls in _MAPPINGS:
             self._known[key] = Entries(cls.__name__, _MAPPINGS[cls], first, second)
         else:
-            record = self._known[key] = TypedKeys(cls) if issubclass(cls, dict) else Record(cls)
+            record = self._known[key] = self._record(cls)
             if inner:
                 record.name += f"[{', '.join(each.name for each in inner)}]"
             self._add_fields(record, cls, inner)
         return self._known[key]
+
+    def _record(self, cls: type) -> Record:
+        if issubclass(cls, dict):
+            return TypedKeys(cls)
+        if not _has_own_constructor(cls):
+            return Record(cls)
+        from .models import ConstructedRecord  # noqa: PLC0415 - slow to import
+
+        self.has_models = True
+        return ConstructedRecord(cls)
+
+    def _pydantic_class(self, cls: type) -> Converter:
+        if "pydantic" in sys.modules:
+            from .pydantic_values import pydantic_converter  # noqa: PLC0415 - it imports json
+
+            if converter := pydantic_converter(cls, self._for_result):
+                self.has_models = True
+                return converter
+        raise Unsupported(f"cannot store values of type {cls.__name__}; {_register_advice(cls)}")
 
     def _add_fields(self, record: Record, cls: Any, arguments: tuple[Converter, ...]) -> None:
         annotations = {
@@ -250,6 +284,23 @@ def _is_record(cls: type) -> bool:
     )
 
 
+def _has_own_constructor(cls: Any) -> bool:
+    """Whether constructing a record runs code that can change the values of its fields."""
+    if issubclass(cls, tuple):
+        return "_fields" not in next(vars(base) for base in cls.__mro__ if "__new__" in vars(base))
+    source = getattr(getattr(cls.__init__, "__code__", None), "co_filename", "")
+    names = (field.name for field in dataclasses.fields(cls))
+    attributes = (inspect.getattr_static(cls, name, None) for name in names)
+    return (
+        source != "<string>"  # dataclasses has not generated the constructor.
+        or hasattr(cls, "__post_init__")
+        or not (cls.__dataclass_params__.frozen or cls.__setattr__ is object.__setattr__)
+        or any(
+            hasattr(each, "__set__") and not inspect.ismemberdescriptor(each) for each in attributes
+        )
+    )
+
+
 def _fields(cls: Any) -> dict[str, bool]:
     """Returns the names of a record's fields, and whether each is required."""
     if issubclass(cls, dict):
@@ -283,7 +334,7 @@ def _is_required(annotation: Any, scope: Scope, default: bool) -> bool:
     return default
 
 
-def _library_class(cls: type) -> Converter:
+def _standard_class(cls: type) -> Converter | None:
     """A module that the program has not imported cannot have defined `cls`."""
 
     def is_from(module: str, name: str) -> bool:
@@ -293,12 +344,7 @@ def _library_class(cls: type) -> Converter:
         return scalars.DecimalText(cls)
     if is_from("uuid", "UUID") or is_from("pathlib", "PurePath"):
         return scalars.Text(cls)
-    if "pydantic" in sys.modules:
-        from .pydantic_values import pydantic_converter  # noqa: PLC0415 - it imports json
-
-        if converter := pydantic_converter(cls):
-            return converter
-    raise Unsupported(f"cannot store values of type {cls.__name__}; {_register_advice(cls)}")
+    return None
 
 
 def _register_advice(cls: type) -> str:

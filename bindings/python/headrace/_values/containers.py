@@ -9,9 +9,12 @@ from typing import Any
 
 from .._headrace import Ext
 from .converter import Converter, Mismatch, type_name
-from .scalars import Binary, DateTime, Int, is_numpy
+from .scalars import Binary, DateTime, Int, exact_float, is_numpy
 
 Convert = Callable[[Any], Any]
+
+_PAIRS = "$pairs"
+"""Begins the list of pairs of an untyped mapping that has a key which is not a str."""
 
 
 def _each(convert: Convert, items: Any) -> list[Any]:
@@ -31,13 +34,27 @@ def _each_entry(key: Convert, value: Convert, entries: Iterable[Any]) -> list[li
         try:
             converted_key = key(given_key)
         except Mismatch as mismatch:
-            raise Mismatch(f"the key {given_key!r:.80}{mismatch.path}: {mismatch.why}") from None
+            why = f"the key {given_key!r:.80}{mismatch.path}: {mismatch.why}"
+            raise type(mismatch)(why) from None
         try:
             converted.append([converted_key, value(given_value)])
         except Mismatch as mismatch:
             mismatch.inside(f"[{given_key!r:.80}]")
             raise
     return converted
+
+
+def _check_hashable(converter: Converter, forms: Iterable[Any]) -> None:
+    """Refuses a key, or an item of a set, that the receiver could not put into its container."""
+    for form in () if converter.stays_hashable else forms:
+        try:
+            if type(form) in (list, dict):
+                hash(converter.decode(form))
+        except TypeError:
+            raise Mismatch(
+                f"{form!r:.80} would arrive as a list or a dict, which is not hashable; annotate "
+                "each level of the value, as in tuple[int, int]"
+            ) from None
 
 
 class Items(Converter):
@@ -48,11 +65,15 @@ class Items(Converter):
         self.cls = cls
         self._accepted = accepted
         self._item = item
+        self.stays_hashable = cls in (tuple, frozenset) and item.stays_hashable
+        self._is_set = cls in (set, frozenset)
 
     def encode(self, value: Any) -> Any:
         if not isinstance(value, self._accepted) or isinstance(value, str | bytes | Mapping):
             raise self.wrong_type(value)
         plain = _each(self._item.encode, value)
+        if self._is_set:
+            _check_hashable(self._item, plain)
         if isinstance(value, set | frozenset):
             # Equal sets must give equal parameters, or repeating an add with its ID would fail.
             try:
@@ -76,6 +97,7 @@ class FixedTuple(Converter):
 
     def __init__(self, items: tuple[Converter, ...]) -> None:
         self.name = f"tuple[{', '.join(item.name for item in items)}]"
+        self.stays_hashable = all(item.stays_hashable for item in items)
         self._encoders: list[Convert] = [item.encode for item in items]
         self._decoders: list[Convert] = [item.decode for item in items]
 
@@ -94,7 +116,12 @@ class FixedTuple(Converter):
 
 
 class Entries(Converter):
-    """A mapping, stored as a map if its keys become text, and otherwise as a list of pairs."""
+    """A mapping, stored as a map if its keys become text, and otherwise as a list of pairs.
+
+    An untyped key is expected to be text. If it is not, the list of pairs begins with `_PAIRS`.
+    """
+
+    stays_hashable = False
 
     def __init__(self, name: str, cls: type, key: Converter, value: Converter) -> None:
         self.name = f"{name}[{key.name}, {value.name}]"
@@ -103,21 +130,44 @@ class Entries(Converter):
         self._value = value
         # A stored map is sorted by key.
         self._as_map = self._key.is_text and cls is not OrderedDict
+        self._loose_key = _PLAIN_KEY if isinstance(key, Untyped) else key
+        self._loose_value = _LOOSE if isinstance(value, Untyped) else value
+        self._has_untyped_part = isinstance(key, Untyped) or isinstance(value, Untyped)
+        # A typed value can be an iterator, which a second attempt would find empty.
+        self._looks_at_keys_first = isinstance(key, Untyped) and not isinstance(value, Untyped)
 
     def encode(self, value: Any) -> Any:
         if not isinstance(value, Mapping):
             raise self.wrong_type(value)
-        pairs = _each_entry(self._key.encode, self._value.encode, value.items())
-        return dict(pairs) if self._as_map else pairs
+        if self._looks_at_keys_first and not all(isinstance(key, str) for key in value):
+            return self._encode_loosely(value)
+        try:
+            pairs = _each_entry(self._key.encode, self._value.encode, value.items())
+        except _OtherKey:
+            if self._loose_value is not _LOOSE:
+                raise
+            return self._encode_loosely(value)
+        if self._as_map:
+            return dict(pairs)
+        _check_hashable(self._key, (key for key, _ in pairs))
+        return pairs
+
+    def _encode_loosely(self, value: Any) -> list[Any]:
+        pairs = _each_entry(self._loose_key.encode, self._loose_value.encode, value.items())
+        _check_hashable(self._loose_key, (key for key, _ in pairs))
+        return [_PAIRS, *pairs]
 
     def decode(self, plain: Any) -> Any:
+        key, value = self._key, self._value
         if type(plain) is dict:
             entries: Iterable[Any] = plain.items()
+        elif self._has_untyped_part and _is_marked(plain):
+            key, value, entries = self._loose_key, self._loose_value, plain[1:]
         elif not self._as_map and type(plain) is list and all(map(_is_pair, plain)):
             entries = plain
         else:
             raise self.wrong_type(plain, "dict" if self._as_map else "a list of [key, value] pairs")
-        pairs = _each_entry(self._key.decode, self._value.decode, entries)
+        pairs = _each_entry(key.decode, value.decode, entries)
         try:
             decoded = dict(pairs)
         except TypeError as error:  # A key is not hashable.
@@ -129,6 +179,14 @@ def _is_pair(plain: object) -> bool:
     return type(plain) is list and len(plain) == 2
 
 
+def _is_marked(plain: Any) -> bool:
+    return type(plain) is list and plain[:1] == [_PAIRS] and all(map(_is_pair, plain[1:]))
+
+
+class _OtherKey(Mismatch):
+    """An untyped dict has a key that is not a str."""
+
+
 class _TextKey(Converter):
     """The key of a mapping whose annotation does not give the type of its keys."""
 
@@ -136,7 +194,7 @@ class _TextKey(Converter):
 
     def encode(self, value: Any) -> Any:
         if not isinstance(value, str):
-            raise Mismatch(
+            raise _OtherKey(
                 "a key that is not a str needs an annotation, such as "
                 f"dict[{type_name(value)}, ...]"
             )
@@ -152,7 +210,7 @@ class Untyped(Converter):
     Other types are refused, because a Decimal that silently arrives as a str is a worse surprise.
     """
 
-    name = "Any"
+    name, stays_hashable = "Any", False
 
     def encode(self, value: Any) -> Any:
         if value is None or type(value) in (str, float, bool, bytes, Ext):
@@ -170,7 +228,7 @@ class Untyped(Converter):
         if isinstance(value, datetime) and value.utcoffset() is not None:
             return _DATETIME.encode(value)
         if isinstance(value, float) or is_numpy(value, "floating"):
-            return float(value)
+            return exact_float(value)
         if is_numpy(value, "generic") and value.dtype.kind in "biu":
             return value.item()
         raise Mismatch(
@@ -182,7 +240,42 @@ class Untyped(Converter):
         return plain
 
 
+class _PlainKey(Untyped):
+    """An untyped key that need not be text."""
+
+    stays_hashable = True
+
+    def encode(self, value: Any) -> Any:
+        if isinstance(value, tuple):
+            raise Mismatch("a tuple needs an annotation, such as dict[tuple[int, int], ...]")
+        return super().encode(value)
+
+
+class _Loose(Untyped):
+    """An untyped value inside a list that begins with `_PAIRS`, where dicts can have any keys."""
+
+    def encode(self, value: Any) -> Any:
+        if isinstance(value, dict) and not all(isinstance(key, str) for key in value):
+            return [_PAIRS, *_each_entry(_PLAIN_KEY.encode, self.encode, value.items())]
+        plain = super().encode(value)
+        if _is_marked(plain):
+            raise Mismatch(f"a list that begins with {_PAIRS!r} would arrive as a dict")
+        return plain
+
+    def decode(self, plain: Any) -> Any:
+        if _is_marked(plain):
+            try:
+                return {key: self.decode(item) for key, item in plain[1:]}
+            except TypeError as error:  # A key is not hashable.
+                raise self.rejected(error) from None
+        if type(plain) is dict:
+            return {key: self.decode(item) for key, item in plain.items()}
+        return [self.decode(item) for item in plain] if type(plain) is list else plain
+
+
 _TEXT_KEY = _TextKey()
+_PLAIN_KEY = _PlainKey()
+_LOOSE = _Loose()
 _INT = Int(int)
 _BYTES = Binary(bytes)
 _DATETIME = DateTime()

@@ -37,6 +37,8 @@ class Converter(ABC):
     """Whether decoding returns an instance of exactly `cls` unchanged."""
     is_text = False
     """Whether the stored form is always a str, which can be the key of a map."""
+    stays_hashable = True
+    """Whether a hashable value is certain to arrive hashable. An untyped tuple does not."""
 
     @abstractmethod
     def encode(self, value: Any) -> Any:
@@ -76,4 +78,9 @@ class Converter(ABC):
 
 
 def type_name(value: object) -> str:
-    return "None" if value is None else type(value).__name__
+    return "None" if value is None else real_class(type(value)).__name__
+
+
+def real_class(cls: type) -> Any:
+    """Returns date or datetime for the subclass that freezegun puts in its place."""
+    return cls.__mro__[1] if cls.__module__ == "freezegun.api" else cls

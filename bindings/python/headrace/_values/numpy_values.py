@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import sys
 from typing import Any, get_args, get_origin
 
@@ -49,9 +50,13 @@ class Number(Converter):
         kind = numpy.dtype(cls).kind
         self._plain = Bool(bool) if kind == "b" else Float(float) if kind == "f" else Int(int)
         self._range = numpy.iinfo(cls) if kind in "iu" else None
+        self._largest = float(numpy.finfo(cls).max) if kind == "f" else math.inf
 
     def encode(self, value: Any) -> Any:
-        return self._in_range(self._plain.encode(value))
+        number = self._plain.encode(value)
+        if self._largest < abs(number) < math.inf:
+            raise Mismatch(f"{number} is out of range for {self.name}")
+        return self._in_range(number)
 
     def decode(self, plain: Any) -> Any:
         return self.cls(self._in_range(self._plain.decode(plain)))

@@ -11,6 +11,8 @@ from .._annotations import signature_of
 from .compiler import IMPORT_ADVICE, Compiler, Scope, nullable
 from .containers import UNTYPED, Items
 from .converter import Converter, Mismatch, Unsupported
+from .corrections import KEY, move_from_parameter, move_to_parameter
+from .decorators import Supplied, supplied_arguments
 
 _BY_POSITION = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 _BY_NAME = (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
@@ -25,13 +27,13 @@ class Parameters:
 
     def __init__(self, function: Callable[..., Any], local_names: Mapping[str, Any]) -> None:
         try:
-            self._signature = signature_of(function)
+            self._signature, supplied = _callers_signature(function)
         except ValueError as error:
             raise Unsupported(f"cannot read the signature: {error}") from None
-        compiler = Compiler(local_names)
+        compiler = Compiler(local_names, for_result=False)
         scope = _scope_of(function, local_names)
 
-        def compile(what: str, annotation: Any) -> Converter:
+        def compile(what: str, annotation: Any, compiler: Compiler = compiler) -> Converter:
             if annotation is Parameter.empty:
                 return UNTYPED
             try:
@@ -41,7 +43,8 @@ class Parameters:
             except NameError as error:  # A `type` statement or a type variable's bound is lazy.
                 raise Unsupported(f"{what}: {error}; {IMPORT_ADVICE}") from None
 
-        self.result = compile("the result", self._signature.return_annotation)
+        result = self._signature.return_annotation
+        self.result = compile("the result", result, Compiler(local_names, for_result=True))
         self._converters: dict[str, Converter] = {}
         self._more_positions: str | None = None  # The name of *args.
         self._more_keywords: Converter | None = None  # The converter of the values of **kwargs.
@@ -49,7 +52,13 @@ class Parameters:
         for each in parameters:
             if each.kind is Parameter.VAR_KEYWORD and "Unpack[" in str(each.annotation):
                 raise Unsupported(f"{each.name}: take the TypedDict as a parameter, not as Unpack")
-            converter = compile(each.name, each.annotation)
+            try:
+                converter = compile(each.name, each.annotation)
+            except Unsupported as error:
+                if not supplied.includes(each):
+                    raise
+                converter = _Unusable(str(error).removeprefix(f"{each.name}: "))
+                compiler.forget()
             if each.kind is Parameter.VAR_KEYWORD:
                 self._more_keywords = converter
             elif each.kind is Parameter.VAR_POSITIONAL:
@@ -60,11 +69,26 @@ class Parameters:
                 self._converters[each.name] = nullable(converter) if allows_none else converter
 
         self._positions = [each.name for each in parameters if each.kind in _BY_POSITION]
+        # A decorator that was not understood may put such arguments before the caller's.
+        self.assumption = ""
+        """The end of the message for a call that does not fit."""
+        while supplied.is_unknown and self._begins_with_unusable():
+            name = self._positions.pop(0)
+            why = self._converters[name].name
+            self.assumption += f"; a decorator is assumed to supply {name!r} ({why})"
+        self._supplied = {each.name for each in parameters if supplied.includes(each)}
+        self._has_models = compiler.has_models
         self._keywords = {each.name for each in parameters if each.kind in _BY_NAME}
-        self._required = set(required_names(self._signature))
+        self._required = set(_required(self._signature, supplied))
         self._takes_all_by_name = self._keywords == self._converters.keys()
         # The classes whose instances need no decoding.
         self._plain = {name: each.cls for name, each in self._converters.items() if each.is_plain}
+
+    def _begins_with_unusable(self) -> bool:
+        if not self._positions:
+            return False
+        first = self._signature.parameters[self._positions[0]]
+        return first.default is first.empty and isinstance(self._converters[first.name], _Unusable)
 
     def encode(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
         """Raises TypeError if the arguments do not bind, and Mismatch for a wrong value."""
@@ -91,10 +115,12 @@ class Parameters:
             except Mismatch as mismatch:
                 mismatch.inside(name)
                 raise
-        return arguments
+        return move_to_parameter(arguments) if self._has_models else arguments
 
     def decode_by_name(self, params: Mapping[str, Any]) -> dict[str, Any]:
         """Raises Mismatch. Every job passes through this method, so it avoids calls."""
+        if self._has_models and KEY in params:
+            params = move_from_parameter(params)
         arguments = {}
         plain = self._plain
         for name, value in params.items():
@@ -119,10 +145,23 @@ class Parameters:
         if self._takes_all_by_name:
             return (), arguments
         parameters = self._signature.parameters
-        args = [arguments.pop(name, parameters[name].default) for name in self._positions]
+        args = []
+        for name in self._positions:
+            if (
+                name in self._supplied
+                and name not in arguments
+                and not self._needs(name, arguments)
+            ):
+                break
+            args.append(arguments.pop(name, parameters[name].default))
         if self._more_positions is not None:
             args += arguments.pop(self._more_positions, ())
         return tuple(args), arguments
+
+    def _needs(self, name: str, arguments: Mapping[str, Any]) -> bool:
+        """Whether the default of `name` must be passed, so that later arguments are in place."""
+        has_default = self._signature.parameters[name].default is not Parameter.empty
+        return has_default and not arguments.keys() & self._converters.keys() <= self._keywords
 
     def _missing(self, arguments: Mapping[str, Any]) -> str:
         names = (name for name in self._converters if name in self._required - arguments.keys())
@@ -149,12 +188,39 @@ class Parameters:
         return f"; {own}"
 
 
-def required_names(signature: inspect.Signature) -> list[str]:
+class _Unusable(Converter):
+    """A parameter whose values cannot be stored, and that a decorator is expected to supply."""
+
+    def __init__(self, why: str) -> None:
+        self.name = why
+
+    def encode(self, value: Any) -> Any:
+        raise Mismatch(self.name)
+
+    def decode(self, plain: Any) -> Any:
+        raise Mismatch(self.name)
+
+
+def required_names(function: Callable[..., Any]) -> list[str]:
+    return _required(*_callers_signature(function))
+
+
+def _required(signature: inspect.Signature, supplied: Supplied) -> list[str]:
     return [
         each.name
         for each in signature.parameters.values()
-        if each.default is Parameter.empty and each.kind in (*_BY_POSITION, *_BY_NAME)
+        if each.default is Parameter.empty
+        and each.kind in (*_BY_POSITION, *_BY_NAME)
+        and not supplied.includes(each)
     ]
+
+
+def _callers_signature(function: Callable[..., Any]) -> tuple[inspect.Signature, Supplied]:
+    """Leaves out the parameters that decorators supply by position."""
+    signature = signature_of(function)
+    supplied = supplied_arguments(function, signature)
+    kept = [each for each in signature.parameters.values() if each.name not in supplied.by_position]
+    return signature.replace(parameters=kept), supplied
 
 
 def _scope_of(function: Any, local_names: Mapping[str, Any]) -> Scope:

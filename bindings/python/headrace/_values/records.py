@@ -3,10 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from contextvars import ContextVar
 from typing import Any
 
 from .containers import UNTYPED
 from .converter import REJECTIONS, Converter, Mismatch
+
+originals: ContextVar[dict[tuple[type, str], Any] | None] = ContextVar("originals", default=None)
+"""The values of registered types by their forms, while a sender reads a record back.
+
+The user's `decode` function must not run at the sender, because it may query a database.
+"""
 
 
 class Record(Converter):
@@ -14,6 +21,8 @@ class Record(Converter):
 
     The fields are added after construction, so that a field can refer to the record itself.
     """
+
+    stays_hashable = False
 
     def __init__(self, cls: type) -> None:
         self.cls = self._build = cls
@@ -83,7 +92,7 @@ class Registered(Converter):
         if not isinstance(value, self.cls):
             raise self.wrong_type(value)
         try:
-            return UNTYPED.encode(self._encode(value))
+            plain = UNTYPED.encode(self._encode(value))
         except Mismatch as mismatch:
             raise Mismatch(
                 f"the encode= function of {self.name} must return only None, bool, int, float, "
@@ -91,8 +100,13 @@ class Registered(Converter):
             ) from mismatch
         except REJECTIONS as error:
             raise self.rejected(error) from error
+        if (known := originals.get()) is not None:
+            known[self.cls, repr(plain)] = value
+        return plain
 
     def decode(self, plain: Any) -> Any:
+        if (known := originals.get()) and (self.cls, repr(plain)) in known:
+            return known[self.cls, repr(plain)]
         try:
             return self._decode(plain)
         except REJECTIONS as error:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from .converter import real_class
+
 T = TypeVar("T")
 
 registered: dict[type, tuple[Callable[[Any], Any], Callable[[Any], Any]]] = {}
@@ -26,4 +28,4 @@ def register_type(
         raise TypeError(f"register_type() expected a class, found {cls!r}")
     if not callable(encode) or not callable(decode):
         raise TypeError("register_type() expected functions for encode= and decode=")
-    registered[cls] = encode, decode
+    registered[real_class(cls)] = encode, decode

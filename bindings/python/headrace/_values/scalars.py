@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import operator
 import sys
 from collections.abc import Callable, Iterable
@@ -10,7 +11,7 @@ from enum import Enum, Flag
 from typing import Any
 
 from .._times import parse_datetime, parse_time
-from .converter import REJECTIONS, Converter, Mismatch
+from .converter import REJECTIONS, Converter, Mismatch, real_class, type_name
 
 
 def is_numpy(value: object, kind: str) -> bool:
@@ -55,6 +56,8 @@ class Int(Exact):
 
 
 class Float(Exact):
+    """An int arrives as a float, unless that would round it."""
+
     def encode(self, value: Any) -> Any:
         if type(value) is float:
             return value
@@ -62,13 +65,26 @@ class Float(Exact):
             is_numpy(value, "floating") or is_numpy(value, "integer")
         ):
             raise self.wrong_type(value)
-        try:
-            return float(value)
-        except OverflowError as error:
-            raise self.rejected(error) from None
+        if isinstance(value, int) or is_numpy(value, "integer"):
+            value = int(value)
+            if -(2**63) <= value < 2**64 and float(value) != value:
+                return value
+        return exact_float(value)
 
     def decode(self, plain: Any) -> Any:
-        return float(plain) if type(plain) is int else super().decode(plain)
+        if type(plain) is int:
+            return float(plain) if float(plain) == plain else plain
+        return super().decode(plain)
+
+
+def exact_float(value: Any) -> float:
+    try:
+        number = float(value)
+    except OverflowError:
+        number = float("inf")
+    if number != value and not math.isnan(number):
+        raise Mismatch(f"a float cannot hold this {type_name(value)} exactly; pass float(value)")
+    return number
 
 
 class Str(Exact):
@@ -108,7 +124,7 @@ class Complex(Converter):
     def encode(self, value: Any) -> Any:
         if not isinstance(value, int | float | complex):
             raise self.wrong_type(value)
-        return [float(value.real), float(value.imag)]
+        return [exact_float(value.real), exact_float(value.imag)]
 
     def decode(self, plain: Any) -> Any:
         match plain:
@@ -126,11 +142,25 @@ class Text(Converter):
         self.cls = cls
         self.name = cls.__name__
         self._parse = parse or cls
+        # The classes whose text is known to restore the value.
+        is_standard = cls.__module__.partition(".")[0] in sys.stdlib_module_names
+        self._standard = {cls} if is_standard else set()
+        if is_standard and cls.__name__ in ("Path", "PurePath"):
+            self._standard.add(type(cls()))
 
     def encode(self, value: Any) -> Any:
+        if type(value) in self._standard:
+            return str(value)
         if not isinstance(value, self.cls):
             raise self.wrong_type(value)
-        return str(value)
+        text = self.cls.__str__(value)
+        arrived = self.decode(text)
+        if arrived != value and arrived == arrived:  # noqa: PLR0124 - NaN is equal to nothing
+            raise Mismatch(
+                f"the {type_name(value)} would arrive as {arrived!r:.80}; annotate the value as "
+                f"{type_name(value)}, or call headrace.register_type() for that class"
+            )
+        return text
 
     def decode(self, plain: Any) -> Any:
         if type(plain) is not str:
@@ -149,7 +179,7 @@ class DecimalText(Text):
 
 class Date(Text):
     def __init__(self) -> None:
-        super().__init__(date, date.fromisoformat)
+        super().__init__(real_class(date), real_class(date).fromisoformat)
 
     def encode(self, value: Any) -> Any:
         if isinstance(value, datetime):
@@ -173,11 +203,13 @@ class DateTime(Text):
     is_text = False
 
     def __init__(self) -> None:
-        super().__init__(datetime, parse_datetime)
+        super().__init__(real_class(datetime), parse_datetime)
 
     def encode(self, value: Any) -> Any:
-        if not isinstance(value, datetime):
-            raise self.wrong_type(value)
+        if type(value) is not self.cls:
+            if not isinstance(value, datetime):
+                raise self.wrong_type(value)
+            _refuse_nanoseconds(getattr(value, "nanosecond", 0))
         if value.utcoffset() is None:
             return datetime.isoformat(value)
         try:
@@ -193,8 +225,10 @@ class TimeDelta(Converter):
     name, cls = "timedelta", timedelta
 
     def encode(self, value: Any) -> Any:
-        if not isinstance(value, timedelta):
-            raise self.wrong_type(value)
+        if type(value) is not timedelta:
+            if not isinstance(value, timedelta):
+                raise self.wrong_type(value)
+            _refuse_nanoseconds(getattr(value, "nanoseconds", 0))
         if value.microseconds and abs(value.days) > 200 * 365:
             raise Mismatch("a timedelta of more than 200 years must have whole seconds")
         return value.total_seconds()
@@ -206,6 +240,12 @@ class TimeDelta(Converter):
             return timedelta(seconds=plain)
         except REJECTIONS as error:
             raise self.rejected(error) from None
+
+
+def _refuse_nanoseconds(nanoseconds: object) -> None:
+    """The subclasses of pandas are finer than their bases."""
+    if nanoseconds:
+        raise Mismatch('the nanoseconds would be lost; round the value, as with round("us")')
 
 
 class Enumeration(Converter):
@@ -220,8 +260,8 @@ class Enumeration(Converter):
         self.is_text = self._kinds == {str}
 
     def encode(self, value: Any) -> Any:
-        if not isinstance(value, self._enum):
-            raise self.wrong_type(value)
+        if type(value) is not self._enum:
+            self.check_exact_class(value)
         return value.name if self._by_name else value.value
 
     def decode(self, plain: Any) -> Any:
@@ -245,10 +285,13 @@ class Choice(Converter):
         ]
         self.name = f"Literal[{', '.join(repr(plain) for _, plain in self._pairs)}]"
         self.is_text = all(type(plain) is str for _, plain in self._pairs)
+        self._has_twins = len({(type(plain), plain) for _, plain in self._pairs}) < len(self._pairs)
 
     def encode(self, value: Any) -> Any:
         for choice, plain in self._pairs:
             if type(choice) is type(value) and choice == value:
+                if self._has_twins and (twin := self.decode(plain)) != value:
+                    raise Mismatch(f"{value!r} would arrive as {twin!r}, which has the same form")
                 return plain
         raise _not_one_of((choice for choice, _ in self._pairs), value)
 

@@ -49,10 +49,9 @@ class Signature:
 
     def required_names(self) -> list[str]:
         """Returns the parameters without a default, and does not resolve annotations."""
-        from .._annotations import signature_of  # noqa: PLC0415 - inspect is slow to import
-        from .parameters import required_names  # noqa: PLC0415
+        from .parameters import required_names  # noqa: PLC0415 - inspect is slow to import
 
-        return required_names(signature_of(self.function))
+        return required_names(self.function)
 
     def encode_arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
         """Returns the parameters of a job. Raises TypeError if the arguments do not bind."""
@@ -60,9 +59,9 @@ class Signature:
         try:
             return parameters.encode(args, kwargs)
         except TypeError as error:
-            raise TypeError(f"{self.name}() {error}") from None
+            raise TypeError(f"{self.name}() {error}{parameters.assumption}") from None
         except (Mismatch, RecursionError) as error:
-            raise self._invalid(error, "") from error.__cause__
+            raise Invalid(f"{self._invalid(error, '')}{parameters.assumption}") from error.__cause__
 
     def decode_arguments(self, params: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """Returns the positional and the keyword arguments for the parameters of a job."""
@@ -82,6 +81,16 @@ class Signature:
             return (self._parameters or self.resolve()).result.decode(plain)
         except Mismatch as error:
             raise self._invalid(error, "result") from error.__cause__
+
+    def explain_size(self, error: Invalid) -> None:
+        """Rewrites the error for large parameters, which advises a payload. A task has none."""
+        text = str(error)
+        if text.endswith("put large data in the payload"):
+            name = text.partition("params.")[2].partition(": ")[0]
+            error.args = (
+                f"{self.name}(): {name}{': ' if name else ''}the parameters exceed 1 MiB in total; "
+                "store large data in a file or a database, and pass its path or key",
+            )
 
     def _invalid(self, error: Exception, root: str) -> Invalid:
         if not isinstance(error, Mismatch):

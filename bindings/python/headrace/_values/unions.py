@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import itertools
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from .converter import Converter, Mismatch
@@ -15,10 +16,15 @@ class Nullable(Converter):
 
     def __init__(self, other: Converter) -> None:
         self.name = f"{other.name} | None"
+        self.stays_hashable = other.stays_hashable
         self._other = other
 
     def encode(self, value: Any) -> Any:
-        return None if value is None else self._other.encode(value)
+        if value is None:
+            return None
+        if (plain := self._other.encode(value)) is None:
+            raise Mismatch(f"{value!r:.80} is stored as None, so it would arrive as None")
+        return plain
 
     def decode(self, plain: Any) -> Any:
         return None if plain is None else self._other.decode(plain)
@@ -31,8 +37,11 @@ class OneOf(Converter):
     as `{"$type": NAME, "$value": FORM}`. The order of the members therefore does not matter.
     """
 
-    def __init__(self, members: Sequence[Converter]) -> None:
+    def __init__(self, members: Sequence[Converter], bare: Callable[[Any], Any]) -> None:
+        """`bare` removes the corrections from a form, because they must not decide the member."""
         self.name = " | ".join(member.name for member in members)
+        self.stays_hashable = all(member.stays_hashable for member in members)
+        self._bare = bare
         self._members: dict[str, Converter] = {}
         for member in members:
             tag = member.name
@@ -40,14 +49,19 @@ class OneOf(Converter):
                 tag += "'"
             self._members[tag] = member
         self._plain = {member.cls: member for member in members if member.is_plain}
+        self._iterates = sum("Iterable[" in member.name for member in members) > 1
 
     def encode(self, value: Any) -> Any:
         if (member := self._plain.get(type(value))) is not None:
             return member.encode(value)
         mismatches = []
+        is_iterator = self._iterates and isinstance(value, Iterator)
         for tag, member in sorted(self._members.items(), key=lambda each: _rank(each[1], value)):
+            given = value
+            if is_iterator:  # A member that fails must not use up the items.
+                value, given = itertools.tee(value)
             try:
-                plain = member.encode(value)
+                plain = member.encode(given)
             except Mismatch as mismatch:
                 mismatches.append((member, mismatch))
             else:
@@ -74,6 +88,7 @@ class OneOf(Converter):
         """Whether decoding without a tag would choose `member`."""
         if type(plain) in self._plain:
             return self._plain[type(plain)] is member
+        plain = self._bare(plain)
         others = (other for other in self._members.values() if other is not member)
         return not _is_tagged(plain) and not any(other.may_read(plain) for other in others)
 
@@ -100,6 +115,7 @@ class Deferred(Converter):
     """Stands for an alias inside its own definition."""
 
     target: Converter
+    stays_hashable = False
 
     def __init__(self, name: str) -> None:
         self.name = name

@@ -14,6 +14,7 @@ from .._reports import Progress
 from .._task import Task
 from .._task_info import TaskInfo, to_json
 from .._types import JobState, Params, Seconds
+from .._values.corrections import KEY as CORRECTIONS
 
 _native: Any = _headrace
 
@@ -65,7 +66,8 @@ class QueuedJob:
         self.id = row.id.replace("-", "").lower()
         self.topic = topic
         self.task = task
-        self.params = as_stored(params)
+        self._params = as_stored(params)
+        self.params = {name: value for name, value in self._params.items() if name != CORRECTIONS}
         self.options = dict(options)
         self.state = "QUEUED"
         self.attempts = 0
@@ -81,6 +83,8 @@ class QueuedJob:
         self._generation = 0  # The number of jobs in the chain that led to this job.
         self._result: Any = None
         self._exception: BaseException | None = None
+        self._stop_as: JobState | None = None
+        self._retried_as: str | None = None
 
     def __repr__(self) -> str:
         return f"<headrace.testing.QueuedJob {self.topic} {self.params!r} {self.state}>"
@@ -90,7 +94,7 @@ class QueuedJob:
         """The arguments by name, as the task receives them. Defaults are left out."""
         if self.task is None:
             return self.params
-        return self.task._signature.resolve().decode_by_name(self.params)
+        return self.task._signature.resolve().decode_by_name(self._params)
 
     @property
     def result(self) -> Any:
@@ -118,13 +122,11 @@ class Attempt:
     """Has the members of RunningJob, and collects what commits with the job's success."""
 
     payload = memoryview(b"")
-    stopping = False
-    stop_reason = None
 
     def __init__(self, job: QueuedJob, find_task: Callable[[str], Task[..., Any] | None]) -> None:
         self.id = job.id
         self.topic = job.topic
-        self.params = as_stored(job.params)
+        self.params = as_stored(job._params)
         self.attempt = job.attempts + 1
         self.deliveries = job._deliveries
         self.added = job._added
@@ -135,6 +137,14 @@ class Attempt:
         self._follow_ups: list[QueuedJob] = []
         self._events: list[tuple[str, dict[str, Any]]] = []
         self._is_over = False
+
+    @property
+    def stopping(self) -> bool:
+        return self._job._stop_as is not None
+
+    @property
+    def stop_reason(self) -> str | None:
+        return "stopped" if self.stopping else None
 
     @property
     def kept(self) -> dict[str, Any]:
