@@ -90,5 +90,6 @@ def test_every_type_in_a_signature_or_table_is_explained():
     source = re.sub(r'"[^"]*"', "", "\n".join(signatures + cells))
     standard = {*dir(builtins), *dir(typing), *dir(collections.abc)}
     standard |= {"Buffer", "Future", "PathLike", "R_co", "Self", "Unpack", "UUID", "ZoneInfo"}
+    standard |= {"MetaData", "Table"}  # Of SQLAlchemy.
     explained = {title.rpartition(".")[2] for title in SECTIONS} | rows(PAGE)
     assert set(re.findall(r"\b_?[A-Z]\w+", source)) - standard - explained == set()

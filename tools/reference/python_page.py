@@ -41,7 +41,7 @@ SUBJECTS = {
     "Durable events": """Durable Stored Node.transaction Transaction EventOptions Committed Outbox
         OutboxInfo DestinationInfo OutboxRow""",
     "Database outbox": """schema create publish add lookup first_time purge acreate apublish aadd
-        alookup afirst_time apurge JobStatus Node.relay Relay TABLE""",
+        alookup afirst_time apurge JobStatus Node.relay Relay TABLE outbox_tables""",
     "Settings": "Settings",
     "Replica sets": "Replicas ReplicaSetInfo ReplicaInfo",
     "asyncio": """aio.Node aio.NodeOptions aio.connect aio.Client aio.Subscription aio.Registration
@@ -72,6 +72,7 @@ TITLES = {name: f"headrace.{name}" for name in exported("__init__.py")}
 TITLES |= {name: f"headrace.outbox.{name}" for name in exported("outbox.py")}
 TITLES |= {name: f"headrace.testing.{name}" for name in exported("testing/__init__.py")}
 TITLES |= {name: f"headrace.django.{name}" for name in exported("django/__init__.py")}
+TITLES |= {"outbox_tables": "headrace.sqlalchemy.outbox_tables"}
 
 
 def anchor(heading: str) -> str:

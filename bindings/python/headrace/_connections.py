@@ -14,7 +14,7 @@ import itertools
 import re
 import sys
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from typing import Any, NamedTuple, TypeVar
 from weakref import WeakSet
 
@@ -22,6 +22,7 @@ from ._headrace import Invalid
 
 T = TypeVar("T")
 _DRIVERS = ("sqlite3", "psycopg", "psycopg2")
+OUTBOX_MARK = "headrace_outbox"  # the key in `Table.info` of the table from outbox_tables()
 _without_holder: WeakSet[Any] = WeakSet()  # connections from engine.raw_connection()
 
 
@@ -36,6 +37,7 @@ class Target(NamedTuple):
 
     sqlite: bool
     connection: Any  # the driver's own, to be looked at only
+    holder: Any = None  # SQLAlchemy's Connection, if the statements go through one
 
     def in_transaction(self) -> bool | None:
         """None: the driver is an unknown one."""
@@ -200,7 +202,13 @@ def _through_cursor(connection: Any) -> Link:
 
 @contextmanager
 def _through_sqlalchemy(given: Any) -> Link:
-    connection = given.connection() if hasattr(given, "get_bind") else given
+    is_session = hasattr(given, "get_bind")
+    engine = _engine_of(given() if hasattr(given, "registry") else given) if is_session else None
+
+    def routing() -> dict[str, Any]:  # SQLAlchemy changes the dict that it is given
+        return {} if engine is None else {"bind_arguments": {"bind": engine}}
+
+    connection = given.connection(**routing()) if is_session else given
     name = connection.dialect.name
     if name not in ("sqlite", "postgresql"):
         raise Invalid(f"connection: the outbox works with SQLite and PostgreSQL, not {name}")
@@ -208,10 +216,40 @@ def _through_sqlalchemy(given: Any) -> Link:
 
     def call(statement: Statement) -> Any:
         sql = text(_numbered(statement.sql.replace(":", r"\:"), ":v"))
-        result = given.execute(sql, {f"v{n}": one for n, one in enumerate(statement.values, 1)})
+        values = {f"v{n}": one for n, one in enumerate(statement.values, 1)}
+        result = given.execute(sql, values, **routing())
         return _tuples(result) if statement.selects else result.rowcount
 
-    yield Target(name == "sqlite", connection.connection.driver_connection), call
+    yield Target(name == "sqlite", connection.connection.driver_connection, connection), call
+
+
+def _engine_of(session: Any) -> Any:
+    """Chooses among the `binds` of a Session. Returns None if the Session can choose by itself."""
+    binds = getattr(session, "binds", None) or getattr(session, "_Session__binds", None)
+    if not binds:
+        return None
+    with suppress(importlib.import_module("sqlalchemy.exc").UnboundExecutionError):
+        session.get_bind()
+        return None
+    engines = set(binds.values())
+    if len(engines) > 1:
+        engines = {binds[key] for key in binds if _is_outbox(key)} or {
+            binds[key]
+            for key in binds
+            if isinstance(key, type) and hasattr(key, "metadata")
+            if any(map(_is_outbox, key.metadata.tables.values()))
+        }
+    if len(engines) != 1:
+        raise Invalid(
+            "connection: the Session binds several databases, and none is known to have the "
+            'outbox; pass session.connection(bind_arguments={"mapper": Order}), or add the outbox '
+            "table of headrace.sqlalchemy.outbox_tables() to the Session's binds"
+        )
+    return engines.pop()
+
+
+def _is_outbox(key: Any) -> bool:
+    return not isinstance(key, type) and OUTBOX_MARK in getattr(key, "info", ())
 
 
 def _async_driver(connection: Any) -> tuple[Target, Callable[[Statement], Awaitable[Any]]]:
