@@ -62,6 +62,7 @@ headrace\._({PARTS})\.(?!Ext|_JobInbox|_Service|_Wakeups)\w+\.__init__
 (headrace\._events\.Loan\.__buffer__)?
 (headrace\._reports\.Tally)?
 headrace\._types\.\w+
+headrace\.testing\._client\.IsolatedNode
 headrace\.django\..*
 """
 

@@ -15,6 +15,7 @@ from .._outcome import Cancel, GiveUp, HandBack, deciding
 from .._task import Task
 from .._types import JobState
 from ._job import Attempt, QueuedJob, as_stored
+from ._transactions import Watch
 
 _native: Any = _headrace
 
@@ -33,31 +34,72 @@ class MemoryStore:
         self._jobs: dict[str, QueuedJob] = {}
         self._queued: dict[str, QueuedJob] = {}
         self._unique: dict[tuple[str, str], QueuedJob] = {}
+        self._transactions: dict[str, Watch] = {}  # Of the jobs that have not started.
+
+    def all(self) -> list[QueuedJob]:
+        with self._lock:
+            return [job for job in list(self._jobs.values()) if self._exists(job.id)]
 
     def queued(self) -> list[QueuedJob]:
         with self._lock:
-            return list(self._queued.values())
+            return [job for job in list(self._queued.values()) if self._exists(job.id)]
 
     def next_runnable(self) -> QueuedJob | None:
         with self._lock:
-            return next((job for job in self._queued.values() if job.task is not None), None)
+            while job := next((job for job in self._queued.values() if job.task), None):
+                if self._exists(job.id):
+                    return job
+            return None
 
     def get(self, id: str) -> QueuedJob:
-        if id not in self._jobs:
-            raise NotFound(f"job {id} was not enqueued in this test")
-        return self._jobs[id]
+        with self._lock:
+            if not self._exists(id):
+                raise NotFound(
+                    f"job {id} was not enqueued in this test, or was rolled back or removed"
+                )
+            return self._jobs[id]
 
-    def add(self, job: QueuedJob) -> QueuedJob:
+    async def refresh(self) -> None:
+        """Asks the async connections whether their transactions have rolled back."""
+        for transaction in list(self._transactions.values()):
+            await transaction.refresh()
+
+    def stop(self, job: QueuedJob, state: JobState) -> bool:
+        """A running job finishes in `state` when its task returns."""
+        with self._lock:
+            if job._finished is not None:
+                return job.state == state
+            job._stop_as = state
+            if self._queued.pop(job.id, None):
+                _finish(job, state)
+            return True
+
+    def remove(self, job: QueuedJob) -> None:
+        with self._lock:
+            if job._finished is None:
+                self.stop(job, "DROPPED")
+            else:
+                self._forget(job)
+
+    def retry(self, job: QueuedJob) -> QueuedJob:
+        options = {name: value for name, value in job.options.items() if name != "id"}
+        new = self.add(QueuedJob(job.topic, job.task, job._params, options))
+        job._retried_as = new.id
+        return new
+
+    def add(self, job: QueuedJob, transaction: Watch | None = None) -> QueuedJob:
         """Returns `job`, or the earlier job that has its ID or holds its `unique` key."""
         with self._lock:
-            if job.id in self._jobs:
+            if self._exists(job.id):
                 return self._jobs[job.id]
             if unique := job.options.get("unique"):
                 holder = self._unique.get((job.topic, unique))
-                if holder is not None and _holds_key(holder):
+                if holder is not None and _holds_key(holder) and self._exists(holder.id):
                     return holder
                 self._unique[job.topic, unique] = job
             self._jobs[job.id] = self._queued[job.id] = job
+            if transaction is not None:
+                self._transactions[job.id] = transaction
             return job
 
     @contextmanager
@@ -73,6 +115,7 @@ class MemoryStore:
             )
         with self._lock:
             del self._queued[job.id]
+            self._transactions.pop(job.id, None)
             job.state = "ACTIVE"
         job._started = datetime.now(timezone.utc)
         job._deliveries += 1
@@ -80,7 +123,7 @@ class MemoryStore:
         try:
             yield attempt
         except BaseException as exception:
-            state = _state_after(job, deciding(exception), retry)
+            state = job._stop_as or _state_after(job, deciding(exception), retry)
             if state != "QUEUED":
                 job._exception = exception
                 _finish(job, state)
@@ -93,6 +136,9 @@ class MemoryStore:
 
     def succeed(self, attempt: Attempt, result: Any) -> None:
         job = attempt._job
+        if job._stop_as is not None:
+            _finish(job, job._stop_as)
+            return
         try:
             _native._check_params({"result": result})
         except Invalid as error:
@@ -103,6 +149,16 @@ class MemoryStore:
         for follow_up in attempt._follow_ups:
             follow_up._generation = job._generation + 1
             self.add(follow_up)
+
+    def _exists(self, id: str) -> bool:
+        """Forgets the job if its transaction has rolled back."""
+        if id in self._transactions and self._transactions[id].has_rolled_back():
+            self._forget(self._jobs[id])
+        return id in self._jobs
+
+    def _forget(self, job: QueuedJob) -> None:
+        for table in self._jobs, self._queued, self._transactions:
+            table.pop(job.id, None)
 
     def _find_task(self, topic: str) -> Task[..., Any] | None:
         return next((app.tasks[topic] for app in list(self.apps) if topic in app.tasks), None)

@@ -6,7 +6,7 @@ import asyncio
 import tempfile
 import threading
 from contextlib import ExitStack
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from .._app import App, Interceptor
 from .._headrace import JobFailed, Node, RunningJob, Timeout
@@ -15,20 +15,25 @@ from .._task_jobs import JobRef
 from .._task_outbox import check_db
 from .._task_routes import FollowUpRoute, Options, Route
 from .._types import Params, Seconds
+from ._client import CollectedJobs, IsolatedNode
 from ._job import QueuedJob, as_stored
 from ._runner import Runner
 from ._store import MemoryStore
+from ._transactions import Watch, awatch, watch
 
 if TYPE_CHECKING:
     from typing_extensions import Self
+
+_Node = TypeVar("_Node", bound=Node)
 
 
 class AppTester:
     """Collects the jobs that any `App` enqueues inside a `with` block, and runs them on request.
 
     Values are converted and job hooks run as in a worker. Delays, priorities, time limits,
-    schedules and worker hooks have no effect. A job with `db=` is collected at once, and is not
-    written to the database. Waiting for a handle's result runs that job.
+    schedules and worker hooks have no effect. A job with `db=` is collected at once instead of
+    being written to the outbox, and a rollback removes it. Waiting for a handle's result runs
+    that job.
     """
 
     def __init__(self) -> None:
@@ -69,6 +74,7 @@ class AppTester:
         Async tasks run on the test's loop, and other tasks on a thread.
         """
         jobs = []
+        await self._store.refresh()
         while job := self._store.next_runnable():
             await self._runner.arun(job, retry)
             jobs.append(job)
@@ -79,7 +85,7 @@ class _Interceptor:
     def __init__(self, store: MemoryStore, runner: Runner, cleanup: ExitStack) -> None:
         self.store = store
         self.runner = runner
-        self._cleanup = cleanup
+        self.cleanup = cleanup
         self._node: Node | None = None
         self._node_lock = threading.Lock()
 
@@ -94,9 +100,19 @@ class _Interceptor:
         """Opens an isolated node, so that `app.client` cannot reach a developer's daemon."""
         with self._node_lock:
             if self._node is None:
-                data = self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="headrace-"))
-                self._node = self._cleanup.enter_context(Node(data=data, beacon=False))
+                node = self._open(IsolatedNode)
+                real = super(IsolatedNode, node).jobs
+                node.collected = CollectedJobs(
+                    real, self.store, self.find, lambda: self._open(Node)
+                )
+                self._node = node
             return self._node
+
+    def _open(self, kind: type[_Node]) -> _Node:
+        data = self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="headrace-"))
+        node = kind(data=data, beacon=False)
+        self.cleanup.enter_context(node)
+        return node
 
 
 class _MemoryRoute(Route):
@@ -106,16 +122,24 @@ class _MemoryRoute(Route):
         self._db = db
 
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
-        return self._add(topic, params, options, is_async=False)
+        job = self._job(topic, params, options, is_async=False)
+        if self._db is None:
+            return self._add(job, None)
+        return self._add(job, watch(self._db, self._interceptor.cleanup))
 
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
-        return self._add(topic, params, options, is_async=True)
+        job = self._job(topic, params, options, is_async=True)
+        if self._db is None:
+            return self._add(job, None)
+        return self._add(job, await awatch(self._db, self._interceptor.cleanup))
 
-    def _add(self, topic: str, params: Params, options: Options, is_async: bool) -> JobRef:
+    def _job(self, topic: str, params: Params, options: Options, is_async: bool) -> QueuedJob:
         if self._db is not None:
             check_db(self._db, is_async, "enqueue")
-        job = QueuedJob(topic, self._app.tasks[topic], params, options)
-        stored = self._interceptor.store.add(job)
+        return QueuedJob(topic, self._app.tasks[topic], params, options)
+
+    def _add(self, job: QueuedJob, transaction: Watch | None) -> JobRef:
+        stored = self._interceptor.store.add(job, transaction)
         return _MemoryJob(self._interceptor, stored.id, stored is not job and self._db is None)
 
 
@@ -138,6 +162,7 @@ class _MemoryJob:
         return _result_of(job)
 
     async def aresult(self, timeout: Seconds | None) -> Any:
+        await self._store.refresh()
         job = self._store.get(self.id)
         try:
             await self._runner.arun(job)
@@ -152,6 +177,7 @@ class _MemoryJob:
         return self._store.get(self.id)._info()
 
     async def ainfo(self, timeout: Seconds) -> TaskInfo:
+        await self._store.refresh()
         return self.info(timeout)
 
 
