@@ -109,12 +109,20 @@ class Task(Generic[P, R_co]):
             Unreachable: No node listens at the app's endpoint.
         """
         params = self._signature.encode_arguments(args, kwargs)
-        return TaskHandle(self.app, self._route().add(self.topic, params, self.options), self)
+        try:
+            return TaskHandle(self.app, self._route().add(self.topic, params, self.options), self)
+        except Invalid as error:
+            self._signature.explain_size(error)
+            raise
 
     async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
         """The async form of `enqueue()`. If you cancel the call, the job may still be stored."""
         params = self._signature.encode_arguments(args, kwargs)
-        job = await self._route().aadd(self.topic, params, self.options)
+        try:
+            job = await self._route().aadd(self.topic, params, self.options)
+        except Invalid as error:
+            self._signature.explain_size(error)
+            raise
         return TaskHandle(self.app, job, self)
 
     def enqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
@@ -124,12 +132,22 @@ class Task(Generic[P, R_co]):
         Outside a worker and without `db=`, the jobs must fit into 2 MiB, which is about 20,000 jobs
         with small arguments. A larger batch raises `Invalid`.
         """
-        jobs = self._route().add_many(self.topic, self._encode_calls(calls), self.options)
+        encoded = self._encode_calls(calls)
+        try:
+            jobs = self._route().add_many(self.topic, encoded, self.options)
+        except Invalid as error:
+            self._signature.explain_size(error)
+            raise
         return [TaskHandle(self.app, job, self) for job in jobs]
 
     async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
         """The async form of `enqueue_many()`."""
-        jobs = await self._route().aadd_many(self.topic, self._encode_calls(calls), self.options)
+        encoded = self._encode_calls(calls)
+        try:
+            jobs = await self._route().aadd_many(self.topic, encoded, self.options)
+        except Invalid as error:
+            self._signature.explain_size(error)
+            raise
         return [TaskHandle(self.app, job, self) for job in jobs]
 
     def run_job(self, job: RunningJob) -> Any:

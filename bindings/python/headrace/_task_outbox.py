@@ -26,6 +26,8 @@ RowState = tuple[str, str] | None
 _FIRST_PAUSE = 0.005
 _LONGEST_PAUSE = 0.2
 _LOOKUP_TIMEOUT = 5.0
+_WARN_AFTER = 10.0
+_RELAY_ADVICE = "commit the transaction, and run a relay such as `headrace worker --database URL`"
 
 
 def check_db(db: object, is_async: bool, method: str) -> None:
@@ -156,7 +158,7 @@ class OutboxJob:
     def _info(self, row: RowState, timeout: Seconds) -> TaskInfo:
         state, error = row or (None, "")
         if state == "PENDING":
-            return TaskInfo(self.id, "PENDING", why="it is in the outbox table")
+            return TaskInfo(self.id, "PENDING", why=f"it is in the outbox table; {_RELAY_ADVICE}")
         if state == "DEAD":
             if not error.startswith(f"the id {self.id} belongs to"):
                 with suppress(Error):  # The job may have been added again.
@@ -174,6 +176,7 @@ class _Arrival:
         self._timeout = None if timeout is None else _to_seconds(timeout, "timeout")
         self._began = time.monotonic()
         self._pause = _FIRST_PAUSE
+        self._has_warned = False
 
     @property
     def is_late(self) -> bool:
@@ -189,8 +192,18 @@ class _Arrival:
         left = self.left()
         if left == 0:
             raise Timeout(
-                f"job {self._id} has not reached a node within {self._timeout:g} s; commit the "
-                "transaction, and run a relay such as `headrace worker --database URL`"
+                f"job {self._id} has not reached a node within {self._timeout:g} s; {_RELAY_ADVICE}"
+            )
+        if not self._has_warned and time.monotonic() - self._began >= _WARN_AFTER:
+            from . import _log  # noqa: PLC0415 - logging is slow to import
+
+            self._has_warned = True
+            _log.warning(
+                "task.not_relayed",
+                "job %s has not reached a node within %g s; %s",
+                self._id,
+                _WARN_AFTER,
+                _RELAY_ADVICE,
             )
         pause, self._pause = self._pause, min(2 * self._pause, _LONGEST_PAUSE)
         return pause if left is None else min(pause, left)

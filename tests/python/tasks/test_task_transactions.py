@@ -113,3 +113,38 @@ def test_a_missing_outbox_table_is_explained(db):
     task = headrace.App("shop", table="not_created").task(double)
     with pytest.raises(headrace.Invalid, match=r"no outbox table not_created; .*outbox\.create"):
         task.using(db=db.own).enqueue(Decimal(1))
+
+
+@only("sqlite3")
+def test_a_job_that_no_relay_picks_up_says_what_is_missing(app, node, db, caplog, monkeypatch):
+    monkeypatch.setattr("headrace._task_outbox._WARN_AFTER", 0.01, raising=False)
+    job = app.task(double).using(db=db.own).enqueue(Decimal(1))
+    db.own.commit()
+    assert "headrace worker --database URL" in job.info().why
+    with pytest.raises(headrace.Timeout):
+        job.result(0.5)
+    [record] = (each for each in caplog.records if each.headrace_code == "task.not_relayed")
+    assert job.id in record.message and "headrace worker --database URL" in record.message
+
+
+@only("sqlite3")
+@pytest.mark.parametrize("route", ["node", "outbox", "running job"])
+def test_a_large_argument_is_not_told_to_use_a_payload(app, node, db, route):
+    large = (Decimal("1" * 2**20),)
+    task = app.task(double).using(db=db.own if route == "outbox" else None)
+
+    @app.task(max_attempts=1)
+    def enqueue() -> None:
+        message = r"^double\(\): price: the parameters exceed 1 MiB in total; .* path or key$"
+        for call in lambda: task.enqueue(*large), lambda: task.enqueue_many([large]):
+            with pytest.raises(headrace.Invalid, match=message):
+                call()
+        for make in lambda: task.aenqueue(*large), lambda: task.aenqueue_many([large]):
+            with pytest.raises(headrace.Invalid, match="async" if route == "outbox" else message):
+                asyncio.run(make())
+
+    if route == "running job":
+        with working(app, node):
+            enqueue.enqueue().result(30)
+    else:
+        enqueue()

@@ -121,3 +121,12 @@ class TestProgram:
         assert client.jobs.add("shop.add", {"a": 1, "b": 2}).result(60) == 3
         worker.terminate()
         assert worker.wait() == 0
+
+
+@pytest.mark.parametrize("imports_outbox", [False, True])
+def test_a_worker_without_a_relay_says_so_if_the_app_uses_the_outbox(site, imports_outbox):
+    (site.folder / "shop.py").write_text(APP + TASK + "import headrace.outbox\n" * imports_outbox)
+    worker, _ = site.back_end(app="shop:app")
+    worker.terminate()
+    assert worker.wait() == 0
+    assert ("this worker runs no relay" in worker.log()) == imports_outbox

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -19,6 +20,14 @@ _LOOK_EVERY = 0.1
 @contextmanager
 def relaying(options: Options, table: str, node: Node) -> Iterator[None]:
     """Starts a relay for each database. The relays stop when the node closes."""
+    # The worker of Django starts its own relay.
+    uses_outbox = "headrace.outbox" in sys.modules and "headrace.django" not in sys.modules
+    if uses_outbox and not options.database:
+        _log.info(
+            "worker.no_relay",
+            "the app uses the database outbox, but this worker runs no relay; unless another "
+            "process runs one, jobs that are enqueued with db= wait until you pass --database URL",
+        )
     with ExitStack() as waits:
         for url in options.database:
             if is_postgresql(url):
