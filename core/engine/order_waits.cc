@@ -26,6 +26,11 @@ Result<void> OrderWaits::begin(const NodeId& owner, Stage stage) {
   return where_.set_wait({self_, owner, stage});
 }
 
+void OrderWaits::begin_or_warn(Turn& turn, const NodeId& owner) {
+  if (const auto begun = begin(owner, Stage::kAllQueues); !begun)
+    warn_of_overtaking(turn, "the wait cannot be recorded: " + begun.error().message);
+}
+
 std::optional<OrderWaits::Stage> OrderWaits::stage(const NodeId& at, const NodeId& owner) const {
   const auto watch = watches_.find({at, owner});
   return watch != watches_.end() ? std::optional(watch->second.stage) : std::nullopt;
@@ -63,6 +68,11 @@ MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
     const NodeId at = where_.successor(wait.at), owner = where_.successor(wait.owner);
     if (at != self_ && owner != self_) continue;
     if (is_obsolete(at, owner)) {
+      const bool has_waited = at == self_ && before.contains({wait.at, wait.owner});
+      if (has_waited && owner != self_ && !where_.is_retired(self_)) {
+        warn_of_overtaking(turn, "node " + where_.name_of(owner) +
+                                     " was forgotten, or a node of release 0.3 takes part");
+      }
       if (conditions.may_write) static_cast<void>(where_.end_wait(wait));
       continue;
     }

@@ -40,6 +40,8 @@ class OrderWaits final {
 
   // This node's earlier jobs are at `owner` or at its successor. kFull.
   Result<void> begin(const NodeId& owner, Stage stage);
+  // For all queues, where the caller must go on even without the wait.
+  void begin_or_warn(Turn& turn, const NodeId& owner);
   // Call when records or members have changed, and at the time that is returned.
   MonoTime plan(Turn& turn, const Conditions& conditions);
 

@@ -71,7 +71,7 @@ class Porter final : private outbox::Relay::Carrier {
   // porter_standing.cc. Once a turn: the other node that takes this node's jobs, or zero.
   void keep_jobs_at(const NodeId& owner);
   // This node has stopped using the set, whose jobs must finish before later jobs of their keys.
-  void await_jobs_of(const NodeId& set);
+  void await_jobs_of(Turn& turn, const NodeId& set);
   // At the end of each turn. True once, when new jobs can no longer overtake earlier ones.
   bool end_first_hand_over(const Now& now);
   bool has_handed_over(const NodeId& owner) const;

@@ -11,9 +11,9 @@ void Porter::keep_jobs_at(const NodeId& owner) {
   reconsider();
 }
 
-void Porter::await_jobs_of(const NodeId& set) {
+void Porter::await_jobs_of(Turn& turn, const NodeId& set) {
   // Only a full table of shared records refuses this, and adds must not fail for that.
-  static_cast<void>(waits_.begin(set, OrderWait::Stage::kAllQueues));
+  waits_.begin_or_warn(turn, set);
   reconsider();
 }
 

@@ -95,7 +95,7 @@ void TransferService::follow_hand_over(const StorePort& store) {
     }
   }
   if (const NodeId set = router_.used_set().take_ended(); !set.is_zero())
-    parts_.porter->await_jobs_of(set);
+    parts_.porter->await_jobs_of(node_.turn, set);
   const NodeId owner = router_.owner_of_new_jobs();
   parts_.porter->keep_jobs_at(owner == node_.config.id ? NodeId{} : owner);
   const bool holds = parts_.porter->holds_adds() || (node_.closing && parts_.porter->has_heir());

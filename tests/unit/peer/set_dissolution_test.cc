@@ -120,6 +120,22 @@ TEST_CASE("A former host waits for an offline successor for one lease, and then 
         }) == 1);
 }
 
+TEST_CASE("A former host warns when the successor that it waits for is forgotten") {
+  KeyedSet w;
+  w.add_at(w.other, job_of_key("account"));
+  w.dissolve();
+  auto& worker = w.worker(4);
+  const JobId second = w.add_at(w.other, job_of_key("account"));
+  w.host.cut = true;
+  w.advance(Millis{15'000});
+  REQUIRE(worker.started.size() == 1);
+  w.call_at(w.other, call::ChangeSetting{{}, "$store." + w.host.id().hex(), Bytes("\xc2")}).value();
+  CHECK(w.run(worker, 1, 1) == std::vector{second});
+  CHECK(std::ranges::count_if(w.other.notes, [](const std::string& note) {
+          return note.find("because node node-1 was forgotten") != std::string::npos;
+        }) == 1);
+}
+
 TEST_CASE("The jobs of a key keep their order when a dissolution fails") {
   KeyedSet w;
   std::vector<JobId> ids;
@@ -179,6 +195,40 @@ TEST_CASE("A dissolution with another successor waits for the jobs of the failed
   CHECK(worker.started.size() == 1);
   CHECK(w.run(worker, 2) == std::vector{first, second});
   w.dissolve();
+}
+
+TEST_CASE("A former host does not wait for a job of the successor that waits for the host") {
+  KeyedSet w;
+  w.add_at(w.other, job_of_key("account"));
+  w.dissolve();
+  auto& worker = w.worker(4);
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  const JobId part = w.add_at(w.other, job_of_key("part"));
+  worker.peer->on_job_awaits(worker.started[0].run, part);
+  worker.peer->on_job_waiting(worker.started[0].run, true);
+  w.advance(Millis{5000});
+  REQUIRE(worker.started.size() == 2);
+  CHECK(worker.started[1].job->id == part);
+  CHECK(std::ranges::count_if(w.host.notes, [](const std::string& note) {
+          return note.find("waits for a job at another node") != std::string::npos;
+        }) == 1);
+}
+
+TEST_CASE("A retired set does not guess the outcome of a repeated list with unique keys") {
+  KeyedSet w;
+  NewJob unique = new_job();
+  unique.extras.edit().unique = "once";
+  w.add_at(w.other, unique);
+  w.loses = is_answer;
+  const auto add = w.begin(w.other, call::AddJobs{false, {new_job(), unique}});
+  REQUIRE(w.until([&] { return w.unfinished(*w.set) == 2; }));
+  w.dissolve();
+  w.loses = {};
+  REQUIRE(w.until([&] { return w.other.answers.contains(add); }));
+  REQUIRE(!w.other.answers.at(add));
+  CHECK(w.other.answers.at(add).error().code == Code::kOutcomeUnknown);
+  CHECK(w.unfinished(w.host) == 2);
+  CHECK(w.unfinished(w.other) == 0);
 }
 
 TEST_CASE("An add whose answer is lost makes no second job after the set has retired") {
