@@ -22,6 +22,7 @@ constexpr std::uint8_t kConfigFileVersion = 1;
 constexpr std::uint8_t kFreshnessFileVersion = 1;
 constexpr const char* kKeptPrefix = "replica.kept-";
 constexpr const char* kSupersededMarker = "superseded";
+constexpr const char* kDamagedRowMarker = "damaged-row";
 constexpr const char* kUnsalvagedMarker = "unsalvaged";
 
 tl::unexpected<Error> cannot(const char* what, const std::filesystem::path& path,
@@ -106,11 +107,13 @@ Result<void> Directory::mark_damaged(const std::string& why) const {
 }
 
 Result<void> Directory::mark_damaged_row(const std::string& why) const {
-  return write_marker(row_marker(), why);
+  return write_marker(replica() / kDamagedRowMarker, why);
 }
 
 std::optional<std::string> Directory::damage() const { return read_marker(marker()); }
-std::optional<std::string> Directory::damaged_row() const { return read_marker(row_marker()); }
+std::optional<std::string> Directory::damaged_row() const {
+  return read_marker(replica() / kDamagedRowMarker);
+}
 
 // The record has a fixed size and is overwritten in place, which also works on a full disk.
 void Directory::note_fresh_at(std::optional<WallTime> time) const {
@@ -219,6 +222,10 @@ bool awaits_salvage(const std::filesystem::path& kept) {
 
 bool was_superseded(const std::filesystem::path& kept) {
   return is_there(kept / kSupersededMarker).value_or(false);
+}
+
+bool had_damaged_row(const std::filesystem::path& kept) {
+  return is_there(kept / kDamagedRowMarker).value_or(false);
 }
 
 Result<void> mark_salvaged(const std::filesystem::path& kept) {

@@ -64,7 +64,6 @@ class Directory final {
   std::filesystem::path old() const { return data_ / "replica.old"; }
   std::filesystem::path config_file() const { return data_ / "replica.config"; }
   std::filesystem::path marker() const { return replica() / "damaged"; }
-  std::filesystem::path row_marker() const { return replica() / "damaged-row"; }
   std::filesystem::path freshness_file() const { return replica() / "fresh-at"; }
   Result<void> write_marker(const std::filesystem::path& path, const std::string& why) const;
   Result<void> move_if_there(const std::filesystem::path& from,
@@ -76,6 +75,7 @@ class Directory final {
 // `kept` is a replica that was set aside. The first function costs one stat().
 bool awaits_salvage(const std::filesystem::path& kept);
 bool was_superseded(const std::filesystem::path& kept);
+bool had_damaged_row(const std::filesystem::path& kept);
 Result<void> mark_salvaged(const std::filesystem::path& kept);
 
 }  // namespace headrace::hosting

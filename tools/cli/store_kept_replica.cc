@@ -90,8 +90,7 @@ Result<void> KeptReplica::copy_from(const std::filesystem::path& directory) {
   if (!repaired) return fail(repaired.error());
   summary_.superseded = hosting::was_superseded(directory);
   // The damage that the set's node has met may pass every checksum.
-  summary_.damaged =
-      !repaired->before.sound() || std::filesystem::exists(directory / "damaged-row", ignored);
+  summary_.damaged = !repaired->before.sound() || hosting::had_damaged_row(directory);
   LevelDbOptions options;
   options.reserve = options.ballast = 0;
   auto store = LevelDbStore::open(copy, std::move(options));
