@@ -264,7 +264,7 @@ void runtime::count(const Node& node, const MetricList& increments) {
   if (node.runtime_->usable()) node.runtime_->board().count(increments);
 }
 
-void runtime::watch(const Node& node, const std::shared_ptr<const Pulse>& pulse) {
+void runtime::watch(const Node& node, const std::shared_ptr<Pulse>& pulse) {
   const auto runtime = std::static_pointer_cast<Runtime>(target_of(node));
   if (runtime->usable()) runtime->board().watch(pulse);
 }

@@ -2,7 +2,7 @@
 //
 // About once a second, it asks each part what waits there, and compares the part's counters with
 // those of the last look. So the parts keep no clocks, and the path of a job does no work for this.
-// No look depends on the number of jobs or events. stalls.h has the rule that judges the facts.
+// No look visits a waiting job or event. stalls.h has the rule that judges the facts.
 //
 // Owned by the Peer. One thread. The arguments of the constructor must outlive the watch.
 #pragma once

@@ -4,8 +4,7 @@
 #include <thread>
 
 #include "core/base/words.h"
-#include "core/peer/stalls.h"
-#include "core/peer/write_watch.h"
+#include "core/peer/disk_verdict.h"
 #include "nodes/daemon/question.h"
 #include "nodes/threads/clock.h"
 
@@ -33,11 +32,9 @@ Result<void> check_readiness(CallTarget& target, Millis timeout) {
     const bool stores_job = facts.owner.is_zero();
     if (stores_job && report.outbox.empty())
       return {};  // No store here, and an owner of 0.1 or 0.2.
-    if (stores_job && facts.last_sync && *facts.last_sync < progress::kSyncIsFresh) return {};
-    const auto stalls = progress::find_stalls(facts, progress::kUsualMaxWait);
-    const bool hangs =
-        std::ranges::count(stalls, progress::Part::kStore, &progress::Stall::part) > 0;
-    if ((stores_job && hangs) || runtime::mono_now() >= deadline)
+    const auto disk = stores_job ? progress::judge_disk(facts) : progress::Disk::kUnknown;
+    if (disk == progress::Disk::kWorks) return {};
+    if (disk == progress::Disk::kHangs || runtime::mono_now() >= deadline)
       return fail(Code::kTimeout, where + "the store does not finish its writes; check the disk");
     if (stores_job) std::this_thread::sleep_for(pause);
     if (!stores_job) node = facts.owner;

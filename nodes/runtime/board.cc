@@ -65,10 +65,17 @@ void Board::metrics(MetricList& out) const {
   out.add(counted_);
 }
 
-void Board::watch(std::weak_ptr<const Pulse> pulse) {
+void Board::watch(std::weak_ptr<Pulse> pulse) {
   const std::lock_guard lock(mutex_);
   std::erase_if(pulses_, [](const auto& one) { return one.expired(); });
   pulses_.push_back(std::move(pulse));
+}
+
+void Board::held_up(Nanos duration) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& one : pulses_) {
+    if (const auto pulse = one.lock()) pulse->held_up(duration);
+  }
 }
 
 void Board::report_progress(call::ProgressReport& report) const {

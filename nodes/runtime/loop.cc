@@ -120,6 +120,7 @@ void Loop::wait_for_input() {
   if (const auto took = slept_at_ - now_.mono; peer_ && took > kHeldUp) {
     now_ = now();
     peer_->held_up(now_, took);
+    parts_.board.held_up(took);
   }
   const bool rest = !std::exchange(again_, false) && inbox_.sleep();
   const bool asleep = parts_.plane.before_sleep() && rest;
@@ -182,8 +183,10 @@ void Loop::woke_up() {
   if (std::exchange(awake_, true)) return;
   parts_.plane.after_sleep();
   now_ = now();
-  if (peer_ && now_.mono > due_ && now_.mono - due_ > kHeldUp)
+  if (peer_ && now_.mono > due_ && now_.mono - due_ > kHeldUp) {
     peer_->held_up(now_, now_.mono - due_);
+    parts_.board.held_up(now_.mono - due_);
+  }
 }
 
 void Loop::on_frame(wire::Lane lane, const transport::RoutingId& from, transport::Frame frame,

@@ -4,6 +4,7 @@
 // noticed. Any thread.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -27,6 +28,11 @@ class Pulse final {
     last_beat_ = mono_now();
     cause_.clear();
   }
+  // The process stood still for this long, which says nothing about the relay.
+  void held_up(Nanos duration) {
+    const std::lock_guard lock(mutex_);
+    last_beat_ = std::min<MonoTime>(last_beat_ + duration, mono_now());
+  }
   // Says why there is no beat.
   void explain(std::string cause) {
     const std::lock_guard lock(mutex_);
@@ -48,6 +54,6 @@ class Pulse final {
 };
 
 // The node reports on `pulse` for as long as the pulse exists.
-void watch(const Node& node, const std::shared_ptr<const Pulse>& pulse);
+void watch(const Node& node, const std::shared_ptr<Pulse>& pulse);
 
 }  // namespace headrace::runtime

@@ -168,6 +168,36 @@ def locked_outbox_table(farm):
     return anvil, lambda _: shop.rollback()
 
 
+def relays_that_pass_the_lease(farm):
+    path, config = farm.folder / "shop.db", farm.folder / "node.toml"
+    path.touch()
+    config.write_text(f'[[relay]]\ndatabase = "sqlite:{path}"\nlease = 1\n')
+    hosts = [farm.ready_daemon(name, "--config", str(config)) for name in ("anvil", "birch")]
+    for host in hosts:
+        run("queue", "set", "narrow", "topics=frame", "max_length=1", "--node", host.endpoint)
+        run("job", "add", "frame", "--node", host.endpoint)
+    with contextlib.closing(sqlite3.connect(path, timeout=PATIENCE)) as shop, shop:
+        outbox.create(shop)
+        outbox.add(shop, "frame")
+    return hosts[0], lambda _: farm.worker(lambda _: None)
+
+
+def home_with_a_hung_disk(farm):
+    anvil = farm.ready_daemon("anvil")
+    farm.run("queue set render topics=frame scope=cluster")
+    birch, ran = farm.ready_daemon("birch"), threading.Event()
+    farm.worker(lambda _: ran.set())
+    wait_for(lambda: "render" in run("queue", "list", "--node", birch.endpoint).stdout, PATIENCE)
+    overwrite(anvil.disk, HUNG)
+    run("job", "add", "frame", "--node", birch.endpoint)
+
+    def cure(_):
+        overwrite(anvil.disk, 0)
+        assert ran.wait(PATIENCE)
+
+    return birch, cure
+
+
 def forgotten_host(farm):
     farm.ready_daemon("anvil")
     birch = farm.ready_daemon("birch")
@@ -203,6 +233,8 @@ STALLS = [
     Stall(corrected_clock, ("schedule.stalled",), "Schedule", is_logged_at_once=True),
     Stall(hung_webhook, ("durable.stalled",), "Delivery"),
     Stall(locked_outbox_table, ("relay.stalled",), "Relay"),
+    Stall(relays_that_pass_the_lease, ("relay.stalled", "queue.full", "jobs.unconsumed"), "Relay"),
+    Stall(home_with_a_hung_disk, ("host.stranded", "store.stalled"), "Host"),
     Stall(forgotten_host, ("host.forgotten",), "Host", is_ready=False, is_logged_at_once=True),
 ]
 
@@ -264,6 +296,28 @@ def check_busy_farm(farm, seconds):
     wait_for(stays_well, seconds + PATIENCE, interval=2)
 
 
+def check_one_status_of_an_idle_store(farm):
+    anvil = farm.ready_daemon("anvil")
+    overwrite(anvil.disk, HUNG)
+    # A sync proves for a second that the disk works.
+    wait_for(farm.troubles, 5, interval=1.1)
+    assert set(farm.troubles()) == {"store.stalled"}
+
+
+def check_paused_relay(farm):
+    """A process that stands still says nothing about its relay."""
+    path = farm.folder / "shop.db"
+    path.touch()
+    anvil = farm.ready_daemon("anvil", "--database", f"sqlite:{path}")
+    farm.expect([], PATIENCE)
+    with contextlib.closing(sqlite3.connect(path, timeout=PATIENCE)) as shop:
+        shop.execute("BEGIN EXCLUSIVE")  # The relay cannot hide the pause with a quick pass.
+        anvil.pause()
+        time.sleep(NAMED_WITHIN - 5)
+        anvil.resume()
+        assert not any(stall_gauges(anvil).values())
+
+
 def check_readiness_of_a_set(farm):
     hosts = [farm.ready_daemon(name) for name in ("anvil", "birch", "cedar")]
     farm.run("replicas create main anvil birch cedar", timeout=PATIENCE)
@@ -287,6 +341,8 @@ def check_readiness_of_a_set(farm):
 CHECKS = {
     **{one.cause.__name__: lambda farm, one=one: check_stall(farm, one) for one in STALLS},
     "busy_farm": lambda farm: check_busy_farm(farm, NAMED_WITHIN - 5),
+    "one_status_of_an_idle_store": check_one_status_of_an_idle_store,
+    "paused_relay": check_paused_relay,
     "readiness_of_a_set": check_readiness_of_a_set,
 }
 

@@ -5,6 +5,7 @@
 
 #include "nodes/client/connection.h"
 #include "nodes/daemon/status_json.h"
+#include "nodes/daemon/status_syncs.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
@@ -46,10 +47,15 @@ Result<status::Status> read_status(const Options& options, const StatusPlan& pla
     if (!reached) return fail(reached.error());
     connected = std::move(*reached);
   }
-  const auto survey = status::take_survey(client::connection_of(*connected), plan.timeout);
-  if (survey) return status::assess(*survey, plan.criteria);
-  connected.reset();
-  return fail(survey.error());
+  const auto target = client::connection_of(*connected);
+  auto survey = status::take_survey(target, plan.timeout);
+  if (!survey) {
+    connected.reset();
+    return fail(survey.error());
+  }
+  // A watch shows the outcome on a later screen.
+  if (!options.has("watch")) status::await_syncs(*target, *survey, plan.timeout);
+  return status::assess(*survey, plan.criteria);
 }
 
 int print_status(const Options& options, const Result<status::Status>& all) {

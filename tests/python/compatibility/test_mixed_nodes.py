@@ -3,16 +3,19 @@
 import contextlib
 import sys
 import threading
+import urllib.error
+import urllib.request
 
 import headrace
 import pytest
-from processes import Process
+from processes import Process, reserved_port
 from releases import RELEASES, TODAY, since
 from waiting import wait_for
 
 pytestmark = [pytest.mark.long, pytest.mark.released]
 
 PATIENCE = 60
+APP = "import headrace\napp = headrace.App('shop')\n@app.task\ndef mail() -> None: ..."
 # Prints its endpoint, and then the value of each expression that it reads.
 NODE = """
 import sys, headrace
@@ -80,6 +83,29 @@ def test_an_owner_of_release_0_2_gives_right_results_for_filters_that_it_ignores
         assert [job.id for job in rest] == [again.id]
         assert guest.jobs.remove(worker=other.name) == 4
         assert guest.jobs.count() == 1100
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_worker_without_a_store_is_ready_while_its_released_owner_is_there(
+    elsewhere, tmp_path, release
+):
+    old = elsewhere(RELEASES[release])
+    (tmp_path / "shop.py").write_text(APP)
+    url = f"http://127.0.0.1:{reserved_port()}"
+    options = ["--node", old.endpoint, "--processes=1", f"--http={url.removeprefix('http://')}"]
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+    def readiness():
+        try:
+            with opener.open(url + "/readyz", timeout=PATIENCE) as response:
+                return response.status
+        except urllib.error.URLError as error:
+            return getattr(error, "code", None)
+
+    with Process([sys.executable, "-m", "headrace", "worker", "shop:app", *options], cwd=tmp_path):
+        wait_for(lambda: readiness() == 200, PATIENCE, interval=0.1)
+        old.kill()
+        wait_for(lambda: readiness() == 503, PATIENCE, interval=0.1)
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -51,6 +51,21 @@ def test_a_broken_worker_ruins_no_job_and_is_named(node, tmp_path, pauses):
         assert not failing(queue)
 
 
+def test_a_worker_that_fails_at_once_is_slowed_beside_a_long_job(node, tmp_path):
+    queue = queue_of(node, max_attempts=1)
+    with worker(node, until_exists(tmp_path / "go"), "--name", "well"):
+        first = node.jobs.add("work.a")
+        wait_for(lambda: first.info().state == "ACTIVE")
+        with worker(node, "exit 1", "--name", "broken"):
+            wait_for_consumers(queue, 2)
+            add(node, 60)
+            # The eleventh failure comes after the first rest.
+            wait_for(lambda: any(one.failures_in_a_row > 10 for one in queue.info().failing))
+            (tmp_path / "go").touch()
+            wait_for(lambda: node.jobs.count(state=["SUCCEEDED", "GIVEN_UP"]) == 61)
+            assert 10 < node.jobs.count(failed=True) <= 20
+
+
 def test_a_pipe_gets_one_line_for_each_run(node):
     with worker(node, '[ "$HEADRACE_TOPIC" = work.good ]') as program:
         good = node.jobs.add("work.good").id
