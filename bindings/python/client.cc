@@ -8,6 +8,7 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/greenlets.h"
 #include "bindings/python/host_methods.h"
 #include "bindings/python/jobs.h"
 #include "bindings/python/node.h"
@@ -48,6 +49,7 @@ std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object
                         .insecure = insecure,
                         .owner = text_or_empty(owner, "owner")};
   if (const auto good = client::check_owner(options.owner); !good) raise(good.error());
+  cooperate_with_gevent();
   return std::make_shared<OpenClient>(std::move(options), !named);
 }
 

@@ -88,6 +88,12 @@ void after_fork() {
   main_thread = PyThread_get_thread_ident();
 }
 
+// Python runs a pending call on its main thread.
+int note_main_thread(void* /*unused*/) {
+  main_thread = PyThread_get_thread_ident();
+  return 0;
+}
+
 }  // namespace
 
 void start_interpreter_rules() {
@@ -99,6 +105,7 @@ void start_interpreter_rules() {
   Py_XDECREF(ident);
   Py_XDECREF(main);
   Py_XDECREF(threading);
+  Py_AddPendingCall(note_main_thread, nullptr);  // Under gevent, `ident` identifies a greenlet.
 }
 
 void begin_exit() { is_exiting = true; }

@@ -8,6 +8,7 @@
 #include "bindings/python/docstrings.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
+#include "bindings/python/greenlets.h"
 #include "bindings/python/interpreter.h"
 #include "bindings/python/job_inbox.h"
 #include "bindings/python/jobs.h"
@@ -67,6 +68,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_client(module);
   bind_supervised_node(module);
   bind_worker_service(module);
+  bind_greenlets(module);
   close_classes(module);
   apply_docstrings(module);
   explain_refusals(module);

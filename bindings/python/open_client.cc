@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "bindings/python/errors.h"
+#include "bindings/python/greenlets.h"
 #include "nodes/client/connection.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/thread.h"
@@ -36,6 +37,7 @@ void OpenClient::forget_parents_client() {
 }
 
 std::shared_ptr<Client> OpenClient::get() {
+  if (!client_ || forks_ != forks()) cooperate_with_gevent();  // Other threads may run meanwhile.
   if (closed_) raise({Code::kClosed, "the client is closed"});
   if (exiting()) raise({Code::kClosed, "the client is closed, because the interpreter is exiting"});
   forget_parents_client();

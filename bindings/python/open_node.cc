@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "bindings/python/errors.h"
+#include "bindings/python/greenlets.h"
 #include "bindings/python/open_client.h"
 #include "bindings/python/supervised_node.h"
 #include "nodes/runtime/setup.h"
@@ -134,6 +135,7 @@ void warn_unclosed(const std::string& name) {
 }  // namespace
 
 std::shared_ptr<OpenNode> OpenNode::open(NodeOptions options) {
+  cooperate_with_gevent();
   runtime::InternalOptions internal;  // made here, for the signal mask of this thread
   internal.callbacks_on_loop = false;  // they need the GIL, for which the loop must not wait
   internal.supervisor = take_supervisor();

@@ -11,6 +11,7 @@ from . import _headrace, _log
 from ._drivers import Driver
 from ._headrace import Node
 from ._sources import Source, to_connect
+from ._threads import NativeThread
 from ._types import Seconds
 
 if TYPE_CHECKING:
@@ -58,13 +59,13 @@ class Relay:
         self._node_id = node.id
         self._name = f"{node.name}: relay of {table}"
         self._lock = threading.Lock()
-        self._thread: threading.Thread | None = None
+        self._thread: NativeThread | None = None
         self._stopping = False
 
     @property
     def is_running(self) -> bool:
         """Whether the relay's thread is running."""
-        return self._thread is not None and self._thread.is_alive()
+        return self._thread is not None and self._thread.is_alive
 
     def start(self) -> Self:
         """Starts the relay's thread unless it is running, and returns the relay.
@@ -77,9 +78,8 @@ class Relay:
             if not self.is_running:
                 self._relay.arm()
                 self._stopping = False
-                self._thread = threading.Thread(target=self._run, name="hr-relay", daemon=True)
                 _running.add(self)
-                self._thread.start()
+                self._thread = NativeThread(self._run, "hr-relay")
         return self
 
     def stop(self) -> None:
@@ -87,9 +87,9 @@ class Relay:
         with self._lock:
             thread, self._stopping = self._thread, True
             self._relay.stop()
-        if thread is not None and thread is not threading.current_thread():
+        if thread is not None and not thread.is_current:
             thread.join(_STOP_WITHIN)
-            if thread.is_alive():
+            if thread.is_alive:
                 _log.warning(
                     "relay.stop_delayed",
                     "%s: still busy %gs after stop(); the relay will stop when its "
