@@ -1,8 +1,10 @@
 #include "tools/cli/daemon_signals.h"
 
 #include <fcntl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -16,6 +18,7 @@ namespace {
 using Steady = std::chrono::steady_clock;
 
 constexpr Millis kAtOnce{500};
+constexpr Millis kCollectEvery{250};
 constexpr int kWakeSignal = SIGURG;  // Harmless to a thread that does not block it.
 
 bool is_ignored(int signum) {
@@ -40,6 +43,12 @@ int take(const sigset_t& signals, Millis patience) {
   return signum > 0 ? signum : 0;
 }
 
+// Process 1 adopts orphans, and the kernel makes them children of its main thread. A command is a
+// child of the thread that waits for its exit code, and __WNOTHREAD leaves such children alone.
+void collect_orphans() {
+  while (::waitpid(-1, nullptr, WNOHANG | __WNOTHREAD) > 0) continue;
+}
+
 }  // namespace
 
 DaemonSignals::DaemonSignals() : terminal_(!is_ignored(SIGHUP) && has_terminal()) {
@@ -55,6 +64,10 @@ DaemonSignals::DaemonSignals() : terminal_(!is_ignored(SIGHUP) && has_terminal()
 }
 
 DaemonSignals::Wish DaemonSignals::next(Millis patience) {
+  if (::getpid() == 1) {
+    collect_orphans();
+    patience = std::min(patience, kCollectEvery);
+  }
   const int signum = take(taken_, patience);
   // A shell that ends may tell its jobs before the terminal goes with it.
   const bool just_hung_up = std::exchange(hung_up_, signum == SIGHUP);
@@ -82,6 +95,7 @@ void DaemonSignals::end_at_the_next(std::function<void()> at_last) const {
     std::signal(signum, SIG_DFL);
     ::pthread_sigmask(SIG_UNBLOCK, &ending, nullptr);
     ::raise(signum);
+    ::_exit(128 + signum);  // The kernel takes no default action for process 1.
   }).detach();
 }
 

@@ -21,7 +21,8 @@ class DaemonSignals final {
 
   DaemonSignals();
 
-  // The next one; kNone when the time is over.
+  // The next one; kNone when the time is over. In process 1, it also collects zombies, and may
+  // return kNone earlier.
   Wish next(Millis patience);
 
   // Makes the current or the next call of next() return kNone at once. Any thread.
