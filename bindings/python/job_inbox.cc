@@ -31,6 +31,7 @@ struct InboxJob {
   int tag = 0;
   DeferredJob job;
   runtime::DeferredRun run;
+  StartCheck check{};
 };
 
 // The part of the inbox that the node's threads share.
@@ -118,7 +119,7 @@ class JobInbox final {
     py::list news;
     py::list ended;
     for (InboxJob& one : batch.jobs) {
-      jobs.append(py::make_tuple(one.ticket, one.tag, to_running_job(one.job)));
+      jobs.append(py::make_tuple(one.ticket, one.tag, to_running_job(one.job, one.check)));
       running_->emplace(one.ticket, std::move(one));
     }
     for (const InboxTicket ticket : batch.news) news.append(ticket);
@@ -203,7 +204,8 @@ namespace headrace::python {
 
 std::function<JobOutcome(RunningJob&)> inbox_handler(py::handle inbox, int tag) {
   const auto& arrivals = inbox.cast<JobInbox&>().arrivals();
-  return [arrivals, tag, end = std::make_shared<ConsumerEnd>(arrivals, tag)](RunningJob& job) {
+  return [arrivals, tag, end = std::make_shared<ConsumerEnd>(arrivals, tag),
+          watch = watch_pauses()](RunningJob& job) {
     const InboxTicket ticket = arrivals->next_ticket();
     const InboxJob one{ticket, tag, job.defer(), {}};
     // The loop ignores news that precedes the job, so an early stop is reported again below.

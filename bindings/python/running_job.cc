@@ -27,6 +27,7 @@ struct Run {
 
   std::optional<RunningJob> live;  // until the handler has returned, unless it is deferred
   std::optional<DeferredJob> deferred{};
+  StartCheck check{};
   unsigned forked = forks();
   std::shared_ptr<const void> hold;
   JobId id;
@@ -137,6 +138,8 @@ std::string publish_output(const Run& run, const py::object& topic, const py::ob
 
 py::object text_or_none(std::string_view text) { return text.empty() ? py::object(py::none()) : from_text(text); }
 
+bool passes_start_check(const Run& run) { return run.live && run.check.passes(*run.live); }
+
 std::string repr(const Run& run) {
   return "<headrace.RunningJob " + run.id.hex() + " '" + std::string(run.topic) + "' attempt " +
          std::to_string(run.attempt) + ">";
@@ -154,10 +157,13 @@ RunningJobObject::~RunningJobObject() {
   run.live.reset();
 }
 
-py::object to_running_job(const DeferredJob& job) {
+bool RunningJobObject::may_begin() const { return passes_start_check(object_.cast<const Run&>()); }
+
+py::object to_running_job(const DeferredJob& job, const StartCheck& check) {
   RunningJob live = job.job();
   auto run = std::make_unique<Run>(live);
   run->deferred = job;
+  run->check = check;
   return py::cast(std::move(run));
 }
 
@@ -180,6 +186,7 @@ void bind_running_job(py::module_& module) {
       .def_property_readonly(
           "stop_reason",
           [](const Run& run) { return from_reason(run.live ? run.live->stop_reason() : run.last_reason); })
+      .def("_may_begin", passes_start_check)
       .def("_on_stop", call_on_stop, py::arg("callback"))
       .def_property_readonly("added", [](const Run& run) { return from_time(run.added); })
       .def_property_readonly("key", [](const Run& run) { return text_or_none(run.key); })

@@ -3,6 +3,7 @@
 
 #include <pybind11/pybind11.h>
 
+#include "bindings/python/start_check.h"
 #include "headrace/node.h"
 
 namespace headrace::python {
@@ -17,12 +18,13 @@ class RunningJobObject final {
   RunningJobObject(const RunningJobObject&) = delete;
   RunningJobObject& operator=(const RunningJobObject&) = delete;
   const py::object& get() const { return object_; }
+  bool may_begin() const;
   DeferredJob defer() const;  // it is not cut off then
 
  private:
   py::object object_;
 };
 
-py::object to_running_job(const DeferredJob& job);
+py::object to_running_job(const DeferredJob& job, const StartCheck& check);
 
 }  // namespace headrace::python

@@ -71,6 +71,9 @@ class RunningJob:
     # Calls `callback(reason)` on a thread of the node each time that `stop_reason` changes, and
     # once if it is already set. The last call can come after the handler has returned.
     def _on_stop(self, callback: Callable[[StopReason], object]) -> None: ...
+
+    # False if the job may have gone to another worker while it waited here for its start.
+    def _may_begin(self) -> bool: ...
     @property
     def added(self) -> datetime:
         """When the job was added."""

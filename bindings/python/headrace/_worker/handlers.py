@@ -83,6 +83,7 @@ class _JobLog:
     """Logs the start and the end of an attempt. The node logs the traceback of a failure."""
 
     def __init__(self, job: RunningJob, log: JobLogger) -> None:
+        self._job = job
         self._name = f"job {job.id} at {job.topic}"
         self._attempt = job.attempt
         self._log_info = log
@@ -90,6 +91,8 @@ class _JobLog:
 
     def __enter__(self) -> None:
         self._log_info("worker.job_started", f"{self._name} started, attempt {self._attempt}")
+        if not self._job._may_begin():  # Writing the line has released the GIL.
+            raise HandBack("another worker may have run it while this process was paused")
 
     def __exit__(self, error: type[BaseException] | None, *_: object) -> None:
         outcome = "returned" if error is None else f"raised {error.__name__}"

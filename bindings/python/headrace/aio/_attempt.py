@@ -228,6 +228,9 @@ class Attempt:
             if self._slots.free <= 0:
                 await self._slots.until_free()
             self._take_slot()
+            if not self.job._may_begin():
+                inbox.fail(self._ticket, None)
+                return
             result = await handler(self.job)
         except BaseException as error:
             cause = deciding(error)
