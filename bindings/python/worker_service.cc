@@ -37,6 +37,10 @@ class WorkerService final {
     manager_.ready(status);
   }
 
+  void set_trouble(const std::string& text) {
+    if (monitor_) monitor_->set_trouble(text);
+  }
+
   void stopping(const std::string& status) {
     if (monitor_) monitor_->set_stopping();
     manager_.stopping(status);
@@ -54,7 +58,7 @@ class WorkerService final {
  private:
   daemon::ServiceManager manager_;
   std::shared_ptr<OpenNode> node_;
-  std::unique_ptr<daemon::Monitor> monitor_ = std::make_unique<daemon::Monitor>();
+  std::unique_ptr<daemon::Monitor> monitor_ = std::make_unique<daemon::Monitor>("worker");
   std::jthread watcher_;  // The last member, because its thread uses the manager and the node.
 };
 
@@ -73,6 +77,7 @@ void bind_worker_service(py::module_& module) {
       .def("listen", &WorkerService::listen)
       .def("watch", &WorkerService::watch)
       .def("ready", &WorkerService::ready)
+      .def("set_trouble", &WorkerService::set_trouble)
       .def("stopping", &WorkerService::stopping)
       .def("close", &WorkerService::close);
 }

@@ -31,12 +31,17 @@ void Monitor::set_running(const Node& node, bool has_store) {
   self.version = kLibraryVersion;
   self.has_store = has_store;
   const transport::MutexLock lock(mutex_);
-  state_ = {runtime::target_of(node), std::move(self), State::Phase::kRunning};
+  state_ = {runtime::target_of(node), std::move(self), {}, State::Phase::kRunning};
 }
 
 void Monitor::set_stopping() {
   const transport::MutexLock lock(mutex_);
   state_.phase = State::Phase::kStopping;
+}
+
+void Monitor::set_trouble(std::string text) {
+  const transport::MutexLock lock(mutex_);
+  state_.trouble = std::move(text);
 }
 
 HttpResponse Monitor::respond(const HttpRequest& request) {
@@ -46,10 +51,10 @@ HttpResponse Monitor::respond(const HttpRequest& request) {
   if (request.path == "/metrics") return metrics(state);
   if (request.path == "/healthz") return health(state);
   if (request.path == "/readyz") return readiness(state);
-  return {404, "this Headrace daemon serves /metrics, /healthz and /readyz\n"};
+  return {404, "this Headrace " + program_ + " serves /metrics, /healthz and /readyz\n"};
 }
 
-HttpResponse Monitor::metrics(const State& state) {
+HttpResponse Monitor::metrics(const State& state) const {
   const auto target = state.target.lock();
   if (!target) return readiness(state);
   const auto scrape = read_scrape(*target, state.self, kMonitorTimeout);
@@ -60,6 +65,7 @@ HttpResponse Monitor::metrics(const State& state) {
 // A supervisor restarts a daemon that is not healthy. A restart does not help a daemon that is still
 // opening its store, is finishing its jobs, or has a full disk.
 HttpResponse Monitor::health(const State& state) {
+  if (!state.trouble.empty()) return unavailable(state.trouble);
   const auto target = state.target.lock();
   if (target && state.phase == State::Phase::kRunning) {
     const auto greeting = ask_without_hanging(*target, call::Hello{}, kMonitorTimeout);
@@ -69,11 +75,13 @@ HttpResponse Monitor::health(const State& state) {
   return {200, "ok\n"};
 }
 
-HttpResponse Monitor::readiness(const State& state) {
-  if (state.phase == State::Phase::kStarting) return unavailable("the daemon is starting");
+HttpResponse Monitor::readiness(const State& state) const {
+  if (!state.trouble.empty()) return unavailable(state.trouble);
+  if (state.phase == State::Phase::kStarting)
+    return unavailable("the " + program_ + " is starting");
   const auto target = state.target.lock();
   if (!target || state.phase == State::Phase::kStopping)
-    return unavailable("the daemon is shutting down");
+    return unavailable("the " + program_ + " is shutting down");
   if (const auto ready = check_readiness(*target, kMonitorTimeout); !ready)
     return unavailable(ready.error().message);
   return {200, "ok\n"};

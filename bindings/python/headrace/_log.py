@@ -1,13 +1,27 @@
 """Writes to the logger `headrace`. Each record carries a stable code as `headrace_code`."""
 
+import contextlib
 import logging
+import traceback
 
 _logger = logging.getLogger("headrace")
 
 
 def info(code: str, message: str, *args: object) -> None:
-    _logger.info(message, *args, extra={"headrace_code": code}, stacklevel=2)
+    _write(logging.INFO, code, message, args, None)
 
 
 def warning(code: str, message: str, *args: object, exception: BaseException | None = None) -> None:
-    _logger.warning(message, *args, exc_info=exception, extra={"headrace_code": code}, stacklevel=2)
+    _write(logging.WARNING, code, message, args, exception)
+
+
+def _write(
+    level: int, code: str, message: str, args: tuple[object, ...], exception: BaseException | None
+) -> None:
+    """An exception in a filter or a handler of the application must not stop a worker or a job."""
+    try:
+        extra = {"headrace_code": code}
+        _logger.log(level, message, *args, exc_info=exception, extra=extra, stacklevel=3)
+    except Exception:
+        with contextlib.suppress(Exception):
+            traceback.print_exc()

@@ -29,10 +29,14 @@ class Site:
         """Runs a worker that exits by itself."""
         return run_command([*command, *arguments], code=None, **self._options(env))
 
-    def start(self, *arguments, app="worker_app:app", command=COMMAND, env=None):
+    def launch(self, *arguments, app="worker_app:app", command=COMMAND, env=None):
         """Starts a worker with one process, unless the arguments ask for more."""
         command = [*command, app, "--json", "--processes=1", *arguments]
-        worker = self._cleanup.enter_context(Process(command, **self._options(env)))
+        return self._cleanup.enter_context(Process(command, **self._options(env)))
+
+    def start(self, *arguments, **options):
+        """Launches a worker, and waits until the worker is ready."""
+        worker = self.launch(*arguments, **options)
         worker.ready = json.loads(worker.line())
         return worker
 

@@ -3,10 +3,13 @@
 # ruff: noqa: F811 - the fixture `site` is an argument
 
 import contextlib
+import os
+import signal
 import urllib.error
 import urllib.request
 
 import pytest
+from processes import reserved_port
 from service_manager import Manager
 from waiting import wait_for
 from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
@@ -59,7 +62,8 @@ def test_a_worker_reports_its_states_to_systemd_and_over_http(site, manager):
 
     worker.terminate()
     manager.next("STOPPING")
-    assert (get(worker, "/healthz")[0], get(worker, "/readyz")[0]) == (200, 503)
+    assert get(worker, "/healthz")[0] == 200
+    assert get(worker, "/readyz") == (503, "the worker is shutting down\n")
     manager.next("EXTEND_TIMEOUT_USEC")
     (site.folder / "go").touch()
     assert worker.wait() == 0
@@ -76,3 +80,36 @@ def test_a_worker_without_a_store_serves_http_too(site):
     assert taken.returncode == 1 and "--http" in taken.stderr
     invalid = site.run("worker_app", "--data=other", *LOOPBACK, "--http=nowhere")
     assert invalid.returncode == 2 and "invalid HTTP address" in invalid.stderr
+
+
+SLOW_START = """
+from headrace._worker import supervisor
+from worker_app import app, hold
+
+supervisor._READY_AGAIN_WITHIN = 0.2
+
+@app.around_worker
+def connect():
+    hold("start")
+    yield
+"""
+
+
+def test_a_worker_whose_processes_hang_in_their_start_is_not_healthy(site):
+    (site.folder / "shop.py").write_text(SLOW_START)
+    address = f"127.0.0.1:{reserved_port()}"
+    worker = site.launch("--data=data", *LOOPBACK, "--http", address, app="shop")
+    worker.ready = {"http": f"http://{address}"}
+    first = site.started("start")
+    starting = (503, "0 of the worker's 1 processes have finished their start\n")
+    wait_for(lambda: get(worker, "/healthz") == get(worker, "/readyz") == starting, DEADLINE)
+    assert get(worker, "/other")[1].startswith("this Headrace worker serves")
+    site.release("start")
+    wait_for(lambda: get(worker, "/healthz") == (200, "ok\n"), DEADLINE)
+
+    (site.folder / "start.release").unlink()
+    os.kill(first, signal.SIGKILL)
+    hung = (503, "no process of the worker has been ready for 0.2s\n")
+    wait_for(lambda: get(worker, "/healthz") == hung, DEADLINE)
+    site.release("start")
+    wait_for(lambda: get(worker, "/healthz") == (200, "ok\n"), DEADLINE)

@@ -6,7 +6,7 @@ import signal
 import pytest
 from processes import is_running
 from waiting import wait_for
-from worker_site import DEADLINE, site  # noqa: F401 - fixture
+from worker_site import COMMAND, DEADLINE, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixture `site` is an argument
 
@@ -103,3 +103,23 @@ def test_a_process_that_gets_sigterm_finishes_its_job_and_is_replaced(site):
     assert job.result(DEADLINE) == first
     second = site.started("hook.entered", 2)
     assert client.jobs.add("site.pid").result(DEADLINE) == second
+
+
+def test_sighup_lets_running_jobs_finish_however_often_it_comes(site, node):
+    worker = site.start("--node", node.endpoint, "--drain=10m")
+    job = node.jobs.add("site.async_hold", {"name": "held"})
+    site.started("held")
+    worker.send_signal(signal.SIGHUP)
+    worker.wait_for_log("stopping")
+    worker.send_signal(signal.SIGHUP)
+    worker.terminate()  # systemd can send both signals.
+    site.release("held")
+    assert worker.wait() == 0
+    assert (job.info().state, site.marks("held.cancelled")) == ("SUCCEEDED", [])
+
+
+def test_a_worker_under_nohup_ignores_sighup(site):
+    worker, client = site.back_end(command=("nohup", *COMMAND))
+    worker.send_signal(signal.SIGHUP)
+    client.jobs.add("site.pid").result(DEADLINE)
+    assert "stopping" not in worker.log()

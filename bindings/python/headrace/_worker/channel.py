@@ -6,6 +6,7 @@ below.
 
 from __future__ import annotations
 
+import _socket
 import contextlib
 import dataclasses
 import json
@@ -19,6 +20,7 @@ INTERRUPT = "interrupt"  # Tell the running jobs to stop, and exit soon in any c
 READY = "ready"  # The child takes jobs.
 STOPPING = "stopping"  # The child wants to exit, and asks for STOP.
 WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wait for other jobs.
+HUNG = "hung"  # Like STOPPING, and a thread hangs, whose programs must be killed after the exit.
 TIME_LIMIT = "time_limit"  # Followed by a job's ID and topic. The child's node sends this line.
 
 
@@ -27,6 +29,7 @@ class Assignment:
     """Everything that a child needs to know. It has secrets, so it is not on the command line."""
 
     app: str
+    folder: str
     path: list[str]
     argv: list[str]
     environment: dict[str, str]
@@ -47,11 +50,12 @@ class Assignment:
 
 
 class Channel:
-    """One end of the connection."""
+    """One end of the connection. It uses the plain socket type, which gevent does not replace."""
 
-    def __init__(self, connection: socket.socket) -> None:
+    def __init__(self, connection: _socket.socket) -> None:
         self.is_open = True
         self._socket = connection
+        self._socket.settimeout(None)  # With a default timeout, MSG_DONTWAIT would wait.
         self._received = b""
 
     def fileno(self) -> int:

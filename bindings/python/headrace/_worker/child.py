@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
+import _socket
 import contextlib
 import fcntl
 import io
 import math
 import os
-import selectors
 import signal
-import socket
 import sys
 import time
 import warnings
@@ -20,12 +19,15 @@ from .._app import App
 from .._headrace import Consumer, Node, _open_supervised
 from . import channel, logs
 from .channel import Assignment, Channel
+from .exit_limit import limit_exit
 from .handlers import JobBudget, async_handler, thread_handler
 from .loading import load_app
+from .ports import open_on_admitted_ports
 from .signals import Signals
 
 if TYPE_CHECKING:
     from .event_loop import EventLoop
+    from .pool_calls import PoolCalls
 
 _RETURN_WITHIN = 3.0  # The time for an interrupted job to return.
 _LOOK_EVERY = 0.01  # While the child waits for its last jobs.
@@ -35,6 +37,7 @@ class Child:
     """Runs the tasks of `app` until the parent, a signal or `--max-jobs` ends the process."""
 
     def __init__(self, assignment: Assignment, app: App, parent: Channel, signals: Signals) -> None:
+        self.has_hung_thread = False
         self._assignment = assignment
         self._app = app
         self._parent = parent
@@ -43,6 +46,7 @@ class Child:
         self._async_tasks = {topic: task for topic, task in app.tasks.items() if task.is_async}
         self._consumers: list[Consumer] = []
         self._loop: EventLoop | None = None
+        self._pool_calls: PoolCalls | None = None
         self._takes_jobs = True
         self._budget_is_spent = False
         self._give_up_at = math.inf
@@ -51,18 +55,20 @@ class Child:
     def run(self) -> bool:
         """Returns `False` if interrupted jobs are still running."""
         given = self._assignment
-        node = _open_supervised(
+        key, cancellable = bytes.fromhex(given.node_key), list(self._async_tasks)
+        node = open_on_admitted_ports(
             given.node_keywords,
-            self._parent.fileno(),
-            bytes.fromhex(given.node_key),
-            given.drain,
-            list(self._async_tasks),
+            lambda chosen: _open_supervised(
+                chosen, self._parent.fileno(), key, given.drain, cancellable
+            ),
         )
         with node, self._app.running_on(node):
             if self._app.needs_loop:
                 from .event_loop import EventLoop  # noqa: PLC0415 - asyncio is slow to import
+                from .pool_calls import PoolCalls  # noqa: PLC0415
 
-                self._loop = EventLoop(self._app, node, on_end=self._signals.wake)
+                self._pool_calls = PoolCalls()
+                self._loop = EventLoop(self._app, node, self._signals)
             self._consume(node, logs.configure(given.log_level))
             self._tell(channel.READY)
             finished = self._serve(node)
@@ -70,7 +76,10 @@ class Child:
             if not finished:
                 self._abandon_jobs(node)
             if self._loop is not None:
-                self._loop.close(None if finished else _RETURN_WITHIN)
+                self._loop.close(
+                    hooks_within=math.inf if finished else _RETURN_WITHIN,
+                    rest_within=0 if self.has_hung_thread else _RETURN_WITHIN,
+                )
         return finished
 
     def _consume(self, node: Node, log: logs.JobLogger | None) -> None:
@@ -97,24 +106,38 @@ class Child:
 
     def _serve(self, node: Node) -> bool:
         """Returns `True` when the last job has finished, or `False` if jobs ignore an interrupt."""
-        with selectors.PollSelector() as selector:
-            selector.register(self._parent, selectors.EVENT_READ)
-            selector.register(self._signals, selectors.EVENT_READ)
-            while time.monotonic() < self._give_up_at:
-                if self._loop is not None:
-                    self._loop.check()
-                self._take_orders()
-                if not self._takes_jobs and self._has_finished(node):
-                    if self._budget_is_spent:
-                        _log.info(
-                            "worker.process_recycled",
-                            "this process has run %d jobs, so a new process replaces it",
-                            self._assignment.max_jobs,
-                        )
-                    return True
-                selector.select(None if self._takes_jobs else _LOOK_EVERY)
-                self._signals.clear()
+        while time.monotonic() < self._give_up_at:
+            if self._loop is not None:
+                self._loop.check()
+            self._check_threads()
+            self._take_orders()
+            if not self._takes_jobs and self._has_finished(node):
+                if self._budget_is_spent:
+                    _log.info(
+                        "worker.process_recycled",
+                        "this process has run %d jobs, so a new process replaces it",
+                        self._assignment.max_jobs,
+                    )
+                return True
+            timeout = math.inf if self._takes_jobs else _LOOK_EVERY
+            self._signals.wait(timeout, [self._parent.fileno()])
         return False
+
+    def _check_threads(self) -> None:
+        if self._pool_calls is None or self.has_hung_thread:
+            return
+        if (job := self._pool_calls.find_hung_job()) is not None:
+            self.has_hung_thread = True
+            self._stop_consuming()
+            self._tell(channel.HUNG)
+            _log.warning(
+                "worker.thread_hung",
+                "job %s at %s has left a call running on a thread; this process takes no more "
+                "jobs, and is replaced when its other jobs have finished, or after %gs",
+                job.id,
+                job.topic,
+                self._assignment.drain,
+            )
 
     def _take_orders(self) -> None:
         orders = self._parent.receive()
@@ -184,14 +207,26 @@ def main() -> None:
     os.set_inheritable(connection, False)
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)  # A kill must not swallow a task's output.
-    with socket.socket(fileno=connection) as to_parent:
-        parent = Channel(to_parent)
+    with contextlib.closing(Channel(_socket.socket(fileno=connection))) as parent:
         assignment = Assignment.from_line(parent.wait_for_line())
-        sys.path[:], sys.argv[:] = assignment.path, assignment.argv
-        app = load_app(assignment.app)
-        with Signals() as signals:
-            if not Child(assignment, app, parent, signals).run():
-                _kill_process_group()
+        try:
+            child = _run(assignment, parent)
+        except BaseException:
+            limit_exit(1)
+            raise
+    limit_exit(0, waits_for_threads=not child.has_hung_thread)
+
+
+def _run(assignment: Assignment, parent: Channel) -> Child:
+    with contextlib.suppress(OSError):  # A deploy may have removed the folder.
+        os.chdir(assignment.folder)
+    sys.path[:], sys.argv[:] = assignment.path, assignment.argv
+    app = load_app(assignment.app)
+    with Signals() as signals:
+        child = Child(assignment, app, parent, signals)
+        if not child.run():
+            _kill_process_group()
+    return child
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import signal
@@ -16,13 +17,15 @@ from .._headrace import Error, Invalid, Node
 from . import logs
 from .channel import Assignment
 from .errors import UsageError, WorkerError
+from .exit_limit import limit_exit
 from .file_limit import raise_file_limit
+from .launcher import Launcher
 from .loading import load_app
 from .nodes import open_node
 from .options import Options, parse
 from .relays import relaying
 from .service import Service
-from .signals import Signals
+from .signals import Signals, reset_signals
 from .supervisor import Supervisor
 
 
@@ -35,14 +38,31 @@ def run(
     read_options: Callable[[], Options], prepare: Callable[[Node], None], json_errors: bool = False
 ) -> int:
     """Runs a worker like `main()`. Calls `prepare` with the parent's node before any job runs."""
+    code = 1  # Python exits with this code after an unexpected exception.
+    try:
+        code = _start(read_options, prepare, json_errors)
+    except SystemExit as request:
+        code = request.code if isinstance(request.code, int) else int(request.code is not None)
+        raise
+    finally:
+        limit_exit(code)
+    return code
+
+
+def _start(
+    read_options: Callable[[], Options], prepare: Callable[[Node], None], json_errors: bool
+) -> int:
     try:
         options = read_options()
         raise_file_limit()
         service = Service(options.http)
+        launcher = Launcher(options)
+        reset_signals()
         app = _load(options)
+        reset_signals()
         logs.configure(options.log_level)
         with service.serving():
-            _run(options, app, prepare, service)
+            _run(launcher.anchor(options), app, prepare, service, launcher)
     except (WorkerError, Error) as error:
         return _report(error, json_errors)
     except KeyboardInterrupt:  # No job has started yet.
@@ -60,8 +80,17 @@ def _report(error: Exception, as_json: bool) -> int:
         line = json.dumps({"error": fields}, ensure_ascii=False, separators=(",", ":"))
     else:
         line = f"headrace worker: {error}" + ("; see: headrace worker --help" if usage else "")
-    print(line, file=sys.stderr)
+    _write(2, line + "\n")
     return 2 if usage else 1
+
+
+def _write(descriptor: int, text: str) -> None:
+    """Bypasses `sys.stdout` and `sys.stderr`, which the application may have replaced."""
+    for stream in (sys.__stdout__, sys.__stderr__):
+        with contextlib.suppress(AttributeError, OSError, ValueError):
+            stream.flush()  # type: ignore[union-attr]
+    with contextlib.suppress(OSError), open(descriptor, "wb", closefd=False) as file:
+        file.write(text.encode(errors="backslashreplace"))
 
 
 def _load(options: Options) -> App:
@@ -70,15 +99,22 @@ def _load(options: Options) -> App:
     except WorkerError:
         raise
     except Exception:
-        traceback.print_exc()
+        _write(2, traceback.format_exc())
         raise WorkerError(f"cannot import {options.app}; see the traceback above") from None
 
 
-def _run(options: Options, app: App, prepare: Callable[[Node], None], service: Service) -> None:
+def _run(
+    options: Options,
+    app: App,
+    prepare: Callable[[Node], None],
+    service: Service,
+    launcher: Launcher,
+) -> None:
     node, child_keywords = open_node(options, app)
     endpoint = node.endpoint if options.data is not None else child_keywords["join"][0]
     assignment = Assignment(
         app=options.app,
+        folder=launcher.folder,
         path=[str(folder) for folder in sys.path],
         argv=sys.argv,
         environment=_client_environment(options, app, endpoint),
@@ -90,16 +126,18 @@ def _run(options: Options, app: App, prepare: Callable[[Node], None], service: S
         log_level=options.log_level,
     )
     with Signals(signal.SIGCHLD) as signals, node, service.watching(node):
+        service.set_trouble("the worker has not started its processes yet")
         _create_queues(options, app, node)
         prepare(node)
         app.declare_schedules(node)
         # Generated names coincide by chance, and the processes of two workers must differ in name.
         name = options.name or f"{node.name}-{node.id[:4]}"
-        supervisor = Supervisor(assignment, options.processes, name, signals)
+        supervisor = Supervisor(launcher, assignment, options.processes, name, signals)
         with relaying(options, app.table, node):
             supervisor.run(
                 on_ready=lambda: _announce(options, app, node, endpoint, service),
                 on_stop=service.stopping,
+                set_trouble=service.set_trouble,
             )
     _log.info("worker.stopped", "the worker has stopped")
 
@@ -151,4 +189,4 @@ def _announce(options: Options, app: App, node: Node, endpoint: str, service: Se
         ready = {"name": node.name, "id": node.id, "data": options.data, "listen": node.endpoint}
         if service.url is not None:
             ready["http"] = service.url
-        print(json.dumps(ready | {"tasks": tasks}), flush=True)
+        _write(1, json.dumps(ready | {"tasks": tasks}) + "\n")

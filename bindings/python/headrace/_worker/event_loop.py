@@ -6,29 +6,32 @@ The main thread stays free for the parent's orders, even if a task blocks the lo
 from __future__ import annotations
 
 import asyncio
-import threading
+import math
+import time
 from collections.abc import Callable
-from concurrent.futures import Future, wait
+from contextlib import suppress
 
 from .._app import App
 from .._headrace import Consumer, Node
+from .._threads import NativeThread
 from ..aio._consumers import AsyncConsumers
 from .handlers import AsyncHandler
+from .signals import Signals
 
 
 class EventLoop:
     """Starts the loop and enters the async hooks, or raises a hook's exception.
 
-    `on_end` is called on the loop's thread when the loop has ended.
+    Only the main thread uses this object. The loop's thread wakes `signals` at each of its steps.
     """
 
-    def __init__(self, app: App, node: Node, on_end: Callable[[], None]) -> None:
-        self._started: Future[None] = Future()
-        self._closing: Future[None] = Future()
-        self._ended: Future[None] = Future()
-        self._ended.add_done_callback(lambda _: on_end())
-        threading.Thread(target=self._run, args=(app, node), name="hr-asyncio", daemon=True).start()
-        self._started.result()
+    def __init__(self, app: App, node: Node, signals: Signals) -> None:
+        self._signals = signals
+        self._has_started = self._has_left_hooks = self._has_ended = False
+        self._error: BaseException | None = None
+        NativeThread(lambda: self._run(app, node), "hr-asyncio")
+        self._wait_for(lambda: self._has_started, math.inf)
+        self.check()
 
     def consume(self, topics: list[str], handler: AsyncHandler, parallel: int) -> Consumer:
         return self._consumers.consume(topics, handler, parallel)
@@ -39,29 +42,41 @@ class EventLoop:
 
     def check(self) -> None:
         """Raises the exception that has ended the loop, such as `SystemExit` in a callback."""
-        if self._ended.done():
-            self._ended.result()
+        if self._error is not None:
+            raise self._error
 
-    def close(self, timeout: float | None) -> None:
-        """Leaves the async hooks and ends the loop, waiting up to `timeout`."""
-        if self._ended.done():
+    def close(self, hooks_within: float, rest_within: float) -> None:
+        """Leaves the async hooks, and then waits for the loop's other tasks and for its threads."""
+        if self._has_ended:
             return
-        self._closing.set_result(None)
-        wait([self._ended], timeout)
+        with suppress(RuntimeError):  # The loop has just closed.
+            self._loop.call_soon_threadsafe(self._closing.set)
+        if self._wait_for(lambda: self._has_left_hooks, hooks_within):
+            self._wait_for(lambda: self._has_ended, rest_within)
         self.check()
+
+    def _wait_for(self, condition: Callable[[], bool], timeout: float) -> bool:
+        deadline = time.monotonic() + timeout
+        while not (condition() or self._has_ended) and time.monotonic() < deadline:
+            self._signals.wait(deadline - time.monotonic())
+        return condition()
 
     def _run(self, app: App, node: Node) -> None:
         try:
             asyncio.run(self._serve(app, node))
         except BaseException as error:
-            (self._ended if self._started.done() else self._started).set_exception(error)
-        else:
-            self._ended.set_result(None)
+            self._error = error
+        self._has_ended = True
+        self._signals.wake()
 
     async def _serve(self, app: App, node: Node) -> None:
         self._loop = asyncio.get_running_loop()
+        self._closing = asyncio.Event()
         self._consumers = AsyncConsumers(node, self._loop)
         async with app.running_on_loop():
-            self._started.set_result(None)
-            await asyncio.shield(asyncio.wrap_future(self._closing))
+            self._has_started = True
+            self._signals.wake()
+            await self._closing.wait()
             self._consumers.close()
+        self._has_left_hooks = True
+        self._signals.wake()

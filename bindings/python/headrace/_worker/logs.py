@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 
 from .. import _log
+from .._threads import unpatched
 
 _FORMAT = "%(asctime)s %(levelname)s [%(process)d] %(message)s"
 _logger = logging.getLogger("headrace")
@@ -65,6 +66,10 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
             logger = logger.parent
         return False
 
+    def createLock(self) -> None:
+        super().createLock()
+        self.lock = unpatched("_thread", "RLock")()  # The jobs run on threads, not on greenlets.
+
     def info(self, code: str, text: str) -> None:
         """Writes a line in `_FORMAT`. Two `LogRecord`s would cost more than a quick job does."""
         if _logger.handlers or logging.root.handlers != [self]:  # A task has set up logging.
@@ -80,5 +85,5 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
             try:
                 self.stream.write(f"{self._prefix[1]}{text}\n")
                 self.stream.flush()
-            except (OSError, ValueError):
-                return  # A full disk or a closed stream must not fail the job.
+            except Exception:
+                return  # A full disk, or a closed or replaced stream, must not fail the job.

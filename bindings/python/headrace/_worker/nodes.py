@@ -12,6 +12,7 @@ from .._connect import connect
 from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _options_to_join
 from .errors import UsageError, WorkerError
 from .options import Options
+from .ports import open_on_admitted_ports
 
 _DEFAULT_ENDPOINT = "tcp://127.0.0.1:7420"
 _LOOPBACK = re.compile(r"tcp://(localhost|127(\.\d+){3}|\[::1\]):\d+")
@@ -45,7 +46,7 @@ def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Nod
             f"{cluster!r}; check --node and --cluster"
         )
     _check_release(options, endpoint)
-    node = Node(**keywords)
+    node = open_on_admitted_ports(keywords, lambda chosen: Node(**chosen))
     try:
         node.wait_ready(_JOIN_WITHIN)
     except Timeout:

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
+import _socket
 import contextlib
 import dataclasses
 import math
 import os
+import posix
 import signal
-import socket
-import subprocess
-import sys
 import time
 
 from .. import _log
 from . import channel
 from .channel import Assignment, Channel
+from .launcher import Launcher
 
 # After the interruption: the time for jobs to return, for hooks to run and for the node to close.
 _EXIT_WITHIN = 15.0
@@ -35,7 +35,7 @@ class Identity:
 class Process:
     """Starts a child, follows its messages, and takes it through the steps of a shutdown."""
 
-    def __init__(self, assignment: Assignment, identity: Identity) -> None:
+    def __init__(self, launcher: Launcher, assignment: Assignment, identity: Identity) -> None:
         self.identity = identity
         self.is_ready = False
         self.is_waiting = False  # The child cannot finish its jobs until another child starts.
@@ -44,31 +44,21 @@ class Process:
         self.deadline = math.inf  # When `advance()` takes the next step of the shutdown.
         self._drain = assignment.drain
         self._interrupted = False
+        self._has_hung_thread = False
+        self._exit_code: int | None = None
 
-        ours, theirs = socket.socketpair()
+        ours, theirs = _socket.socketpair()
         lifeline, self._lifeline = os.pipe()
         self.channel = Channel(ours)
-        # As in multiprocessing, the child gets the interpreter's flags, such as -O and -X.
-        flags = subprocess._args_from_interpreter_flags()  # type: ignore[attr-defined]
         descriptors = theirs.fileno(), lifeline
-        command = [sys.executable, *flags, "-m", "headrace._worker.child", assignment.app]
         try:
-            # In its own session, neither the child nor a program that a task has started gets the
-            # terminal's Ctrl-C, and one signal can kill them all.
-            self._process = subprocess.Popen(
-                [*command, *map(str, descriptors)],
-                env=os.environ | assignment.environment,
-                stdin=subprocess.DEVNULL,
-                pass_fds=descriptors,
-                start_new_session=True,
-            )
+            self.pid = launcher.spawn(assignment.app, assignment.environment, descriptors)
         except OSError:
             self._close()
             raise
         finally:
             theirs.close()
             os.close(lifeline)
-        self.pid = self._process.pid
         keywords = assignment.node_keywords | {"name": identity.name}
         own = dataclasses.replace(assignment, node_keywords=keywords, node_key=identity.key)
         self.channel.send(own.to_line())
@@ -81,8 +71,10 @@ class Process:
         self.deadline = time.monotonic() + self._drain
         self.channel.send(channel.STOP)
         if not self.is_ready:
-            self._process.terminate()  # The child reads no message while it imports the app.
             self.end_is_expected = True
+            if self._exit_code is None:  # The child reads no message while it imports the app.
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(self.pid, signal.SIGTERM)
 
     def interrupt(self) -> None:
         """Tells the running jobs to stop, and kills the child if it does not exit soon."""
@@ -101,11 +93,11 @@ class Process:
 
     def advance(self) -> int | None:
         """Handles messages and deadlines. Returns the exit code once the child has ended."""
-        code = self._process.poll()
+        code = self._collect(os.WNOHANG)
         for line in self.channel.receive():
             self._handle(*line.split(" "))
         if code is not None:
-            if code != 0:
+            if code != 0 or self._has_hung_thread:
                 self._kill_group()
             self._close()
         elif time.monotonic() >= self.deadline:
@@ -113,13 +105,26 @@ class Process:
         return code
 
     def join(self) -> None:
-        self._process.wait()
+        self._collect(0)
         self._close()
+
+    def _collect(self, flags: int) -> int | None:
+        if self._exit_code is None:
+            try:
+                pid, status = posix.waitpid(self.pid, flags)
+            except ChildProcessError:  # The application has collected the child. Its code is lost.
+                pid, status = self.pid, 0
+            if pid != 0:
+                self._exit_code = os.waitstatus_to_exitcode(status)
+        return self._exit_code
 
     def _handle(self, word: str, *details: str) -> None:
         if word == channel.READY:
             self.is_ready = True
         elif word == channel.STOPPING:
+            self.stop()
+        elif word == channel.HUNG:
+            self._has_hung_thread = True
             self.stop()
         elif word == channel.WAITING:
             self.is_waiting = True

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import sys
-import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from urllib.parse import parse_qs, urlsplit
@@ -12,6 +11,7 @@ from urllib.parse import parse_qs, urlsplit
 from .. import _log
 from .._headrace import Node
 from .._sources import sqlite_file
+from .._threads import NativeThread, unpatched
 from .options import Options, is_postgresql
 
 _LOOK_EVERY = 0.1
@@ -59,18 +59,18 @@ def _relay_once_created(url: str, table: str, node: Node) -> Iterator[None]:
         "application has created the file",
         sqlite_file(url),
     )
-    stop = threading.Event()
+    stop = unpatched("_thread", "allocate_lock")()
+    stop.acquire()
 
     def wait() -> None:
-        while not stop.wait(_LOOK_EVERY):
+        while not stop.acquire(timeout=_LOOK_EVERY):
             if os.path.exists(sqlite_file(url)):
                 node.relay(url, table=table)
                 return
 
-    thread = threading.Thread(target=wait, name="hr-relay-wait")
-    thread.start()
+    thread = NativeThread(wait, "hr-relay-wait")
     try:
         yield
     finally:
-        stop.set()
+        stop.release()
         thread.join()

@@ -38,5 +38,9 @@ class Service:
     def ready(self, status: str, has_store: bool) -> None:
         self._service.ready(status, has_store)
 
+    def set_trouble(self, text: str) -> None:
+        """Makes /healthz and /readyz answer 503 with this text, unless the text is empty."""
+        self._service.set_trouble(text)
+
     def stopping(self) -> None:
         self._service.stopping("Waiting for running jobs")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import math
-import selectors
 import signal
 import time
 from collections.abc import Callable
@@ -12,36 +11,54 @@ from collections.abc import Callable
 from .. import _log
 from .channel import Assignment
 from .errors import WorkerError
+from .launcher import Launcher
+from .orphans import Orphans
 from .process import Identity, Process
 from .signals import Signals
 
 _START_ATTEMPTS = 5
 _FIRST_PAUSE = 0.25  # Doubles after each failed start.
+_READY_AGAIN_WITHIN = 60.0  # A worker with no ready process for longer is not healthy.
 
 
 class Supervisor:
     """Runs `size` children, whose nodes are called `name-1`, `name-2` and so on."""
 
-    def __init__(self, assignment: Assignment, size: int, name: str, signals: Signals) -> None:
+    def __init__(
+        self, launcher: Launcher, assignment: Assignment, size: int, name: str, signals: Signals
+    ) -> None:
+        self._launcher = launcher
         self._assignment = assignment
         self._size = size
         self._signals = signals
         self._children: list[Process] = []
         self._new_identities = (Identity(f"{name}-{number}") for number in itertools.count(1))
         self._free_identities: list[Identity] = []
+        self._orphans = Orphans()
         self._was_ready = False
+        self._last_ready_at = 0.0
         self._failed_starts = 0
         self._start_at = 0.0
         self._signals_handled = 0
         self._failure: str | None = None
 
-    def run(self, on_ready: Callable[[], None], on_stop: Callable[[], None]) -> None:
-        """Returns when all children have ended. Raises `WorkerError` if they cannot start."""
+    def run(
+        self,
+        on_ready: Callable[[], None],
+        on_stop: Callable[[], None],
+        set_trouble: Callable[[str], None],
+    ) -> None:
+        """Returns when all children have ended. Raises `WorkerError` if they cannot start.
+
+        `set_trouble` regularly gets the reason why the worker runs no jobs, or an empty text.
+        """
         was_stopping = False
         try:
             while True:
                 self._handle_signals()
                 self._advance_children()
+                self._orphans.collect(child.pid for child in self._children)
+                set_trouble(self._find_trouble())
                 if self._is_stopping and not was_stopping:
                     was_stopping = True
                     on_stop()
@@ -68,6 +85,18 @@ class Supervisor:
     def _vacancies(self) -> int:
         working = sum(not child.is_waiting for child in self._children)
         return 0 if self._is_stopping else self._size - working
+
+    def _find_trouble(self) -> str:
+        ready = sum(child.is_ready for child in self._children)
+        if ready > 0:
+            self._last_ready_at = time.monotonic()
+        if self._is_stopping or ready >= self._size:
+            return ""
+        if not self._was_ready:
+            return f"{ready} of the worker's {self._size} processes have finished their start"
+        if ready == 0 and time.monotonic() - self._last_ready_at > _READY_AGAIN_WITHIN:
+            return f"no process of the worker has been ready for {_READY_AGAIN_WITHIN:g}s"
+        return ""
 
     def _handle_signals(self) -> None:
         while self._signals_handled < self._signals.stops:
@@ -129,7 +158,8 @@ class Supervisor:
             if not self._free_identities:
                 self._free_identities.append(next(self._new_identities))
             try:
-                self._children.append(Process(self._assignment, self._free_identities[-1]))
+                identity = self._free_identities[-1]
+                self._children.append(Process(self._launcher, self._assignment, identity))
             except OSError as error:
                 self._note_failed_start(f"a new process failed ({error})", is_final=False)
             else:
@@ -141,13 +171,8 @@ class Supervisor:
         until = min((child.deadline for child in self._children), default=math.inf)
         if self._vacancies > 0:
             until = min(until, self._start_at)
-        with selectors.PollSelector() as selector:
-            selector.register(self._signals, selectors.EVENT_READ)
-            for child in self._children:
-                if child.channel.is_open:
-                    selector.register(child.channel, selectors.EVENT_READ)
-            selector.select(min(until - time.monotonic(), 3600))
-        self._signals.clear()
+        channels = (child.channel.fileno() for child in self._children if child.channel.is_open)
+        self._signals.wait(until - time.monotonic(), channels)
 
 
 def _signal_name(number: int) -> str:
