@@ -32,6 +32,26 @@ void redefine(Record& record, const ScheduleDefinition& to, const Times& times, 
   record.failover_withheld &= to.failover;
 }
 
+// A new release of a program often has another directory, and its instances have other arguments.
+std::string_view program_file(std::string_view source) {
+  source = source.substr(0, source.rfind(" #"));
+  return source.substr(source.rfind('/') + 1);
+}
+
+// Whether a program attaches a function to the schedule of another program, which has ended. While
+// both programs run, Declared compares their handlers instead.
+bool is_taken_over(const Record& before, const call::ChangeSchedule& call,
+                   const Declared& declared) {
+  const Declarer& first = before.declarer;
+  if (first.kind != DeclaredBy::kProgram || call.by.kind != DeclaredBy::kProgram ||
+      first.source == kSomeSource || program_file(first.source) == program_file(call.by.source)) {
+    return false;
+  }
+  if (first.node != call.by.node && declared.at(first.node, name_hash(call.name))) return false;
+  const auto job = to_spec(call.definition).job;
+  return job && job->topic == "schedule." + call.name;
+}
+
 }  // namespace
 
 void Scheduler::change(Turn& turn, const call::ChangeSchedule& call, bool room,
@@ -182,6 +202,11 @@ std::string Scheduler::warning_for(const Record& before, const call::ChangeSched
                   "resume`"
                 : ": the schedule is restored");
   }
+  if (is_taken_over(before, call, declared_)) {
+    return declares + ", which " + describe(before.declarer) +
+           " defined before. The two share one schedule and its waiting jobs. Give one of them "
+           "another name (in Python with name=), unless they are two versions of one program";
+  }
   if (!changes || is_same(before.declarer, call.by)) return {};
   if (!by_person)
     return declares + " differently than " + describe(before.declarer) +
@@ -213,7 +238,10 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
         (first.kind != DeclaredBy::kPerson && call.by.kind != DeclaredBy::kPerson &&
          first.node != call.by.node && declared_.at(first.node, name_hash(call.name)));
     const bool is_vague = first.source == kSomeSource && first.node == call.by.node;
-    if (record.as_declared() != definition || !stays || is_vague) record.declarer = call.by;
+    if (record.as_declared() != definition || !stays || is_vague ||
+        is_taken_over(record, call, declared_)) {
+      record.declarer = call.by;
+    }
     redefine(record, definition, *times, call.time);
     if (auto kept = put(turn, call.name, record, call.change); !kept) return fail(kept.error());
   }

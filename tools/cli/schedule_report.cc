@@ -79,15 +79,30 @@ std::string made_text(ParamSet made) {
   return printable(topic) + options_text(made);
 }
 
+std::string time_and_weekday(WallTime time, const std::string& zone) {
+  return in_zone(time, zone) + ' ' + weekday_in_zone(time, zone);
+}
+
 }  // namespace
 
 std::string schedule_line(const ScheduleInfo& info) {
   auto text = "schedule " + printable(info.name) + " is " + state_text(info);
   if (!info.next.empty() && info.state != ScheduleState::kSuspended) {
-    const auto next = info.next.front();
-    text += "; next: " + in_zone(next, info.spec.tz) + ' ' + weekday_in_zone(next, info.spec.tz);
+    text += "; next: " + time_and_weekday(info.next.front(), info.spec.tz);
   }
   return text + '\n';
+}
+
+std::string schedule_preview(const ScheduleInfo& info) {
+  constexpr std::size_t kTimes = 6;  // Enough to show that `mon-fri` leaves out the weekend.
+  auto text = schedule_line(info);
+  // The line of a suspended schedule has no time, but its expression may be mistaken too.
+  const std::size_t first = info.state == ScheduleState::kSuspended ? 0 : 1;
+  for (auto i = first; i < std::min(info.next.size(), kTimes); ++i) {
+    text += (first == 0 ? "  if resumed: " : "  then: ") +
+            time_and_weekday(info.next[i], info.spec.tz) + '\n';
+  }
+  return text;
 }
 
 std::string schedules_text(const std::vector<ScheduleInfo>& all, bool wide) {
@@ -151,7 +166,7 @@ std::string schedule_text(const ScheduleInfo& info) {
   row("counts", counts_text(info.counts));
   if (info.next.empty()) row("next", "-");
   for (const auto& next : info.next) {
-    row(next == info.next.front() ? "next" : "", time(next) + ' ' + weekday_in_zone(next, spec.tz));
+    row(next == info.next.front() ? "next" : "", time_and_weekday(next, spec.tz));
   }
   return table(rows);
 }

@@ -11,6 +11,7 @@ namespace headrace::cli {
 
 std::string schedules_text(const std::vector<ScheduleInfo>& all, bool wide);  // a row for each
 std::string schedule_text(const ScheduleInfo& info);                          // all of one
-std::string schedule_line(const ScheduleInfo& info);  // the state and the next time
+std::string schedule_line(const ScheduleInfo& info);     // the state and the next time
+std::string schedule_preview(const ScheduleInfo& info);  // that line, and some later times
 
 }  // namespace headrace::cli

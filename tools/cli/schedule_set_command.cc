@@ -173,7 +173,7 @@ int run_schedule_set(const Arguments& arguments) {
   if (!client) return ended(options, client.error());
   const auto info = client->schedules().set(options.text("name"), std::move(*spec));
   if (info && !info->remark.empty()) print_warning(printable(info->remark));
-  return tell_schedule(options, info, schedule_line);
+  return tell_schedule(options, info, schedule_preview);
 }
 
 }  // namespace headrace::cli

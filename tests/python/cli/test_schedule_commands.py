@@ -18,7 +18,11 @@ def test_a_schedule_shows_the_next_times_in_the_zone_with_their_offsets(node):
     # Summer time begins there on the last Sunday of March: in 2096 the 25th.
     words = "nightly '0 3 * * *' --tz Europe/Berlin --first 2096-03-24 --job report.make kind=full"
     text = say(node, "schedule set", *shlex.split(words)).stdout
-    assert text == "schedule nightly is active; next: 2096-03-24T03:00:00+01:00 Sat\n"
+    days = "25 Sun", "26 Mon", "27 Tue", "28 Wed", "29 Thu"
+    assert text.splitlines() == [
+        "schedule nightly is active; next: 2096-03-24T03:00:00+01:00 Sat",
+        *(f"  then: 2096-03-{day[:2]}T03:00:00+02:00 {day[3:]}" for day in days),
+    ]
     shown = rows(say(node, "schedule show nightly").stdout)
     assert shown["next"][:2] == ["2096-03-24T03:00:00+01:00 Sat", "2096-03-25T03:00:00+02:00 Sun"]
     assert len(shown["next"]) == 12

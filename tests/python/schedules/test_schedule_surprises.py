@@ -11,7 +11,7 @@ from datetime import datetime, timedelta, timezone
 import headrace
 import pytest
 from commands import say, with_file
-from processes import Daemon, Process
+from processes import Daemon, Process, run_command
 from schedule_support import NEVER_SOON, names, rows, table
 from waiting import wait_for
 
@@ -59,6 +59,20 @@ def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path,
             program.stdin.close()
             program.wait()
     assert [log(name).count(warning) for name in ("shop1", "shop2", "mail")] == [1, 1, 1]
+
+
+@pytest.mark.parametrize("place", ["join=[sys.argv[1]]", "data=sys.argv[3]"])
+def test_a_program_that_takes_over_the_schedule_of_a_stopped_one_is_warned(node, tmp_path, place):
+    def is_warned(script):
+        path = tmp_path / script
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(CLEANUP.format(result=1).replace("join=[sys.argv[1]]", place))
+        done = run_command([sys.executable, path, node.endpoint, path.stem, tmp_path / "data"])
+        wait_for(lambda: [one.state for one in node.members()].count("alive") == 1)
+        return "shop.py #" in done.stderr and "The two share one schedule" in done.stderr
+
+    scripts = "1/shop.py", "2/shop.py", "2/mail.py", "2/mail.py"
+    assert [is_warned(script) for script in scripts] == [False, False, True, False]
 
 
 def test_a_schedule_leaves_a_shared_file_while_its_first_daemon_is_down(tmp_path):
