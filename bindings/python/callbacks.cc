@@ -53,7 +53,9 @@ std::string why_of(const py::object& exception) {
 JobOutcome failed(const py::object& exception, const Failure& failure) {
   const auto outcome = py::module_::import("headrace._outcome");
   if (py::isinstance(exception, outcome.attr("Cancel"))) {
-    return JobOutcome::cancel(why_of(exception), failure.traceback);
+    auto cancel = JobOutcome::cancel(why_of(exception), failure.traceback);
+    if (py::isinstance(exception, outcome.attr("CannotRun"))) return JobOutcome::try_elsewhere(std::move(cancel));
+    return cancel;
   }
   if (py::isinstance(exception, outcome.attr("GiveUp"))) return JobOutcome::give_up(why_of(exception), failure.traceback);
   if (py::isinstance(exception, outcome.attr("HandBack"))) {

@@ -130,6 +130,14 @@ std::string add_output(const Run& run, const py::object& topic, const py::object
   return take(live_of(run).add(std::move(spec))).hex();
 }
 
+py::list add_outputs(const Run& run, const py::list& jobs) {
+  std::vector<JobSpec> specs;
+  for (const auto job : jobs) specs.push_back(to_spec(job, specs.size()));
+  py::list ids;
+  for (const JobId& id : take(live_of(run).add_many(std::move(specs)))) ids.append(id.hex());
+  return ids;
+}
+
 std::string publish_output(const Run& run, const py::object& topic, const py::object& params, const py::object& payload,
                            const py::kwargs& options) {
   const auto event = to_durable(topic, params, payload, options);
@@ -197,6 +205,7 @@ void bind_running_job(py::module_& module) {
       .def("log", add_to_log, py::arg("line"))
       .def("keep", keep_value, py::arg("name"), py::arg("value"), py::arg("timeout") = 5.0)
       .def("add", add_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes())
+      .def("_add_many", add_outputs, py::arg("jobs"))
       .def("publish", publish_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes())
       .def("__repr__", repr);
 }

@@ -18,7 +18,7 @@ void each_record(const RecordFeed& records, std::string_view prefix, const Use& 
 
 bool describes_queues(std::string_view name) {
   return name.starts_with(job::kQueueRecords) || name.starts_with(job::kSuspendedRecords) ||
-         name.starts_with(job::kDrainedRecords);
+         name.starts_with(job::kDrainedRecords) || name.starts_with(job::kTaskRecords);
 }
 
 }  // namespace
@@ -43,8 +43,16 @@ job::QueueTablePtr QueueService::read_queues() {
   each_record(parts_.records, job::kDrainedRecords, [&](const std::string&, const Value& host) {
     drained.insert(fit_text(host.as_text().value_or(""), limits::kNameBytes));
   });
+  job::TaskTable tasks;
+  each_record(parts_.records, job::kTaskRecords, [&](const std::string& name, const Value& task) {
+    const auto good = tasks.read(task.as<ParamSet>().value_or(ParamSet{}));
+    if (good) return;
+    turn_.note(LogCode::warning("task.option_invalid"),
+               "setting " + std::string(job::kTaskRecords) + name + ": " + good.error().message +
+                   "; the invalid value is ignored");
+  });
   return std::make_shared<job::QueueTable>(std::move(queues), std::move(suspended),
-                                           std::move(drained));
+                                           std::move(drained), std::move(tasks));
 }
 
 void QueueService::subscribe() {

@@ -45,6 +45,7 @@ struct Window {
   Queue* queue = nullptr;
   unsigned slots = 1;
   bool takes_orders = false;  // not so one of release 0.1
+  bool takes_level = false;   // Its items state the owner's protocol level.
   Share* share = nullptr;
   Feed* feed = nullptr;  // null: gone from the advert; it ends what it has, and gets nothing more
   MonoTime heard{};

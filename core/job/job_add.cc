@@ -60,6 +60,17 @@ Result<void> takes_more(const Queue& queue, std::uint64_t length, std::uint64_t 
                                ", or raise max_length");
 }
 
+// A task's queue that has been removed does not make the add fail.
+void apply_task(NewJob& job, const QueueTable& table) {
+  const TaskOptions* task = table.tasks().find(job.topic, job.extras->tags);
+  if (task == nullptr) return;
+  if (job.extras->queue.empty() && table.find(task->queue) != nullptr) job.extras.edit().queue = task->queue;
+  if (task->priority && !job.has_own_priority()) {
+    job.priority = *task->priority;
+    job.fixed_priority = true;
+  }
+}
+
 void set_times(Job& job, WallTime now, StoreTime time) {
   const JobExtras& extras = *job.extras;
   if (extras.delay != Millis{}) {
@@ -205,7 +216,7 @@ const UniqueKeys::Holder* JobOwner::holder_of(const Now& now, const NewJob& job,
   return holder->number == add.parent && holder->until == StoreTime::max() ? nullptr : holder;
 }
 
-// For those that will be new; they get the priorities of their queues.
+// For those that will be new; they get the queues of their tasks, and the priorities of their tasks or queues.
 Result<void> JobOwner::check_room(const Now& now, Add& add) {
   const QueueTable& table = *queues_.table();
   struct Demand {
@@ -218,6 +229,7 @@ Result<void> JobOwner::check_room(const Now& now, Add& add) {
   };
   // Counts the job only if it is accepted.
   const auto count = [&](NewJob& job) -> Result<void> {
+    apply_task(job, table);
     const JobExtras& extras = *job.extras;
     Demand next = demand;
     std::string key;

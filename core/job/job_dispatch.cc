@@ -18,20 +18,26 @@ constexpr Millis kAsidePayload{10'000};
 constexpr std::size_t kLargeItem = limits::kWindowBytes / limits::kHighWaterMark;
 
 // Nothing for most.
-Bytes terms_of(const Job& job, const Lane& lane, WallTime now, std::uint64_t granted, std::uint64_t place) {
+Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTime now, std::uint64_t granted,
+               std::uint64_t place) {
   const QueueSpec& queue = lane.queue->spec;
-  const bool timed = queue.time_limit + queue.soft_time_limit != Millis{};
+  const auto either = [](Millis own, Millis usual) { return own != Millis{} ? own : usual; };
+  Millis time_limit = queue.time_limit, soft_time_limit = queue.soft_time_limit;
+  if (const TaskOptions* task = tasks.find(job.topic, job.extras->tags)) {
+    time_limit = either(task->time_limit, time_limit);
+    soft_time_limit = either(task->soft_time_limit, soft_time_limit);
+  }
+  const bool timed = time_limit + soft_time_limit != Millis{};
   if (!job.course && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !is_limited(lane) &&
       !queue.cluster && place == 0) {
     return {};
   }
-  const auto either = [](Millis own, Millis usual) { return own != Millis{} ? own : usual; };
   Terms terms{.fenced = job.course->fenced,
               .alone = job.course->alone,
               .in_order = is_limited(lane),
               .lease = job.course->lease,
-              .time_limit = either(job.extras->time_limit, queue.time_limit),
-              .soft_time_limit = either(job.extras->soft_time_limit, queue.soft_time_limit),
+              .time_limit = either(job.extras->time_limit, time_limit),
+              .soft_time_limit = either(job.extras->soft_time_limit, soft_time_limit),
               .weight = queue.weight,
               .key = job.extras->key,
               .last_error = job.error,
@@ -269,10 +275,13 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   item.deliveries = job.dispatch->deliveries;
   item.params = job.params;
   item.result_bytes = limits::kResultBytes;
-  const auto terms = window.takes_orders ? terms_of(job, queues_.lane(job.lane), turn.wall, granted, active.shared_place) : Bytes{};
+  const auto terms = window.takes_orders
+                         ? terms_of(job, queues_.lane(job.lane), queues().tasks(), turn.wall, granted, active.shared_place)
+                         : Bytes{};
   item.terms = terms;
   item.added = job.added;
   item.priority = active.urgency;
+  if (window.takes_level) item.level = kProtocolLevel;
   if (job.payload.size() > limits::kChunkBytes) {
     item.payload.blob = turn.next_blob();
     wire::cut_blob(item.payload.blob, job.payload, limits::kChunkBytes,

@@ -141,7 +141,8 @@ void JobOwner::heard(Turn& turn, Window& window) {
 
 void JobOwner::failed(Turn& turn, const JobPtr& job, std::optional<Millis> retry_after) {
   Lane& lane = queues_.lane(job->lane);
-  if (job->attempts >= max_attempts_of(*job, lane.queue->spec)) return finish(turn, job, JobState::kGivenUp);
+  if (job->attempts >= max_attempts_of(*job, lane.queue->spec, queues().tasks()))
+    return finish(turn, job, JobState::kGivenUp);
   if (job->expired(turn.wall)) return cancel(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
   const Millis pause = retry_after.value_or(lane.queue->spec.pause(job->attempts, random_.unit()));
   job->due = turn.wall + pause;

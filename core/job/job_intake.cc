@@ -158,6 +158,7 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   job->added = item.added;
   job->arrived = turn.mono;
   job->priority = item.priority;
+  job->takes_large_outputs = supports(item.level, Feature::kLargeOutputs);
   consumer.weighted |= terms->weight > 1;
   if (consumer.weighted) consumer.window.set_weight(sender, std::max<std::uint64_t>(terms->weight, 1));
   job->terms = std::move(terms);

@@ -59,6 +59,7 @@ struct HeldJob {
   MonoTime arrived{};
   Rare<Terms> terms{};
   std::optional<std::uint8_t> priority{};  // none: its owner is of release 0.2 or older
+  bool takes_large_outputs = false;        // its owner does
   bool displaces_others = false;           // see Prefetch
   MonoTime begin_by = kNever;              // No slot begins the job later. See intake_clocks.cc.
 

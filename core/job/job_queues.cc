@@ -60,6 +60,7 @@ void JobOwner::open_windows(Turn& turn, const NodeId& id, const ConsumingNode& n
                         .queue = &queue,
                         .slots = std::max(advert.parallel, 1U),
                         .takes_orders = supports(node.facts.level, Feature::kJobOrders),
+                        .takes_level = supports(node.facts.level, Feature::kLargeOutputs),
                         .heard = turn.mono},
                        advertised_topics(node.consumers, advert.number));
     }

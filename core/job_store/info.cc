@@ -65,10 +65,11 @@ std::string_view queue_of(const Job& job, const Viewpoint& from) {
   return job.course->ended_in.empty() ? kDefaultQueue : job.course->ended_in;
 }
 
-std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue) {
-  return job.max_attempts != 0
-             ? job.max_attempts
-             : static_cast<std::uint32_t>(std::min<std::uint64_t>(queue.max_attempts, kUnlimited));
+std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue, const TaskTable& tasks) {
+  if (job.max_attempts != 0) return job.max_attempts;
+  const TaskOptions* task = tasks.find(job.topic, job.extras->tags);
+  if (task != nullptr && task->max_attempts != 0) return task->max_attempts;
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(queue.max_attempts, kUnlimited));
 }
 
 JobState state_of(const Standing& job, const Viewpoint& from) {
@@ -100,7 +101,7 @@ JobInfo to_listed(const Job& job, const Viewpoint& from, JobQuery::Detail detail
       job.course->on_probation() && !is_terminal(job.state) && queue.max_crashes != kNoLimit;
   info.level = job.level;
   info.priority = job.priority;
-  info.max_attempts = max_attempts_of(job, queue);
+  info.max_attempts = max_attempts_of(job, queue, from.queues->tasks());
   info.attempt = job.attempts;
   info.deliveries = job.deliveries;
   info.owner = from.owner;

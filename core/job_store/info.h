@@ -19,7 +19,8 @@ std::string_view queue_of(const Job& job, const Viewpoint& from);
 inline NodeId adder_of(const Job& job, const Viewpoint& from) {
   return job.adder.node.is_zero() ? from.owner : job.adder.node;
 }
-std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue);
+// The job's own limit, or else that of its task, or else that of its queue.
+std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue, const TaskTable& tasks);
 JobInfo to_info(const Job& job, const Viewpoint& from);
 // As one of many: without what may be long.
 JobInfo to_listed(const Job& job, const Viewpoint& from, JobQuery::Detail detail);

@@ -7,8 +7,10 @@
 namespace headrace::job {
 
 QueueTable::QueueTable(std::vector<QueueSpec> queues, std::set<std::string> suspended_nodes,
-                       std::set<std::string> drained_hosts)
-    : suspended_nodes_(std::move(suspended_nodes)), drained_hosts_(std::move(drained_hosts)) {
+                       std::set<std::string> drained_hosts, TaskTable tasks)
+    : suspended_nodes_(std::move(suspended_nodes)),
+      drained_hosts_(std::move(drained_hosts)),
+      tasks_(std::move(tasks)) {
   queues.emplace_back();
   for (const auto& queue : queues) queues_.emplace(queue.name, queue);
   for (const auto& [name, queue] : queues_) {

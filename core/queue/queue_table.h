@@ -7,6 +7,7 @@
 #include <set>
 
 #include "core/queue/queue_spec.h"
+#include "core/queue/task_table.h"
 
 namespace headrace::job {
 
@@ -22,7 +23,7 @@ class QueueTable final {
   // The queue `default` is there in any case.
   explicit QueueTable(std::vector<QueueSpec> queues = {},
                       std::set<std::string> suspended_nodes = {},
-                      std::set<std::string> drained_hosts = {});
+                      std::set<std::string> drained_hosts = {}, TaskTable tasks = {});
   QueueTable(const QueueTable&) = delete;
   QueueTable& operator=(const QueueTable&) = delete;
 
@@ -35,11 +36,13 @@ class QueueTable final {
   bool shapes_adds() const { return shapes_adds_; }
   const std::set<std::string>& suspended_nodes() const { return suspended_nodes_; }
   const std::set<std::string>& drained_hosts() const { return drained_hosts_; }
+  const TaskTable& tasks() const { return tasks_; }
 
  private:
   std::map<std::string, QueueSpec, std::less<>> queues_;
   std::set<std::string> suspended_nodes_;
   std::set<std::string> drained_hosts_;
+  TaskTable tasks_;
   std::vector<std::pair<const TopicPattern*, const QueueSpec*>> by_precedence_;
   bool shapes_adds_ = false;
 };

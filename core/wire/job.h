@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/wire/codec.h"
+#include "core/wire/protocol_level.h"
 #include "core/wire/window.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
@@ -48,6 +49,8 @@ struct JobItem {
   BytesView terms{};                                  // job::Terms, if they are not the usual ones
   // Only with `added`. None: its owner is of release 0.2 or older, and takes no JobDone that hands back.
   std::optional<std::uint8_t> priority{};
+  // Only with `priority`. The owner states its level only to a consumer of level 4 or higher.
+  ProtocolLevel level = kUnknownLevel;
 };
 void encode(Bytes& out, const JobItem& item);
 bool decode(Reader& in, JobItem& item);

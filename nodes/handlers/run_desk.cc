@@ -10,6 +10,23 @@
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::runtime {
+namespace {
+
+Result<JobId> append_job(Bytes& items, JobSpec spec) {
+  if (spec.id)
+    return fail(Code::kInvalid,
+                "a job added by a running job takes no id, because it is added only once; use "
+                "`unique` to deduplicate it against other adds");
+  JobId id;
+  randombytes_buf(id.bytes.data(), id.bytes.size());
+  spec.id = id;
+  const auto encoded = to_new_job(std::move(spec)).map(call::to_bytes<NewJob>);
+  if (!encoded) return fail(encoded.error());
+  items += *encoded;
+  return id;
+}
+
+}  // namespace
 
 RunDesk::RunDesk(std::shared_ptr<const job::HeldJob> job, MonoTime began,
                  std::function<void()> call_loop)
@@ -84,16 +101,21 @@ ParamSet RunDesk::kept() {
 }
 
 Result<JobId> RunDesk::add(JobSpec spec) {
-  if (spec.id)
-    return fail(Code::kInvalid,
-                "a job added by a running job takes no id, because it is added only once; use "
-                "`unique` to deduplicate it against other adds");
-  JobId id;
-  randombytes_buf(id.bytes.data(), id.bytes.size());
-  spec.id = id;
-  const auto encoded = to_new_job(std::move(spec)).map(call::to_bytes<NewJob>);
-  if (!encoded) return fail(encoded.error());
-  return add_output(*encoded).map([&] { return id; });
+  Bytes item;
+  return append_job(item, std::move(spec)).and_then([&](const JobId& id) {
+    return add_outputs(item, 1).map([&] { return id; });
+  });
+}
+
+Result<std::vector<JobId>> RunDesk::add_many(std::vector<JobSpec> specs) {
+  Bytes items;
+  std::vector<JobId> ids;
+  for (auto& spec : specs) {
+    const auto id = append_job(items, std::move(spec));
+    if (!id) return fail(id.error());
+    ids.push_back(*id);
+  }
+  return add_outputs(items, ids.size()).map([&] { return std::move(ids); });
 }
 
 Result<EventId> RunDesk::publish(const DurableEvent& event) {
@@ -104,22 +126,26 @@ Result<EventId> RunDesk::publish(const DurableEvent& event) {
   EventId id;
   randombytes_buf(id.bytes.data(), id.bytes.size());
   Bytes item;
-  return append_item(item, event, id).and_then([&] { return add_output(item); }).map([&] {
+  return append_item(item, event, id).and_then([&] { return add_outputs(item, 1); }).map([&] {
     return id;
   });
 }
 
-Result<void> RunDesk::add_output(BytesView item) {
+Result<void> RunDesk::add_outputs(BytesView items, std::size_t count) {
   const transport::MutexLock lock(mutex_);
   if (auto good = usable(); !good) return fail(good.error());
-  if (output_jobs_ == limits::kOutputJobs || outputs_.size() + item.size() > limits::kOutputBytes) {
-    return fail(Code::kFull, "a job can add at most " + std::to_string(limits::kOutputJobs) +
-                                 " jobs and events, and " +
-                                 std::to_string(limits::kOutputBytes >> 20) +
-                                 " MiB in total; let one of the added jobs add the rest");
+  const bool is_old = !job_->takes_large_outputs;
+  const auto most_jobs = is_old ? limits::kOldOutputJobs : limits::kOutputJobs;
+  const auto most_bytes = is_old ? limits::kOldOutputBytes : limits::kOutputBytes;
+  if (output_jobs_ + count > most_jobs || outputs_.size() + items.size() > most_bytes) {
+    return fail(Code::kFull,
+                "a job can add at most " + std::to_string(most_jobs) + " jobs and events, and " +
+                    std::to_string(most_bytes >> 20) + " MiB in total" +
+                    (is_old ? ", because its owner node runs a release before 0.4" : "") +
+                    "; let one of the added jobs add the rest");
   }
-  ++output_jobs_;
-  outputs_ += item;
+  output_jobs_ += count;
+  outputs_ += items;
   return {};
 }
 

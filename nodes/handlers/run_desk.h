@@ -27,6 +27,7 @@ class RunDesk final {
   Result<void> keep(std::string name, Value value, Millis timeout);
   ParamSet kept();
   Result<JobId> add(JobSpec spec);
+  Result<std::vector<JobId>> add_many(std::vector<JobSpec> specs);
   Result<EventId> publish(const DurableEvent& event);
 
   // The loop's.
@@ -57,7 +58,7 @@ class RunDesk final {
   Bytes close();
 
  private:
-  Result<void> add_output(BytesView item);
+  Result<void> add_outputs(BytesView items, std::size_t count);
   Result<void> usable() const HEADRACE_REQUIRES(mutex_);
   std::uint64_t changed() HEADRACE_REQUIRES(mutex_);
   void call_watchers() HEADRACE_REQUIRES(mutex_);

@@ -112,6 +112,9 @@ void RunningJob::progress(std::uint64_t done, std::uint64_t total) { state_.open
 void RunningJob::log(std::string_view line) { state_.open_desk().log(line); }
 ParamSet RunningJob::kept() const { return state_.open_desk().kept(); }
 Result<JobId> RunningJob::add(JobSpec spec) { return state_.open_desk().add(std::move(spec)); }
+Result<std::vector<JobId>> RunningJob::add_many(std::vector<JobSpec> specs) {
+  return state_.open_desk().add_many(std::move(specs));
+}
 Result<EventId> RunningJob::publish(const DurableEvent& event) { return state_.open_desk().publish(event); }
 
 Result<void> RunningJob::keep(std::string name, Value value, Millis timeout) {

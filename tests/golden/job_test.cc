@@ -121,6 +121,11 @@ TEST_CASE("A dispatch has the bytes of the specification") {
   in = check_bytes("job_item_priority", Kind::kJobItem, item);
   REQUIRE(decode(in, read));
   CHECK(read.priority == 9);
+  CHECK(read.level == kUnknownLevel);
+  item.level = 4;
+  in = check_bytes("job_item_level", Kind::kJobItem, item);
+  REQUIRE(decode(in, read));
+  CHECK(read.level == 4);
 }
 
 TEST_CASE("Completions and their answers have the bytes of the specification") {

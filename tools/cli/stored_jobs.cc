@@ -29,13 +29,18 @@ Result<job::QueueTablePtr> read_stored_queues(const Snapshot& rows) {
   SettingsTable settings;
   if (const auto loaded = settings.load(rows); !loaded) return fail(loaded.error());
   std::vector<job::QueueSpec> queues;
+  job::TaskTable tasks;
   for (const auto& [name, setting] : settings.all()) {
+    if (name.starts_with(job::kTaskRecords) && setting.value) {
+      static_cast<void>(tasks.read(decode_params(*setting.value).value_or(ParamSet{})));
+    }
     if (!name.starts_with(job::kQueueRecords) || !setting.value) continue;
     auto& queue = queues.emplace_back(job::QueueSpec{name.substr(job::kQueueRecords.size())});
     // A node ignores an invalid option, too.
     static_cast<void>(read_options(queue, decode_params(*setting.value).value_or(ParamSet{})));
   }
-  return std::make_shared<const job::QueueTable>(std::move(queues));
+  return std::make_shared<const job::QueueTable>(std::move(queues), std::set<std::string>{},
+                                                 std::set<std::string>{}, std::move(tasks));
 }
 
 std::vector<std::uint64_t> stored_chapters(const Snapshot& rows) {

@@ -130,6 +130,7 @@ class RunningJob:
         If another job holds the `unique` key at that time, no job gets this ID.
         """
 
+    def _add_many(self, jobs: list[JobSpec]) -> list[str]: ...
     def __buffer__(self, flags: int, /) -> memoryview: ...
 
 class JobHandle:

@@ -20,6 +20,10 @@ class Cancel(Exception):
         super().__init__(why)
 
 
+class CannotRun(Cancel):
+    """Sends the job to a worker that has not tried it. If there is none, this acts as `Cancel`."""
+
+
 class GiveUp(Exception):
     """Raise this in a handler to fail the attempt and skip the remaining attempts.
 

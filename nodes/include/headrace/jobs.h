@@ -142,8 +142,12 @@ class RunningJob {
   // Adds a follow-up job atomically with this job's success, at this job's owner node. Does not
   // block. The returned ID names no job until then, and never does if this attempt does not succeed
   // or another job holds the deduplication key. `spec.id` must be unset. kFull: the attempt would
-  // add more than 10,000 items or 16 MiB (limits::kOutputJobs, kOutputBytes).
+  // add more than 100,000 items or 32 MiB (limits::kOutputJobs, kOutputBytes). If the owner node
+  // runs release 0.2 or 0.3, the limits are 10,000 items and 16 MiB.
   Result<JobId> add(JobSpec spec);
+
+  // Like add() for each job, but adds none of the jobs if it fails.
+  Result<std::vector<JobId>> add_many(std::vector<JobSpec> specs);
 
   // Publishes a durable event atomically with this job's success. It shares the limits of add().
   // `event.id` and `event.local` must be unset.

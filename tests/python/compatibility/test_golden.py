@@ -155,6 +155,10 @@ EXPECTED = {
         [40, WINDOW, [5, 2000, 2, 16, 12, 3, 64, False], LIFE, 9, 300, JOB, "a.b", 2, 3, PARAMS, b"hi", 0,
          (16 << 20) + 1024, 5, b"", 9]
     ],
+    "job_item_level": [
+        [40, WINDOW, [5, 2000, 2, 16, 12, 3, 64, False], LIFE, 9, 300, JOB, "a.b", 2, 3, PARAMS, b"hi", 0,
+         (16 << 20) + 1024, 5, b"", 9, 4]
+    ],
     "job_done_handed_back": [[41, LIFE, 9, 300, 4, b"", b"", 5000]],
     "job_done": [[41, LIFE, 9, 300, 0, b"\x2a", b"", None]],
     "job_done_failed": [[41, LIFE, 9, 300, 1, b"", b"nope", 5000]],

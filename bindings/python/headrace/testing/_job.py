@@ -182,6 +182,9 @@ class Attempt:
         self._follow_ups.append(job)
         return job.id
 
+    def _add_many(self, jobs: list[dict[str, Any]]) -> list[str]:
+        return [self.add(**job) for job in jobs]
+
     def _live(self) -> QueuedJob:
         if self._is_over:
             raise Closed(f"this attempt at job {self.id} is over")

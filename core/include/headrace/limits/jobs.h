@@ -14,8 +14,10 @@ inline constexpr unsigned kDeliveries = 20;                 // ends without a wo
 inline constexpr unsigned kAttempts = 1'000;                // the most that max_attempts may ask for
 inline constexpr unsigned kParallel = 1'024;                // slots of one consumer
 inline constexpr std::size_t kUniqueBytes = 256 << 20;      // of the unique keys that one owner holds: a million short ones
-inline constexpr std::size_t kOutputJobs = 10'000;          // that a handler adds with its completion
-inline constexpr std::size_t kOutputBytes = 16 << 20;       // these, together
+inline constexpr std::size_t kOutputJobs = 100'000;         // that a handler adds with its completion: as many as a transaction
+inline constexpr std::size_t kOutputBytes = 32 << 20;       // these, together
+inline constexpr std::size_t kOldOutputJobs = 10'000;       // the same two limits at an owner of release 0.2 or 0.3
+inline constexpr std::size_t kOldOutputBytes = 16 << 20;
 inline constexpr std::size_t kListedParams = 16 << 10;      // larger ones are in no list of jobs
 inline constexpr std::size_t kToldParams = 4 << 10;         // nor in notifications: these stay in memory while their job runs
 

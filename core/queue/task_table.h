@@ -1,0 +1,48 @@
+// TaskTable: the options that workers have declared for the topics of their tasks.
+//
+// A task's option applies to a job that does not set this option itself, and takes precedence over
+// the option of the job's queue. docs/internals/jobs.md explains the design. A value; any thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "headrace/time.h"
+#include "headrace/value.h"
+
+namespace headrace::job {
+
+// The prefix of the shared records. Releases 0.1 to 0.3 replicate these records, but ignore them.
+inline constexpr std::string_view kTaskRecords = "$task.";
+// A job with this tag gets no option from its task.
+inline constexpr std::string_view kOwnOptionsTag = "headrace.own-options";
+
+struct TaskOptions {
+  // These two are copied into a job when the job is added.
+  std::string queue{};
+  std::optional<std::uint8_t> priority{};
+  // These are looked up when they are needed. 0 means that the task does not set the option.
+  std::uint32_t max_attempts = 0;
+  Millis time_limit{}, soft_time_limit{};
+};
+
+class TaskTable final {
+ public:
+  // Takes the value of a record. Ignores unknown options. Fails with kInvalid if a value is
+  // invalid, in which case the other options still apply.
+  Result<void> read(const ParamSet& record);
+
+  // The options for a job with this topic and these tags. Null if there are none.
+  const TaskOptions* find(std::string_view topic, const std::vector<std::string>& tags) const {
+    return tasks_.empty() ? nullptr : look_up(topic, tags);
+  }
+
+ private:
+  const TaskOptions* look_up(std::string_view topic, const std::vector<std::string>& tags) const;
+
+  std::map<std::string, TaskOptions, std::less<>> tasks_;
+};
+
+}  // namespace headrace::job
