@@ -9,6 +9,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, ParamSpec, Protocol, TypeVar, overload
 
 from . import _headrace
+from ._celery_names import missing_attribute
 from ._connect import connect, endpoint_list
 from ._headrace import Invalid, Node, RunningJob, _to_seconds
 from ._hooks import Hook
@@ -127,6 +128,11 @@ class App:
     def __repr__(self) -> str:
         return f"<headrace.App {self.name}>"
 
+    if not TYPE_CHECKING:  # A type checker must go on reporting unknown attributes.
+
+        def __getattr__(self, name: str) -> Any:
+            return missing_attribute(self, "App", name)
+
     @overload
     def task(
         self, function: Callable[P, Coroutine[Any, Any, R]], /, **options: Unpack[TaskOptions]
@@ -232,6 +238,15 @@ class App:
                 if hook.is_async:
                     await hook.aenter(stack)
             yield
+
+    def declare_tasks(self, node: Node) -> None:
+        """Makes the options of the tasks apply to jobs that are added by their topics.
+
+        Workers call this method before they take jobs. See docs/reference/tasks.md.
+        """
+        from ._task_records import declare  # noqa: PLC0415 - only workers need it
+
+        declare(self.tasks, node)
 
     def declare_schedules(self, node: Node) -> None:
         """Defines the schedules of the tasks, and removes those that the app no longer has.

@@ -118,7 +118,9 @@ class Schedules:
             job: The job to add, as a topic or `(topic, params)`.
             event: The durable event to publish, as a topic or `(topic, params)`.
         """
-        fields = schedule_fields(when, job, event, options)
+        return self._set(name, schedule_fields(when, job, event, options), timeout)
+
+    def _set(self, name: str, fields: dict[str, Any], timeout: Seconds = 30.0) -> ScheduleInfo:
         return schedule_info(self._calls.set(name, fields, timeout))
 
     def list(self, timeout: Seconds = 5.0) -> builtins.list[ScheduleInfo]:

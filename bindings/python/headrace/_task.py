@@ -9,11 +9,12 @@ from contextvars import Context
 from types import CoroutineType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar
 
+from ._celery_names import missing_attribute
 from ._headrace import Invalid, RunningJob
 from ._job_context import has_failed, running
-from ._outcome import Cancel
+from ._outcome import Cancel, CannotRun
 from ._task_handle import TaskHandle
-from ._task_options import USING_KEYWORDS, check_keywords, merge_job_options
+from ._task_options import USING_KEYWORDS, check_keywords, merge_job_options, options_to_send
 from ._types import JobOptions, Params
 from ._values import Signature
 
@@ -56,12 +57,19 @@ class Task(Generic[P, R_co]):
         self.topic = topic
         self.options = MappingProxyType(merge_job_options({}, options))
         self.is_async = signature.is_async
+        self._declared_options = self.options
+        self._sent_options: Mapping[str, Any] = self.options
         self._signature = signature
         self._db: object = None
         self._now = False
 
     def __repr__(self) -> str:
         return f"<headrace.Task {self.topic}>"
+
+    if not TYPE_CHECKING:  # A type checker must go on reporting unknown attributes.
+
+        def __getattr__(self, name: str) -> Any:
+            return missing_attribute(self, "Task", name)
 
     def __reduce__(self) -> str:
         """Pickles the task by name, as a function is, so that `multiprocessing` accepts it."""
@@ -86,6 +94,7 @@ class Task(Generic[P, R_co]):
         vars(copy).update(vars(self))
         if options:
             copy.options = MappingProxyType(merge_job_options(self.options, options))
+            copy._sent_options = options_to_send(self._declared_options, copy.options)
         if db is not None:
             copy._db = db
         if now is not None:
@@ -106,20 +115,22 @@ class Task(Generic[P, R_co]):
         Raises:
             TypeError: The arguments do not match the function's parameters.
             Invalid: A value does not match its annotation, or cannot be stored.
+            Full: The running task has reached its limit of 100,000 jobs or 32 MiB.
             Unreachable: No node listens at the app's endpoint.
         """
         params = self._signature.encode_arguments(args, kwargs)
         try:
-            return TaskHandle(self.app, self._route().add(self.topic, params, self.options), self)
+            job = self._route().add(self.topic, params, self._sent_options)
         except Invalid as error:
             self._signature.explain_size(error)
             raise
+        return TaskHandle(self.app, job, self)
 
     async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
         """The async form of `enqueue()`. If you cancel the call, the job may still be stored."""
         params = self._signature.encode_arguments(args, kwargs)
         try:
-            job = await self._route().aadd(self.topic, params, self.options)
+            job = await self._route().aadd(self.topic, params, self._sent_options)
         except Invalid as error:
             self._signature.explain_size(error)
             raise
@@ -130,11 +141,12 @@ class Task(Generic[P, R_co]):
 
         Each item of `calls` is a tuple of positional arguments or a dict of keyword arguments.
         Outside a worker and without `db=`, the jobs must fit into 2 MiB, which is about 20,000 jobs
-        with small arguments. A larger batch raises `Invalid`.
+        with small arguments. A larger batch raises `Invalid`. A running task can enqueue 100,000
+        jobs or 32 MiB in total, and beyond that the call raises `Full`.
         """
         encoded = self._encode_calls(calls)
         try:
-            jobs = self._route().add_many(self.topic, encoded, self.options)
+            jobs = self._route().add_many(self.topic, encoded, self._sent_options)
         except Invalid as error:
             self._signature.explain_size(error)
             raise
@@ -144,7 +156,7 @@ class Task(Generic[P, R_co]):
         """The async form of `enqueue_many()`."""
         encoded = self._encode_calls(calls)
         try:
-            jobs = await self._route().aadd_many(self.topic, encoded, self.options)
+            jobs = await self._route().aadd_many(self.topic, encoded, self._sent_options)
         except Invalid as error:
             self._signature.explain_size(error)
             raise
@@ -193,7 +205,7 @@ class Task(Generic[P, R_co]):
         try:
             args, kwargs = self._signature.decode_arguments(job.params)
         except Invalid as error:
-            raise self._cancel(job, str(error)) from error.__cause__
+            raise self._reroute(job, str(error)) from error.__cause__
         result = self.function(*args, **kwargs)
         try:
             return self._signature.encode_result(result)
@@ -205,7 +217,7 @@ class Task(Generic[P, R_co]):
         try:
             args, kwargs = self._signature.decode_arguments(job.params)
         except Invalid as error:
-            raise self._cancel(job, str(error)) from error.__cause__
+            raise self._reroute(job, str(error)) from error.__cause__
         result = await self.function(*args, **kwargs)
         try:
             return self._signature.encode_result(result)
@@ -228,6 +240,19 @@ class Task(Generic[P, R_co]):
                 await hook.aenter(stack, job)
                 stack.push(_note_failure)
             return await self._acall(job)
+
+    def _reroute(self, job: RunningJob, why: str) -> CannotRun:
+        """Logs that the arguments do not fit. A worker with other code may accept them."""
+        from . import _log  # noqa: PLC0415 - logging is slow to import
+
+        _log.warning(
+            "task.invalid_value",
+            "job %s at %s goes to another worker, or fails without a retry if none is left: %s",
+            job.id,
+            self.topic,
+            why,
+        )
+        return CannotRun(why)
 
     def _cancel_for_result(self, job: RunningJob, result: object, error: Invalid) -> Cancel:
         if not isinstance(result, CoroutineType):

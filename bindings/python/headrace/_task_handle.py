@@ -6,6 +6,7 @@ import sys
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from ._celery_names import missing_attribute
 from ._headrace import Invalid, _to_seconds
 from ._job_context import running
 from ._types import Seconds
@@ -33,6 +34,11 @@ class TaskHandle(Generic[R_co]):
 
     def __repr__(self) -> str:
         return f"<headrace.TaskHandle {self.id}>"
+
+    if not TYPE_CHECKING:  # A type checker must go on reporting unknown attributes.
+
+        def __getattr__(self, name: str) -> Any:
+            return missing_attribute(self, "TaskHandle", name)
 
     @property
     def id(self) -> str:

@@ -20,7 +20,8 @@ _native: Any = _headrace
 class TaskOptions(_CommonJobOptions, total=False):
     """The keyword options of `App.task()`, where `None` selects the default.
 
-    The options that `JobOptions` also has apply to each job of the task.
+    The options that `JobOptions` also has apply to each job that the task enqueues. The attempts,
+    the time limits, the queue and the priority also apply to a job that is added by its topic.
     """
 
     name: str | None
@@ -46,6 +47,9 @@ class TaskOptions(_CommonJobOptions, total=False):
 SCHEDULE_KEYWORDS = ("schedule", "tz", "catch_up", "overlap", "jitter", "failover")
 TASK_KEYWORDS = sorted(TaskOptions.__optional_keys__)
 USING_KEYWORDS = sorted([*_native._JOB_OPTIONS, "db", "now"])
+# An owner node gives these options of a task to each job that does not set them.
+DECLARED_OPTIONS = ("max_attempts", "time_limit", "soft_time_limit", "queue", "priority")
+_OWN_OPTIONS_TAG = "headrace.own-options"  # kOwnOptionsTag in core/queue/task_table.h
 
 
 def check_keywords(function: str, given: Mapping[str, object], known: Collection[str]) -> None:
@@ -61,6 +65,18 @@ def check_jitter(options: Mapping[str, Any]) -> None:
     """Raises Invalid at the task's definition, instead of later when a worker starts."""
     if options.get("jitter") is not None:
         _native._to_seconds(options["jitter"], "jitter")
+
+
+def with_tag(options: Mapping[str, Any], tag: str) -> dict[str, Any]:
+    tags = options.get("tags", ())
+    return {**options, "tags": [*([tags] if isinstance(tags, str) else tags), tag]}
+
+
+def options_to_send(declared: Mapping[str, Any], options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Keeps the owner node from restoring a declared option that the caller has removed."""
+    if any(name in declared and name not in options for name in DECLARED_OPTIONS):
+        return with_tag(options, _OWN_OPTIONS_TAG)
+    return options
 
 
 def merge_job_options(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:

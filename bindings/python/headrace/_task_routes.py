@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
-from ._headrace import Closed, Invalid, RunningJob
+from ._headrace import Closed, Full, Invalid, RunningJob
 from ._task_jobs import FollowUpJob, JobRef, StoredJob
 from ._types import Params
 
@@ -94,9 +94,25 @@ class FollowUpRoute(Route):
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
         try:
             id = self._parent.add(topic, params, **options)
-        except Closed as error:
-            raise Closed(
-                f"cannot enqueue {topic} to follow the running job: {error}; in a coroutine that "
-                "outlives its job, enqueue with using(now=True)"
-            ) from None
+        except (Closed, Full) as error:
+            raise _with_remedy(error, topic) from None
         return FollowUpJob(self._find(id)._job, self._parent)
+
+    def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+        try:
+            ids = self._parent._add_many(_specs(topic, calls, options))
+        except (Closed, Full) as error:
+            raise _with_remedy(error, topic) from None
+        return [FollowUpJob(self._find(id)._job, self._parent) for id in ids]
+
+    async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+        return self.add_many(topic, calls, options)
+
+
+def _with_remedy(error: Closed | Full, topic: str) -> Closed | Full:
+    failure = f"cannot enqueue {topic} to follow the running job: {error}"
+    if isinstance(error, Closed):
+        return Closed(
+            f"{failure}; in a coroutine that outlives its job, enqueue with using(now=True)"
+        )
+    return Full(f"{failure}, or enqueue with using(now=True), which stores each job at once")

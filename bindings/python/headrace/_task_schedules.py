@@ -6,15 +6,14 @@ the app's schedules on any host and with any command line, which `Schedules.prun
 
 from __future__ import annotations
 
-import threading
-import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from . import _log
-from ._headrace import Closed, Error, Invalid, Node, NotFound
+from ._headrace import Full, Invalid, Node, NotFound
 from ._schedule_spec import schedule_fields, when_texts
-from ._task_options import check_jitter
+from ._task_options import check_jitter, with_tag
+from ._task_records import keep_checking, setting_name
 
 if TYPE_CHECKING:
     from ._app import App
@@ -22,10 +21,12 @@ if TYPE_CHECKING:
 
 _CHECK_EVERY = 1.0
 _READY_WITHIN = 30.0
+# The prefix of the settings which say that a worker, and not a person, has removed a schedule.
+_OUTDATED = "$outdated."
 
 
 def definition(task: Task[..., Any], timing: dict[str, Any]) -> dict[str, Any]:
-    """Returns the keywords for `Schedules.set()`, or raises Invalid."""
+    """Returns the fields of the schedule, or raises Invalid."""
     if "schedule" not in timing:
         raise Invalid(f"{', '.join(timing)}: the task {task.topic} has no schedule=; add one")
     if required := task._signature.required_names():
@@ -34,27 +35,35 @@ def definition(task: Task[..., Any], timing: dict[str, Any]) -> dict[str, Any]:
             f"to {', '.join(required)}"
         )
     check_jitter(timing)
-    options = {**task.options, **timing}
+    options = with_tag({**task.options, **timing}, _tag(task.app))
     when = when_texts(options.pop("schedule"))
     options.pop("level", None)
-    tags = options.get("tags", ())
-    options["tags"] = [*([tags] if isinstance(tags, str) else tags), _tag(task.app)]
-    schedule_fields(when, task.topic, None, options)
-    return {"when": when, "job": task.topic, **options}
+    # Nodes warn if two functions claim one schedule. A change of the code is not another function.
+    handler = f"{task.function.__module__}.{getattr(task.function, '__qualname__', '')}"
+    return schedule_fields(when, task.topic, None, options) | {"handler": handler}
 
 
 def declare(app: App, node: Node) -> None:
     node.wait_ready(_READY_WITHIN)
-    for topic, keywords in app._schedules.items():
-        try:
-            info = node.schedules.set(topic, **keywords)
-        except Invalid as error:
-            raise Invalid(f"the schedule of the task {topic} is invalid: {error}") from None
-        if info.state == "removed":  # The code has been rolled back to a version that has it.
-            node.schedules[topic].resume()
-    if _remove_outdated(app, node):
-        name = "headrace-schedules"
-        threading.Thread(target=_remove_later, args=(app, node), name=name, daemon=True).start()
+    for topic in app._schedules:
+        _define(app, node, topic)
+
+    def check() -> bool:
+        _restore(app, node)
+        return _remove_outdated(app, node)
+
+    check()
+    # A worker with other code may start and stop at any time.
+    keep_checking("headrace-schedules", check, _CHECK_EVERY)
+
+
+def _define(app: App, node: Node, topic: str) -> None:
+    try:
+        info = node.schedules._set(topic, app._schedules[topic])
+    except Invalid as error:
+        raise Invalid(f"the schedule of the task {topic} is invalid: {error}") from None
+    if info.state == "removed":  # The code has been rolled back to a version that has it.
+        node.schedules[topic].resume()
 
 
 def _tag(app: App) -> str:
@@ -73,24 +82,29 @@ def _remove_outdated(app: App, node: Node) -> bool:
             remain = True
             continue
         with suppress(NotFound):  # Another worker was faster.
-            node.schedules[info.name].remove()
-            _log.info(
-                "task.schedule_removed",
-                "removed the schedule %s, which the app %s no longer defines",
-                info.name,
-                app.name,
-            )
+            _remove(app, node, info.name)
     return remain
 
 
-def _remove_later(app: App, node: Node) -> None:
-    """Waits for the old workers of a rolling deploy to stop."""
-    while True:
-        time.sleep(_CHECK_EVERY)
-        try:
-            if not _remove_outdated(app, node):
-                return
-        except Closed:
-            return
-        except Error:  # The owner node is restarting.
+def _remove(app: App, node: Node, name: str) -> None:
+    node.schedules[name].remove()
+    _log.info(
+        "task.schedule_removed",
+        "removed the schedule %s, which the app %s no longer defines",
+        name,
+        app.name,
+    )
+    with suppress(Full):
+        node.settings[setting_name(_OUTDATED, name)] = True
+
+
+def _restore(app: App, node: Node) -> None:
+    """Resumes the schedules that a worker with other code removed while this node was cut off."""
+    marks = dict(node.settings.items(_OUTDATED, _READY_WITHIN)) if app._schedules else {}
+    for topic in app._schedules:
+        if (mark := setting_name(_OUTDATED, topic)) not in marks:
             continue
+        if topic not in node.schedules:
+            _define(app, node, topic)
+        with suppress(NotFound):  # Another worker was faster.
+            node.settings.remove(mark)

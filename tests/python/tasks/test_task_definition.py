@@ -60,6 +60,22 @@ def test_using_changes_the_options_of_a_copy(app):
     assert changed.topic == "sum.add"
 
 
+def test_an_attribute_of_celery_gets_a_hint_and_stays_missing(app):
+    task, handle = app.task(add), app.job("1" * 32)
+    for owner, name, hint in (
+        (task, "delay", r"call task.enqueue\("),
+        (task.using(priority=1), "apply_async", r"call task.using\(\*\*options\).enqueue"),
+        (task, "retry", "raise headrace.Retry"),
+        (app, "send_task", "call app.client.jobs.add"),
+        (handle, "get", "call handle.result"),
+    ):
+        assert not hasattr(owner, name) and name not in dir(owner)
+        with pytest.raises(AttributeError, match=f"object has no attribute '{name}'; {hint}"):
+            getattr(owner, name)
+    with pytest.raises(AttributeError, match="^'Task' object has no attribute 'other'$"):
+        _ = task.other
+
+
 def test_a_wrong_keyword_gets_a_hint(app):
     with pytest.raises(TypeError, match="'max_retries'; use max_attempts"):
         app.task(max_retries=3)

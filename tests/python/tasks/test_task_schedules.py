@@ -82,3 +82,38 @@ def test_in_a_rolling_deploy_a_schedule_ends_with_the_last_old_worker(node, monk
         assert active(node) == ["shop.a", "shop.b"]
         old.close()
         wait_for(lambda: active(node) == ["shop.a"])
+
+
+def test_a_schedule_ends_with_an_old_worker_that_started_after_the_new_one(node, monkeypatch):
+    monkeypatch.setattr(_task_schedules, "_CHECK_EVERY", 0.02)
+    with joined(node) as new:
+        version("a").declare_schedules(new)
+        with joined(node) as old:
+            version("a", "b").declare_schedules(old)
+            assert active(node) == ["shop.a", "shop.b"]
+        wait_for(lambda: active(node) == ["shop.a"])
+
+
+def test_a_running_worker_restores_a_schedule_only_if_a_worker_removed_it(node, monkeypatch):
+    monkeypatch.setattr(_task_schedules, "_CHECK_EVERY", 0.02)
+    with joined(node) as new:
+        version("a", "b").declare_schedules(new)
+        node.schedules["shop.a"].remove()
+        # An old worker does this when the new worker is cut off.
+        _task_schedules._remove(version(), node, "shop.b")
+        wait_for(lambda: active(node) == ["shop.b"])
+        wait_for(lambda: node.settings.items("$outdated.") == [])
+        assert active(node) == ["shop.b"]
+
+
+def test_two_functions_that_claim_one_schedule_are_warned(pair, caplog):
+    for node, module in zip(pair, ("carts", "mails"), strict=True):
+
+        def cleanup() -> None:
+            pass
+
+        cleanup.__module__ = module
+        app = headrace.App("shop")
+        app.task(cleanup, schedule="@yearly")
+        app.declare_schedules(node)
+    wait_for(lambda: "schedule shop.cleanup is also defined by a different program" in caplog.text)

@@ -284,3 +284,19 @@ def test_a_worker_says_once_that_it_waits_for_its_sqlite_file(site):
     worker.terminate()
     assert worker.wait() == 0
     assert worker.log().count("shop.db") == worker.log().count(f"{file} does not exist yet") == 1
+
+
+def test_a_job_that_is_added_by_its_topic_gets_the_options_of_the_task(site, node):
+    early = node.jobs.add("shop.charge")
+    code = """
+        @app.task(max_attempts=1, queue="billing", priority=8)
+        def charge() -> None:
+            raise RuntimeError("declined")
+    """
+    site.start("--node", node.endpoint, app=write_app(site, code))
+    late = node.jobs.add("shop.charge")
+    for job in early, late:
+        with pytest.raises(headrace.JobFailed, match="declined"):
+            job.result(DEADLINE)
+        assert job.info().attempt == 1
+    assert (late.info().queue, late.info().priority) == ("billing", 8)

@@ -128,6 +128,7 @@ def _run(
     with Signals(signal.SIGCHLD) as signals, node, service.watching(node):
         service.set_trouble("the worker has not started its processes yet")
         _create_queues(options, app, node)
+        app.declare_tasks(node)
         prepare(node)
         app.declare_schedules(node)
         # Generated names coincide by chance, and the processes of two workers must differ in name.

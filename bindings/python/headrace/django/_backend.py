@@ -18,6 +18,7 @@ from .. import outbox
 from .._app import App
 from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
+from .._task_options import options_to_send
 from . import _calls, _checks, _results
 from ._declarations import (
     BackendTask,
@@ -78,7 +79,8 @@ class Backend(BaseTaskBackend):
         self.validate_task(task)
         call = {"args": args, "kwargs": kwargs}
         result = _calls.new_result(task, self.alias, uuid.uuid4().hex, call, _now())
-        options = without_schedule(self.task_options(task))
+        declared = self.task_options(declaration(task.module_path) or task)
+        options = options_to_send(declared, without_schedule(self.task_options(task)))
         outbox.add(
             connections[self.database],
             self.topic(task),

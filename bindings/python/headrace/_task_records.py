@@ -1,0 +1,117 @@
+"""Tells the owner nodes the options of an app's tasks, for jobs that are added by their topic.
+
+Each task has one cluster setting, which core/queue/task_table.h reads. docs/internals/jobs.md
+explains the design.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import threading
+import time
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from . import _headrace, _log
+from ._headrace import Closed, Error, Full, Node
+from ._task_options import DECLARED_OPTIONS
+
+if TYPE_CHECKING:
+    from ._task import Task
+
+_native: Any = _headrace
+
+_PREFIX = "$task."  # kTaskRecords in core/queue/task_table.h
+_LONGEST_NAME = 255
+_OLD_RELEASES = ("0.1", "0.2", "0.3")
+_CHECK_EVERY = 1.0
+_CHECK_WHEN_SETTLED = 5  # A multiple of the interval, because each check is a call to the owner.
+_READY_WITHIN = 30.0
+
+
+def declare(tasks: Mapping[str, Task[..., Any]], node: Node) -> None:
+    """Stores the options now, and again whenever a worker with other options has stopped."""
+    wanted = {topic: _declared_options(task) for topic, task in tasks.items()}
+    node.wait_ready(_READY_WITHIN)
+    try:
+        _store(wanted, node, overrule=True)
+    except Full as error:  # The worker must start, because its work may free the disk.
+        _log.warning(
+            "task.options_not_applied",
+            "cannot store the options of the tasks yet, so a job that is added by its topic may "
+            "not get them: %s",
+            error,
+        )
+    if any(wanted.values()):
+        _warn_of_old_owners(node)
+    keep_checking("headrace-tasks", lambda: _store(wanted, node, overrule=False), _CHECK_EVERY)
+
+
+def setting_name(prefix: str, topic: str) -> str:
+    """Uses a hash for a topic that a setting's name cannot hold."""
+    name = prefix + topic
+    if len(name.encode()) <= _LONGEST_NAME and name.isprintable() and " " not in name:
+        return name
+    return prefix + hashlib.sha256(topic.encode()).hexdigest()
+
+
+def keep_checking(name: str, check: Callable[[], bool], interval: float) -> None:
+    """Calls `check` on a thread until the node is closed, and more often while it returns True."""
+
+    def run() -> None:
+        is_pending = True
+        while True:
+            time.sleep(interval if is_pending else interval * _CHECK_WHEN_SETTLED)
+            try:
+                is_pending = check()
+            except Closed:
+                return
+            except Error:  # The owner node is restarting, or its disk is full.
+                continue
+
+    threading.Thread(target=run, name=name, daemon=True).start()
+
+
+def _declared_options(task: Task[..., Any]) -> dict[str, Any]:
+    options = {name: task.options[name] for name in DECLARED_OPTIONS if name in task.options}
+    return dict(_native._row_options(options))
+
+
+def _store(wanted: Mapping[str, dict[str, Any]], node: Node, *, overrule: bool) -> bool:
+    """Returns whether other options remain, because the worker that stored them still runs."""
+    stored = dict(node.settings.items(_PREFIX, _READY_WITHIN))
+    remain = False
+    for topic, options in wanted.items():
+        name = setting_name(_PREFIX, topic)
+        record = stored[name] if isinstance(stored.get(name), dict) else {}
+        if record.get("options", {}) == options:
+            continue
+        if not overrule and _is_running(record.get("worker"), node):
+            remain = True
+        else:
+            node.settings[name] = {"topic": topic, "options": options, "worker": node.id}
+    return remain
+
+
+def _is_running(worker: object, node: Node) -> bool:
+    return any(one.id == worker and one.state in ("alive", "suspect") for one in node.members())
+
+
+def _warn_of_old_owners(node: Node) -> None:
+    names = [
+        member.name
+        for member in node.members()
+        if member.state == "alive" and member.has_store and _is_old(member.version)
+    ]
+    if names:
+        _log.warning(
+            "task.options_not_applied",
+            "these nodes run a release before 0.4, so a job that is added there by its topic does "
+            "not get the options of its task: %s; upgrade the nodes, or pass the options with "
+            "each such job",
+            ", ".join(sorted(names)),
+        )
+
+
+def _is_old(version: str) -> bool:
+    return ".".join(version.split(".")[:2]) in _OLD_RELEASES

@@ -1,0 +1,52 @@
+"""Today's tasks share a cluster with a daemon of a release."""
+
+import headrace
+import pytest
+from processes import DEADLINE, Daemon, run
+from releases import RELEASES, since
+from waiting import wait_for
+
+pytestmark = [
+    pytest.mark.long,
+    pytest.mark.released,
+    pytest.mark.parametrize("release", since("0.3.0")),
+]
+
+
+def test_a_released_daemon_passes_the_options_of_tasks_on(release, tmp_path, caplog):
+    app = headrace.App("shop")
+    app.task(lambda: None, name="shop.charge", max_attempts=1, priority=8)
+    with Daemon(
+        "--name", "old", "--data", tmp_path / "old", program=RELEASES[release].program
+    ) as old:
+        with headrace.Node(join=old.endpoint) as worker:
+            app.declare_tasks(worker)
+        assert "does not get the options of its task: old;" in caplog.text
+        with headrace.Node(data=tmp_path / "new", join=old.endpoint) as new:
+            wait_for(lambda: new.settings.items("$task."), DEADLINE)
+            added = run(
+                "job",
+                "add",
+                "shop.charge",
+                "--node",
+                new.endpoint,
+                program=RELEASES[release].program,
+            )
+            info = new.jobs.get(added.stdout.strip())
+            assert (info.max_attempts, info.priority) == (1, 8)
+
+
+def test_a_released_owner_keeps_its_limit_of_follow_up_jobs(release, tmp_path):
+    def fan_out(job):
+        for _ in range(10_000):
+            job.add("mail")
+        with pytest.raises(headrace.Full, match="at most 10000 jobs.*release before 0.4"):
+            job.add("mail")
+
+    with (
+        Daemon("--data", tmp_path, program=RELEASES[release].program) as old,
+        headrace.Node(join=old.endpoint) as worker,
+    ):
+        worker.consume("newsletter", fan_out)
+        worker.jobs.add("newsletter", max_attempts=1).result(DEADLINE)
+        assert worker.queues["default"].info().queued == 10_000
