@@ -101,7 +101,7 @@ with headrace.Node(data="data") as node:
 """
     with Process([sys.executable, "-c", source], cwd=tmp_path) as program:
         program.line()
-        wait_for(lambda: "futex" in Path(f"/proc/{program.pid}/wchan").read_text())
+        wait_for(lambda: "State:\tS" in Path(f"/proc/{program.pid}/status").read_text())
         program.send_signal(signal.SIGINT)
         program.wait()
         assert "KeyboardInterrupt" in program.log()

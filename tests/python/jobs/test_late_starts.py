@@ -6,7 +6,7 @@ import pytest
 from processes import DEADLINE, Process
 from waiting import wait_for
 
-# The program holds the GIL, or blocks its loop, until a byte arrives on its standard input.
+# The program holds the GIL, or blocks its loop, until a line arrives on its standard input.
 PLAIN = """
 import ctypes, sys, headrace
 with headrace.Node(join=[sys.argv[1]]) as node:
@@ -18,15 +18,17 @@ with headrace.Node(join=[sys.argv[1]]) as node:
     node.run()
 """
 ASYNC = """
-import asyncio, os, sys, headrace.aio
+import asyncio, sys, headrace.aio
 async def work(job):
     print("ran", job.params["n"], flush=True)
+    if job.params["n"] == 0:  # The tasks of the other jobs exist by now.
+        sys.stdin.readline()
 async def main():
     async with headrace.aio.Node(join=[sys.argv[1]]) as node:
         node.consume("work", work, parallel=4)
         await node.wait_ready(30)
         print("blocked", flush=True)
-        os.read(0, 1)
+        sys.stdin.readline()
         await node.run()
 asyncio.run(main())
 """
@@ -44,6 +46,9 @@ def test_after_a_pause_no_handler_begins_a_job_that_has_run_elsewhere(node, sour
             return node.metrics(member)["headrace_consumer_jobs_running"].value
 
         wait_for(lambda: running() == 4, DEADLINE)
+        if source == ASYNC:
+            worker.tell("go")
+            assert worker.line() == "ran 0"
         worker.pause()
         other = node.consume("work", lambda job: "elsewhere", parallel=4)
         assert [job.result(DEADLINE) for job in jobs] == ["elsewhere"] * 4

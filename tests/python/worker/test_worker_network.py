@@ -9,6 +9,7 @@ from pathlib import Path
 
 import credentials
 import headrace
+import pytest
 from processes import run_command
 from sandbox import lan, machine  # noqa: F401 - fixtures
 from waiting import wait_for
@@ -61,6 +62,7 @@ def put_up_firewall(machine):
     run_command(["nft", "-f", machine.folder / "rules"], prefix=machine.enter)
 
 
+@pytest.mark.ci  # Only the full set-up installs nftables.
 def test_workers_on_two_machines_work_behind_the_firewall_rules_of_the_manual(lan):
     here, there = lan
     here.pair()
