@@ -1,6 +1,7 @@
 #include "headrace/settings.h"
 
 #include <chrono>
+#include <cstdint>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -29,7 +30,7 @@ Result<void> change(CallTarget& target, std::string name, std::optional<Bytes> v
 Result<void> Settings::set(std::string name, const Value& value, Millis timeout) {
   const auto target = target_.lock();
   if (!target) return target_closed();
-  auto encoded = encode(value);
+  auto encoded = encode(value, SIZE_MAX);  // The check below names the limit of a setting.
   if (!encoded) return fail(encoded.error());
   if (encoded->size() > limits::kSettingBytes) {
     return fail(Code::kInvalid, "the value of setting " + name + " has " +

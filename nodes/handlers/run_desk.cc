@@ -2,6 +2,8 @@
 
 #include <sodium.h>
 
+#include <cstdint>
+
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/event_row.h"
@@ -75,7 +77,9 @@ Result<void> RunDesk::keep(std::string name, Value value, Millis timeout) {
   transport::MutexLock lock(mutex_);
   if (auto good = usable(); !good) return good;
   auto all = kept_;
-  auto encoded = encode(all.set(std::move(name), std::move(value)));
+  all.set(std::move(name), std::move(value));
+  // The encoder's own limit would advise a payload, which a checkpoint lacks.
+  auto encoded = encode(Value(all), SIZE_MAX);
   if (!encoded) return fail(encoded.error());
   if (encoded->size() > limits::kKeptBytes) {
     return fail(Code::kInvalid, "the job would keep " + std::to_string(encoded->size()) +

@@ -50,6 +50,12 @@ def test_the_next_attempt_comes_when_retry_says_and_sees_what_went_before(worker
     assert info.started - info.added >= timedelta(seconds=0.099)
 
 
+@pytest.mark.parametrize("size", [2**17, 2**21])
+def test_a_large_checkpoint_is_told_its_own_limit(worker, size):
+    info = ran(worker, lambda job: job.keep("rows", bytes(size)), max_attempts=1)
+    assert "the limit is 65536; store the data elsewhere and keep a reference" in info.error
+
+
 @pytest.mark.parametrize(("raised", "state"), [("GiveUp", "GIVEN_UP"), ("Cancel", "ERROR")])
 def test_a_handler_ends_its_job_though_attempts_are_left(worker, raised, state):
     def handler(job):

@@ -30,6 +30,8 @@ def test_settings_are_a_mapping_of_names_to_values(node: headrace.Node) -> None:
         settings.remove("a")
     with pytest.raises(headrace.Invalid):
         settings["no spaces"] = 1
+    with pytest.raises(headrace.Invalid, match=r"setting large has \d+ bytes, but the limit is"):
+        settings["large"] = bytes(2**21)
 
 
 def test_a_node_without_a_store_uses_the_settings_of_its_owner(
