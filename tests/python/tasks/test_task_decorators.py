@@ -2,6 +2,7 @@
 
 import asyncio
 import functools
+import logging
 from decimal import Decimal
 from unittest import mock
 
@@ -60,7 +61,8 @@ def without_source(function):
 def logged(function):
     @functools.wraps(function)
     def wrapper(*args, **kwargs):
-        print("calling", *args)
+        print("calling", *args, kwargs.get("user"))
+        logging.getLogger("shop").debug("with %s", kwargs)
         return function(*args, **kwargs)
 
     return wrapper

@@ -88,14 +88,33 @@ def _add(supplied: Supplied, wrapper: Any, signature: inspect.Signature) -> None
 
     passed = [keyword for call in calls for keyword in call.keywords]
     supplied.by_name.update(keyword.arg for keyword in passed if keyword.arg)
-    # Any other mapping, and any other use of **kwargs, can add a keyword.
+    # Any other mapping, and any use of **kwargs that is not known to only read, can add a keyword.
     unpacked = {keyword.value for keyword in passed if not keyword.arg}
-    if unpacked != {node for node in names if own.kwarg and node.id == own.kwarg.arg}:
+    readers = filter(_only_reads, ast.walk(definition))
+    read = {part for node in readers for part in ast.iter_child_nodes(node)}
+    if unpacked != {node for node in names if own.kwarg and node.id == own.kwarg.arg} - read:
         supplied.is_unknown = True
 
 
+def _only_reads(node: ast.AST) -> bool:
+    """Whether an expression leaves its operands as they are, as a log statement does."""
+    match node:
+        case (
+            ast.FormattedValue()
+            | ast.Compare()
+            | ast.Subscript(ctx=ast.Load())
+            | ast.Attribute(attr="get" | "items" | "keys" | "values")
+            | ast.Call(func=ast.Name(id="print" | "repr" | "str" | "len"))
+            | ast.Call(
+                func=ast.Attribute(attr="debug" | "info" | "warning" | "error" | "exception")
+            )
+        ):
+            return True
+    return False
+
+
 def _definition(wrapper: Any) -> ast.FunctionDef | ast.AsyncFunctionDef | None:
-    with suppress(AttributeError, OSError, SyntaxError, TypeError, IndexError, ValueError):
+    with suppress(Exception):  # The source can be missing, or a deploy can have replaced it.
         code = wrapper.__code__
         node = ast.parse(textwrap.dedent(inspect.getsource(code))).body[0]
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and node.name == code.co_name:
