@@ -1,14 +1,15 @@
-"""Models that their own class does not restore from the stored form.
+"""Models for which the stored form alone is not enough, and models that must not be refused.
 
 Release 0.3.0 also imports this module, as the app of a worker and of a producer.
 """
 
-import enum
 import threading
 from collections import OrderedDict
+from collections.abc import Sequence
 from dataclasses import dataclass, field
-from datetime import date, datetime, time, timezone
+from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
+from pathlib import Path
 from typing import Annotated, Any, NamedTuple
 from uuid import UUID, uuid4
 
@@ -17,11 +18,6 @@ import pydantic
 from pydantic import AfterValidator, BaseModel, Field, PrivateAttr, RootModel
 
 Cents = Annotated[int, AfterValidator(lambda euros: euros * 100)]
-
-
-class Mode(enum.Enum):
-    LIVE = "live"
-    TEST = "test"
 
 
 class Change(BaseModel):
@@ -39,10 +35,6 @@ class Request(BaseModel):
     changes: dict[int, Change] = {}
 
 
-class StrictRequest(Request, extra="forbid"):
-    pass
-
-
 class Open(BaseModel, extra="allow"):
     note: str = ""
 
@@ -50,7 +42,9 @@ class Open(BaseModel, extra="allow"):
 class Charge(BaseModel):
     amount: Cents
     dry_run: bool = Field(default=False, exclude=True)
-    mode: Mode = Field(default=Mode.LIVE, exclude=True)
+
+
+class Traced(BaseModel):
     trace: UUID = Field(default_factory=uuid4, exclude=True)
 
 
@@ -67,6 +61,12 @@ class Audit(BaseModel):
     details: dict[str, Any]
 
 
+class Audits(BaseModel):
+    by_id: dict[int, Audit]
+    labels: Sequence[str] = ()
+    id: UUID = Field(default_factory=uuid4)
+
+
 class Cat(BaseModel):
     name: str
 
@@ -80,25 +80,17 @@ class Home(BaseModel):
     rooms: OrderedDict[str, int] = OrderedDict()
 
 
-class Cached(BaseModel):
-    _hits: int = PrivateAttr(default=0)
-
-    def hit(self):
-        self._hits += 1
-        return self
+class Session(BaseModel):
+    _token: str = PrivateAttr(default="")
 
 
 class Locked(BaseModel):
-    _lock: Any = PrivateAttr(default_factory=threading.Lock)
+    lock: Any = Field(default_factory=threading.Lock, exclude=True)
 
 
-class Limits(BaseModel, frozen=True):
-    most: int = 1
-
-
-class Plan(BaseModel):
-    limits: Limits = Field(default=Limits(), exclude=True)
-    changes: RootModel[list[int]] | None = Field(default=None, exclude=True)
+class Person(BaseModel):
+    name: Annotated[str, AfterValidator(str.title)] = "nobody"
+    id: UUID = Field(default_factory=uuid4)
 
 
 class Sloppy(BaseModel):
@@ -109,21 +101,20 @@ class Sloppy(BaseModel):
 @dataclass
 class Price:
     cents: int
-    count: int = 1
-    total: int = field(init=False)
 
     def __post_init__(self):
         self.cents *= 100
-        self.total = self.cents * self.count
 
 
 @dataclass
 class Wrapped:
     change: Change
     labels: list[str]
+    count: int = field(init=False)
 
     def __post_init__(self):
-        self.labels = [*self.labels, "seen"]
+        self.labels = sorted(self.labels)
+        self.count = len(self.labels)
 
 
 @pydantic.dataclasses.dataclass(frozen=True)
@@ -144,28 +135,28 @@ Changes = RootModel[list[Change]]
 NOON = datetime(2027, 1, 4, 12, tzinfo=timezone.utc)
 DETAILS = {"sum": Decimal("9.90"), "at": NOON, "raw": b"a", "day": date(2027, 1, 4), "t": time(9)}
 
+MORE = {"a": {1: (2, {Decimal(3)})}, "b": [timedelta(hours=1), UUID(int=1), Path("/a")]}
+
 # By the name of the task: the annotation and the value.
-CASES = {
+EQUAL_IN_0_3 = {
     "unset": (Change, Change(name="Ada")),
     "unset_forbid": (StrictChange, StrictChange(name="Ada")),
     "unset_allow": (Open, Open(other=1)),
-    "unset_nested": (Request, Request(changes={7: Change(email=None)})),
+    "unset_nested": (Request, Request(id=UUID(int=1), changes={7: Change(email=None)})),
     "unset_in_list": (list[Change | None], [Change(), None, Change(tags=[])]),
     "unset_in_root": (Changes, Changes([Change(name="Ada")])),
     "unset_in_union": (dict[str, list[str] | None] | Change, Change()),
-    "validator": (Charge, Charge(amount=2)),
-    "excluded": (Charge, Charge(amount=0, dry_run=True, mode=Mode.TEST)),
-    "excluded_models": (Plan, Plan(limits=Limits(most=2), changes=RootModel[list[int]]([1]))),
-    "model_validator": (Doubled, Doubled(count=1)),
-    "any": (Audit, Audit(details=DETAILS)),
-    "any_nested": (Audit, Audit(details={"a": {1: (2, {3})}, "b": float("inf")})),
-    "twins": (Home, Home(pet=Dog(name="Rex"), rooms=OrderedDict(b=1, a=2))),
-    "private": (Cached, Cached().hit()),
-    "post_init": (Price, Price(2, 3)),
-    "post_init_with_model": (Wrapped, Wrapped(Change(name="Ada"), ["a"])),
-    "pydantic_dataclass": (Fee, Fee(2)),
-    "named_tuple": (Euros, Euros(2)),
+    "excluded_at_default": (Charge, Charge(amount=0)),
+    "validator": (Person, Person(name="ada", id=UUID(int=1))),
+    "post_init": (Wrapped, Wrapped(Change(name="Ada"), ["b", "a"])),
 }
+CASES = EQUAL_IN_0_3 | {
+    "any": (Audit, Audit(details=DETAILS)),
+    "any_nested": (Audits, Audits(by_id={7: Audit(details=MORE)}, labels=("a",))),
+    "default_that_a_validator_changes": (list[Person], [Person()]),
+}
+# These results have no place for corrections that release 0.3.0 would ignore.
+ALL_SET_IN_A_RESULT = ("unset_forbid", "unset_allow", "unset_in_root")
 
 app = headrace.App("models")
 

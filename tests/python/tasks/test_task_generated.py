@@ -105,14 +105,14 @@ def wrapped(wrap, inner):
     return Kind(wrap(inner.annotation), inner.values)
 
 
-def counted(inner):
-    """A dataclass whose constructor changes a field each time that it runs."""
+def constructed(inner):
+    """A dataclass whose constructor derives a field."""
 
-    def add_one(self):
-        self.runs += 1
+    def describe(self):
+        self.kind = "known"
 
-    fields = [("a", inner.annotation), ("runs", int, 0)]
-    cls = dataclasses.make_dataclass("Counted", fields, namespace={"__post_init__": add_one})
+    fields = [("a", inner.annotation), ("kind", str, "")]
+    cls = dataclasses.make_dataclass("Built", fields, namespace={"__post_init__": describe})
     return Kind(cls, inner.values.map(cls))
 
 
@@ -135,7 +135,7 @@ def containers(inner, keys):
 
 @st.composite
 def model(draw, inner):
-    """Each field has a feature that the JSON form alone does not restore."""
+    """Each field has a feature that the JSON form alone may not restore."""
     fields, required, optional = {}, {}, {}
     for name in "abc"[: draw(st.integers(1, 3))]:
         annotation, values = draw(inner)
@@ -148,11 +148,12 @@ def model(draw, inner):
         elif feature == "factory":
             annotation, values, settings = UUID, st.uuids(), {"default_factory": uuid4}
         elif feature == "validator":
-            annotation, values = Annotated[str, pydantic.AfterValidator("<{}>".format)], TEXTS
+            annotation, values = Annotated[str, pydantic.AfterValidator(str.upper)], TEXTS
         elif feature == "alias":
             settings = {"serialization_alias": name.upper()}
         fields[name] = annotation, pydantic.Field(**settings)
-        (optional if feature in ("default", "excluded", "factory") else required)[name] = values
+        if feature != "excluded":
+            (optional if feature in ("default", "factory") else required)[name] = values
     config = pydantic.ConfigDict(extra=draw(st.sampled_from(["ignore", "forbid", "allow"])))
     if config["extra"] == "allow":
         optional["more"] = RICH
@@ -197,7 +198,7 @@ def compounds(inner):
 
 KINDS = st.recursive(st.sampled_from(LEAVES), compounds, max_leaves=5)
 MODELS = model(IN_MODELS)
-AROUND_MODELS = MODELS | compounds(MODELS) | (MODELS | KINDS).map(counted)
+AROUND_MODELS = MODELS | compounds(MODELS) | (MODELS | KINDS).map(constructed)
 AROUND_MODELS |= st.lists(MODELS, min_size=2, max_size=2).map(union)
 
 
@@ -238,14 +239,15 @@ def test_a_model_arrives_equal_and_with_the_same_fields_set(number, count):
     outcomes = collections.Counter()
 
     def check(annotation, value):
-        try:
-            argument, result = as_argument(annotation, value), as_result(annotation, value)
-        except headrace.Invalid:
-            outcomes["refused"] += 1
-            return
-        outcomes["arrived"] += 1
-        assert exact(argument, loosely=True) == exact(value, loosely=True)
-        assert exact(result, True, set_fields=False) == exact(value, True, set_fields=False)
+        for send in as_argument, as_result:
+            try:
+                arrived = send(annotation, value)
+            except headrace.Invalid:
+                outcomes["refused"] += 1
+            else:
+                outcomes["arrived"] += 1
+                set_fields = send is as_argument
+                assert exact(arrived, True, set_fields) == exact(value, True, set_fields)
 
     check_all(AROUND_MODELS, number, count, check)
     assert outcomes["refused"] < outcomes["arrived"] / 10, outcomes

@@ -192,6 +192,8 @@ class Compiler:
             if inner:
                 record.name += f"[{', '.join(each.name for each in inner)}]"
             self._add_fields(record, cls, inner)
+            if not issubclass(cls, dict):
+                record.stays_hashable = all(each.stays_hashable for each in record.fields.values())
         return self._known[key]
 
     def _record(self, cls: type) -> Record:
@@ -201,7 +203,6 @@ class Compiler:
             return Record(cls)
         from .models import ConstructedRecord  # noqa: PLC0415 - slow to import
 
-        self.has_models = True
         return ConstructedRecord(cls)
 
     def _pydantic_class(self, cls: type) -> Converter:

@@ -1,8 +1,12 @@
-"""Where a job keeps the corrections of its models.
+"""Where a job keeps the corrections of its pydantic models.
 
-A model is rebuilt from its stored form by its own validators or constructor, which can give
-another value than the one that was sent. The sender therefore reads the form back, and attaches
-the differences as corrections. The form itself stays as selectors and release 0.3.0 expect it.
+The JSON form of a model does not say which fields were unset, nor the types of the values in a
+field of type Any. The sender reads the form back, and attaches what is missing as corrections. The
+form itself stays as selectors and release 0.3.0 expect it.
+
+A correction is an action with the path of a part of the model, and never holds a value. The actions
+are `{"unset": NAMES}` for a model, `{"type": NAME}` for a value, and `{"key": NAME}` for the type
+of the key under which the part is found.
 
 A map holds its corrections under `KEY`, and a list in a last item `{KEY: ...}`. The corrections of
 arguments then move to the parameter `KEY`, which release 0.3.0 ignores. A result has no such place.
@@ -17,6 +21,7 @@ from .converter import Mismatch
 
 KEY = "$corrections"
 Path = list[Any]
+Correction = tuple[dict[str, Any], Path]
 
 
 class _Attached(list[Any]):

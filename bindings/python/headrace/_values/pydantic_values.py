@@ -10,9 +10,10 @@ from typing import Any, get_args, get_origin
 
 from .._annotations import signature_of
 from .converter import REJECTIONS, Converter, Mismatch, Unsupported
-from .corrections import attach, can_attach, detach
-from .differences import Differences, corrected, is_same
-from .models import changed_on_arrival, read_back
+from .corrections import KEY, Correction, attach, can_attach, detach, grouped, ungrouped
+from .differences import EXCLUDED, check_same, corrections_for, is_same
+from .models import read_back
+from .restoring import changes_types, corrected, without_defaults
 
 
 def pydantic_converter(cls: type, for_result: bool) -> Converter | None:
@@ -57,31 +58,46 @@ class Model(Converter):
 
     def encode(self, value: Any) -> Any:
         value = self._validated(value)
-        form = self._dump(value)
         try:
-            arrived = read_back(self._read, form)
-        except Mismatch as mismatch:
-            # A default need not be valid, as in `count: int = None`.
-            form = self._dump(value, exclude_unset=True)
-            try:
-                arrived = read_back(self._read, form)
-            except Mismatch:
-                raise mismatch from mismatch.__cause__
-        differences = Differences(self.cls)
-        differences.compare(value, arrived, [])
-        if not (corrections := differences.stored()):
-            return form
-        if differences.in_values:
-            if not can_attach(form) or not is_same(value, self.decode(attach(form, corrections))):
-                raise changed_on_arrival(self)
-        elif not self._can_attach(form, arrived, corrections):
-            return self._without_unset(form, arrived, differences)
-        return attach(form, corrections)
+            # Reading back finds what pydantic would warn about.
+            form = self._adapter.dump_python(value, warnings=False, **self._writing)
+        except REJECTIONS as error:
+            raise self._mismatch(error) from None
+        if detach(form)[0] is not form:
+            raise Mismatch(f"the key {KEY!r} is reserved; choose another name")
+        try:
+            return self._with_corrections(value, form)
+        except Mismatch:
+            # A default need not pass the validators unchanged, as in `count: int = None`.
+            if (shorter := without_defaults(value, form)) == form:
+                raise
+        return self._with_corrections(value, shorter)
 
     def decode(self, plain: Any) -> Any:
-        form, corrections = detach(plain)
+        form, stored = detach(plain)
         value = self._read(form)
-        return value if corrections is None else corrected(self.cls, value, corrections)
+        if stored is None:
+            return value
+        try:
+            return corrected(value, list(ungrouped(stored)), self._reading)
+        except (*REJECTIONS, AttributeError) as error:
+            mismatch = self._mismatch(error)
+            mismatch.why = f"{KEY} does not fit: {mismatch.why}"
+            raise mismatch from None
+
+    def _with_corrections(self, value: Any, form: Any) -> Any:
+        """Raises Mismatch if the value would arrive changed."""
+        arrived = read_back(self._read_own, form)
+        if not (corrections := corrections_for(value, arrived)):
+            return form
+        if not self._can_attach(form, arrived, corrections):
+            check_same(value, arrived)
+            return form
+        if changes_types(corrections):
+            with suppress(Exception):  # The next line names the value whose type is lost.
+                arrived = corrected(arrived, corrections, self._reading)
+            check_same(value, arrived)
+        return attach(form, grouped(corrections))
 
     def _validated(self, value: Any) -> Any:
         # An instance of Page is acceptable for Page[Item], as it is to type checkers.
@@ -94,14 +110,14 @@ class Model(Converter):
         except REJECTIONS as error:
             raise self._mismatch(error) from None
 
-    def _dump(self, value: Any, exclude_unset: bool = False) -> Any:
+    def _read_own(self, form: Any) -> Any:
+        """A required field can be missing from the model's own form only if it is excluded."""
         try:
-            # Reading back finds what pydantic would warn about.
-            return self._adapter.dump_python(
-                value, exclude_unset=exclude_unset, warnings=False, **self._writing
-            )
-        except REJECTIONS as error:
-            raise self._mismatch(error) from None
+            return self._read(form)
+        except Mismatch as mismatch:
+            if mismatch.why == "Field required":
+                mismatch.why = EXCLUDED
+            raise
 
     def _read(self, form: Any) -> Any:
         try:
@@ -112,23 +128,13 @@ class Model(Converter):
         except REJECTIONS as error:
             raise self._mismatch(error) from None
 
-    def _can_attach(self, form: Any, arrived: Any, corrections: Any) -> bool:
+    def _can_attach(self, form: Any, arrived: Any, corrections: list[Correction]) -> bool:
         """Release 0.3.0 passes the corrections of a result to the model, which must ignore them."""
         if not self._for_result or not can_attach(form):
             return can_attach(form)
         with suppress(Exception):
-            return is_same(arrived, self._read(attach(form, corrections)))
+            return is_same(arrived, self._read(attach(form, grouped(corrections))))
         return False
-
-    def _without_unset(self, form: Any, arrived: Any, differences: Differences) -> Any:
-        """Leaves out the unset fields, if their defaults restore them."""
-        for model, names in differences.unset:
-            model.__pydantic_fields_set__.difference_update(names)
-        with suppress(Exception):
-            shorter = self._dump(arrived, exclude_unset=True)
-            if is_same(arrived, self._read(shorter)):
-                return shorter
-        return form
 
     def _mismatch(self, error: Any) -> Mismatch:
         if not isinstance(error, self._validation_error):
