@@ -53,7 +53,9 @@ def test_the_manuals_consumers_work_on_the_nodes_threads(
     monkeypatch.chdir(tmp_path)
     Path("books.db").symlink_to("shop.db")
     names = {db.driver: sys.modules[db.driver], "url": db.url, "outbox": outbox, "closing": closing}
-    exec(examples("python")[1 if db.driver == "sqlite3" else 2], names)
+    consumers = [code for code in examples("python") if "def book(" in code]
+    [consumer] = [code for code in consumers if f"{db.driver}.connect(" in code]
+    exec(consumer, names)
     booked = []
     node.register("order", lambda e: booked.extend(map(names["book"], [e, e])), durable="billing")
     for order in range(3):
