@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+import time
 from contextlib import asynccontextmanager
 
 import headrace
@@ -106,3 +107,30 @@ async def test_a_call_that_waits_for_room_can_be_cancelled_be_refused_and_time_o
             with pytest.raises(headrace.Invalid):
                 await invalid
             assert {job.topic for job in await client.jobs.find()} == {"connect", "large", "last"}
+
+
+@on_loop
+async def test_a_batch_that_waits_for_room_leaves_most_of_the_time_to_the_loop(tmp_path):
+    calls_at = []  # Each try makes two calls.
+
+    class SlowTags:
+        """Takes as long to convert as a batch of many jobs does."""
+
+        def __iter__(self):
+            calls_at.append(time.monotonic())
+            time.sleep(0.03)
+            return iter(["slow"])
+
+    batch = [{"topic": "batch", "tags": SlowTags()}, *[{"topic": "batch", "payload": LARGE}] * 5]
+    with Process([sys.executable, "-c", NODE, tmp_path]) as daemon:
+        async with aio.connect(daemon.line()) as client:
+            await client.jobs.add("connect")
+            daemon.pause()
+            try:
+                large = [client.jobs.add("large", {}, LARGE) for _ in range(7)]
+                calls = asyncio.gather(*large, client.jobs.add_many(batch))
+                await eventually(lambda: len(calls_at) > 6)
+            finally:
+                daemon.resume()
+            await calls
+    assert calls_at[6] - calls_at[2] >= 2 * 0.23

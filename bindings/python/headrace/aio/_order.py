@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import time
 from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Future
@@ -24,6 +25,7 @@ _Send = Callable[[], "Future[T] | None"]
 """Starts a call without blocking, or returns `None` if there is no room."""
 
 _TRY_AGAIN = 0.005
+_PAUSE_FACTOR = 3  # The tries take at most a quarter of the loop's time.
 _LEAST_PATIENCE = 1.0  # The synchronous API also waits this long, even with a timeout of 0.
 
 
@@ -59,22 +61,33 @@ class _Backlog:
         return sent.result()
 
     def _advance(self) -> None:
-        next_try = self._loop.call_later(_TRY_AGAIN, self._advance)
-        while self._calls:
-            send, sent = self._calls[0]
-            if not sent.done():
-                try:
-                    future = send()
-                except Exception as error:
-                    sent.set_exception(error)
-                else:
-                    if future is None:
-                        return
-                    self._moved_at = self._loop.time()
-                    sent.set_result(future)
-            self._calls.popleft()
-        next_try.cancel()
-        del _backlogs[id(self._loop), id(self._host)]
+        began = time.monotonic()
+        try:
+            while self._calls and self._try_first():
+                self._calls.popleft()
+                began = time.monotonic()
+        finally:
+            if self._calls:
+                # Each try converts the arguments anew, which takes long for a large batch.
+                pause = max(_TRY_AGAIN, _PAUSE_FACTOR * (time.monotonic() - began))
+                self._loop.call_later(pause, self._advance)
+            else:
+                del _backlogs[id(self._loop), id(self._host)]
+
+    def _try_first(self) -> bool:
+        """Returns `False` if the first call must go on waiting."""
+        send, sent = self._calls[0]
+        if sent.done():
+            return True
+        try:
+            future = send()
+        except Exception as error:
+            sent.set_exception(error)
+            return True
+        if future is not None:
+            self._moved_at = self._loop.time()
+            sent.set_result(future)
+        return future is not None
 
 
 # The loop's timer keeps a backlog alive, so a backlog ends with its loop.
