@@ -73,7 +73,8 @@ JobOutcome failed(const py::object& exception, const Failure& failure) {
 void log_failure(const py::object& exception, const RunningJob& job) {
   try {
     py::module_::import("headrace._failure")
-        .attr("log")(exception, job.id().hex(), from_text(job.topic()), job.attempt());
+        .attr("log")(exception, job.id().hex(), from_text(job.topic()), job.attempt(),
+                     job.is_last_attempt().value_or(false), from_reason(job.stop_reason()));
   } catch (py::error_already_set& error) {  // the program's own filters and handlers of the log
     error.discard_as_unraisable("the log of headrace");
   }

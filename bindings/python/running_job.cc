@@ -21,6 +21,7 @@ struct Run {
         payload(job.payload()),
         attempt(job.attempt()),
         deliveries(job.deliveries()),
+        is_last_attempt(job.is_last_attempt()),
         added(job.added()),
         key(job.key()),
         last_error(job.last_error()) {}
@@ -34,23 +35,12 @@ struct Run {
   std::string_view topic;  // in what `hold` keeps
   BytesView payload;
   unsigned attempt, deliveries;
+  std::optional<bool> is_last_attempt;
   WallTime added;
   std::string_view key, last_error;
   py::object params{};  // null until somebody asks
   StopReason last_reason = StopReason::kNone;  // When the handler returned.
 };
-
-py::object from_reason(StopReason reason) {
-  switch (reason) {
-    case StopReason::kClosing: return from_text("closing");
-    case StopReason::kSoftTimeLimit: return from_text("soft_time_limit");
-    case StopReason::kStopped: return from_text("stopped");
-    case StopReason::kLost: return from_text("lost");
-    case StopReason::kTimeLimit: return from_text("time_limit");
-    case StopReason::kNone: break;
-  }
-  return py::none();
-}
 
 py::object params_of(Run& run) {
   if (!run.params) {
@@ -155,6 +145,18 @@ std::string repr(const Run& run) {
 
 }  // namespace
 
+py::object from_reason(StopReason reason) {
+  switch (reason) {
+    case StopReason::kClosing: return from_text("closing");
+    case StopReason::kSoftTimeLimit: return from_text("soft_time_limit");
+    case StopReason::kStopped: return from_text("stopped");
+    case StopReason::kLost: return from_text("lost");
+    case StopReason::kTimeLimit: return from_text("time_limit");
+    case StopReason::kNone: break;
+  }
+  return py::none();
+}
+
 RunningJobObject::RunningJobObject(RunningJob& job)
     : object_(py::cast(std::make_unique<Run>(job))) {}
 
@@ -188,6 +190,9 @@ void bind_running_job(py::module_& module) {
       .def_property_readonly("params", params_of)
       .def_property_readonly("payload", payload_of)
       .def_property_readonly("attempt", [](const Run& run) { return run.attempt; })
+      .def_property_readonly(
+          "is_last_attempt",
+          [](const Run& run) { return run.is_last_attempt ? py::object(py::bool_(*run.is_last_attempt)) : py::none(); })
       .def_property_readonly("deliveries", [](const Run& run) { return run.deliveries; })
       .def_property_readonly(
           "stopping", [](const Run& run) { return !run.live || run.live->stopping(); })

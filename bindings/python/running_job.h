@@ -26,5 +26,6 @@ class RunningJobObject final {
 };
 
 py::object to_running_job(const DeferredJob& job, const StartCheck& check);
+py::object from_reason(StopReason reason);  // as in `stop_reason`
 
 }  // namespace headrace::python

@@ -17,8 +17,8 @@ namespace {
 thread_local std::optional<runtime::Supervisor> next_supervisor;
 
 py::object open_supervised(const py::dict& keywords, int socket, const std::string& key,
-                           const py::object& drain, const py::list& cancellable) {
-  runtime::Supervisor supervisor{{to_millis(drain, "drain")}, socket, key};
+                           const py::object& drain, const py::list& cancellable, int stack_signal) {
+  runtime::Supervisor supervisor{{to_millis(drain, "drain")}, socket, key, stack_signal};
   for (const auto& topic : cancellable) {
     supervisor.rules.cancellable.emplace(to_text(topic, "topic"));
   }

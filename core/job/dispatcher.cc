@@ -21,7 +21,21 @@ constexpr std::uint64_t kCreditAhead = 32;
 
 }  // namespace
 
+std::uint64_t ConsumerWindows::held() const {
+  std::uint64_t jobs = 0;
+  for (const Window* window : windows) jobs += window->held();
+  return jobs;
+}
+
 std::uint64_t Window::room() const {
+  const auto& kept = consumer->kept;
+  if (!kept) return room_in_queue();
+  const auto places = slots + kept->filled;
+  const auto taken = consumer->held() + kept->detached;
+  return taken < places ? std::min(places - taken, room_in_queue()) : 0;
+}
+
+std::uint64_t Window::room_in_queue() const {
   auto most = health.on_trial() ? slots : kNoLimit;
   // Under a rate, only quick jobs are prefetched: enough of them to bridge a sync and a round trip.
   if (const auto interval = queue->spec.interval; interval != Nanos{}) {
@@ -45,6 +59,10 @@ void Dispatcher::open(Window window, const TopicSet& topics) {
   opened.feed = &queues_.open_feed(*opened.queue, topics);
   opened.share = &share(key.node, *opened.queue);
   opened.share->windows.push_back(&opened);
+  const ConsumerKey consumer{key.node, key.consumer};
+  opened.consumer = &consumers_[consumer];
+  opened.consumer->windows.push_back(&opened);
+  if (const auto at = kept_.find(consumer); at != kept_.end()) opened.consumer->kept = at->second;
   opened.order.served = ++servings_;
   takers_[opened.feed->number].windows.emplace(key, &opened);
   changed(opened);
@@ -66,7 +84,23 @@ void Dispatcher::retire(Window& window) {
 void Dispatcher::erase(Window& window) {
   retire(window);
   std::erase(window.share->windows, &window);
+  std::erase(window.consumer->windows, &window);
+  if (window.consumer->windows.empty()) consumers_.erase({window.key.node, window.key.consumer});
   windows_.erase(WindowKey{window.key});
+}
+
+void Dispatcher::keep_slots(KeptSlotsByConsumer kept) {
+  for (const auto& [key, slots] : kept_) {
+    if (!kept.contains(key)) set_kept(key, std::nullopt);
+  }
+  kept_ = std::move(kept);
+  for (const auto& [key, slots] : kept_) set_kept(key, slots);
+}
+
+void Dispatcher::set_kept(const ConsumerKey& key, std::optional<KeptSlots> kept) {
+  const auto at = consumers_.find(key);
+  if (at == consumers_.end() || std::exchange(at->second.kept, kept) == kept) return;
+  for (Window* window : at->second.windows) changed(*window);
 }
 
 void Dispatcher::limit(Turn& turn, const NodeId& node, const Queue& queue, std::uint64_t most) {
@@ -110,9 +144,9 @@ Dispatcher::Are Dispatcher::takers(const Bundle& bundle, Are enough) const {
     if (feed->closed) continue;
     for (const auto& [key, window] : takers_.at(feed->number).windows) {
       if (!window->open()) continue;
-      best = std::max(best, window->share->most == 0 ? Are::kBarred
-                            : window->room() == 0    ? Are::kAtLimit
-                                                     : Are::kThere);
+      best = std::max(best, window->share->most == 0       ? Are::kBarred
+                            : window->room_in_queue() == 0 ? Are::kAtLimit
+                                                           : Are::kThere);
       if (best >= enough) return enough;
     }
   }
@@ -167,7 +201,11 @@ void Dispatcher::list(Window& window) {
 }
 
 void Dispatcher::changed(Window& window) {
-  if (!std::exchange(window.changed, true)) changed_.push_back(window.key);
+  const auto mark = [this](Window& one) {
+    if (!std::exchange(one.changed, true)) changed_.push_back(one.key);
+  };
+  if (!window.consumer->kept) return mark(window);
+  for (Window* each : window.consumer->windows) mark(*each);  // They share their room.
 }
 
 std::uint64_t Dispatcher::offered(const Window& window) const {
@@ -240,6 +278,9 @@ void Dispatcher::served(Window& window) {
   window.order.served = ++servings_;
   list(window);
   changed(window);
+  if (window.consumer->kept) {
+    for (Window* other : window.consumer->windows) list(*other);
+  }
   if (window.share->held < window.share->most) return;
   for (Window* other : window.share->windows) unlist(*other);
 }

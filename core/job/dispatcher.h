@@ -9,11 +9,13 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <optional>
 #include <set>
 #include <unordered_map>
 #include <vector>
 
 #include "core/flow/window_sender.h"
+#include "core/job/kept_slots.h"
 #include "core/job/queues.h"
 #include "core/job/reachability.h"
 #include "core/job/slowdown.h"
@@ -37,6 +39,14 @@ struct Share {
   std::vector<Window*> windows;
 };
 
+// The windows of one consumer, which share its slots.
+struct ConsumerWindows {
+  std::vector<Window*> windows;
+  std::optional<KeptSlots> kept;
+
+  std::uint64_t held() const;
+};
+
 struct Window {
   WindowKey key;
   wire::WindowId id;
@@ -45,8 +55,10 @@ struct Window {
   Queue* queue = nullptr;
   unsigned slots = 1;
   bool takes_orders = false;  // not so one of release 0.1
-  bool takes_level = false;   // Its items state the owner's protocol level.
+  bool takes_level =
+      false;  // Its items state the owner's protocol level, and it takes Order::stalled.
   Share* share = nullptr;
+  ConsumerWindows* consumer = nullptr;
   Feed* feed = nullptr;  // null: gone from the advert; it ends what it has, and gets nothing more
   MonoTime heard{};
   MonoTime refused = MonoTime::min();  // a connection to its node was
@@ -102,7 +114,8 @@ struct Window {
   // Whether its recent jobs were so short that a round trip for each would slow them down.
   bool is_quick() const { return runs.count >= 16 && mean_run < Millis{1}; }
   std::uint64_t held() const { return sender.flights() + leaving; }
-  std::uint64_t room() const;  // by the options of its queue
+  std::uint64_t room_in_queue() const;  // by the options of its queue
+  std::uint64_t room() const;           // also by the slots that waiting handlers keep
   std::uint64_t credit() const;
   bool needs_period() const {
     return sender.period_needed() || !recorded.empty() || repeats > 0 ||
@@ -135,6 +148,7 @@ class Dispatcher final {
   void hold(Share& share);  // one more job, which did not come through serve()
   void release(Share& share);
   void forget_shares();
+  void keep_slots(KeptSlotsByConsumer kept);
 
   // Calls give(feed, lane, window) for the best lane that somebody has credit for, again and again. That says
   // which window got the job; if none, the feed is left alone until resume().
@@ -177,6 +191,7 @@ class Dispatcher final {
   };
 
   Window* best(const Lane& lane);
+  void set_kept(const ConsumerKey& key, std::optional<KeptSlots> kept);
   void list(Window& window);
   void unlist(Window& window);
   void ask_idle(Takers& takers);
@@ -195,7 +210,9 @@ class Dispatcher final {
   std::uint64_t servings_ = 0;
   MonoTime next_period_ = kNever;
   std::map<std::pair<NodeId, QueueNumber>, Share> shares_;
-  bool surplus_ = false;  // somebody may hold more than it has slots
+  std::map<ConsumerKey, ConsumerWindows> consumers_;
+  KeptSlotsByConsumer kept_;  // Also of consumers that have no window yet.
+  bool surplus_ = false;      // somebody may hold more than it has slots
   bool balance_due_ = false;
   MonoTime balance_at_{};  // not before
 };

@@ -27,6 +27,7 @@ void JobIntake::begin(Turn& turn, RunId run, Running& running, bool has_slot) {
     start_clocks(turn, run, turn.mono);
   }
   job.begin_by = running.begin_by;
+  if (job.terms->alone) notify(Notice::kAlone, job);
   turn.act(StartJob{running.consumer, run, running.job});
 }
 
@@ -55,7 +56,7 @@ void JobIntake::check_deadlines(Turn& turn) {
     next_begin_by_ = std::min(next_begin_by_, running.begin_by);
     if (running.begin_by > turn.mono) continue;
     past_deadline_.emplace(run, std::exchange(running.begin_by, kNever));
-    consumers_.at(running.consumer).has_overdue_starts = true;
+    consumers_.at(running.consumer).must_withdraw = true;
   }
 }
 

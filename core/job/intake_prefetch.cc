@@ -1,6 +1,8 @@
 // Jobs that were fetched ahead and go back before they begin, because the consumer has become slower
-// or a more urgent job waits. Prefetch decides; this file carries its decisions out.
+// or a more urgent job waits. Prefetch decides; this file carries its decisions out. Such jobs also go
+// back when a handler waits for another job, so that they do not start in the lent slot.
 #include <algorithm>
+#include <utility>
 
 #include "core/job/job_intake.h"
 
@@ -30,6 +32,37 @@ void JobIntake::trim_prefetch(Turn& turn, Consumer& consumer) {
   const auto staying = waiting - std::min<std::uint64_t>(waiting, held - high);
   std::size_t index = 0;
   return_waiting(turn, consumer, [&](const HeldJob&) { return index++ >= staying; });
+}
+
+// The owner has just been sent the reports of these waits. From then on it sends the consumer no job
+// in advance, so only the first waiting run of each owner has anything to return.
+void JobIntake::begin_first_waits(Turn& turn) {
+  for (const auto run : std::exchange(first_waits_, {})) {
+    const auto watched = watched_.find(run);
+    if (watched == watched_.end() || watched->second.awaited.is_zero()) continue;
+    Running& waiter = running_.at(run);
+    const auto has_told_owner = [&](const auto& entry) {
+      const Running& other = entry.second;
+      return other.has_waited && !other.refused && other.consumer == waiter.consumer &&
+             other.job->token.life == waiter.job->token.life;
+    };
+    if (std::ranges::none_of(running_, has_told_owner))
+      return_prefetched(turn, waiter, watched->second.awaited);
+    waiter.has_waited = true;
+    keep_alone(turn, waiter);
+  }
+}
+
+void JobIntake::return_prefetched(Turn& turn, const Running& waiter, const JobId& awaited) {
+  const Meant meant = [&](const HeldJob& job) {
+    return job.from.node == waiter.job->from.node && job.id != awaited;
+  };
+  for (auto& [run, running] : running_)
+    running.recalled |=
+        running.consumer == waiter.consumer && !running.asked && meant(*running.job);
+  Consumer& consumer = consumers_.at(waiter.consumer);
+  consumer.withdraws = true;
+  return_waiting(turn, consumer, meant);
 }
 
 }  // namespace headrace::job

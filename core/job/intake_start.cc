@@ -22,7 +22,7 @@ bool JobIntake::Consumer::stuck(MonoTime now) const {
 
 // Not for ever: a command, or a thread of the handler's, can wait for another job without the node's knowing.
 bool JobIntake::Running::bars_lone_runs(MonoTime now) const {
-  return !waits && !overdue && now - since < kAloneFor;
+  return (!waits || now < alone_until) && !overdue && now - since < kAloneFor;
 }
 
 // A job on probation runs alone, and stays so until its owner knows how it ended: else it would pay for the crash of
@@ -129,6 +129,7 @@ void JobIntake::not_started(Turn& turn, const std::vector<RunId>& runs) {
     --consumer.running;
     const HeldJob& job = *running.job;
     leave_place(job);
+    if (job.terms->alone) notify(Notice::kAloneEnded, job);
     // A job that waits behind a slow job in its place may find a free place at its owner.
     const bool may_wait = !consumer.stopped && !running.stopping && !running.recalled &&
                           !running.asked && !job.shared_place();

@@ -35,7 +35,11 @@ void JobIntake::keep_reporting(RunId run) {
 void JobIntake::set_awaited(RunId run, const JobId& awaited) {
   if (!running_.contains(run)) return;
   keep_reporting(run);
-  if (const auto at = watched_.find(run); at != watched_.end()) at->second.awaited = awaited;
+  const auto at = watched_.find(run);
+  if (at == watched_.end()) return;
+  at->second.awaited = awaited;
+  at->second.stalled_since = kNever;
+  if (!awaited.is_zero() && !running_.at(run).has_waited) first_waits_.push_back(run);
 }
 
 void JobIntake::note(Turn& turn, RunId run, Notes newer, std::uint64_t serial) {
@@ -104,6 +108,8 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
   Watch& watched = at->second;
   running.answered = std::clamp(MonoTime{Nanos{order.sent - 1}}, running.answered, turn.mono);
   if (order.serial > watched.noted) turn.act(JobNoted{run, watched.noted = order.serial});
+  watched.stalled_since = order.stalled ? std::min(watched.stalled_since, turn.mono) : kNever;
+  if (order.stalled) check_stall(turn, *running.job);
   if (!watched.asking || running.answered + running.job->trusted_for() <= turn.mono) return;
   if (watched.begin_at != kNever) return;
   if (order.wait == 0) return begin_asked(turn, run);

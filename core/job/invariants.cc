@@ -154,6 +154,10 @@ void Dispatcher::invariants() const {
     window.sender.invariants();
     HEADRACE_INVARIANT(std::ranges::count(window.share->windows, &window) == 1,
                        "A window is listed once in its node's share of the queue.");
+    HEADRACE_INVARIANT(
+        std::ranges::count(window.consumer->windows, &window) == 1 &&
+            window.consumer->kept.has_value() == kept_.contains({key.node, key.consumer}),
+        "A window is listed once at its consumer, which knows its kept slots.");
     HEADRACE_INVARIANT(!window.changed || std::ranges::count(changed_, key) > 0,
                        "A changed window is listed for the end of the turn.");
     HEADRACE_INVARIANT(window.feed != nullptr || !window.free, "A retired window gets no jobs.");
@@ -204,6 +208,7 @@ void Waits::invariants() const {
     HEADRACE_INVARIANT(wait.runner == 0 ? !wait.lends_in_queue && !wait.lends_at_node
                                         : by_runner_.contains({wait.runner, run}),
                        "A waiting run lends its place only to a runner, and is indexed by it.");
+    HEADRACE_INVARIANT(waiters_.contains(run), "A waiting run is among the runs that have waited.");
     with_runner += wait.runner != 0 ? 1 : 0;
   }
   for (const auto& [run, job] : borrowers_) {
@@ -331,6 +336,8 @@ void JobOwner::place_invariants() const {
     borrowers -= wait.lends_in_queue ? 1 : 0;
     if (wait.lends_at_node) lent.push_back(active_.at(wait.runner).share);
   }
+  for (const auto run : waits_.waiters())
+    HEADRACE_INVARIANT(active_.contains(run), "Only an active job keeps a slot.");
   HEADRACE_INVARIANT(borrowers == 0, "The queues count one borrower for each lent place.");
   for (const auto& [whose, share] : dispatcher_.shares()) {
     std::uint64_t held = 0;

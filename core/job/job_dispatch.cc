@@ -282,6 +282,7 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   item.added = job.added;
   item.priority = active.urgency;
   if (window.takes_level) item.level = kProtocolLevel;
+  item.last_attempt = item.attempt >= max_attempts_of(job, window.queue->spec, queues().tasks());
   if (job.payload.size() > limits::kChunkBytes) {
     item.payload.blob = turn.next_blob();
     wire::cut_blob(item.payload.blob, job.payload, limits::kChunkBytes,

@@ -77,6 +77,13 @@ std::string JobOwner::why_waits(const Lane& lane) {
            std::to_string(window->health.failures_in_a_row()) +
            " jobs in a row, and no other consumer of " + lane.topic + " has room";
   }
+  const auto keeps_slots = [](const Window* window) {
+    return window->open() && window->consumer->kept && window->consumer->kept->waiting > 0;
+  };
+  if (std::ranges::any_of(dispatcher_.windows_for(lane.bundle), keeps_slots)) {
+    return "the consumers of " + lane.topic +
+           " are busy, and handlers that wait for other jobs keep their slots for those jobs";
+  }
   return "the consumers of " + lane.topic + " are busy";
 }
 

@@ -158,6 +158,7 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   job->added = item.added;
   job->arrived = turn.mono;
   job->priority = item.priority;
+  if (supports(item.level, Feature::kLastAttempts)) job->last_attempt = item.last_attempt;
   job->takes_large_outputs = supports(item.level, Feature::kLargeOutputs);
   consumer.weighted |= terms->weight > 1;
   if (consumer.weighted) consumer.window.set_weight(sender, std::max<std::uint64_t>(terms->weight, 1));
@@ -256,6 +257,7 @@ void JobIntake::set_waiting(RunId run, bool waiting) {
   Consumer& consumer = consumers_.at(at->second.consumer);
   --(waiting ? consumer.running : consumer.lent);
   ++(waiting ? consumer.lent : consumer.running);
+  consumer.must_withdraw |= waiting;  // A lent slot begins no run that it was handed in advance.
 }
 
 void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
@@ -265,6 +267,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   Running running = std::move(at->second);
   running_.erase(at);
   leave_place(*running.job);
+  if (running.job->terms->alone) notify(Notice::kAloneEnded, *running.job);
   const auto consumer = consumers_.find(running.consumer);
   HEADRACE_CHECK(consumer != consumers_.end());
   --consumer->second.running;
@@ -275,6 +278,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
     // Else it would begin again for ever.
     const auto limit = format_duration(running.job->terms->soft_time_limit);
     end = {JobEnd::Kind::kFail, {}, "it was interrupted at its soft time limit of " + limit, {}};
+    end.unintended = true;
   }
   if (running.late) end = too_late(*running.job);
   WindowReceiver& window = consumer->second.window;
@@ -303,7 +307,9 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
     end = JobEnd{JobEnd::Kind::kCancel, {}, "its result has " + std::to_string(end.result.size()) +
                  " bytes; the limit is " + std::to_string(most) +
                  (most < limits::kResultBytes ? " because its owner runs an older Headrace" : ""), {}};
+    end.unintended = true;
   }
+  if (end.unintended || end.try_elsewhere) notify(Notice::kFailed, *running.job);
   end.result += end.outputs;
   wire::JobDone done{running.job->token, running.job->number, static_cast<std::uint8_t>(end.kind), end.result,
                      end.error, end.retry_after, end.traceback};
@@ -416,11 +422,12 @@ void JobIntake::end_turn(Turn& turn) {
   check_deadlines(turn);
   check_watched(turn);
   supervise(turn);
+  if (!first_waits_.empty()) begin_first_waits(turn);
   for (auto& [number, consumer] : consumers_) {
     collect(turn, number, consumer);
     const bool ahead = consumer.running > consumer.config.parallel || !places_.empty();
-    const bool overdue = std::exchange(consumer.has_overdue_starts, false);
-    const bool withdraws = (std::exchange(consumer.withdraws, false) && ahead) || overdue;
+    const bool must = std::exchange(consumer.must_withdraw, false);
+    const bool withdraws = (std::exchange(consumer.withdraws, false) && ahead) || must;
     if (withdraws && !consumer.stopped) turn.act(WithdrawJobs{number});
   }
   start_waiting(turn);

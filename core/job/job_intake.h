@@ -60,6 +60,7 @@ struct HeldJob {
   Rare<Terms> terms{};
   std::optional<std::uint8_t> priority{};  // none: its owner is of release 0.2 or older
   bool takes_large_outputs = false;        // its owner does
+  std::optional<bool> last_attempt{};      // none: its owner is of release 0.3 or older
   bool displaces_others = false;           // see Prefetch
   MonoTime begin_by = kNever;              // No slot begins the job later. See intake_clocks.cc.
 
@@ -192,7 +193,7 @@ class JobIntake final {
     RunId last_run = 0;
     bool weighted = false;   // some of its senders are
     bool withdraws = false;  // what was handed ahead, at the end of this turn
-    bool has_overdue_starts = false;  // Likewise, even if slots are free.
+    bool must_withdraw = false;  // Likewise, even if slots are free.
     Prefetch prefetch{};
     bool reviews_next = false;  // the waiting jobs, once those that were handed ahead are back
 
@@ -215,6 +216,9 @@ class JobIntake final {
     MonoTime answered{};         // When the latest report that has an answer was sent.
     MonoTime begin_by = kNever;  // The job's, until that time has passed.
     MonoTime refused_at{};
+    bool has_waited = false;        // for another job
+    bool is_reported_late = false;  // to the parent of a supervised process
+    MonoTime alone_until{};         // Until then it bars other runs although it waits.
 
     bool bars_lone_runs(MonoTime now) const;
   };
@@ -222,6 +226,7 @@ class JobIntake final {
     bool asking = false;  // has not begun
     bool reports = false;  // regularly, although its terms do not ask for that
     JobId awaited{};
+    MonoTime stalled_since = kNever;  // See Order::stalled.
     MonoTime reported = MonoTime::min(), report_at = MonoTime::min();
     MonoTime stop_at = kNever, fail_at = kNever;
     MonoTime begin_at = kNever;  // it has its answer, and waits for its queue's rate
@@ -293,6 +298,8 @@ class JobIntake final {
 
   // intake_prefetch.cc
   void trim_prefetch(Turn& turn, Consumer& consumer);
+  void begin_first_waits(Turn& turn);
+  void return_prefetched(Turn& turn, const Running& waiter, const JobId& awaited);
 
   // intake_homes.cc
   std::uint64_t later_home(const HeldJob& job) const;  // its version; 0: none
@@ -314,6 +321,9 @@ class JobIntake final {
   bool loses_place(const Now& now, RunId run) const;
   void supervise(const Now& now);
   bool is_drained(const Now& now) const;
+  void notify(Notice notice, const HeldJob& job) const;
+  void keep_alone(const Now& now, Running& waiter);
+  void check_stall(const Now& now, const HeldJob& job) const;
 
   // invariants.cc
   void consumer_invariants(const Consumer& consumer) const;
@@ -338,6 +348,7 @@ class JobIntake final {
   MonoTime next_begin_by_ = kNever;
   std::map<RunId, MonoTime> past_deadline_;  // The runs whose `begin_by` passed in the last turn.
   std::map<wire::Token, unsigned> places_;   // The number of runs in each shared place.
+  std::vector<RunId> first_waits_;           // The runs that have begun their first wait in this turn.
   std::vector<Lone> lone_;  // several only where one waits for the next
 };
 

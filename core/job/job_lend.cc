@@ -1,4 +1,5 @@
-// A run that waits for another job lends its place under its queue's limits to that job.
+// A run that waits for another job lends its slot to awaited jobs (kept_slots.h), and its place
+// under its queue's limits to the job that it waits for.
 //
 // The awaited job starts out of turn, although the queue is at its `concurrency`, `per_key`,
 // `parallel` or `hwm`, or is halted because its jobs are about to leave. If the awaited job is in
@@ -26,9 +27,23 @@ bool in_one_group(const Lane& one, const Lane& other) {
   return one.in && other.in && one.in->group == other.in->group;
 }
 
-// Lower is better.
+// The jobs that occupy or wait for a slot of the window's consumer, as far as this owner knows.
+std::uint64_t working_at(const Window& window) {
+  const auto& kept = window.consumer->kept;
+  if (!kept) return window.held();
+  const auto held = window.consumer->held() + kept->detached;
+  return held - std::min(held, kept->waiting);
+}
+
+bool has_lent_slot_free(const Window& window) {
+  const auto& kept = window.consumer->kept;
+  return kept && kept->waiting > 0 && working_at(window) < window.slots;
+}
+
+// Lower is better. Below 1, a slot is free.
 double load_of(const Window& window) {
-  const double load = static_cast<double>(window.held()) / window.slots;
+  const double load = static_cast<double>(working_at(window)) / window.slots;
+  if (has_lent_slot_free(window)) return load;
   return window.crowded_until == MonoTime{} ? load : load + limits::kHighWaterMark;
 }
 
@@ -48,9 +63,6 @@ void JobOwner::follow_wait(std::uint64_t run, const JobId& awaited) {
 void JobOwner::look_for_awaited(Turn& turn, std::uint64_t run) {
   auto& wait = *waits_.find(run);
   if (wait.looking || wait.runner != 0 || waits_.borrowers().contains(run)) return;
-  const Active& active = active_.at(run);
-  if (!can_block(queues_.lane(active.job->lane), *active.share) && waits_.waiting_for(run).empty())
-    return;
   const JobId id = wait.awaited;
   const Seized use = while_waiting(run, &JobOwner::found_awaited);
   if (const auto job = find_unstored(id)) return use(turn, job);
@@ -74,7 +86,7 @@ JobOwner::Seized JobOwner::while_waiting(std::uint64_t run, Found use) {
 
 void JobOwner::found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job) {
   auto& wait = *waits_.find(run);
-  wait.absent = job == nullptr;
+  waits_.set_absent(run, job == nullptr);
   wait.awaited_queue = nullptr;
   if (job == nullptr || is_terminal(job->state)) return;
   const Lane& lane = queues_.lane(job->lane);
@@ -119,10 +131,42 @@ void JobOwner::lend_places(Turn& turn) {
     look_for_awaited(turn, run);
     lending_due_ = true;
   }
+  keep_slots();
   if (!std::exchange(lending_due_, false)) return;
   for (const auto& [run, job] : std::map(waits_.borrowers())) {
     if (waits_.borrowers().contains(run)) lend(turn, run, job);
   }
+  keep_slots();
+}
+
+// If a chain of waits leaves this owner's sight, any job may be needed, so its slots take any job.
+void JobOwner::keep_slots() {
+  if (!waits_.take_changed()) return;
+  const auto consumer_of = [&](std::uint64_t run) {
+    const Dispatch& dispatch = *active_.at(run).job->dispatch;
+    return ConsumerKey{dispatch.consumer, dispatch.consumer_number};
+  };
+  const auto hides_waits = [&](std::uint64_t run) {
+    const auto node = nodes_.find(consumer_of(run).first);
+    return node != nodes_.end() && is_known_to_lack(node->second.facts.level, Feature::kJobWaits);
+  };
+  std::set<std::uint64_t> out_of_sight, local_runners;
+  for (const auto& [run, wait] : waits_.all()) {
+    if (!wait.absent && (wait.runner == 0 || !hides_waits(wait.runner))) continue;
+    for (const auto above : waits_.chain_above(run)) out_of_sight.insert(above);
+  }
+  KeptSlotsByConsumer kept;
+  for (const auto run : waits_.waiters()) {
+    KeptSlots& slots = kept[consumer_of(run)];
+    if (active_.at(run).window == nullptr) ++slots.detached;
+    const auto* wait = waits_.find(run);
+    if (wait == nullptr) continue;
+    ++slots.waiting;
+    const bool runs_here = wait->runner != 0 && consumer_of(wait->runner) == consumer_of(run);
+    if (out_of_sight.contains(run) || (runs_here && local_runners.insert(wait->runner).second))
+      ++slots.filled;
+  }
+  dispatcher_.keep_slots(std::move(kept));
 }
 
 // The borrower is kept only while it waits for a consumer's credit. In any other case the run's
@@ -142,7 +186,9 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
       lenders.emplace_back(active.share, active.window);
     lends_in_group |= in_one_group(lane, its);
   }
-  if (lenders.empty() || aside_.contains(job->number) || leaving_bytes_ >= limits::kLeavingBytes ||
+  // Without a lender, the job starts out of turn only within the limits of its queue.
+  if (lenders.empty() && queues_.room(*lane.queue) == 0) return;
+  if (aside_.contains(job->number) || leaving_bytes_ >= limits::kLeavingBytes ||
       !queues_.may_borrow(lane, job->number, lends_in_group)) {
     return;
   }
@@ -156,17 +202,19 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   const Place place = lane.head.job == job->number ? lane.head : Place{job->number, job->number};
   if (!undelay(*job)) queues_.remove(lane, job->number);
   queues_.borrow(lane);
+  if (lenders.empty()) queues_.repay(lane);
   dispatcher_.resume();  // a feed may have been waiting for this job to be read
   give(turn, job, place, lane, *window, kAwaitedUrgency, 0);
   waits_.set_runner(run, job->number);
   auto& wait = *waits_.find(run);
-  wait.lends_in_queue = true;
-  wait.lends_at_node = std::ranges::count(lenders, window->share, &Lender::first) > 0;
+  wait.lends_in_queue = !lenders.empty();
+  wait.lends_at_node = std::ranges::count(lenders, window->share, &Lenders::value_type::first) > 0;
   if (wait.lends_at_node) --window->share->held;
   for (Window* each : window->share->windows) dispatcher_.changed(*each);
 }
 
-// Null if none has credit. Then those that could take the job are asked for credit.
+// Null if none has credit, or if the job would wait for a slot although a lent slot is free. Then
+// those that could take the job are asked for credit.
 Window* JobOwner::window_for(const Lane& lane, const Lenders& lenders, const Tried& tried) {
   const bool reroutes = !tried.empty() && !untried(lane, tried).empty();
   Window* best = nullptr;
@@ -176,9 +224,9 @@ Window* JobOwner::window_for(const Lane& lane, const Lenders& lenders, const Tri
         !window.feed->topics.matches(lane.topic) || (reroutes && has_tried(tried, window))) {
       continue;
     }
-    const bool at_node = std::ranges::count(lenders, window.share, &Lender::first) > 0;
-    const bool has_place = window.room() > 0 ||
-                           std::ranges::count(lenders, &window, &Lender::second) > 0 ||
+    const bool at_node = std::ranges::count(lenders, window.share, &Lenders::value_type::first) > 0;
+    const bool has_place = window.room_in_queue() > 0 ||
+                           std::ranges::count(lenders, &window, &Lenders::value_type::second) > 0 ||
                            (at_node && window.held() < lane.queue->spec.hwm);
     if (!has_place) continue;
     if (window.sender.credit() <= window.leaving || window.bytes >= limits::kWindowBytes) {
@@ -187,7 +235,9 @@ Window* JobOwner::window_for(const Lane& lane, const Lenders& lenders, const Tri
       best = &window;
     }
   }
-  if (best != nullptr) return best;
+  const auto is_better = [](const Window* other) { return has_lent_slot_free(*other); };
+  if (best != nullptr && (load_of(*best) < 1 || std::ranges::none_of(without_credit, is_better)))
+    return best;
   for (Window* window : without_credit) {
     window->borrows = true;
     dispatcher_.changed(*window);
@@ -222,6 +272,7 @@ void JobOwner::leave_waits(std::uint64_t run) {
     waits_.set_due(waiter);
   }
   if (waits_.find(run) != nullptr) end_wait(run);
+  waits_.forget(run);
 }
 
 }  // namespace headrace::job

@@ -482,14 +482,14 @@ class JobOwner final {
 
   // job_lend.cc. A `run` is the number of an active job.
   using Found = void (JobOwner::*)(Turn& turn, std::uint64_t run, const JobPtr& job);
-  using Lender = std::pair<const Share*, const Window*>;  // where a waiting run has its place
-  using Lenders = std::vector<Lender>;
+  using Lenders = std::vector<std::pair<const Share*, const Window*>>;  // where waiting runs have their places
   void follow_wait(std::uint64_t run, const JobId& awaited);
   void look_for_awaited(Turn& turn, std::uint64_t run);
   Seized while_waiting(std::uint64_t run, Found use);
   void found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job);
   void found_borrower(Turn& turn, std::uint64_t run, const JobPtr& job);
   void lend_places(Turn& turn);
+  void keep_slots();
   void lend(Turn& turn, std::uint64_t run, const JobPtr& job);
   Window* window_for(const Lane& lane, const Lenders& lenders, const Tried& tried);
   void end_loans(std::uint64_t run);

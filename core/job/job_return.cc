@@ -14,11 +14,23 @@ namespace headrace::job {
 namespace {
 
 constexpr Millis kAskSilent{1000};
+constexpr std::uint32_t kFreeKills = 3;  // Further kills of its process count as lost workers.
 constexpr std::chrono::seconds kDoubt{60};  // for which a lone run may be out of touch
 
 // Whether the job's dispatch had lapsed and was resumed. It was then counted as a delivery, and its entry has left
 // the log. If the worker does not have a run after all, the entry must return.
 bool was_resumed(const Job& job) { return job.course->lapsed.token == job.dispatch->token; }
+
+std::string why_lost_too_often(const Job& job, const Waits::Wait* wait) {
+  if (!job.course->alone) {
+    return "it was delivered " + std::to_string(job.deliveries) +
+           " times, and its workers were lost before they reported an outcome";
+  }
+  const auto ended = "process ended " + std::to_string(job.course->crashes) + " times";
+  if (wait == nullptr) return "it crashes its worker: the " + ended + " while it ran this job and no other";
+  return "its worker's " + ended + ", the last time while it waited for job " + wait->awaited.hex() +
+         "; the awaited job may be the cause";
+}
 
 }  // namespace
 
@@ -61,9 +73,13 @@ void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
   if (active.exceeded_limit != Millis{}) return fail_killed(turn, job, active.exceeded_limit);
   const Dispatch dispatch = *job->dispatch;
   const bool reports = active.window == nullptr || active.window->takes_orders;  // release 0.1 does not
+  // A run that has waited for other jobs may have added the job that causes the kill.
+  const bool is_spared = active.will_be_killed && !waits_.waiters().contains(number) &&
+                         job->course->hand_backs < kFreeKills;
+  if (is_spared) ++job->course.edit().hand_backs;
   // A dispatch that has lapsed before was counted then.
-  const bool is_free = active.will_be_killed || was_resumed(*job);
-  log_lost(turn, active, proof, !is_free && job->course->alone);
+  const bool is_free = is_spared || was_resumed(*job);
+  log_lost(turn, active, proof, !is_free && job->course->alone && waits_.find(number) == nullptr);
   is_free ? take_back(turn, number) : charge(turn, job);
   if (may_still_run && !limited && reports && waits(*job)) remember_lapsed(turn, job, dispatch);
 }
@@ -95,11 +111,8 @@ void JobOwner::charge(Turn& turn, const JobPtr& job) {
   ++counts_.taken_back;
   job->consumer = job->dispatch->consumer;
   job->started = job->dispatch->started;
-  cancel(turn, end_dispatch(job->number, Next::kElsewhere), JobState::kGivenUp,
-         course.alone ? "it crashes its worker: the process ended " + std::to_string(course.crashes) +
-                            " times while it ran this job and no other"
-                      : "it was delivered " + std::to_string(job->deliveries) +
-                            " times, and its workers were lost before they reported an outcome");
+  auto why = why_lost_too_often(*job, waits_.find(job->number));
+  cancel(turn, end_dispatch(job->number, Next::kElsewhere), JobState::kGivenUp, std::move(why));
 }
 
 void JobOwner::detach(const Now& now, Active& active, MonoTime until) {

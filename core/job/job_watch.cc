@@ -55,6 +55,8 @@ void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
     after = turn.after(job.level);
   }
   follow_wait(job.number, report.awaited);
+  order.stalled =
+      active->window != nullptr && active->window->takes_level && waits_.is_stalled(job.number);
   order.serial = report.notes ? report.serial : 0;
   turn.send(from, wire::Lane::kControl, to_message(order), after);
 }

@@ -95,6 +95,7 @@ struct Order {
   JobId behind{};  // the awaited job, if it cannot begin before this run has ended
   // Microseconds until the queue's rate lets the run begin. Beyond kLongestStartWait the job goes back.
   std::uint64_t wait = 0;
+  bool stalled = false;  // The run waits for a job that does not run (Waits::is_stalled).
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -105,7 +106,8 @@ struct Order {
         .number(serial)
         .flag(doubts)
         .later(behind, JobId{})
-        .later(wait, std::uint64_t{0});
+        .later(wait, std::uint64_t{0})
+        .later(stalled, false);
   }
 };
 

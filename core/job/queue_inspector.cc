@@ -99,7 +99,7 @@ QueueWait QueueInspector::wait_for_consumers(const Queue& queue) {
       if (window->feed != feed || !window->open() || window->share->most == 0) continue;
       if (window->reach.status() == Reachability::Status::kUnreachable)
         unreached = owner_.why_unreached(*window);
-      if (!window->in_service() || window->room() + window->held() == 0) continue;
+      if (!window->in_service() || window->room_in_queue() + window->held() == 0) continue;
       has_credit |= window->credit() > 0;
       if (wait.consumers.size() < kInspectedConsumers) wait.consumers.push_back(window->key);
     }

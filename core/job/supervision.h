@@ -4,25 +4,36 @@
 // See intake_supervision.cc.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <set>
 #include <string>
 
-#include "headrace/ids.h"
 #include "headrace/time.h"
 
 namespace headrace::job {
+
+struct HeldJob;
+
+// What the process's parent is told about a run.
+enum class Notice : std::uint8_t {
+  kLate,        // The process will be killed, because the run has exceeded its time limit.
+  kFailed,      // The run has failed, and its handler cannot know whether that ends the job.
+  kAlone,       // A run on probation begins, so a crash of the process counts against its job.
+  kAloneEnded,  // That run has ended.
+  kAloneWaits,  // That run waits for another job, which should run in another process.
+  kStalled,     // The process takes no jobs, and all its runs wait for jobs that do not run.
+};
 
 struct Supervision {
   Millis drain{};  // How long the other jobs may continue.
   // The handlers of these topics are coroutines, which are cancelled at the time limit.
   std::set<std::string, std::less<>> cancellable{};
+  std::function<void(Notice, const HeldJob&)> notify{};  // Must not block.
 };
 
-// The run because of which a supervised process must be killed.
+// A supervised process must be killed.
 struct Overrun {
-  JobId job;
-  std::string topic;
   MonoTime since{};
   bool kill_now = false;
 };

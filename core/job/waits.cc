@@ -10,6 +10,8 @@ Waits::Wait* Waits::find(std::uint64_t run) {
 }
 
 Waits::Wait& Waits::begin(std::uint64_t run, const JobId& awaited) {
+  waiters_.insert(run);
+  changed_ = true;
   return waits_.try_emplace(run, Wait{awaited}).first->second;
 }
 
@@ -20,7 +22,25 @@ void Waits::end(std::uint64_t run) {
   waits_.erase(run);
 }
 
+void Waits::forget(std::uint64_t run) { changed_ |= waiters_.erase(run) > 0; }
+
+void Waits::set_absent(std::uint64_t run, bool absent) {
+  changed_ |= std::exchange(waits_.at(run).absent, absent) != absent;
+}
+
+bool Waits::is_stalled(std::uint64_t run) const {
+  // A chain that is longer than the number of waits is a circle.
+  for (std::size_t steps = 0; steps <= waits_.size(); ++steps) {
+    const auto at = waits_.find(run);
+    if (at == waits_.end() || at->second.absent) return false;
+    run = at->second.runner;
+    if (run == 0) break;
+  }
+  return true;
+}
+
 void Waits::set_runner(std::uint64_t run, std::uint64_t runner) {
+  changed_ = true;
   by_runner_.erase({std::exchange(waits_.at(run).runner, runner), run});
   if (runner != 0) by_runner_.emplace(runner, run);
 }

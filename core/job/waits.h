@@ -30,11 +30,20 @@ class Waits final {
     bool lends_at_node = false;   // the runner is not counted for the queue's `parallel`
   };
 
-  bool empty() const { return waits_.empty(); }
+  bool empty() const { return waiters_.empty() && !changed_; }
   const std::map<std::uint64_t, Wait>& all() const { return waits_; }
   Wait* find(std::uint64_t run);
   Wait& begin(std::uint64_t run, const JobId& awaited);  // or the one that it has
   void end(std::uint64_t run);
+
+  // The runs that wait or have waited. A run that has waited once is likely to wait again.
+  const std::set<std::uint64_t>& waiters() const { return waiters_; }
+  void forget(std::uint64_t run);  // Its dispatch ends.
+  void set_absent(std::uint64_t run, bool absent);
+  // Whether a wait has been reported or has changed since the last call.
+  bool take_changed() { return std::exchange(changed_, false); }
+  // Whether `run` waits, directly or through other runs, for a job of this owner that does not run.
+  bool is_stalled(std::uint64_t run) const;
 
   void set_runner(std::uint64_t run, std::uint64_t runner);  // 0: none
   std::vector<std::uint64_t> waiting_for(std::uint64_t runner) const;
@@ -60,7 +69,8 @@ class Waits final {
   std::map<std::uint64_t, Wait> waits_;
   std::map<std::uint64_t, JobPtr> borrowers_;
   Pairs by_runner_, by_borrower_;
-  std::set<std::uint64_t> due_;
+  std::set<std::uint64_t> due_, waiters_;
+  bool changed_ = false;
 };
 
 }  // namespace headrace::job

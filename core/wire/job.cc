@@ -61,7 +61,8 @@ void encode(Bytes& bytes, const JobItem& item) {
   Writer out(bytes);
   const bool large = item.added || item.result_bytes != limits::kResultInRow;
   const bool has_level = item.added && item.priority && item.level != kUnknownLevel;
-  out.array(item.added ? (has_level ? 18 : item.priority ? 17 : 16) : large ? 14 : 13).u64(number(Kind::kJobItem));
+  const bool is_last = has_level && item.last_attempt;
+  out.array(item.added ? (is_last ? 19 : has_level ? 18 : item.priority ? 17 : 16) : large ? 14 : 13).u64(number(Kind::kJobItem));
   encode(out, item.window);
   encode(out, item.head);
   out.u64(item.token.life).u64(item.token.number).u64(item.job_number).id(item.id).text(item.topic);
@@ -70,6 +71,7 @@ void encode(Bytes& bytes, const JobItem& item) {
   if (item.added) out.time(*item.added).bin(item.terms);
   if (item.added && item.priority) out.u64(*item.priority);
   if (has_level) out.u64(item.level);
+  if (is_last) out.boolean(true);
 }
 
 bool decode(Reader& in, JobItem& item) {
@@ -90,6 +92,7 @@ bool decode(Reader& in, JobItem& item) {
   if (!in.at_end()) item.terms = in.bin(2 * kNotesBytes);
   if (!in.at_end()) item.priority = static_cast<std::uint8_t>(in.u64(9));
   if (!in.at_end()) item.level = in.u64();
+  if (!in.at_end()) item.last_attempt = in.boolean();
   return in.ok();
 }
 

@@ -51,6 +51,7 @@ struct JobItem {
   std::optional<std::uint8_t> priority{};
   // Only with `priority`. The owner states its level only to a consumer of level 4 or higher.
   ProtocolLevel level = kUnknownLevel;
+  bool last_attempt = false;  // Only with `level`.
 };
 void encode(Bytes& out, const JobItem& item);
 bool decode(Reader& in, JobItem& item);

@@ -35,9 +35,11 @@ enum class Feature : std::uint8_t {
   kJoinedAdds = 3,
   kTopicLists = 3,
   kWorkerPauses = 3,
+  kJobWaits = 3,  // A consumer reports the job that a handler waits for.
   kRemoteOutbox = 3,
   kDurableReaders = 3,
 
+  kLastAttempts = 4,     // An owner marks the dispatch of a job's last attempt.
   kReplicaProgress = 4,  // A host of a replica set measures disks, links and clocks.
   kStoreMoves = 4,       // An owner heeds held places, and takes failed jobs and durable events.
   kOutboxForwards = 4,

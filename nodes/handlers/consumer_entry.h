@@ -38,6 +38,9 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::atomic<bool> stopping{false};
   std::atomic<StopReason> stop_reason{StopReason::kNone};
   bool lent = false;  // A deferred run has lent its slot. Guarded by RunDesk::while_open().
+  // Only the handler's thread writes these two.
+  bool has_waited = false;
+  std::atomic<bool> wait_cancelled{false};  // By its consumer's stop, so a failure does not count.
   std::optional<ParamSet> params{};  // decoded when first asked for
   bool unreadable = false;           // they could not be
   MonoTime began{};

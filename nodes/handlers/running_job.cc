@@ -80,6 +80,7 @@ JobId RunningJob::id() const { return state_.job->id; }
 std::string_view RunningJob::topic() const { return state_.job->topic; }
 BytesView RunningJob::payload() const { return state_.job->payload; }
 unsigned RunningJob::attempt() const { return state_.job->attempt; }
+std::optional<bool> RunningJob::is_last_attempt() const { return state_.job->last_attempt; }
 unsigned RunningJob::deliveries() const { return state_.job->deliveries; }
 WallTime RunningJob::added() const { return state_.job->added.value_or(WallTime{}); }
 std::string_view RunningJob::key() const { return state_.job->terms->key; }

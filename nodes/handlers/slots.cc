@@ -12,6 +12,7 @@ namespace headrace::runtime {
 namespace {
 
 constexpr Millis kTogether{1};  // ends that come within it are reported together
+constexpr Millis kLookForLateRuns{100};
 
 // What the calling thread runs.
 struct ThreadRun {
@@ -86,6 +87,7 @@ Slots::Run Slots::next(const Run& done, MonoTime now, bool& last) {
 }
 
 void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) {
+  if (run.wait_cancelled && end.kind == JobEnd::Kind::kFail) end = JobOutcome::hand_back().end();
   if (end.unintended && run.consumer->warn) {
     const char* fate = end.kind == JobEnd::Kind::kCancel ? " ends in ERROR: " : " failed: ";
     run.consumer->warn(LogCode::warning("job.attempt_failed"),
@@ -223,7 +225,8 @@ Result<void> Slots::lend(const RunningJobState& run) {
                       std::to_string(lending_.most));
     }
     ++lent_;
-    runnable = waiting_.has_ready() && working_ + returning_ <= parallel_;
+    // The loop fills a lent slot, but may no longer know a run that was disowned.
+    runnable = run.disowned && waiting_.has_ready() && working_ + returning_ <= parallel_;
     if (!runnable) --working_;
     changed_.notify_all();
   }
@@ -232,12 +235,22 @@ Result<void> Slots::lend(const RunningJobState& run) {
   return {};
 }
 
+// A handler past its time limit may never return, and the waiting handler may be waiting for that job.
+bool Slots::has_slot_free() const {
+  const auto late = std::ranges::count_if(
+      running_, [](const Run& run) { return run->stop_reason == StopReason::kTimeLimit; });
+  return working_ < parallel_ + static_cast<unsigned>(late);
+}
+
 void Slots::take_back(const RunningJobState& run) {
   {
     transport::MutexLock lock(mutex_);
     ++returning_;
-    wait_until(changed_, lock.native(), kNever,
-               [this]() HEADRACE_REQUIRES(mutex_) { return ended_ || working_ < parallel_; });
+    const auto may_go_on = [&]() HEADRACE_REQUIRES(mutex_) {
+      return ended_ || run.wait_cancelled || has_slot_free();
+    };
+    while (!wait_until(changed_, lock.native(), mono_now() + kLookForLateRuns, may_go_on)) {
+    }
     --returning_;
     --lent_;
     ++working_;
@@ -281,6 +294,7 @@ std::shared_ptr<RunningJobState> Absence::run() {
 }
 
 void Absence::announce(const JobId& awaited) {
+  thread_run.run->has_waited = true;
   if (!std::exchange(announced_, true)) thread_run.slots->lending_.awaits(*thread_run.run, awaited);
 }
 
@@ -289,7 +303,11 @@ Absence::~Absence() {
   if (begun_) thread_run.slots->take_back(*thread_run.run);
 }
 
-bool Absence::over() { return thread_run.slots->ended_; }
+Result<void> Absence::check_interrupt() {
+  if (!thread_run.slots->interrupted_) return {};
+  thread_run.run->wait_cancelled = true;
+  return fail(Code::kClosed, "the wait was cancelled, because this handler's consumer is stopping");
+}
 
 bool Absence::blocks(const JobInfo& job) { return thread_run.slots->blocks(*thread_run.run, job); }
 

@@ -7,7 +7,8 @@
 // run is found at the loop's next period.
 //
 // A handler that waits for another job lends its slot (Absence): that job may need it. Before it
-// goes on it has a slot again, so never more than `parallel` run.
+// goes on it has a slot again, so never more than `parallel` run, apart from handlers that are past
+// their time limit. The loop decides which run begins in a lent slot.
 //
 // A run that its handler puts off keeps its slot, and no thread. It lends its slot through
 // DeferredRun. With `one_thread`, a single worker begins the runs of all slots.
@@ -87,6 +88,7 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   Run next(const Run& done, MonoTime now, bool& last);
   void remove(const Run& ended) HEADRACE_REQUIRES(mutex_);
   Result<void> lend(const RunningJobState& run);
+  bool has_slot_free() const HEADRACE_REQUIRES(mutex_);
   void take_back(const RunningJobState& run);
   void take_back_now(RunningJobState& run);  // even if that exceeds `parallel`
   bool runs(const JobId& job) const;
@@ -125,7 +127,8 @@ class Absence final {
   void announce(const JobId& awaited);
   // kFull: so many handlers of the consumer wait already, or there is no thread for another one.
   Result<void> begin();
-  static bool over();  // the handler's consumer ends, and waits for it
+  // kClosed: the handler's consumer is interrupted. If the handler then fails, its job is requeued.
+  static Result<void> check_interrupt();
   // Whether the job may wait for the very slot that this handler keeps.
   static bool blocks(const JobInfo& job);
 

@@ -381,8 +381,7 @@ void Loop::add_consumer(std::shared_ptr<const ConsumerEntry> consumer) {
 void Loop::stop_consumer(std::uint64_t key) { runs_.stop(now_, peer_.get(), key); }
 
 void Loop::follow_overrun(const job::Overrun& overrun) {
-  if (!std::exchange(overrun_reported_, true)) {
-    parts_.setup.internal.supervisor->report(overrun);
+  if (!std::exchange(overrun_begun_, true)) {
     stop_consuming();
     again_ = true;
   }

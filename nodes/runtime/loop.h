@@ -281,7 +281,7 @@ class Loop final : private transport::TransportEvents {
   bool awake_ = false;
   bool more_ = false;   // the last wait left input behind
   bool again_ = false;  // there is something to do already: no wait
-  bool overrun_reported_ = false;
+  bool overrun_begun_ = false;
   bool lent_ = false;   // to a callback, after which the loop goes on without being woken
   unsigned ticks_put_off_ = 0;
   bool members_changed_ = true;

@@ -115,7 +115,7 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.jobs.retention.other_age = std::max(config.jobs.retention.other_age, setup.options.keep_results);
   config.cores = usable_cores();
   config.parallel = setup.options.parallel;
-  if (setup.internal.supervisor) config.supervision = setup.internal.supervisor->rules;
+  if (setup.internal.supervisor) config.supervision = setup.internal.supervisor->connected_rules(setup.identity.id);
   if (storage_) {
     config.disk_bytes = setup.internal.store.space(setup.options.data).value_or(DiskSpace{}).total;
     config.place = place_of_store(setup.options.data);

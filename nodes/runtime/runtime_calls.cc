@@ -16,6 +16,7 @@ namespace headrace::runtime {
 namespace {
 
 constexpr Millis kBeforeLending{10};     // of a handler, in which quick jobs end
+constexpr Millis kBeforeLendingAgain{1};  // its next job may be waiting for its slot, too
 constexpr Millis kHandlerRound{1'000};   // its consumer may end meanwhile
 constexpr Millis kAsyncTimeout{30'000};  // for an answer from another node
 
@@ -123,7 +124,8 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
   const bool in_handler = absence.possible();
   // A handler of another node in this process has a run too, but this node knows nothing of that run.
   const auto own_run = jobs_.on_worker() ? Absence::run() : nullptr;
-  for (Millis patience = in_handler ? kBeforeLending : kRound;;) {
+  const Millis before_lending = in_handler && Absence::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
+  for (Millis patience = in_handler ? before_lending : kRound;;) {
     const auto round = std::min(deadline, mono_now() + patience);
     auto info = to_info(ask_until(call::WaitJob{id}, round, own_run));
     const auto next = next_round(info);
@@ -140,7 +142,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
     }
     if (*next > Millis{0}) board_.pause(*next);
     if (!in_handler) continue;
-    const bool first = std::exchange(patience, kHandlerRound) == kBeforeLending;
+    const bool first = std::exchange(patience, kHandlerRound) == before_lending;
     if (auto aside = step_aside(absence, id, first); !aside) return fail(aside.error());
   }
 }
@@ -148,8 +150,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
 // The handler that waits lets another run have its slot. Where that can't be, a job that needs the slot
 // is left to other nodes for one round.
 Result<void> Runtime::step_aside(Absence& absence, const JobId& id, bool first) {
-  if (Absence::over())
-    return fail(Code::kClosed, "the wait was cancelled, because this handler's consumer is stopping");
+  if (auto goes_on = Absence::check_interrupt(); !goes_on) return goes_on;
   absence.announce(id);
   if (!absence.possible()) return {};
   auto begun = absence.begin();

@@ -5,11 +5,45 @@
 
 #include <csignal>
 
-namespace headrace::runtime {
+#include "core/job/job_intake.h"
 
-void Supervisor::report(const job::Overrun& overrun) const {
-  const auto line = "time_limit " + overrun.job.hex() + ' ' + overrun.topic + '\n';
-  ::send(socket, line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+namespace headrace::runtime {
+namespace {
+
+std::string word_for(job::Notice notice) {
+  switch (notice) {
+    case job::Notice::kLate: return "time_limit";
+    case job::Notice::kFailed: return "failed";
+    case job::Notice::kAlone: return "alone";
+    case job::Notice::kAloneEnded: return "alone_ended";
+    case job::Notice::kAloneWaits: return "alone_waits";
+    case job::Notice::kStalled: break;
+  }
+  return "stalled";
+}
+
+// Returns when the signal's handler has run on this thread.
+void raise_here(int signal) {
+  sigset_t only{}, before{};
+  ::sigemptyset(&only);
+  ::sigaddset(&only, signal);
+  ::pthread_sigmask(SIG_UNBLOCK, &only, &before);
+  static_cast<void>(std::raise(signal));
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+}
+
+}  // namespace
+
+job::Supervision Supervisor::connected_rules(const NodeId& self) const {
+  job::Supervision connected = rules;
+  connected.notify = [to = socket, signal = stack_signal, self](job::Notice notice,
+                                                                const job::HeldJob& job) {
+    if (notice == job::Notice::kLate && signal != 0) raise_here(signal);
+    const auto line = word_for(notice) + ' ' + job.id.hex() + ' ' + job.topic + ' ' +
+                      std::to_string(job.deliveries) + ' ' + self.hex() + '\n';
+    ::send(to, line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  };
+  return connected;
 }
 
 void kill_own_process() { ::kill(::getpgrp() == ::getpid() ? 0 : ::getpid(), SIGKILL); }

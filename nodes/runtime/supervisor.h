@@ -6,6 +6,7 @@
 #include <string>
 
 #include "core/job/supervision.h"
+#include "headrace/ids.h"
 
 namespace headrace::runtime {
 
@@ -15,9 +16,11 @@ struct Supervisor {
   // 32 bytes. A replacement gets the key of the process that it replaces. Owners then see a restart,
   // which proves that the jobs of the earlier process no longer run.
   std::string secret_key{};
+  int stack_signal = 0;  // The handler of this signal writes Python's stacks to a file.
 
-  // Sends the line "time_limit JOB TOPIC". Never blocks.
-  void report(const job::Overrun& overrun) const;
+  // Returns `rules`, which send each notice as a line "WORD JOB TOPIC DELIVERIES NODE". The words are in
+  // bindings/python/headrace/_worker/channel.py.
+  job::Supervision connected_rules(const NodeId& self) const;
 };
 
 // Kills this process. If the process leads a process group, the whole group is killed.

@@ -126,6 +126,11 @@ TEST_CASE("A dispatch has the bytes of the specification") {
   in = check_bytes("job_item_level", Kind::kJobItem, item);
   REQUIRE(decode(in, read));
   CHECK(read.level == 4);
+  CHECK_FALSE(read.last_attempt);
+  item.last_attempt = true;
+  in = check_bytes("job_item_last_attempt", Kind::kJobItem, item);
+  REQUIRE(decode(in, read));
+  CHECK(read.last_attempt);
 }
 
 TEST_CASE("Completions and their answers have the bytes of the specification") {

@@ -39,6 +39,8 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
           .number = 30, .token = {8, 9}, .sent = 77, .asks_start = true, .takes_grants = true});
   check_of_run("job_order_wait",
                job::Order{.number = 30, .token = {8, 9}, .sent = 77, .wait = 5000});
+  check_of_run("job_order_stalled",
+               job::Order{.number = 30, .token = {8, 9}, .sent = 77, .stalled = true});
   check_of_run("job_recall_urgent",
                job::Recall{.number = 1, .queue = "q", .urgent = 9, .lacks_credit = true});
   check_of_run("job_fence", job::Fence{7, "q"});

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, ParamSpec, Protocol, TypeVar, o
 from . import _headrace
 from ._celery_names import missing_attribute
 from ._connect import connect, endpoint_list
-from ._headrace import Invalid, Node, RunningJob, _to_seconds
+from ._headrace import Invalid, JobInfo, Node, RunningJob, _to_seconds
 from ._hooks import Hook
 from ._job_context import has_failed, running
 from ._task import AsyncTask, Task
@@ -204,6 +204,9 @@ class App:
         """Closes the app's client, which is optional. The next use connects again."""
         if (client := self._clients.pop(None, None)) is not None:
             client.close()
+
+    def _report_killed(self, info: JobInfo, why: str, is_final: bool) -> None:
+        """A worker's parent process calls this after a crash or a time limit. Django uses it."""
 
     @contextmanager
     def running_on(self, node: Node) -> Iterator[None]:

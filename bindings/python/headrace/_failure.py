@@ -7,7 +7,8 @@ import sysconfig
 import traceback
 
 from . import _log
-from ._outcome import Cancel, GiveUp, HandBack, Retry, deciding, members
+from ._headrace import Closed
+from ._outcome import Cancel, CannotRun, GiveUp, HandBack, Retry, deciding, members
 
 _LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, "<frozen ")
 _PACKAGES = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
@@ -31,16 +32,61 @@ def describe(exception: BaseException, most: int) -> tuple[str, str]:
     return _clean(line), _cut(text, most)
 
 
-def log(exception: BaseException, job: str, topic: str, attempt: int) -> None:
-    """What the handler asked for itself is no news; all else is a warning."""
+def log(
+    exception: BaseException,
+    job: str,
+    topic: str,
+    attempt: int,
+    is_last_attempt: bool,
+    stop_reason: str | None,
+) -> None:
+    """What the handler asked for itself is no news; all else is a warning.
+
+    If the exception ends the job, an error follows, and only that record has the traceback.
+    """
     cause = deciding(exception)
+    is_interrupted = is_interrupted_wait(cause, stop_reason)
+    is_requeued = is_interrupted or isinstance(cause, HandBack)
+    # After these stops, the node or the job's owner decides the outcome.
+    counts = stop_reason not in ("stopped", "lost", "time_limit")
+    is_final = counts and not is_requeued and ends_job(cause, is_last_attempt)
     line = _clean(_line(cause, traceback.TracebackException.from_exception(cause)))
-    what = "was handed back" if isinstance(cause, HandBack) else "failed"
+    what = "was handed back" if is_requeued else "failed"
     message = (f"job %s at %s {what}, attempt %d: %s", job, topic, attempt, line)
-    if all(isinstance(each, (Cancel, GiveUp, HandBack, Retry)) for each in members(exception)):
+    deliberate = (Cancel, GiveUp, HandBack, Retry)
+    if is_interrupted or all(isinstance(each, deliberate) for each in members(exception)):
         _log.info("job.handler_declined", *message)
     else:
-        _log.warning("job.handler_failed", *message, exception=exception)
+        _log.warning("job.handler_failed", *message, exception=None if is_final else exception)
+    if is_final:
+        log_final(job, topic, line, exception)
+
+
+def log_final(job: str, topic: str, why: str, exception: BaseException | None = None) -> None:
+    """Logs that a job has become GIVEN_UP or ERROR."""
+    message = "job %s at %s has failed permanently: %s"
+    _log.error("job.failed_permanently", message, job, topic, why, exception=exception)
+
+
+def ends_job(cause: BaseException, is_last_attempt: bool) -> bool:
+    """Whether an attempt that fails with `cause` is certainly the job's last."""
+    if isinstance(cause, CannotRun):  # Another worker may run the job.
+        return False
+    return is_last_attempt or isinstance(cause, (Cancel, GiveUp))
+
+
+def is_interrupted_wait(cause: BaseException, stop_reason: str | None) -> bool:
+    """Whether a shutdown has ended a wait for another job, so that the node requeues the job."""
+    if stop_reason not in ("closing", "lost") or isinstance(cause, (Cancel, GiveUp)):
+        return False
+    seen: list[BaseException] = []
+    link: BaseException | None = cause
+    while link is not None and not any(link is other for other in seen):
+        if isinstance(link, Closed):
+            return True
+        seen.append(link)
+        link = link.__cause__ or link.__context__
+    return False
 
 
 def _line(exception: BaseException, told: traceback.TracebackException) -> str:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import os
+import sys
 from contextvars import ContextVar
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._headrace import NotFound, RunningJob
 
 if TYPE_CHECKING:
     from ._app import App
+
+T = TypeVar("T")
 
 running: ContextVar[tuple[RunningJob, App] | None] = ContextVar("headrace_job", default=None)
 """The job that runs in this context, and the app of its task."""
@@ -20,17 +23,33 @@ has_failed: ContextVar[bool] = ContextVar("headrace_job_failed", default=False)
 os.register_at_fork(after_in_child=lambda: running.set(None))
 
 
-def current_job() -> RunningJob:
+@overload
+def current_job() -> RunningJob: ...
+@overload
+def current_job(*, default: T) -> RunningJob | T: ...
+def current_job(*, default: Any = ...) -> Any:
     """Returns the job that the calling task runs, for its ID, attempt, progress and checkpoints.
 
-    Raises `NotFound` if no job runs, as in a plain call of the task or in a thread or process that
-    the task has started.
+    No job runs in a plain call of the task, or in a thread or process that the task has started.
+    The function then returns `default` if you pass one, and otherwise raises `NotFound`.
     """
     current = running.get()
-    if current is None:
-        raise NotFound(
-            "no job is running here: current_job() works in a task that a worker runs, but not in "
-            "a plain call or in another thread; in a test, enqueue the task and call "
-            "headrace_app.run_all()"
-        )
-    return current[0]
+    if current is not None:
+        return current[0]
+    if default is not ...:
+        return default
+    raise NotFound(
+        "no job is running here: current_job() works in a task that a worker runs, but not in a "
+        "plain call or in another thread; use current_job(default=None), or in a test, enqueue the "
+        "task and call headrace_app.run_all()"
+    )
+
+
+def job_of_async_task() -> RunningJob | None:
+    """Returns the current job if its task is async and the caller runs on an event loop."""
+    current, asyncio = running.get(), sys.modules.get("asyncio")
+    if current is None or asyncio is None or asyncio._get_running_loop() is None:
+        return None
+    job, app = current
+    task = app.tasks.get(job.topic)
+    return job if task is not None and task.is_async else None

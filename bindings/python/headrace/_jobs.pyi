@@ -52,8 +52,12 @@ class RunningJob:
         """The number of this attempt, from 1."""
 
     @property
+    def is_last_attempt(self) -> bool | None:
+        """Whether a failure ends the job, or `None` if the owner node runs 0.3 or older."""
+
+    @property
     def deliveries(self) -> int:
-        """The number of dispatches, including this one."""
+        """The number of dispatches, including this one, but without hand-backs."""
 
     @property
     def stopping(self) -> bool:

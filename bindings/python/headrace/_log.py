@@ -15,6 +15,10 @@ def warning(code: str, message: str, *args: object, exception: BaseException | N
     _write(logging.WARNING, code, message, args, exception)
 
 
+def error(code: str, message: str, *args: object, exception: BaseException | None = None) -> None:
+    _write(logging.ERROR, code, message, args, exception)
+
+
 def _write(
     level: int, code: str, message: str, args: tuple[object, ...], exception: BaseException | None
 ) -> None:

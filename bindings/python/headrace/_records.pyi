@@ -59,7 +59,7 @@ class JobInfo:
 
     @property
     def deliveries(self) -> int:
-        """The number of dispatches, except those that were requeued before they started."""
+        """The number of dispatches, except hand-backs and jobs that were requeued unstarted."""
 
     @property
     def owner(self) -> str:

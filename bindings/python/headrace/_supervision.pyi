@@ -9,7 +9,13 @@ def _complete_address(address: str, /) -> str: ...
 
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(
-    keywords: dict[str, Any], socket: int, key: bytes, drain: Seconds, cancellable: list[str], /
+    keywords: dict[str, Any],
+    socket: int,
+    key: bytes,
+    drain: Seconds,
+    cancellable: list[str],
+    stack_signal: int,
+    /,
 ) -> Node: ...
 
 # Serves --http and notifies systemd for a worker. See bindings/python/worker_service.cc.

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ._celery_names import missing_attribute
 from ._headrace import Invalid, _to_seconds
-from ._job_context import running
+from ._job_context import job_of_async_task
 from ._types import Seconds
 
 if TYPE_CHECKING:
@@ -65,7 +64,7 @@ class TaskHandle(Generic[R_co]):
             Invalid: The calling task has enqueued the job without `now=True`, the calling task is
                 async, or the result does not match the task's return annotation.
         """
-        if _is_on_loop_of_tasks():
+        if job_of_async_task() is not None:
             raise Invalid(
                 f"result() would block the loop of all async tasks, so job {self.id} might never "
                 "run; in an async task, use `await job` or `await job.aresult(timeout)`"
@@ -98,12 +97,3 @@ class TaskHandle(Generic[R_co]):
 def _time_to_wait(timeout: Seconds | None) -> float | None:
     """Refuses a wrong timeout also for a job that needs no wait, such as a job in a test."""
     return None if timeout is None else _to_seconds(timeout, "timeout")
-
-
-def _is_on_loop_of_tasks() -> bool:
-    current, asyncio = running.get(), sys.modules.get("asyncio")
-    if current is None or asyncio is None or asyncio._get_running_loop() is None:
-        return False
-    job, app = current
-    task = app.tasks.get(job.topic)
-    return task is not None and task.is_async

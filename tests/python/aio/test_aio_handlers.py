@@ -282,7 +282,8 @@ async def test_a_stop_during_a_wait_leaves_the_consumer_its_one_slot(tmp_path):
 
         waiting = await node.jobs.add("work", {"waits": True})
         await waits.wait()
-        await (await node.jobs.add("work"))  # It can run only in the lent slot.
+        while not (await node.metrics())["headrace_consumer_jobs_waiting"].value:
+            await asyncio.sleep(0.005)
         await node.jobs.stop(waiting.id)
         with pytest.raises(headrace.JobFailed):
             await waiting

@@ -159,6 +159,10 @@ EXPECTED = {
         [40, WINDOW, [5, 2000, 2, 16, 12, 3, 64, False], LIFE, 9, 300, JOB, "a.b", 2, 3, PARAMS, b"hi", 0,
          (16 << 20) + 1024, 5, b"", 9, 4]
     ],
+    "job_item_last_attempt": [
+        [40, WINDOW, [5, 2000, 2, 16, 12, 3, 64, False], LIFE, 9, 300, JOB, "a.b", 2, 3, PARAMS, b"hi", 0,
+         (16 << 20) + 1024, 5, b"", 9, 4, True]
+    ],
     "job_done_handed_back": [[41, LIFE, 9, 300, 4, b"", b"", 5000]],
     "job_done": [[41, LIFE, 9, 300, 0, b"\x2a", b"", None]],
     "job_done_failed": [[41, LIFE, 9, 300, 1, b"", b"nope", 5000]],
@@ -309,6 +313,7 @@ EXPECTED = {
     "job_report_taking_grants": [[46, 30, 8, 9, 77, 0, None, bytes(16), True, False, 0, True]],
     "job_report_before_kill": [[46, 30, 8, 9, 77, 0, None, bytes(16), False, True, 1000]],
     "job_order_wait": [[47, 30, 8, 9, 0, 77, 0, False, bytes(16), 5000]],
+    "job_order_stalled": [[47, 30, 8, 9, 0, 77, 0, False, bytes(16), 0, True]],
     "job_recall_urgent": [[48, 1, "q", "", 0, 0, 9, True]],
     "job_recall": [[48, 1, "q", "a.b", 100, 4]],
     "job_news": [[49, 3, PARAMS]],

@@ -50,3 +50,19 @@ def test_a_released_owner_keeps_its_limit_of_follow_up_jobs(release, tmp_path):
         worker.consume("newsletter", fan_out)
         worker.jobs.add("newsletter", max_attempts=1).result(DEADLINE)
         assert worker.queues["default"].info().queued == 10_000
+
+
+def test_waiting_handlers_get_their_results_from_a_released_owner(release, tmp_path):
+    def descend(job):
+        assert job.is_last_attempt is None
+        depth = job.params["depth"]
+        return depth and 1 + worker.jobs.add("tree", {"depth": depth - 1}).result(DEADLINE)
+
+    with (
+        Daemon("--data", tmp_path, program=RELEASES[release].program) as old,
+        headrace.Node(join=old.endpoint) as worker,
+    ):
+        depths = [0] * 200 + [2] * 20
+        jobs = worker.jobs.add_many({"topic": "tree", "params": {"depth": n}} for n in depths)
+        worker.consume("tree", descend)
+        assert [job.result(DEADLINE) for job in jobs] == depths

@@ -234,3 +234,17 @@ def test_a_worker_recovers_when_postgresql_restarts(tmp_path):
 
             site.run(every_kind + f"    assert app.job('{waiting}').result(60) == 7")
     assert postgres.PASSWORD not in worker.log()
+
+
+@pytest.mark.ci
+def test_task_finished_is_sent_after_a_time_limit_and_after_a_crash(tmp_path):
+    site = Site(tmp_path)
+    site.run("call_command('migrate', verbosity=0)")
+    with site.worker():
+        site.run("""
+            app.client.queues["default"].set(max_crashes=1, time_limit=1)
+            for task in hang, crash:
+                result = finished(task.enqueue())
+                until(result, lambda result: "task_finished Backend FAILED" in sent(result))
+                assert sum("task_finished" in line for line in sent(result)) == 1
+        """)

@@ -47,8 +47,8 @@ def test_a_failed_job_keeps_the_whole_traceback(
     assert later.traceback == told.traceback
     if sys.version_info >= (3, 11):
         assert "in raw_decode" in "".join(traceback.format_exception(told))
-    (record,) = [one for one in caplog.records if one.name == "headrace"]
-    assert record.levelno == logging.WARNING
+    attempt, record = [one for one in caplog.records if one.name == "headrace"]
+    assert (attempt.levelno, record.levelno) == (logging.WARNING, logging.ERROR)
     assert record.exc_info is not None
     assert job.id in record.getMessage()
     assert "no such picture" in record.getMessage()
@@ -122,5 +122,6 @@ def test_what_a_handler_asks_for_is_no_warning(
 
     with pytest.raises(headrace.JobFailed, match="not a picture"):
         node.jobs.add("work").result(30)
-    (record,) = [one for one in caplog.records if one.name == "headrace"]
+    record, end = [one for one in caplog.records if one.name == "headrace"]
     assert record.levelno == logging.INFO
+    assert (vars(end)["headrace_code"], end.levelno) == ("job.failed_permanently", logging.ERROR)

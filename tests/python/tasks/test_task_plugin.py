@@ -8,6 +8,7 @@ from decimal import Decimal
 
 import headrace
 import pytest
+from headrace import aio
 from headrace.testing import AppTester
 from processes import closed_port
 
@@ -225,3 +226,35 @@ def test_the_plugin_loads_by_itself_and_imports_nothing_for_other_tests(tmp_path
     command = [sys.executable, "-m", "pytest", "-q", "-W", "error"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert "2 passed" in done.stdout, done.stdout + done.stderr
+
+
+def test_current_job_has_a_default_and_knows_the_last_attempt(app, headrace_app):
+    seen = []
+
+    @app.task(max_attempts=2)
+    def flaky() -> None:
+        job = headrace.current_job(default=None)
+        seen.append(job and job.is_last_attempt)
+        if job is not None and not job.is_last_attempt:
+            raise ValueError("once more")
+
+    flaky()
+    flaky.enqueue().result()
+    assert seen == [None, False, True]
+
+
+def test_an_async_task_gets_the_async_form_of_its_job(app, headrace_app):
+    @app.task
+    async def count() -> str | None:
+        job = aio.current_job(default=None)
+        if job is None:
+            return None
+        job.progress(1, 2)
+        assert await job.keep("done", 1)
+        assert job.kept == {"done": 1}
+        return job.id
+
+    assert asyncio.run(count()) is None
+    handle = count.enqueue()
+    assert handle.result() == handle.id
+    assert handle.info().progress.done == 1

@@ -94,3 +94,14 @@ def test_a_process_of_the_application_does_not_keep_the_worker_alive(site):
     worker.terminate()
     wait_for(lambda: worker.returncode is not None, DEADLINE)
     assert worker.returncode == 0
+
+
+@pytest.mark.ci
+def test_a_job_that_outlasts_the_drain_of_such_a_process_counts_a_lost_worker(site):
+    _, client = start(site, POOLS, "--drain=0.5")
+    other = client.jobs.add("site.hold", {"name": "held"})
+    site.started("held")
+    client.jobs.add("hang", {"name": "program"}, time_limit=0.5, max_attempts=1)
+    site.started("held", 2)
+    assert [delivery.outcome for delivery in other.info().delivery_log] == ["lost", "active"]
+    site.release("held")

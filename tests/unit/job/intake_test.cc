@@ -189,6 +189,7 @@ TEST_CASE("While a handler waits for another job, another run has its slot") {
   w.intake.set_waiting(first, true);
   w.settle();
   REQUIRE(w.log().started.size() == 2);
+  CHECK(w.log().withdrawals == 1);  // The lent slot begins no run that it was handed in advance.
   CHECK(w.dispatch() == 0);  // the marks that were asked for bound what waits, too
   w.intake.set_waiting(first, false);
   w.end(1);

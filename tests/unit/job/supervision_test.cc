@@ -110,12 +110,23 @@ class SupervisedIntake {
   TurnLog log_;
 };
 
+TestConsumer& consumer_of_this_release(OwnerWorld& w, std::uint64_t node) {
+  auto& consumer = *w.consumers.emplace_back(
+      std::make_unique<TestConsumer>(node_id(node), 1000, 1, Marks{4, 1}));
+  w.owner->set_consumers(w.now, consumer.node, consumer.life, {{consumer.number, "*", 1}},
+                         {.level = kProtocolLevel});
+  w.settle();
+  return consumer;
+}
+
 // Reports that the consumer's process will be killed, and then replaces that process.
-void kill_consumer(OwnerWorld& w, TestConsumer& consumer, std::uint64_t exceeded_limit) {
+void kill_consumer(OwnerWorld& w, TestConsumer& consumer, std::uint64_t exceeded_limit,
+                   const JobId& awaited = {}) {
   const wire::JobItem& item = consumer.job().item;
   w.owner->on_report(w.now, consumer.node,
                      {.number = item.job_number,
                       .token = item.token,
+                      .awaited = awaited,
                       .will_be_killed = true,
                       .exceeded_limit = exceeded_limit});
   w.settle();
@@ -193,6 +204,24 @@ TEST_CASE("The kill of a process does not count against the jobs that ran beside
   CHECK(w.state(id) == JobState::kQueued);
   CHECK(w.info(id)->deliveries == 0);
   CHECK(w.info(id)->error.empty());
+}
+
+TEST_CASE("A job that is killed beside late jobs again and again is isolated and then given up") {
+  OwnerWorld w;
+  const auto id = w.add(spec());
+  const bool waits = GENERATE(false, true);
+  JobId awaited;
+  awaited.bytes.fill(waits ? 7 : 0);
+  // Three free kills unless it waits, two lost workers, and three crashes on probation.
+  const std::uint64_t kills = waits ? 5 : 8;
+  for (std::uint64_t kill = 0; kill < kills; ++kill) {
+    auto& consumer = consumer_of_this_release(w, 2 + kill);
+    REQUIRE(w.state(id) == JobState::kActive);
+    kill_consumer(w, consumer, 0, awaited);
+  }
+  CHECK(w.state(id) == JobState::kGivenUp);
+  CHECK(w.info(id)->attempt == 0);
+  CHECK((w.info(id)->error.find("waited for job " + awaited.hex()) != std::string::npos) == waits);
 }
 
 TEST_CASE("The kill of a process fails the attempt of the late job") {

@@ -42,6 +42,8 @@ struct TurnLog {
         CHECK(stop_reasons.emplace(stop->run, stop->reason).second);  // told once
       } else if (auto* note = std::get_if<Note>(&action)) {
         notes.push_back(std::move(note->text));
+      } else if (std::holds_alternative<WithdrawJobs>(action)) {
+        ++withdrawals;
       } else {
         FAIL("unexpected action");
       }
@@ -57,6 +59,7 @@ struct TurnLog {
   std::set<RunId> stopping;
   std::set<std::pair<RunId, StopReason>> stop_reasons;
   std::vector<std::string> notes;
+  unsigned withdrawals = 0;
 };
 
 }  // namespace headrace::job

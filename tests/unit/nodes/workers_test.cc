@@ -160,6 +160,12 @@ TEST_CASE("a handler that waits lends its slot, and goes on when it has one agai
     runs.back()->run = run;
   }
   slots->add(runs);
+  // The loop decides whether the run that was handed over in advance may begin in the lent slot.
+  REQUIRE(told.wait([](const auto& all) { return all.size() == 1; }));
+  const auto withdrawn = slots->withdraw();
+  REQUIRE(withdrawn.size() == 1);
+  runs.assign(withdrawn.begin(), withdrawn.end());
+  slots->add(runs);
   REQUIRE(told.wait([](const auto& all) { return all.size() == 2; }));
   CHECK(slots->running().size() == 2);
   CHECK_FALSE(slots->wait_idle(mono_now()));

@@ -1,4 +1,5 @@
-// A run that waits for another job lends its place under its queue's limits to that job alone.
+// A run that waits for another job lends its slot to awaited jobs, and its place under its queue's
+// limits to the job that it waits for.
 #include "tests/unit/peer/job_world.h"
 
 namespace headrace {
@@ -47,6 +48,101 @@ TEST_CASE("Only the awaited job gets the place of a waiting run, at every kind o
   }
   w.finish(worker, 0);
   CHECK(topics_started(worker).back() == "unrelated");
+}
+
+TEST_CASE("A lent slot takes only awaited jobs, from any queue and at any depth") {
+  LendingWorld w;
+  w.set({{"topics", GENERATE("unrelated", "child", "grandchild")}}, "other");
+  // With marks, the unrelated jobs have been fetched in advance when the first wait begins.
+  auto& worker = GENERATE(false, true) ? w.worker(1, Marks{8, 7}) : w.worker();
+  w.add_job("parent");
+  w.add_jobs(20, new_job("unrelated"));
+  w.await(worker, 0, w.add_job("child"));
+  w.await(worker, 1, w.add_job("grandchild"));
+  for (const std::size_t run : {2U, 1U}) {
+    REQUIRE(topics_started(worker) == StartedTopics{"parent", "child", "grandchild"});
+    w.finish(worker, run);
+    w.advance(1s);
+    w.await(worker, run - 1, {});
+  }
+  w.await(worker, 0, w.add_job("second child"));
+  CHECK(topics_started(worker).back() == "second child");
+  w.finish(worker, 3);
+  w.finish(worker, 0);
+  w.advance(1s);
+  CHECK(topics_started(worker).back() == "unrelated");
+}
+
+TEST_CASE("Only the lent slots of a consumer are kept for awaited jobs") {
+  LendingWorld w;
+  auto& worker = w.worker(2);
+  w.add_job("parent");
+  auto later = new_job("child");
+  later.extras.edit().delay = 10s;
+  w.await(worker, 0, w.add_jobs(1, later).at(0));
+  const auto last = w.add_jobs(3, new_job("unrelated")).back();
+  w.advance(1s);
+  CHECK(topics_started(worker) == StartedTopics{"parent", "unrelated"});
+  CHECK(w.info(last).why.find("keep their slots") != std::string::npos);
+  w.advance(10s);
+  w.finish(worker, 1);
+  w.advance(1s);
+  CHECK(topics_started(worker) == StartedTopics{"parent", "unrelated", "child", "unrelated"});
+}
+
+TEST_CASE("A lent slot takes a job that a handler of another consumer waits for") {
+  LendingWorld w;
+  TestPeer& left = w.add(2, false);
+  TestPeer& right = w.add(3, false);
+  left.peer->add_consumer(w.now, {*TopicPattern::parse("left.*"), 1, {}});
+  right.peer->add_consumer(w.now, {*TopicPattern::parse("right.*"), 1, {}});
+  w.meet();
+  for (const auto* topic : {"left.parent", "right.parent", "left.other", "right.other"})
+    w.add_job(topic);
+  w.await(left, 0, w.add_job("right.child"));
+  w.await(right, 0, w.add_job("left.child"));
+  CHECK(topics_started(left) == StartedTopics{"left.parent", "left.child"});
+  CHECK(topics_started(right) == StartedTopics{"right.parent", "right.child"});
+}
+
+TEST_CASE("A slot takes any job while its chain of waits ends at a job of another owner") {
+  LendingWorld w;
+  auto& worker = w.worker();
+  w.add_job("parent");
+  w.add_job("unrelated");
+  w.await(worker, 0, w.add_job("child"));
+  JobId elsewhere;
+  elsewhere.bytes.fill(7);
+  w.await(worker, 1, elsewhere);
+  CHECK(topics_started(worker) == StartedTopics{"parent", "child", "unrelated"});
+}
+
+TEST_CASE("An awaited job keeps to the limits of a queue in which no waiting run has a place") {
+  LendingWorld w;
+  w.set({{"topics", "mail"}, {"concurrency", 1}}, "mail");
+  auto& worker = w.worker(2);
+  w.add_job("parent");
+  w.add_job("mail");
+  w.add_job("unrelated");
+  w.await(worker, 0, w.add_job("mail"));
+  CHECK(topics_started(worker) == StartedTopics{"parent", "mail"});
+  w.finish(worker, 1);
+  w.advance(1s);
+  CHECK(std::ranges::count(topics_started(worker), "mail") == 2);
+}
+
+TEST_CASE("A slot stays kept after the owner's restart") {
+  LendingWorld w;
+  auto& worker = w.worker();
+  w.add_job("parent");
+  auto later = new_job("child");
+  later.extras.edit().delay = 1h;
+  w.await(worker, 0, w.add_jobs(1, later).at(0));
+  REQUIRE(w.restart(w.owner));
+  w.advance(8s);
+  w.add_job("unrelated");
+  w.advance(1s);
+  CHECK(worker.started.size() == 1);
 }
 
 TEST_CASE("A parent and its child take one place together") {

@@ -16,12 +16,19 @@ from typing import Any
 # From the parent:
 STOP = "stop"  # Take no more jobs, and exit when the running jobs have finished.
 INTERRUPT = "interrupt"  # Tell the running jobs to stop, and exit soon in any case.
+RETIRE = "retire"  # Like STOP, but the running jobs have no deadline.
 # From the child:
 READY = "ready"  # The child takes jobs.
 STOPPING = "stopping"  # The child wants to exit, and asks for STOP.
 WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wait for other jobs.
 HUNG = "hung"  # Like STOPPING, and a thread hangs, whose programs must be killed after the exit.
-TIME_LIMIT = "time_limit"  # Followed by a job's ID and topic. The child's node sends this line.
+# From the child's node, followed by the fields of a `Run`. See core/job/supervision.h.
+TIME_LIMIT = "time_limit"
+FAILED = "failed"
+ALONE = "alone"
+ALONE_ENDED = "alone_ended"
+ALONE_WAITS = "alone_waits"
+STALLED = "stalled"
 
 
 @dataclasses.dataclass(frozen=True, repr=False)

@@ -1,4 +1,4 @@
-"""A child process, which runs the jobs. Its arguments are the app and two descriptors."""
+"""A child process, which runs the jobs. Its arguments are the app and three descriptors."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NoReturn
 from .. import _log
 from .._app import App
 from .._headrace import Consumer, Node, _open_supervised
-from . import channel, logs
+from . import channel, logs, stacks
 from .channel import Assignment, Channel
 from .exit_limit import limit_exit
 from .handlers import JobBudget, async_handler, thread_handler
@@ -59,7 +59,7 @@ class Child:
         node = open_on_admitted_ports(
             given.node_keywords,
             lambda chosen: _open_supervised(
-                chosen, self._parent.fileno(), key, given.drain, cancellable
+                chosen, self._parent.fileno(), key, given.drain, cancellable, stacks.SIGNAL
             ),
         )
         with node, self._app.running_on(node):
@@ -202,8 +202,9 @@ def _die_with_parent(lifeline: int) -> None:
 
 
 def main() -> None:
-    connection, lifeline = map(int, sys.argv[2:])
+    connection, lifeline, stack_file = map(int, sys.argv[2:])
     _die_with_parent(lifeline)
+    stacks.write_to(stack_file)
     os.set_inheritable(connection, False)
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)  # A kill must not swallow a task's output.

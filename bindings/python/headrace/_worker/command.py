@@ -23,6 +23,7 @@ from .launcher import Launcher
 from .loading import load_app
 from .nodes import open_node
 from .options import Options, parse
+from .outcomes import Outcomes
 from .relays import relaying
 from .service import Service
 from .signals import Signals, reset_signals
@@ -133,8 +134,9 @@ def _run(
         app.declare_schedules(node)
         # Generated names coincide by chance, and the processes of two workers must differ in name.
         name = options.name or f"{node.name}-{node.id[:4]}"
-        supervisor = Supervisor(launcher, assignment, options.processes, name, signals)
-        with relaying(options, app.table, node):
+        outcomes = Outcomes(node, app, options.drain)
+        supervisor = Supervisor(launcher, assignment, options.processes, name, signals, outcomes)
+        with relaying(options, app.table, node), contextlib.closing(outcomes):
             supervisor.run(
                 on_ready=lambda: _announce(options, app, node, endpoint, service),
                 on_stop=service.stopping,

@@ -15,6 +15,8 @@ from .. import _log
 from . import channel
 from .channel import Assignment, Channel
 from .launcher import Launcher
+from .outcomes import Outcomes, Run
+from .stacks import StackFile
 
 # After the interruption: the time for jobs to return, for hooks to run and for the node to close.
 _EXIT_WITHIN = 15.0
@@ -35,22 +37,30 @@ class Identity:
 class Process:
     """Starts a child, follows its messages, and takes it through the steps of a shutdown."""
 
-    def __init__(self, launcher: Launcher, assignment: Assignment, identity: Identity) -> None:
+    def __init__(
+        self, launcher: Launcher, assignment: Assignment, identity: Identity, outcomes: Outcomes
+    ) -> None:
         self.identity = identity
         self.is_ready = False
         self.is_waiting = False  # The child cannot finish its jobs until another child starts.
+        self.requests: set[str] = set()  # The notices that the supervisor has yet to answer.
+        self.stack_at_exit = ""
         self.was_stopped = False
         self.end_is_expected = False
         self.deadline = math.inf  # When `advance()` takes the next step of the shutdown.
         self._drain = assignment.drain
-        self._interrupted = False
+        self.was_interrupted = False
         self._has_hung_thread = False
+        self._is_killed_after_drain = False
         self._exit_code: int | None = None
+        self._outcomes = outcomes
+        self._isolated_runs: set[Run] = set()
 
+        self._stacks = StackFile()
         ours, theirs = _socket.socketpair()
         lifeline, self._lifeline = os.pipe()
         self.channel = Channel(ours)
-        descriptors = theirs.fileno(), lifeline
+        descriptors = theirs.fileno(), lifeline, self._stacks.descriptor
         try:
             self.pid = launcher.spawn(assignment.app, assignment.environment, descriptors)
         except OSError:
@@ -63,8 +73,14 @@ class Process:
         own = dataclasses.replace(assignment, node_keywords=keywords, node_key=identity.key)
         self.channel.send(own.to_line())
 
+    def retire(self) -> None:
+        """Lets the running jobs finish without a deadline, while another child takes new jobs."""
+        self.is_waiting = True
+        self.channel.send(channel.RETIRE)
+
     def stop(self) -> None:
         """Lets the running jobs finish, and interrupts them after the drain time."""
+        self._is_killed_after_drain = False
         if self.was_stopped:
             return
         self.was_stopped = True
@@ -79,9 +95,9 @@ class Process:
     def interrupt(self) -> None:
         """Tells the running jobs to stop, and kills the child if it does not exit soon."""
         self.stop()
-        if self._interrupted:
+        if self.was_interrupted:
             return
-        self._interrupted = self.end_is_expected = True
+        self.was_interrupted = self.end_is_expected = True
         self.deadline = time.monotonic() + _EXIT_WITHIN
         self.channel.send(channel.INTERRUPT)
 
@@ -99,6 +115,7 @@ class Process:
         if code is not None:
             if code != 0 or self._has_hung_thread:
                 self._kill_group()
+            self._follow_crash()
             self._close()
         elif time.monotonic() >= self.deadline:
             self._escalate()
@@ -125,22 +142,54 @@ class Process:
             self.stop()
         elif word == channel.HUNG:
             self._has_hung_thread = True
+            was_stopped = self.was_stopped
             self.stop()
+            # An interrupted job would run again uncounted, and may cause the next hung thread.
+            self._is_killed_after_drain = not was_stopped
         elif word == channel.WAITING:
             self.is_waiting = True
-        elif word == channel.TIME_LIMIT:
-            self.end_is_expected = True
-            _log.warning(
-                "worker.time_limit",
-                "job %s at %s has exceeded its time limit; process %d takes no more jobs, and is "
-                "killed when its other jobs have finished, or after %gs",
-                *details,
-                self.pid,
-                self._drain,
-            )
+        else:
+            job, topic, deliveries, node = details
+            self._handle_notice(word, Run(job, topic, int(deliveries), node))
+
+    def _handle_notice(self, word: str, run: Run) -> None:
+        if word == channel.TIME_LIMIT:
+            self._follow_late_run(run)
+        elif word == channel.FAILED:
+            self._outcomes.follow(run)
+        elif word == channel.ALONE:
+            self._isolated_runs.add(run)
+        elif word == channel.ALONE_ENDED:
+            self._isolated_runs.discard(run)
+        else:
+            self.requests.add(word)
+
+    def _follow_late_run(self, run: Run) -> None:
+        self.end_is_expected = True
+        self._isolated_runs.discard(run)
+        stack = self._stacks.of_jobs(self._outcomes.function_name(run))
+        _log.warning(
+            "worker.time_limit",
+            "job %s at %s has exceeded its time limit; process %d takes no more jobs, and is "
+            "killed when its other jobs have finished, or after %gs%s",
+            run.job,
+            run.topic,
+            self.pid,
+            self._drain,
+            stack,
+        )
+        self._outcomes.follow(run, "it ran longer than its time limit", stack)
+
+    def _follow_crash(self) -> None:
+        self.stack_at_exit = self._stacks.of_crash()
+        for run in self._isolated_runs:
+            self._outcomes.follow(run, "its process has ended", self.stack_at_exit)
 
     def _escalate(self) -> None:
-        if not self._interrupted:
+        if self._is_killed_after_drain:
+            self.kill()
+            return
+        if not self.was_interrupted:
             self.interrupt()
             return
         _log.warning(
@@ -157,4 +206,5 @@ class Process:
 
     def _close(self) -> None:
         self.channel.close()
+        self._stacks.close()
         os.close(self._lifeline)

@@ -9,14 +9,17 @@ import time
 from collections.abc import Callable
 
 from .. import _log
+from . import channel
 from .channel import Assignment
 from .errors import WorkerError
 from .launcher import Launcher
 from .orphans import Orphans
+from .outcomes import Outcomes
 from .process import Identity, Process
 from .signals import Signals
 
 _START_ATTEMPTS = 5
+_MORE_WAITING = 4  # Beyond `size`: the children that may wait with a job on probation.
 _FIRST_PAUSE = 0.25  # Doubles after each failed start.
 _READY_AGAIN_WITHIN = 60.0  # A worker with no ready process for longer is not healthy.
 
@@ -25,8 +28,15 @@ class Supervisor:
     """Runs `size` children, whose nodes are called `name-1`, `name-2` and so on."""
 
     def __init__(
-        self, launcher: Launcher, assignment: Assignment, size: int, name: str, signals: Signals
+        self,
+        launcher: Launcher,
+        assignment: Assignment,
+        size: int,
+        name: str,
+        signals: Signals,
+        outcomes: Outcomes,
     ) -> None:
+        self._outcomes = outcomes
         self._launcher = launcher
         self._assignment = assignment
         self._size = size
@@ -121,6 +131,25 @@ class Supervisor:
                 self._children.remove(child)
                 self._free_identities.append(child.identity)
                 self._note_end(child, code)
+            elif child.requests:
+                self._answer(child)
+
+    def _answer(self, child: Process) -> None:
+        requests, child.requests = child.requests, set()
+        waiting = sum(other.is_waiting for other in self._children)
+        if channel.ALONE_WAITS in requests and waiting < self._size + _MORE_WAITING:
+            child.retire()
+        if channel.STALLED not in requests:
+            return
+        if not self._is_stopping:
+            child.is_waiting = True
+        elif not child.was_interrupted:
+            _log.info(
+                "worker.waits_interrupted",
+                "the tasks of process %d wait for jobs that do not run, so they are requeued",
+                child.pid,
+            )
+            child.interrupt()
 
     def _note_end(self, child: Process, code: int) -> None:
         if child.end_is_expected or (child.is_ready and code == 0 and child.was_stopped):
@@ -132,10 +161,11 @@ class Supervisor:
             return
         _log.warning(
             "worker.process_died",
-            "process %d %s; its running jobs are requeued%s",
+            "process %d %s; its running jobs are requeued%s%s",
             child.pid,
             how,
             "" if self._is_stopping else ", and a new process replaces it",
+            child.stack_at_exit,
         )
 
     def _note_failed_start(self, what: str, is_final: bool) -> None:
@@ -159,7 +189,9 @@ class Supervisor:
                 self._free_identities.append(next(self._new_identities))
             try:
                 identity = self._free_identities[-1]
-                self._children.append(Process(self._launcher, self._assignment, identity))
+                self._children.append(
+                    Process(self._launcher, self._assignment, identity, self._outcomes)
+                )
             except OSError as error:
                 self._note_failed_start(f"a new process failed ({error})", is_final=False)
             else:

@@ -22,6 +22,7 @@ Handler = Callable[[RunningJob], Awaitable[object]]
 
 _CANCELLING_REASONS = ("stopped", "lost", "time_limit")
 _BEFORE_LENDING = 0.01  # A quick job finishes before the slot is worth lending.
+_BEFORE_LENDING_AGAIN = 0.001  # The handler's next job may be waiting for the slot, too.
 _LEND_AGAIN = 1.0
 
 _handled: ContextVar[RunningJob | None] = ContextVar("headrace_async_job", default=None)
@@ -149,7 +150,8 @@ class Attempt:
         info: Callable[[], Awaitable[JobInfo | None]],
     ) -> None:
         """Waits for `done`, the end of the job `id`, while another job uses this handler's slot."""
-        if await deadline.wait(done, _BEFORE_LENDING) or deadline.left() == 0:
+        patience = _BEFORE_LENDING if self._waits is None else _BEFORE_LENDING_AGAIN
+        if await deadline.wait(done, patience) or deadline.left() == 0:
             return
         if self._waits is None:
             self._waits = {}
@@ -243,11 +245,21 @@ class Attempt:
             # other cancellation is the handler's own failure.
             by_headrace = self._cancelled_for is not None or self.runner.ended.done()
             is_requeued = by_headrace and isinstance(cause, asyncio.CancelledError)
+            self._log_time_limit(error)
             inbox.fail(self._ticket, None if is_requeued else error)
         else:
+            self._log_time_limit(None)
             inbox.succeed(self._ticket, result)
         finally:
             self._finish()
+
+    def _log_time_limit(self, exception: BaseException | None) -> None:
+        """The traceback of the cancellation shows where the handler was waiting."""
+        job = self.job
+        if job.stop_reason == "time_limit" and job.is_last_attempt:
+            from .._failure import log_final  # noqa: PLC0415 - logging is slow to import
+
+            log_final(job.id, job.topic, "it ran longer than its time limit", exception)
 
     def _never_started(self, _: object) -> None:
         self.runner.inbox.fail(self._ticket, None)

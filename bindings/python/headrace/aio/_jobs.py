@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Mapping
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, overload
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from .. import _headrace
 from .._headrace import Invalid, JobInfo, NotFound, Unreachable
+from .._job_context import job_of_async_task
 from .._reports import Tally
 from .._types import JobFilter, JobOptions, JobSpec, Level, Params, Payload, Seconds, StopReason
 from ._attempt import Attempt
@@ -17,6 +18,8 @@ from ._waits import job_info, job_result
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
+
+T = TypeVar("T")
 
 
 class RunningJob:
@@ -48,6 +51,10 @@ class RunningJob:
     @property
     def attempt(self) -> int:
         return self._sync.attempt
+
+    @property
+    def is_last_attempt(self) -> bool | None:
+        return self._sync.is_last_attempt
 
     @property
     def deliveries(self) -> int:
@@ -88,15 +95,37 @@ class RunningJob:
         return await self._attempt.keep(name, value, timeout)
 
 
-def current_job() -> RunningJob:
-    """Returns the job that the calling `async def` handler or task runs, or raises `Invalid`."""
-    attempt = Attempt.current()
-    if attempt is None:
-        raise Invalid(
-            "there is no current job, because the calling code is not an async job handler or "
-            "task; in a regular function, use headrace.current_job()"
-        )
-    return RunningJob(attempt)
+class _JobInTest(RunningJob):
+    """Wraps the stand-in that `AppTester` gives to a task."""
+
+    def __init__(self, job: _headrace.RunningJob) -> None:
+        self._sync = job
+        for name in "json", "progress", "log", "publish", "add":
+            setattr(self, name, getattr(job, name))
+
+    async def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
+        return self._sync.keep(name, value, timeout)
+
+
+@overload
+def current_job() -> RunningJob: ...
+@overload
+def current_job(*, default: T) -> RunningJob | T: ...
+def current_job(*, default: Any = ...) -> Any:
+    """Returns the job that the calling `async def` handler or task runs.
+
+    Anywhere else, returns `default` if you pass one, and otherwise raises `Invalid`.
+    """
+    if (attempt := Attempt.current()) is not None:
+        return RunningJob(attempt)
+    if (job := job_of_async_task()) is not None and type(job) is not _headrace.RunningJob:
+        return _JobInTest(job)
+    if default is not ...:
+        return default
+    raise Invalid(
+        "there is no current job, because the calling code is not an async job handler or "
+        "task; in a regular function, use headrace.current_job()"
+    )
 
 
 class JobHandle:

@@ -19,7 +19,7 @@ from django.db import close_old_connections
 
 from .. import outbox
 from .._app import App
-from .._headrace import Invalid, Node, RunningJob
+from .._headrace import Invalid, JobInfo, Node, RunningJob
 from .._task import Task
 from . import _database, _running
 from ._backend import Backend
@@ -112,6 +112,14 @@ class Project(App):
     def declare_schedules(self, node: Node) -> None:
         for app in self._apps:
             app.declare_schedules(node)
+
+    def _report_killed(self, info: JobInfo, why: str, is_final: bool) -> None:
+        for task in declared_tasks().values():
+            if self._backend.topic(task) == info.topic:
+                try:
+                    _running.report_killed(self._backend, task, info, why, is_final)
+                finally:
+                    django.db.connections.close_all()  # A receiver may have opened one.
 
     @property
     def needs_loop(self) -> bool:

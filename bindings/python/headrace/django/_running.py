@@ -15,9 +15,10 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 
 from .._annotations import signature_of
-from .._headrace import Error, Invalid
+from .._failure import ends_job, is_interrupted_wait
+from .._headrace import Error, Invalid, JobFailed, JobInfo
 from .._job_context import current_job
-from .._outcome import Cancel, GiveUp, HandBack, deciding
+from .._outcome import HandBack, deciding
 from . import _calls, _results
 from ._backend import Backend
 from ._framework import base, signals
@@ -30,6 +31,7 @@ class _Attempt:
     def __init__(self, backend: Backend, task: Any) -> None:
         self._backend = backend
         self._job = job = current_job()
+        self._is_async = inspect.iscoroutinefunction(task.func)
         self._worker = getattr(backend.app.client, "id", "")
         self._started = datetime.now(timezone.utc)
         self._result = _calls.new_result(task, backend.alias, job.id, job.params, job.added)
@@ -42,24 +44,34 @@ class _Attempt:
         self._send(signals.task_started)
 
     def succeed(self, value: object) -> None:
-        self._finish(Status.SUCCESSFUL, _return_value=value)
+        if self._job.stop_reason != "time_limit":
+            self._finish(Status.SUCCESSFUL, _return_value=value)
+            return
+        try:
+            raise JobFailed("it ran longer than its time limit")
+        except JobFailed as error:
+            self.fail(error)
 
     def fail(self, exception: BaseException) -> None:
         """Call this while `exception` is being handled, because Django's receiver logs it."""
-        is_interrupted = self._job.stop_reason in ("closing", "lost")
-        cause = deciding(exception)
-        if isinstance(cause, HandBack) or (is_interrupted and isinstance(cause, CancelledError)):
+        reason, cause = self._job.stop_reason, deciding(exception)
+        if reason == "time_limit" and not self._is_async:
+            return  # The process is about to be killed, so its parent calls report_killed().
+        if _is_requeued(cause, reason):
             self._finish(Status.READY)
             return
         error = _results.task_error(exception)
         self._result.errors.append(error)
         with suppress(Error):  # The attempt no longer counts, or the checkpoints are full.
             _results.save_failure(self._job, error, self._worker, self._started)
+        self._finish(Status.FAILED if ends_job(cause, self._is_last()) else Status.READY)
+
+    def _is_last(self) -> bool:
+        if self._job.is_last_attempt is not None:
+            return self._job.is_last_attempt
         # An unlimited number of attempts is no int.
         most = str(self._backend.task_options(self._result.task)["max_attempts"])
-        is_last = most.isdecimal() and self._job.attempt >= int(most)
-        is_final = is_last or isinstance(cause, Cancel | GiveUp)
-        self._finish(Status.FAILED if is_final else Status.READY)
+        return most.isdecimal() and self._job.attempt >= int(most)
 
     def _finish(self, status: Any, **fields: object) -> None:
         finished = None if status == Status.READY else datetime.now(timezone.utc)
@@ -69,6 +81,25 @@ class _Attempt:
     def _send(self, signal: Any) -> None:
         # A failing receiver is logged, and does not change the outcome of the job.
         signal.send_robust(type(self._backend), task_result=self._result)
+
+
+def _is_requeued(cause: BaseException, stop_reason: str | None) -> bool:
+    if isinstance(cause, HandBack):
+        return stop_reason not in ("soft_time_limit", "time_limit")
+    is_cancelled = isinstance(cause, CancelledError) and stop_reason in ("closing", "lost")
+    return is_cancelled or is_interrupted_wait(cause, stop_reason)
+
+
+def report_killed(backend: Backend, task: Any, info: JobInfo, why: str, is_final: bool) -> None:
+    """Sends `task_finished` for an attempt whose process cannot send the signal."""
+    result = _calls.new_result(task, backend.alias, info.id, info.params or {}, info.added)
+    _results.apply_info(result, info)
+    if not is_final:  # The job may have moved on since.
+        _results.update(result, status=Status.READY, finished_at=None, _return_value=None)
+    try:
+        raise JobFailed(why)  # Django's receiver logs the exception that is being handled.
+    except JobFailed:
+        signals.task_finished.send_robust(type(backend), task_result=result)
 
 
 def define(backend: Backend, task: Any) -> None:

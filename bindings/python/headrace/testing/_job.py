@@ -123,11 +123,14 @@ class Attempt:
 
     payload = memoryview(b"")
 
-    def __init__(self, job: QueuedJob, find_task: Callable[[str], Task[..., Any] | None]) -> None:
+    def __init__(
+        self, job: QueuedJob, find_task: Callable[[str], Task[..., Any] | None], is_last: bool
+    ) -> None:
         self.id = job.id
         self.topic = job.topic
         self.params = as_stored(job._params)
         self.attempt = job.attempts + 1
+        self.is_last_attempt = is_last
         self.deliveries = job._deliveries
         self.added = job._added
         self.key = job.options.get("key")

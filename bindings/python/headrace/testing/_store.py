@@ -119,11 +119,12 @@ class MemoryStore:
             job.state = "ACTIVE"
         job._started = datetime.now(timezone.utc)
         job._deliveries += 1
-        attempt = Attempt(job, self._find_task)
+        is_last = not retry or _is_last_attempt(job)
+        attempt = Attempt(job, self._find_task, is_last)
         try:
             yield attempt
         except BaseException as exception:
-            state = job._stop_as or _state_after(job, deciding(exception), retry)
+            state = job._stop_as or _state_after(job, deciding(exception), is_last)
             if state != "QUEUED":
                 job._exception = exception
                 _finish(job, state)
@@ -171,7 +172,12 @@ def _holds_key(job: QueuedJob) -> bool:
     return job._started is None if until_started else job._finished is None
 
 
-def _state_after(job: QueuedJob, exception: BaseException, retry: bool) -> JobState:
+def _is_last_attempt(job: QueuedJob) -> bool:
+    most = _native._row_options(job.options).get("max_attempts", _DEFAULT_ATTEMPTS)
+    return job._deliveries >= _MOST_DELIVERIES or (most != "unlimited" and job.attempts + 1 >= most)
+
+
+def _state_after(job: QueuedJob, exception: BaseException, is_last: bool) -> JobState:
     if isinstance(exception, HandBack) and job._deliveries < _MOST_DELIVERIES:
         return "QUEUED"
     job.error = f"{type(exception).__name__}: {exception}"
@@ -179,11 +185,9 @@ def _state_after(job: QueuedJob, exception: BaseException, retry: bool) -> JobSt
         return "ERROR"
     job.attempts += 1
     # Ctrl-C, pytest.fail() and a cancellation are not Exceptions, and end the test at once.
-    if not retry or isinstance(exception, GiveUp) or not isinstance(exception, Exception):
+    if is_last or isinstance(exception, GiveUp) or not isinstance(exception, Exception):
         return "GIVEN_UP"
-    most = _native._row_options(job.options).get("max_attempts", _DEFAULT_ATTEMPTS)
-    is_last = job._deliveries >= _MOST_DELIVERIES or (most != "unlimited" and job.attempts >= most)
-    return "GIVEN_UP" if is_last else "QUEUED"
+    return "QUEUED"
 
 
 def _finish(job: QueuedJob, state: JobState) -> None:

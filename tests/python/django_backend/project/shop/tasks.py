@@ -113,6 +113,16 @@ def typed(amount: Decimal = Decimal(1)) -> Decimal:
     return amount * ask_database()
 
 
+@task
+def hang():
+    time.sleep(3600)
+
+
+@task
+def crash():
+    os.kill(os.getpid(), 9)
+
+
 def undeclared():
     return "ran"
 

@@ -1,0 +1,59 @@
+"""Carries Python's stacks from a child that crashes or hangs to the parent, without the GIL."""
+
+from __future__ import annotations
+
+import faulthandler
+import os
+import re
+import signal
+
+SIGNAL = signal.SIGRTMAX  # The child's node raises this signal when a job exceeds its time limit.
+
+_IN_A_JOB = f'{os.sep}headrace{os.sep}_task.py"'
+_THREAD = re.compile(r"^(?:Current thread|Thread) (0x\w+).*(?:\n  File .*)+", re.MULTILINE)
+_MOST_BYTES = 1024 * 1024
+_MOST_THREADS = 4
+
+
+def write_to(descriptor: int) -> None:
+    """Call this in the child, with the descriptor of the parent's `StackFile`."""
+    os.set_inheritable(descriptor, False)
+    faulthandler.enable(descriptor)
+    faulthandler.register(SIGNAL, descriptor)
+
+
+class StackFile:
+    """The file to which one child writes its stacks.
+
+    The texts that the methods return begin with a line break, or are empty.
+    """
+
+    def __init__(self) -> None:
+        self.descriptor = os.memfd_create("headrace-stacks")
+
+    def of_crash(self) -> str:
+        """Returns the stack of the thread that has crashed, or else the stacks of all jobs."""
+        if "Fatal Python error" not in self._read():
+            return ""
+        crashed = [thread for thread in self._newest_threads() if thread.startswith("Current")]
+        return _joined(crashed) or self.of_jobs(None)
+
+    def of_jobs(self, function: str | None) -> str:
+        """Returns the stacks of the threads inside `function`, or else the stacks of all jobs."""
+        jobs = [thread for thread in self._newest_threads() if _IN_A_JOB in thread]
+        return _joined([thread for thread in jobs if f" in {function}\n" in thread] or jobs)
+
+    def close(self) -> None:
+        os.close(self.descriptor)
+
+    def _read(self) -> str:
+        start = max(0, os.fstat(self.descriptor).st_size - _MOST_BYTES)
+        return os.pread(self.descriptor, _MOST_BYTES, start).decode(errors="replace")
+
+    def _newest_threads(self) -> list[str]:
+        """The file may hold several stacks of one thread."""
+        return list({found[1]: found[0] for found in _THREAD.finditer(self._read())}.values())
+
+
+def _joined(threads: list[str]) -> str:
+    return "".join(f"\n{thread}" for thread in threads[-_MOST_THREADS:])

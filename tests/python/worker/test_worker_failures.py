@@ -1,0 +1,70 @@
+"""What an error tracker receives when a job fails permanently."""
+
+import json
+
+import headrace
+import pytest
+from waiting import wait_for
+from worker_site import DEADLINE, site  # noqa: F401 - fixture
+
+# ruff: noqa: F811 - the fixture `site` is an argument
+
+APP = {"app": "failing_app:app"}
+
+
+def errors_of(site, job):
+    file = site.folder / "errors"
+    entries = map(json.loads, file.read_text().splitlines() if file.exists() else [])
+    return [entry for entry in entries if job.id in entry["text"]]
+
+
+def only_error(site, job):
+    with pytest.raises(headrace.JobFailed):
+        job.result(DEADLINE)
+    topic = job.info().topic
+    wait_for(lambda: errors_of(site, job), DEADLINE)
+    (entry,) = errors_of(site, job)
+    assert entry["code"] == "job.failed_permanently"
+    assert f"job {job.id} at {topic} " in entry["text"]
+    return entry["text"]
+
+
+def test_only_the_last_attempt_is_an_error(site):
+    _, client = site.back_end(**APP)
+    client.queues["default"].set(backoff="1ms")
+    text = only_error(site, client.jobs.add("site.third_time_last"))
+    assert 'raise ValueError("no good")' in text
+    assert (site.folder / "last").read_text().split() == ["False", "False", "True"]
+
+
+def test_failures_that_spare_the_process_are_errors(site):
+    _, client = site.back_end(**APP)
+    add = client.jobs.add
+    cases = {
+        "Cancel: no such part": add("site.part", {"does": "cancel"}, max_attempts=5),
+        "colour": add("site.part", {"does": "raise", "colour": "red"}),
+        "await asyncio.sleep(3600)": add("site.async_part", time_limit=0.1),
+        "soft time limit": add("site.run_until_stopped", soft_time_limit=0.1, max_attempts=1),
+    }
+    for expected, job in cases.items():
+        assert expected in only_error(site, job)
+
+
+@pytest.mark.parametrize(
+    "options", [{}, pytest.param({"key": "k"}, marks=pytest.mark.long)], ids=["plain", "ordered"]
+)
+def test_a_time_limit_is_an_error_with_the_stack_of_the_task(site, options):
+    _, client = site.back_end(**APP)
+    job = client.jobs.add("site.part", {"does": "hold_gil"}, time_limit=1, **options)
+    text = only_error(site, job)
+    assert "time limit of 1s" in text
+    assert " in hang_with_gil\n" in text
+    assert " in _serve\n" not in text
+
+
+def test_a_crash_is_an_error_with_the_stack_of_the_task(site):
+    _, client = site.back_end(**APP)
+    client.queues["default"].set(max_crashes=2)
+    text = only_error(site, client.jobs.add("site.part", {"does": "segfault"}))
+    assert "the process ended 2 times" in text
+    assert " in part\n" in text
