@@ -206,7 +206,7 @@ class App:
             client.close()
 
     def _report_killed(self, info: JobInfo, why: str, is_final: bool) -> None:
-        """A worker's parent process calls this after a crash or a time limit. Django uses it."""
+        """A worker's parent process calls this if a handler cannot know its job's outcome."""
 
     @contextmanager
     def running_on(self, node: Node) -> Iterator[None]:

@@ -248,3 +248,42 @@ def test_task_finished_is_sent_after_a_time_limit_and_after_a_crash(tmp_path):
                 until(result, lambda result: "task_finished Backend FAILED" in sent(result))
                 assert sum("task_finished" in line for line in sent(result)) == 1
         """)
+
+
+def test_a_job_gets_the_declared_options_unless_its_copy_has_the_defaults(site):
+    site.run("""
+        def options(id):
+            info = app.client.jobs.get(id)
+            return info.queue, info.priority, info.max_attempts
+
+        by_topic = app.client.jobs.add("django.shop.tasks.urgent_mail", {"args": ["ada"]})
+        assert options(by_topic.id) == ("emails", 9, 1)
+        plain = urgent_mail.using(priority=0, queue_name="default").enqueue("ada")
+        assert options(finished(plain).id) == ("default", 4, 1)
+    """)
+
+
+def test_a_job_whose_arguments_no_worker_accepts_fails_with_its_signal(site):
+    site.run("""
+        result = finished(urgent_mail.enqueue("ada", language="de"))
+        assert [error.exception_class for error in result.errors] == [TypeError]
+        until(result, lambda result: "task_finished Backend FAILED" in sent(result))
+        assert app.client.jobs.get(result.id).state == "ERROR"
+        # This TypeError comes from inside the function, which must not run again.
+        assert app.client.jobs.get(finished(urgent_mail.enqueue(None)).id).state == "GIVEN_UP"
+    """)
+
+
+def test_a_job_with_a_new_parameter_goes_to_a_worker_that_accepts_it(site):
+    site.run("""
+        with headrace.Node(join=os.environ["HEADRACE_NODE"]) as new:
+            new.consume("django.shop.tasks.urgent_mail", lambda job: "new")
+            deadline, outcomes = time.monotonic() + 60, []
+            while finished(urgent_mail.enqueue("ada")).return_value != "new":
+                assert time.monotonic() < deadline
+            while "rerouted" not in outcomes:
+                assert time.monotonic() < deadline
+                result = finished(urgent_mail.enqueue("ada", language="de"))
+                assert (result.return_value, result.errors) == ("new", [])
+                outcomes = [one.outcome for one in new.jobs.get(result.id).delivery_log]
+    """)

@@ -99,9 +99,10 @@ class Outcomes:
         is_final = info.state in ("GIVEN_UP", "ERROR") and run.is_latest(info)
         if is_final:
             _failure.log_final(run.job, run.topic, info.error + question.stack)
-        if question.killed_by is not None:
+        if question.killed_by is not None or is_final:
             try:
-                self._app._report_killed(info, question.killed_by + question.stack, is_final)
+                why = question.killed_by or info.error
+                self._app._report_killed(info, why + question.stack, is_final)
             except Exception as error:
                 _log.warning(
                     "worker.report_failed",

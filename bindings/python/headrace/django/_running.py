@@ -9,6 +9,7 @@ from asyncio import CancelledError
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime, timezone
+from traceback import walk_tb
 from typing import Any
 
 from asgiref.sync import sync_to_async
@@ -18,7 +19,7 @@ from .._annotations import signature_of
 from .._failure import ends_job, is_interrupted_wait
 from .._headrace import Error, Invalid, JobFailed, JobInfo
 from .._job_context import current_job
-from .._outcome import HandBack, deciding
+from .._outcome import CannotRun, HandBack, deciding
 from . import _calls, _results
 from ._backend import Backend
 from ._framework import base, signals
@@ -31,6 +32,7 @@ class _Attempt:
     def __init__(self, backend: Backend, task: Any) -> None:
         self._backend = backend
         self._job = job = current_job()
+        self._function = task.func
         self._is_async = inspect.iscoroutinefunction(task.func)
         self._worker = getattr(backend.app.client, "id", "")
         self._started = datetime.now(timezone.utc)
@@ -53,7 +55,10 @@ class _Attempt:
             self.fail(error)
 
     def fail(self, exception: BaseException) -> None:
-        """Call this while `exception` is being handled, because Django's receiver logs it."""
+        """Call this while `exception` is being handled, because Django's receiver logs it.
+
+        Raises CannotRun if the last attempt has failed because the arguments do not fit.
+        """
         reason, cause = self._job.stop_reason, deciding(exception)
         if reason == "time_limit" and not self._is_async:
             return  # The process is about to be killed, so its parent calls report_killed().
@@ -64,6 +69,10 @@ class _Attempt:
         self._result.errors.append(error)
         with suppress(Error):  # The attempt no longer counts, or the checkpoints are full.
             _results.save_failure(self._job, error, self._worker, self._started)
+        if self._is_last() and _has_refused_arguments(self._function, exception):
+            # If no worker with other code is left, the parent process sends the final signal.
+            self._finish(Status.READY)
+            raise CannotRun(f"TypeError: {exception}") from exception
         self._finish(Status.FAILED if ends_job(cause, self._is_last()) else Status.READY)
 
     def _is_last(self) -> bool:
@@ -81,6 +90,20 @@ class _Attempt:
     def _send(self, signal: Any) -> None:
         # A failing receiver is logged, and does not change the outcome of the job.
         signal.send_robust(type(self._backend), task_result=self._result)
+
+
+def _has_refused_arguments(function: Any, exception: BaseException) -> bool:
+    """Whether Python has raised `exception` instead of entering the task's function.
+
+    A signature could not tell, because a decorator may supply arguments.
+    """
+    inner = inspect.unwrap(function)
+    return (
+        type(exception) is TypeError
+        and inspect.isfunction(inner)
+        and str(exception).startswith(f"{inner.__qualname__}() ")
+        and all(frame.f_code is not inner.__code__ for frame, _ in walk_tb(exception.__traceback__))
+    )
 
 
 def _is_requeued(cause: BaseException, stop_reason: str | None) -> bool:

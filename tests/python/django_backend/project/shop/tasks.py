@@ -24,6 +24,12 @@ def echo(*args, **kwargs):
     return {"args": args, "kwargs": kwargs, "keys": {1: 2}}
 
 
+@task(priority=100, queue_name="emails")
+def urgent_mail(to):
+    if to is None:
+        urgent_mail.func()
+
+
 @task
 def decline():
     raise Declined("no credit")
