@@ -149,7 +149,8 @@ def test_a_copy_of_a_task_runs_with_its_own_attempts(site):
     site.run("""
         app.client.queues["default"].set(backoff="1ms")
         result = finished(task_options(max_attempts=2)(decline.using()).enqueue())
-        assert result.attempts == 2
+        ends = [line.split()[2] for line in sent(result) if "finished" in line]
+        assert (result.attempts, ends) == (2, ["READY", "FAILED"])
         assert finished(decline.enqueue()).attempts == 1
     """)
 
