@@ -148,6 +148,22 @@ gevent.spawn(pathlib.Path(f"greenlet-{{os.getpid()}}").touch)
     assert "Traceback" not in worker.log()
 
 
+def test_a_worker_runs_on_a_python_that_was_built_for_an_old_glibc(site):
+    # The builds of conda-forge behave like this.
+    prelude = """
+import os
+def spawn(*args, setsid=False, real=os.posix_spawn, **options):
+    if setsid:
+        raise NotImplementedError("posix_spawn: setsid unavailable on this platform")
+    return real(*args, **options)
+os.posix_spawn = spawn
+"""
+    worker, client = use_a_worker(site, prelude)
+    child = client.jobs.add("shop.pid").result(DEADLINE)
+    assert os.getsid(child) == child
+    stop(worker)
+
+
 def test_an_error_is_printed_although_the_app_has_replaced_the_standard_error(site):
     (site.folder / "shop.py").write_text("import io, sys; sys.stderr = io.StringIO(); 1 / 0")
     ended = site.run("shop", "--data=data", *LOOPBACK)

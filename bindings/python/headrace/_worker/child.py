@@ -203,6 +203,8 @@ def _die_with_parent(lifeline: int) -> None:
 
 def main() -> None:
     connection, lifeline, stack_file = map(int, sys.argv[2:])
+    if os.getsid(0) != os.getpid():
+        os.setsid()
     _die_with_parent(lifeline)
     stacks.write_to(stack_file)
     os.set_inheritable(connection, False)

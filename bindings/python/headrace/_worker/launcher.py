@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import os
 import subprocess
 import sys
@@ -53,17 +54,20 @@ class Launcher:
             # Duplicating a descriptor onto itself makes the descriptor inheritable.
             *((os.POSIX_SPAWN_DUP2, descriptor, descriptor) for descriptor in descriptors),
         ]
-        spawn: Callable[..., int] = unpatched("os", "posix_spawn")
-        # In its own session, neither the child nor a program that a task has started gets the
-        # terminal's Ctrl-C, and one signal can kill them all.
-        return spawn(
+        spawn: Callable[..., int] = functools.partial(
+            unpatched("os", "posix_spawn"),
             self._command[0],
             [*self._command, app, *map(str, descriptors)],
             added | self._environment | variables,
             file_actions=actions,
-            setsid=True,
             setsigmask=(),
         )
+        # In its own session, neither the child nor a program that a task has started gets the
+        # terminal's Ctrl-C, and one signal can kill them all.
+        try:
+            return spawn(setsid=True)
+        except NotImplementedError:  # This Python was built for an old glibc, as conda's is.
+            return spawn()  # The child creates its session itself.
 
     def _anchor_url(self, url: str) -> str:
         if is_postgresql(url) or self._sqlite_files[url] == sqlite_file(url):

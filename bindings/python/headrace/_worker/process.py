@@ -88,9 +88,7 @@ class Process:
         self.channel.send(channel.STOP)
         if not self.is_ready:
             self.end_is_expected = True
-            if self._exit_code is None:  # The child reads no message while it imports the app.
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(self.pid, signal.SIGTERM)
+            self._send_signal(signal.SIGTERM)  # The child reads no message during its import.
 
     def interrupt(self) -> None:
         """Tells the running jobs to stop, and kills the child if it does not exit soon."""
@@ -105,6 +103,7 @@ class Process:
         """Kills the child and the processes that its tasks have started."""
         self.end_is_expected = True
         self.deadline = math.inf
+        self._send_signal(signal.SIGKILL)  # A new child may not have a group of its own yet.
         self._kill_group()
 
     def advance(self) -> int | None:
@@ -199,6 +198,11 @@ class Process:
             _EXIT_WITHIN,
         )
         self.kill()
+
+    def _send_signal(self, number: int) -> None:
+        if self._exit_code is None:
+            with contextlib.suppress(ProcessLookupError, PermissionError):
+                os.kill(self.pid, number)
 
     def _kill_group(self) -> None:
         with contextlib.suppress(ProcessLookupError, PermissionError):
