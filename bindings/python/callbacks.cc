@@ -114,7 +114,7 @@ JobOutcome run_job(const Kept& kept, RunningJob& job) {
   const auto function = py::reinterpret_borrow<py::object>(kept.get());
   if (!function) return JobOutcome::fail("the node is closed");
   const RunningJobObject object(job);
-  if (!object.may_begin()) return JobOutcome::hand_back();
+  if (!object.may_begin()) return JobOutcome::hand_back();  // It has waited for the GIL.
   const auto result =
       py::reinterpret_steal<py::object>(call_shielded(function.ptr(), object.get().ptr()));
   if (!result) return failed_now(job);
@@ -190,7 +190,7 @@ EvaluatorCode evaluator_code(std::shared_ptr<Kept> function) {
 }
 
 std::function<JobOutcome(RunningJob&)> job_handler(std::shared_ptr<Kept> function) {
-  return [function = std::move(function), watch = watch_pauses()](RunningJob& job) {
+  return [function = std::move(function)](RunningJob& job) {
     const CallbackGil gil;
     if (!gil) return JobOutcome::fail("the interpreter is ending");
     try {

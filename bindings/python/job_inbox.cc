@@ -31,7 +31,7 @@ struct InboxJob {
   int tag = 0;
   DeferredJob job;
   runtime::DeferredRun run;
-  StartCheck check{};
+  runtime::StartCheck check = runtime::StartCheck::of_this_thread();
 };
 
 // The part of the inbox that the node's threads share.
@@ -204,8 +204,7 @@ namespace headrace::python {
 
 std::function<JobOutcome(RunningJob&)> inbox_handler(py::handle inbox, int tag) {
   const auto& arrivals = inbox.cast<JobInbox&>().arrivals();
-  return [arrivals, tag, end = std::make_shared<ConsumerEnd>(arrivals, tag),
-          watch = watch_pauses()](RunningJob& job) {
+  return [arrivals, tag, end = std::make_shared<ConsumerEnd>(arrivals, tag)](RunningJob& job) {
     const InboxTicket ticket = arrivals->next_ticket();
     const InboxJob one{ticket, tag, job.defer(), {}};
     // The loop ignores news that precedes the job, so an early stop is reported again below.

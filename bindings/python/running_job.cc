@@ -7,6 +7,7 @@
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::python {
 
@@ -28,7 +29,7 @@ struct Run {
 
   std::optional<RunningJob> live;  // until the handler has returned, unless it is deferred
   std::optional<DeferredJob> deferred{};
-  StartCheck check{};
+  runtime::StartCheck check = runtime::StartCheck::of_this_thread();
   unsigned forked = forks();
   std::shared_ptr<const void> hold;
   JobId id;
@@ -136,7 +137,10 @@ std::string publish_output(const Run& run, const py::object& topic, const py::ob
 
 py::object text_or_none(std::string_view text) { return text.empty() ? py::object(py::none()) : from_text(text); }
 
-bool passes_start_check(const Run& run) { return run.live && run.check.passes(*run.live); }
+bool passes_start_check(const Run& run) {
+  return run.live && run.live->stop_reason() != StopReason::kLost &&
+         run.check.passes(runtime::mono_now());
+}
 
 std::string repr(const Run& run) {
   return "<headrace.RunningJob " + run.id.hex() + " '" + std::string(run.topic) + "' attempt " +
@@ -169,7 +173,7 @@ RunningJobObject::~RunningJobObject() {
 
 bool RunningJobObject::may_begin() const { return passes_start_check(object_.cast<const Run&>()); }
 
-py::object to_running_job(const DeferredJob& job, const StartCheck& check) {
+py::object to_running_job(const DeferredJob& job, const runtime::StartCheck& check) {
   RunningJob live = job.job();
   auto run = std::make_unique<Run>(live);
   run->deferred = job;

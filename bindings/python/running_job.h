@@ -3,8 +3,8 @@
 
 #include <pybind11/pybind11.h>
 
-#include "bindings/python/start_check.h"
 #include "headrace/node.h"
+#include "nodes/handlers/start_check.h"
 
 namespace headrace::python {
 
@@ -25,7 +25,7 @@ class RunningJobObject final {
   py::object object_;
 };
 
-py::object to_running_job(const DeferredJob& job, const StartCheck& check);
+py::object to_running_job(const DeferredJob& job, const runtime::StartCheck& check);
 py::object from_reason(StopReason reason);  // as in `stop_reason`
 
 }  // namespace headrace::python

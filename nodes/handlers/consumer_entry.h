@@ -11,6 +11,7 @@
 #include "core/job/job_intake.h"
 #include "headrace/node.h"
 #include "nodes/handlers/run_desk.h"
+#include "nodes/handlers/start_check.h"
 #include "nodes/threads/workers.h"
 
 namespace headrace::runtime {
@@ -43,6 +44,7 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::atomic<bool> wait_cancelled{false};  // By its consumer's stop, so a failure does not count.
   std::optional<ParamSet> params{};  // decoded when first asked for
   bool unreadable = false;           // they could not be
+  StartCheck start_check{};
   MonoTime began{};
   std::atomic<bool> disowned{false}, over{false};
   std::atomic<RunDesk*> desk{nullptr};  // its own, once it is needed

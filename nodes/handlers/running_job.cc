@@ -166,6 +166,7 @@ void RunningJobState::disown() {
 }
 
 std::optional<JobEnd> run_handler(RunningJobState& state) {
+  if (!state.start_check.passes(state.began)) return JobOutcome::hand_back().end();
   std::optional<JobEnd> end;
   try {
     const transport::ChildEndsHere forked;

@@ -65,7 +65,7 @@ void Runs::bind(const Now& now, Peer& peer, std::uint64_t era) {
   if (!consuming_) peer.stop_consuming(now);
 }
 
-bool Runs::start(const Now& now, Peer& peer, StartJob start) {
+bool Runs::start(const Now& now, Peer& peer, StartJob start, StartCheck check) {
   const auto consumer = by_number_.find(start.consumer);
   if (consumer == by_number_.end() || !consuming_) {
     peer.not_started(now, {start.run});
@@ -77,6 +77,7 @@ bool Runs::start(const Now& now, Peer& peer, StartJob start) {
   state->job = std::move(start.job);
   state->era = era_;
   state->run = start.run;
+  state->start_check = std::move(check);
   runs_.emplace(start.run, state);
   if (bound.starts.empty()) dirty_.push_back(start.consumer);
   bound.starts.push_back(std::move(state));

@@ -28,7 +28,7 @@ class Runs final {
 
   // The run leaves for the workers with flush(). If its consumer has stopped since the Peer decided
   // on the start, the job goes back to its owner, and the result is false.
-  bool start(const Now& now, Peer& peer, StartJob start);
+  bool start(const Now& now, Peer& peer, StartJob start, StartCheck check = {});
   void stop(const StopJob& stop);
   void withdraw(const Now& now, Peer& peer, job::ConsumerNumber consumer);
   void take_notes(const Now& now, Peer& peer, std::uint64_t era, job::RunId run);

@@ -125,6 +125,7 @@ void Loop::wait_for_input() {
   const bool rest = !std::exchange(again_, false) && inbox_.sleep();
   const bool asleep = parts_.plane.before_sleep() && rest;
   due_ = asleep ? std::max(next_deadline(), slept_at_) : slept_at_;
+  pauses_->on_loop(slept_at_, due_);
   awake_ = false;
   parts_.transport.watch(discovery_.fds());
   const auto turn =
@@ -183,6 +184,7 @@ void Loop::woke_up() {
   if (std::exchange(awake_, true)) return;
   parts_.plane.after_sleep();
   now_ = now();
+  pauses_->on_loop(now_.mono, now_.mono);
   if (peer_ && now_.mono > due_ && now_.mono - due_ > kHeldUp) {
     peer_->held_up(now_, now_.mono - due_);
     parts_.board.held_up(now_.mono - due_);

@@ -268,6 +268,7 @@ class Loop final : private transport::TransportEvents {
   std::size_t revocations_applied_ = parts_.setup.protection.security.revoked.size();
   std::size_t revocations_saved_ = revocations_applied_;
   Runs runs_;
+  const std::shared_ptr<Pauses> pauses_ = std::make_shared<Pauses>();
   Calls calls_;
   std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();
   Bytes registrations_;

@@ -78,7 +78,14 @@ void Loop::act(Reach& action) {
 
 void Loop::act(Unreach& action) { links_->unreach(action.node); }
 
-void Loop::act(StartJob& action) { again_ |= !runs_.start(now_, *peer_, std::move(action)); }
+void Loop::act(StartJob& action) {
+  const job::HeldJob& held = *action.job;
+  // This node's own store is paused with its handlers, so it gives no job away meanwhile.
+  auto check = held.from.node == parts_.setup.identity.id
+                   ? StartCheck{}
+                   : StartCheck(pauses_, held.arrived, held.terms->lease);
+  again_ |= !runs_.start(now_, *peer_, std::move(action), std::move(check));
+}
 
 void Loop::act(StopJob& action) { runs_.stop(action); }
 

@@ -1,6 +1,7 @@
 """A handler does not begin a job that has gone to another worker while the handler waited."""
 
 import sys
+import time
 
 import pytest
 from processes import DEADLINE, Process
@@ -89,3 +90,26 @@ def test_after_a_pause_no_handler_begins_a_prefetched_job_that_has_run_elsewhere
 
         node.jobs.add("work", {"n": "new"}).result(DEADLINE)
         assert "prefetched" not in worker.stdout.rest()
+
+
+OWNER = """
+import sys, headrace
+def work(job):
+    print("running", flush=True)
+    sys.stdin.readline()
+    return job._may_begin()
+with headrace.Node(data="data") as node:
+    node.queues["default"].set(lease=1)
+    node.consume("work", work)
+    print(node.jobs.add("work").result(60))
+"""
+
+
+def test_a_pause_does_not_concern_the_jobs_of_a_nodes_own_store(tmp_path):
+    with Process([sys.executable, "-c", OWNER], cwd=tmp_path) as program:
+        assert program.line() == "running"
+        program.pause()
+        time.sleep(1)  # The length of the pause.
+        program.tell("go")
+        program.resume()
+        assert program.line() == "True"

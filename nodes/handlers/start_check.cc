@@ -1,0 +1,46 @@
+#include "nodes/handlers/start_check.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "nodes/handlers/slots.h"
+
+namespace headrace::runtime {
+namespace {
+
+constexpr Millis kLoopIsLateAfter{500};
+constexpr Millis kReadBacklogWithin{500};  // Jobs that were sent during a pause arrive after it.
+
+}  // namespace
+
+void Pauses::on_loop(MonoTime now, MonoTime due) {
+  const MonoTime before = std::exchange(seen_at_, now);
+  if (now - due_.load(std::memory_order_relaxed) > kLoopIsLateAfter) {
+    // The pause may have begun at any time while the loop slept.
+    const auto steps = std::min(static_cast<std::size_t>((now - before) / kStep), kSteps);
+    for (std::size_t n = 0; n <= steps; ++n) ended_at_[n] = now;
+  }
+  due_.store(due, std::memory_order_release);
+}
+
+// The loop writes `due_` last, so a pause shows in one of the two values.
+bool Pauses::concerns(MonoTime arrived, Millis length, MonoTime now) const {
+  if (now - due_.load(std::memory_order_acquire) >= length) return true;
+  return arrived <= ended_at_[static_cast<std::size_t>(length / kStep)].load() + kReadBacklogWithin;
+}
+
+StartCheck::StartCheck(std::shared_ptr<const Pauses> pauses, MonoTime arrived, Millis lease)
+    : pauses_(std::move(pauses)),
+      arrived_(arrived),
+      harmful_pause_(std::clamp(lease / 4, Pauses::kAlwaysHarmless, Pauses::kNeverHarmless)) {}
+
+StartCheck StartCheck::of_this_thread() {
+  const auto run = Absence::run();
+  return run ? run->start_check : StartCheck{};
+}
+
+bool StartCheck::passes(MonoTime now) const {
+  return !pauses_ || !pauses_->concerns(arrived_, harmful_pause_, now);
+}
+
+}  // namespace headrace::runtime

@@ -1,0 +1,57 @@
+// Keeps a handler from beginning a job that may have gone to another worker.
+//
+// While a process is paused, an owner node gives the process's jobs away. Afterwards, a handler can
+// be faster than the news of that loss, and even faster than the loop.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <memory>
+
+#include "headrace/time.h"
+
+namespace headrace::runtime {
+
+// The times at which a node's loop stood still. The loop writes them, and any thread reads them.
+class Pauses final {
+ public:
+  static constexpr Millis kAlwaysHarmless{700};
+  static constexpr Millis kNeverHarmless{4'000};  // An owner needs about 6 s to give up a worker.
+
+  // The loop runs at `now`, and will call this again by `due`.
+  void on_loop(MonoTime now, MonoTime due);
+
+  // Whether a pause of this length, up to kNeverHarmless, has concerned a job that came then.
+  bool concerns(MonoTime arrived, Millis length, MonoTime now) const;
+
+ private:
+  static constexpr Millis kStep{100};
+  static constexpr std::size_t kSteps = kNeverHarmless / kStep;
+
+  MonoTime seen_at_{};  // Only the loop uses it.
+  std::atomic<MonoTime> due_{kNever};
+  // At index n: the end of the latest pause that lasted n steps or more.
+  std::array<std::atomic<MonoTime>, kSteps + 1> ended_at_{};
+};
+
+// The check for one run. It may outlive the node.
+class StartCheck final {
+ public:
+  StartCheck() = default;  // Always passes.
+  StartCheck(std::shared_ptr<const Pauses> pauses, MonoTime arrived, Millis lease);
+
+  // Returns the check of the run whose handler the calling thread is in. A handler that has waited,
+  // as for Python's GIL, repeats the check with it.
+  static StartCheck of_this_thread();
+
+  // Whether the run may still begin. If not, hand the job back.
+  bool passes(MonoTime now) const;
+
+ private:
+  std::shared_ptr<const Pauses> pauses_;
+  MonoTime arrived_{};
+  Millis harmful_pause_{};
+};
+
+}  // namespace headrace::runtime
