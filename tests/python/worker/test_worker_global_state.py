@@ -157,6 +157,7 @@ def spawn(*args, setsid=False, real=os.posix_spawn, **options):
         raise NotImplementedError("posix_spawn: setsid unavailable on this platform")
     return real(*args, **options)
 os.posix_spawn = spawn
+vars(os).pop("memfd_create", None)
 """
     worker, client = use_a_worker(site, prelude)
     child = client.jobs.add("shop.pid").result(DEADLINE)

@@ -6,6 +6,7 @@ import faulthandler
 import os
 import re
 import signal
+import tempfile
 
 SIGNAL = signal.SIGRTMAX  # The child's node raises this signal when a job exceeds its time limit.
 
@@ -29,7 +30,7 @@ class StackFile:
     """
 
     def __init__(self) -> None:
-        self.descriptor = os.memfd_create("headrace-stacks")
+        self.descriptor = _create_file()
 
     def of_crash(self) -> str:
         """Returns the stack of the thread that has crashed, or else the stacks of all jobs."""
@@ -53,6 +54,17 @@ class StackFile:
     def _newest_threads(self) -> list[str]:
         """The file may hold several stacks of one thread."""
         return list({found[1]: found[0] for found in _THREAD.finditer(self._read())}.values())
+
+
+def _create_file() -> int:
+    """Prefers a file in memory, because a container may have no writable directory."""
+    if hasattr(os, "memfd_create"):  # A Python that was built for an old glibc lacks it.
+        return os.memfd_create("headrace-stacks")
+    try:
+        with tempfile.TemporaryFile() as file:
+            return os.dup(file.fileno())
+    except OSError:
+        return os.open(os.devnull, os.O_RDWR)  # The worker then logs no stacks.
 
 
 def _joined(threads: list[str]) -> str:
