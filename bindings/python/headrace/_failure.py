@@ -13,6 +13,12 @@ from ._outcome import Cancel, CannotRun, GiveUp, HandBack, Retry, deciding, memb
 _LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, "<frozen ")
 _PACKAGES = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
 
+in_worker = False
+"""Whether this process runs tasks for `headrace worker`, which logs every permanent failure.
+
+Elsewhere, the failures that a handler or its time limit has asked for print nothing by default.
+"""
+
 
 def describe(exception: BaseException, most: int) -> tuple[str, str]:
     """A line, with the innermost frame of the program's own, and the traceback.
@@ -54,11 +60,12 @@ def log(
     what = "was handed back" if is_requeued else "failed"
     message = (f"job %s at %s {what}, attempt %d: %s", job, topic, attempt, line)
     deliberate = (Cancel, GiveUp, HandBack, Retry)
-    if is_interrupted or all(isinstance(each, deliberate) for each in members(exception)):
+    is_deliberate = all(isinstance(each, deliberate) for each in members(exception))
+    if is_interrupted or is_deliberate:
         _log.info("job.handler_declined", *message)
     else:
         _log.warning("job.handler_failed", *message, exception=None if is_final else exception)
-    if is_final:
+    if is_final and (in_worker or not is_deliberate):
         log_final(job, topic, line, exception)
 
 

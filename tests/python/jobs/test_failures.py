@@ -122,6 +122,5 @@ def test_what_a_handler_asks_for_is_no_warning(
 
     with pytest.raises(headrace.JobFailed, match="not a picture"):
         node.jobs.add("work").result(30)
-    record, end = [one for one in caplog.records if one.name == "headrace"]
+    (record,) = [one for one in caplog.records if one.name == "headrace"]
     assert record.levelno == logging.INFO
-    assert (vars(end)["headrace_code"], end.levelno) == ("job.failed_permanently", logging.ERROR)

@@ -14,7 +14,7 @@ import time
 import warnings
 from typing import TYPE_CHECKING, NoReturn
 
-from .. import _log
+from .. import _failure, _log
 from .._app import App
 from .._headrace import Consumer, Node, _open_supervised
 from . import channel, logs, stacks
@@ -207,6 +207,7 @@ def main() -> None:
         os.setsid()
     _die_with_parent(lifeline)
     stacks.write_to(stack_file)
+    _failure.in_worker = True
     os.set_inheritable(connection, False)
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)  # A kill must not swallow a task's output.

@@ -257,9 +257,12 @@ class Attempt:
         """The traceback of the cancellation shows where the handler was waiting."""
         job = self.job
         if job.stop_reason == "time_limit" and job.is_last_attempt:
-            from .._failure import log_final  # noqa: PLC0415 - logging is slow to import
+            from .. import _failure  # noqa: PLC0415 - logging is slow to import
 
-            log_final(job.id, job.topic, "it ran longer than its time limit", exception)
+            if _failure.in_worker:
+                _failure.log_final(
+                    job.id, job.topic, "it ran longer than its time limit", exception
+                )
 
     def _never_started(self, _: object) -> None:
         self.runner.inbox.fail(self._ticket, None)

@@ -62,6 +62,8 @@ class _Attempt:
         reason, cause = self._job.stop_reason, deciding(exception)
         if reason == "time_limit" and not self._is_async:
             return  # The process is about to be killed, so its parent calls report_killed().
+        if reason == "soft_time_limit" and isinstance(cause, HandBack) and self._is_last():
+            return  # The node fails the attempt, and the parent process reports the job's end.
         if _is_requeued(cause, reason):
             self._finish(Status.READY)
             return
