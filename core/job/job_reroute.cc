@@ -64,8 +64,21 @@ bool JobOwner::reroute(Turn& turn, const JobPtr& job, BytesView error) {
   Lane& lane = queues_.lane(job->lane);
   queues_.settle(lane);
   const Tried& tried = job->course->tried;
+  // Two handlers whose awaited jobs need each other's places would wait for ever.
+  std::set<std::uint64_t> lenders;
+  for (const auto& [run, waiting] : waits_.all()) {
+    if (waiting.awaited != job->id) continue;
+    for (const auto above : waits_.chain_above(run)) lenders.insert(above);
+  }
+  const auto is_taken_by_other_waits = [&](const Window* window) {
+    if (lenders.empty() || window->room_in_queue() > 0 || window->share->held == 0) return false;
+    return std::ranges::all_of(active_, [&](const auto& one) {
+      return one.second.share != window->share ||
+             (waits_.is_stalled(one.first) && !lenders.contains(one.first));
+    });
+  };
   Millis wait{};
-  if (untried(lane, tried).empty()) {
+  if (std::ranges::all_of(untried(lane, tried), is_taken_by_other_waits)) {
     // After a restart, the broken worker may simply be the first one that has connected again.
     if (journal_.numbers().of_this_view(job->number) || turn.mono >= workers_met_at_) return false;
     wait = std::chrono::ceil<Millis>(workers_met_at_ - turn.mono);

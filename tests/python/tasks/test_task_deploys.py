@@ -1,6 +1,7 @@
 """Old and new code run side by side, and a task enqueues many jobs."""
 
 import logging
+import threading
 
 import headrace
 import pytest
@@ -57,6 +58,59 @@ def test_a_job_that_no_worker_can_read_ends_as_error(pair):
             job.result(30)
     assert job.info().state == "ERROR"
     assert [delivery.outcome for delivery in job.info().delivery_log] == ["rerouted", "cancelled"]
+
+
+@pytest.mark.parametrize("limit", ["parallel", "hwm"])
+def test_awaited_jobs_that_no_worker_can_read_do_not_block_each_other(pair, limit):
+    owner, other = pair
+    both_run = threading.Barrier(2)
+
+    def with_parent():
+        app = version(old_mail)
+
+        @app.task(max_attempts=1)
+        def parent() -> None:
+            both_run.wait(30)
+            with pytest.raises(headrace.JobFailed, match="no parameter 'copy'"):
+                app.client.jobs.add("shop.mail", {"to": "ada", "copy": True}).result(10)
+
+        return app
+
+    owner.queues["default"].set(**{limit: 1})
+    with working(with_parent(), owner), working(with_parent(), other):
+        for job in owner.jobs.add_many([{"topic": "shop.parent"}] * 2):
+            job.result(30)
+
+
+@pytest.mark.parametrize("limit", ["parallel", "hwm"])
+def test_an_awaited_job_waits_for_a_new_worker_that_is_busy(pair, limit):
+    owner, other = pair
+    old, new = version(old_mail), version(new_mail)
+    is_busy, release = threading.Event(), threading.Event()
+
+    @new.task
+    def busy() -> None:
+        is_busy.set()
+        release.wait(30)
+
+    @old.task(max_attempts=1)
+    def parent() -> str:
+        return old.client.jobs.add("shop.mail", {"to": "ada", "language": "de"}).result(30)
+
+    def outcomes():
+        mails = [owner.jobs.get(info.id) for info in owner.jobs.find(topic="shop.mail")]
+        return [delivery.outcome for mail in mails for delivery in mail.delivery_log]
+
+    owner.queues["default"].set(**{limit: 1})
+    with working(old, owner), working(new, other):
+        owner.jobs.add("shop.busy")
+        assert is_busy.wait(30)
+        job = owner.jobs.add("shop.parent")
+        try:
+            assert wait_for(lambda: set(outcomes()) - {"active"}) == {"rerouted"}
+        finally:
+            release.set()
+        assert job.result(30) == "de"
 
 
 @pytest.fixture
