@@ -1,8 +1,10 @@
 // The options of a queue, as lines of NAME=TEXT or as a record: what is taken can be read again, and used.
+// The same options also serve as those of a task.
 #include <sstream>
 
 #include "core/base/check.h"
 #include "core/queue/queue_spec.h"
+#include "core/queue/task_table.h"
 #include "core/value/value_codec.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -20,6 +22,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto changed = job::change_options("q", {}, options)) {
     job::QueueSpec again{"q"};
     HEADRACE_CHECK(read_options(again, *changed));
+  }
+  job::TaskTable tasks;
+  static_cast<void>(tasks.read(options));
+  static_cast<void>(tasks.read({{"topic", "t"}, {"options", options}}));
+  if (const job::TaskOptions* task = tasks.find("t", {})) {
+    HEADRACE_CHECK(task->priority.value_or(0) <= 9);
+    HEADRACE_CHECK(task->time_limit >= Millis{} && task->soft_time_limit >= Millis{});
   }
   return 0;
 }

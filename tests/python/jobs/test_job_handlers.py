@@ -183,13 +183,14 @@ def test_a_handler_adds_to_a_queue_that_is_full_and_drains_but_heeds_unique_keys
     assert [job.unique for job in worker.jobs.find(queue="next")] == ["u", "v", "w"]
 
 
-def test_a_handler_adds_ten_thousand_jobs_and_no_more(worker):
-    info = ran(worker, lambda job: [n for n in range(10_001) if refused(job.add, "child")])
-    assert (info.result, worker.jobs.count(topic="child")) == ([10_000], 10_000)
+@pytest.mark.ci
+def test_a_handler_adds_100_000_jobs_and_no_more(worker):
+    info = ran(worker, lambda job: [n for n in range(100_001) if refused(job.add, "child")])
+    assert (info.result, worker.jobs.count(topic="child")) == ([100_000], 100_000)
 
 
-def test_a_handler_adds_16_mib_and_no_more(pair):
-    sizes = [8 << 20, (8 << 20) + 1, (8 << 20) - 1024]
+def test_a_handler_adds_32_mib_and_no_more(pair):
+    sizes = [16 << 20, 16 << 20, (16 << 20) - 1024]
     info = ran(pair[1], lambda job: [refused(job.add, "child", payload=bytes(n)) for n in sizes])
     assert info.result == [False, True, False]
     assert [job.payload_bytes for job in pair[0].jobs.find(topic="child")] == sizes[::2]
