@@ -26,6 +26,7 @@ _LONGEST_NAME = 255
 _OLD_RELEASES = ("0.1", "0.2", "0.3")
 _CHECK_EVERY = 1.0
 _CHECK_WHEN_SETTLED = 5  # A multiple of the interval, because each check is a call to the owner.
+_PROCESSOR_SHARE = 0.02  # The most that checks may use. Listing 10,000 schedules is expensive.
 _READY_WITHIN = 30.0
 
 
@@ -59,15 +60,18 @@ def keep_checking(name: str, check: Callable[[], bool], interval: float) -> None
     """Calls `check` on a thread until the node is closed, and more often while it returns True."""
 
     def run() -> None:
-        is_pending = True
+        is_pending, cost = True, 0.0
         while True:
-            time.sleep(interval if is_pending else interval * _CHECK_WHEN_SETTLED)
+            pause = interval if is_pending else interval * _CHECK_WHEN_SETTLED
+            time.sleep(max(pause, cost / _PROCESSOR_SHARE))
+            began = time.thread_time()
             try:
                 is_pending = check()
             except Closed:
                 return
             except Error:  # The owner node is restarting, or its disk is full.
-                continue
+                pass
+            cost = time.thread_time() - began
 
     threading.Thread(target=run, name=name, daemon=True).start()
 

@@ -48,11 +48,11 @@ def declare(app: App, node: Node) -> None:
     for topic in app._schedules:
         _define(app, node, topic)
 
-    def check() -> bool:
+    def check(is_start: bool = False) -> bool:
         _restore(app, node)
-        return _remove_outdated(app, node)
+        return _remove_outdated(app, node, is_start)
 
-    check()
+    check(is_start=True)
     # A worker with other code may start and stop at any time.
     keep_checking("headrace-schedules", check, _CHECK_EVERY)
 
@@ -70,15 +70,17 @@ def _tag(app: App) -> str:
     return f"app:{app.name}"
 
 
-def _remove_outdated(app: App, node: Node) -> bool:
+def _remove_outdated(app: App, node: Node, is_start: bool) -> bool:
     """Returns whether outdated schedules remain, because running workers still define them."""
     remain = False
     for info in node.schedules.list():
         is_ours = info.job is not None and _tag(app) in info.job.get("tags", ())
         if not is_ours or info.name in app._schedules or info.state == "removed":
             continue
+        if info.declarer.kind == "person":
+            continue
         # For some seconds after a start, the node still counts as the source of its old schedules.
-        if not info.orphan and info.declarer.node != node.id:
+        if not info.orphan and not (is_start and info.declarer.node == node.id):
             remain = True
             continue
         with suppress(NotFound):  # Another worker was faster.

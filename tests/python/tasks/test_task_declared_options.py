@@ -2,6 +2,7 @@
 
 import sqlite3
 import threading
+import time
 from contextlib import closing
 
 import headrace
@@ -142,6 +143,23 @@ def test_an_old_worker_that_starts_later_prevails_only_while_it_runs(node, monke
             version(max_attempts=5).declare_tasks(old)
             assert new_job_options(node)[0] == 5
         wait_for(lambda: new_job_options(node)[0] == 1)
+
+
+def test_an_expensive_check_is_repeated_less_often():
+    starts = []
+
+    def check():
+        starts.append(time.monotonic())
+        if len(starts) == 2:
+            raise headrace.Closed("the test is over")
+        until = time.thread_time() + 0.005
+        while time.thread_time() < until:
+            pass
+        return True
+
+    _task_records.keep_checking("test-checks", check, 0.001)
+    wait_for(lambda: len(starts) == 2)
+    assert starts[1] - starts[0] >= 0.25
 
 
 def test_a_missing_queue_does_not_refuse_the_job(node):

@@ -106,6 +106,30 @@ def test_a_running_worker_restores_a_schedule_only_if_a_worker_removed_it(node, 
         assert active(node) == ["shop.b"]
 
 
+@pytest.fixture
+def checks(monkeypatch):
+    """The periodic checks of workers, which the test calls instead of a thread."""
+    found = []
+    monkeypatch.setattr(_task_schedules, "keep_checking", lambda _, check, __: found.append(check))
+    return found
+
+
+def test_a_worker_keeps_what_a_person_schedules_with_the_tag_of_the_app(node, checks):
+    with headrace.connect(node.endpoint) as client:
+        client.schedules.set("extra", "0 4 * * *", job="shop.a", tags="app:shop")
+    version("a").declare_schedules(node)
+    assert [check() for check in checks] == [False]
+    assert active(node) == ["extra", "shop.a"]
+
+
+def test_two_apps_of_one_name_in_one_worker_both_keep_their_schedules(node, checks):
+    version("a").declare_schedules(node)
+    version("b").declare_schedules(node)
+    for check in checks * 2:
+        check()
+        assert active(node) == ["shop.a", "shop.b"]
+
+
 def test_two_functions_that_claim_one_schedule_are_warned(pair, caplog):
     for node, module in zip(pair, ("carts", "mails"), strict=True):
 
