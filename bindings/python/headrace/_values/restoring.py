@@ -68,14 +68,16 @@ def _key(key: Any, corrections: Iterable[Correction]) -> Any:
     return _parser(name)(key) if name and type(key) is str else key
 
 
-@cache
-def _parser(name: str) -> Callable[[Any], Any]:
+def _new_parser(name: str) -> Callable[[Any], Any]:
     if name not in _TIMES:
         return _TYPES[name]
     from pydantic_core import SchemaValidator  # noqa: PLC0415 - pydantic is optional
 
     schema: Any = {"type": name}
     return SchemaValidator(schema).validate_python
+
+
+_parser = cache(_new_parser)  # stubtest misreads the signature of a function with this decorator.
 
 
 def _mark_unset(value: Any, corrections: Iterable[Correction]) -> None:
