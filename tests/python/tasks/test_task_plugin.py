@@ -107,7 +107,8 @@ def test_the_outcomes_of_a_handler_apply(app, headrace_app, exception, state, ru
     handle = fail.enqueue()
     with pytest.raises(type(exception)):
         headrace_app.run_all()
-    assert (handle.info().state, deliveries[-1]) == (state, runs)
+    assert (handle.info().state, len(deliveries)) == (state, runs)
+    assert deliveries[-1] == (1 if isinstance(exception, headrace.HandBack) else runs)
 
 
 def test_what_a_job_adds_counts_only_with_its_success(app, headrace_app):

@@ -79,6 +79,7 @@ class QueuedJob:
         self._added = datetime.now(timezone.utc)
         self._started: datetime | None = None
         self._finished: datetime | None = None
+        self._runs = 0
         self._deliveries = 0
         self._generation = 0  # The number of jobs in the chain that led to this job.
         self._result: Any = None

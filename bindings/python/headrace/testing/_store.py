@@ -118,6 +118,7 @@ class MemoryStore:
             self._transactions.pop(job.id, None)
             job.state = "ACTIVE"
         job._started = datetime.now(timezone.utc)
+        job._runs += 1
         job._deliveries += 1
         is_last = not retry or _is_last_attempt(job)
         attempt = Attempt(job, self._find_task, is_last)
@@ -174,11 +175,12 @@ def _holds_key(job: QueuedJob) -> bool:
 
 def _is_last_attempt(job: QueuedJob) -> bool:
     most = _native._row_options(job.options).get("max_attempts", _DEFAULT_ATTEMPTS)
-    return job._deliveries >= _MOST_DELIVERIES or (most != "unlimited" and job.attempts + 1 >= most)
+    return job._runs >= _MOST_DELIVERIES or (most != "unlimited" and job.attempts + 1 >= most)
 
 
 def _state_after(job: QueuedJob, exception: BaseException, is_last: bool) -> JobState:
-    if isinstance(exception, HandBack) and job._deliveries < _MOST_DELIVERIES:
+    if isinstance(exception, HandBack) and job._runs < _MOST_DELIVERIES:
+        job._deliveries -= 1  # A node does not count a hand-back.
         return "QUEUED"
     job.error = f"{type(exception).__name__}: {exception}"
     if isinstance(exception, Cancel):
