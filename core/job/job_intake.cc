@@ -309,7 +309,9 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
                  (most < limits::kResultBytes ? " because its owner runs an older Headrace" : ""), {}};
     end.unintended = true;
   }
-  if (end.unintended || end.try_elsewhere) notify(Notice::kFailed, *running.job);
+  // If the owner refuses the outputs, the attempt fails after its handler has succeeded.
+  const bool may_fail_later = !end.outputs.empty() && running.job->last_attempt.value_or(false);
+  if (end.unintended || end.try_elsewhere || may_fail_later) notify(Notice::kFailed, *running.job);
   end.result += end.outputs;
   wire::JobDone done{running.job->token, running.job->number, static_cast<std::uint8_t>(end.kind), end.result,
                      end.error, end.retry_after, end.traceback};

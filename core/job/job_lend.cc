@@ -5,7 +5,13 @@
 // `parallel` or `hwm`, or is halted because its jobs are about to leave. If the awaited job is in
 // an order, the jobs ahead of it borrow the place first, one at a time. No other job gets the
 // place. When the wait ends before the borrower does, the borrower counts like any other run.
+//
+// An awaited job that has run and waits for its retry may need the effect of a job that nobody
+// waits for. Until the retry, the lent slot therefore takes other jobs, within all limits. These
+// jobs never have the topic of a waiting run, so that parents cannot pile up.
 #include <algorithm>
+#include <set>
+#include <string_view>
 
 #include "core/job/job_owner.h"
 #include "headrace/limits/fields.h"
@@ -45,6 +51,27 @@ double load_of(const Window& window) {
   const double load = static_cast<double>(working_at(window)) / window.slots;
   if (has_lent_slot_free(window)) return load;
   return window.crowded_until == MonoTime{} ? load : load + limits::kHighWaterMark;
+}
+
+bool is_next_in_order(const Lane& lane, std::uint64_t job) {
+  return !lane.strict() || (lane.in->group->next == &lane && lane.head.job == job);
+}
+
+bool has_credit(const Window& window) {
+  return window.sender.credit() > window.leaving && window.bytes < limits::kWindowBytes;
+}
+
+// Whether only the slots that waiting runs keep stand between the window and its next job.
+bool is_held_back_by_waits(const Window& window, const Queues& queues) {
+  return window.open() && has_lent_slot_free(window) && window.room() == 0 &&
+         window.room_in_queue() > 0 && queues.offered(*window.feed) > 0;
+}
+
+Lane* first_lane_without(const Feed& feed, const std::set<std::string_view>& topics) {
+  for (const auto& [rank, lane] : feed.ready) {
+    if (!topics.contains(lane->topic)) return lane;
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -102,6 +129,11 @@ void JobOwner::found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job) {
     return turn.send(dispatch.consumer, wire::Lane::kControl,
                      to_message(Order{.number = run, .token = dispatch.token, .behind = job->id}));
   }
+  const bool has_run = job->attempts > 0 || job->course->hand_backs > 0;
+  if (has_run && waits(*job) && job->delayed(turn.wall, journal_.time(turn))) {
+    lending_due_ = true;
+    return waits_.set_borrower(run, job);
+  }
   if (runs || !lane.strict()) return found_borrower(turn, run, job);
   const Lane* first = lane.in->group->next;
   if (first == nullptr || job->delayed(turn.wall, journal_.time(turn))) return;
@@ -133,10 +165,55 @@ void JobOwner::lend_places(Turn& turn) {
   }
   keep_slots();
   if (!std::exchange(lending_due_, false)) return;
+  std::set<WindowKey> idle_until_retry;
   for (const auto& [run, job] : std::map(waits_.borrowers())) {
-    if (waits_.borrowers().contains(run)) lend(turn, run, job);
+    if (!waits_.borrowers().contains(run)) continue;
+    if (!waits(*job) || !job->delayed(turn.wall, journal_.time(turn))) {
+      lend(turn, run, job);
+      continue;
+    }
+    lending_due_ = true;
+    const Dispatch& waiter = *active_.at(run).job->dispatch;
+    for (const Window* window : dispatcher_.of(waiter.consumer)) {
+      if (window->key.consumer == waiter.consumer_number) idle_until_retry.insert(window->key);
+    }
   }
   keep_slots();
+  if (idle_until_retry.empty()) return;
+
+  std::set<std::string_view> parents;
+  for (const auto run : waits_.waiters())
+    parents.insert(queues_.lane(active_.at(run).job->lane).topic);
+  const auto keep_at_hand = [this](Turn& later, const Result<JobPtr>& read) {
+    if (!read) lending_due_ = false;  // The next report leads to another try.
+    const JobPtr job = read.value_or(nullptr);
+    if (job == nullptr || !waits(*job) || job->delayed(later.wall, journal_.time(later))) return;
+    at_hand_.forget(job->number);  // A read that is under way would bring a second copy.
+    at_hand_.keep(job);
+  };
+  const auto start_other_job = [&](Window& window) {
+    Lane* lane = first_lane_without(*window.feed, parents);
+    if (lane == nullptr) return false;
+    if (!has_credit(window)) {
+      window.borrows = true;
+      dispatcher_.changed(window);
+      return false;
+    }
+    const auto number = lane->rank.place.job;
+    if (at_hand_.peek(number) == nullptr) {  // Only the next jobs of a feed are read ahead.
+      if (sought_.contains(number)) return false;
+      seize(turn, number, false, keep_at_hand);
+      return false;
+    }
+    Window* served = dispatch(turn, *window.feed, *lane, window);
+    if (served != nullptr) dispatcher_.served(*served);
+    return served != nullptr;
+  };
+  for (const auto& key : idle_until_retry) {
+    Window& window = *dispatcher_.find(key);
+    while (is_held_back_by_waits(window, queues_) && start_other_job(window)) {
+    }
+  }
 }
 
 // If a chain of waits leaves this owner's sight, any job may be needed, so its slots take any job.
@@ -169,8 +246,8 @@ void JobOwner::keep_slots() {
   dispatcher_.keep_slots(std::move(kept));
 }
 
-// The borrower is kept only while it waits for a consumer's credit. In any other case the run's
-// next report leads to another look.
+// The borrower is kept while it waits for a consumer's credit, for a place or for the rate of its
+// queue. In any other case the run's next report leads to another look.
 void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   waits_.set_borrower(run, nullptr);
   if (!waits(*job)) return found_borrower(turn, run, job);
@@ -187,11 +264,17 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
     lends_in_group |= in_one_group(lane, its);
   }
   // Without a lender, the job starts out of turn only within the limits of its queue.
-  if (lenders.empty() && queues_.room(*lane.queue) == 0) return;
-  if (aside_.contains(job->number) || leaving_bytes_ >= limits::kLeavingBytes ||
+  if ((lenders.empty() && queues_.room(*lane.queue) == 0) ||
       !queues_.may_borrow(lane, job->number, lends_in_group)) {
-    return;
+    const bool is_stopped = lane.queue->spec.suspended || !lane.queue->halted.empty();
+    if (is_stopped || !is_next_in_order(lane, job->number)) return;
+    // Another job would get the next free place, so this job asks for its credit now, and is tried
+    // again in every turn.
+    window_for(lane, lenders, job->course->tried);
+    lending_due_ = true;
+    return waits_.set_borrower(run, job);
   }
+  if (aside_.contains(job->number) || leaving_bytes_ >= limits::kLeavingBytes) return;
   if (job->expired(turn.wall))
     return end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
   if (job->extras && end_if_outranked(turn, job)) return;
@@ -229,7 +312,7 @@ Window* JobOwner::window_for(const Lane& lane, const Lenders& lenders, const Tri
                            std::ranges::count(lenders, &window, &Lenders::value_type::second) > 0 ||
                            (at_node && window.held() < lane.queue->spec.hwm);
     if (!has_place) continue;
-    if (window.sender.credit() <= window.leaving || window.bytes >= limits::kWindowBytes) {
+    if (!has_credit(window)) {
       without_credit.push_back(&window);
     } else if (best == nullptr || load_of(window) < load_of(*best)) {
       best = &window;

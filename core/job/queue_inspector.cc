@@ -62,12 +62,20 @@ QueueInspector::FirstRuns QueueInspector::first_runs(const Queue& queue, WallTim
 
 // The largest set of queues at their concurrency in which each run waits for a job of the set.
 std::set<const Queue*> QueueInspector::deadlocked_queues() {
+  const auto queue_of = [&](std::uint64_t run) -> const Queue* {
+    return owner_.queues_.lane(owner_.active_.at(run).job->lane).queue;
+  };
   std::map<const Queue*, std::vector<const Queue*>> awaited;
   for (const auto& [run, wait] : owner_.waits_.all()) {
-    // A borrower has a place, and lacks only a consumer.
-    if (wait.awaited_queue == nullptr || owner_.waits_.borrowers().contains(run)) continue;
-    const Queue* queue = owner_.queues_.lane(owner_.active_.at(run).job->lane).queue;
-    awaited[queue].push_back(wait.awaited_queue);
+    const Queue* target = wait.awaited_queue;
+    if (target == nullptr) continue;
+    // A borrower with a lender in its queue has a place, and lacks only a consumer.
+    const auto lends = [&](std::uint64_t above) { return queue_of(above) == target; };
+    if (owner_.waits_.borrowers().contains(run) &&
+        std::ranges::any_of(owner_.waits_.chain_above(run), lends)) {
+      continue;
+    }
+    awaited[queue_of(run)].push_back(target);
   }
   std::set<const Queue*> queues;
   for (const auto& [queue, targets] : awaited) {

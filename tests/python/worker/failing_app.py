@@ -13,6 +13,7 @@ from worker_app import hang_with_gil, hold, mark
 
 app = headrace.App("site")
 under_way = set()
+siblings = []
 
 
 class ErrorTracker(logging.Handler):
@@ -88,6 +89,30 @@ def whole(does: str, **options: float) -> str:
 async def async_whole(does: str, **options: float) -> None:
     mark("whole")
     await (await part.using(now=True, **options).aenqueue(does))
+
+
+@app.task(max_attempts=1)
+def follow_up_in(queue: str) -> None:
+    part.using(queue=queue).enqueue("hold")
+
+
+@app.task
+def gather_siblings() -> int:
+    """Waits only for a part that polls for the effects of other jobs."""
+    sibling.using(now=True).enqueue_many([()] * 3)
+    return count_siblings.using(now=True).enqueue(3).result()
+
+
+@app.task
+def sibling() -> None:
+    siblings.append(headrace.current_job().id)
+
+
+@app.task
+def count_siblings(expected: int) -> int:
+    if len(siblings) < expected:
+        raise headrace.Retry(after=0.2)
+    return len(siblings)
 
 
 @app.task(max_attempts=3)

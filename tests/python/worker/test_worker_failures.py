@@ -42,6 +42,7 @@ def test_failures_that_spare_the_process_are_errors(site):
     add = client.jobs.add
     cases = {
         "Cancel: no such part": add("site.part", {"does": "cancel"}, max_attempts=5),
+        "was refused": add("site.follow_up_in", {"queue": "missing"}),
         "colour": add("site.part", {"does": "raise", "colour": "red"}),
         "await asyncio.sleep(3600)": add("site.async_part", time_limit=0.1),
         "soft time limit": add("site.run_until_stopped", soft_time_limit=0.1, max_attempts=1),

@@ -23,6 +23,11 @@ def test_a_lent_slot_takes_only_awaited_jobs(site, task):
     assert [job.result(DEADLINE) for job in jobs] == [1] * len(roots)
 
 
+def test_a_part_that_is_retried_can_depend_on_jobs_that_nobody_awaits(site):
+    _, client = site.back_end("--threads=1", **APP)
+    assert client.jobs.add("site.gather_siblings").result(DEADLINE) == 3
+
+
 def test_a_task_learns_that_its_part_has_hung(site):
     _, client = site.back_end("--drain=10m", **APP)
     job = client.jobs.add("site.whole", {"does": "hold", "time_limit": 0.2})

@@ -131,6 +131,78 @@ TEST_CASE("An awaited job keeps to the limits of a queue in which no waiting run
   CHECK(std::ranges::count(topics_started(worker), "mail") == 2);
 }
 
+TEST_CASE("An awaited job gets the next place in a queue that other consumers keep busy") {
+  LendingWorld w;
+  w.set({{"topics", "mail.*"}, {"concurrency", 1}}, "mail");
+  TestPeer& own = w.add(2, false);
+  TestPeer& other = w.add(3, false);
+  own.peer->add_consumer(w.now, {*TopicPattern::parse("*.own"), 1, {}});
+  other.peer->add_consumer(w.now, {*TopicPattern::parse("*.other"), 1, {}});
+  w.meet();
+  w.add_job("parent.own");
+  w.add_job("mail.other");
+  w.await(own, 0, w.add_job("mail.own"));
+  w.add_jobs(5, new_job("mail.other"));
+  w.finish(other, 0);
+  w.advance(1s);
+  CHECK(topics_started(own) == StartedTopics{"parent.own", "mail.own"});
+}
+
+TEST_CASE("An awaited job starts as soon as the rate of its queue allows") {
+  LendingWorld w;
+  w.set({{"topics", "child"}, {"rate", "20/s"}}, "paced");
+  auto& worker = w.worker();
+  w.add_job("parent");
+  w.await(worker, 0, w.add_job("child"));
+  const auto children = w.add_jobs(5, new_job("child"));
+  for (const auto& child : children) {
+    const auto started = worker.started.size();
+    w.finish(worker, started - 1);
+    worker.peer->on_job_awaits(worker.started.at(0).run, child);
+    for (int step = 0; step < 20 && worker.started.size() == started; ++step) w.advance(10ms);
+    REQUIRE(worker.started.size() == started + 1);
+  }
+}
+
+TEST_CASE("While an awaited job waits for its retry, its slot takes jobs of other topics") {
+  LendingWorld w;
+  auto& worker = w.worker();
+  w.add_jobs(3, new_job("parent"));
+  w.add_jobs(2, new_job("sibling"));
+  w.await(worker, 0, w.add_job("collector"));
+  if (GENERATE(false, true)) {  // The owner must then read the other jobs from its store.
+    REQUIRE(w.restart(w.owner));
+    w.advance(8s);
+  }
+  JobEnd end;
+  end.kind = GENERATE(JobEnd::Kind::kFail, JobEnd::Kind::kHandBack);
+  end.retry_after = 10s;
+  w.finish(worker, 1, end);
+  for (const std::size_t run : {2U, 3U}) {
+    w.advance(1s);
+    REQUIRE(worker.started.size() == run + 1);
+    w.finish(worker, run);
+  }
+  w.advance(10s);
+  CHECK(topics_started(worker) ==
+        StartedTopics{"parent", "collector", "sibling", "sibling", "collector"});
+}
+
+TEST_CASE("The jobs that run until the retry of an awaited job keep to the limits of their queue") {
+  LendingWorld w;
+  w.set({{GENERATE("concurrency", "parallel", "hwm"), 1}});
+  auto& worker = w.worker();
+  w.add_job("parent");
+  w.add_job("unrelated");
+  w.await(worker, 0, w.add_job("child"));
+  JobEnd end;
+  end.kind = JobEnd::Kind::kFail;
+  end.retry_after = 2s;
+  w.finish(worker, 1, end);
+  w.advance(3s);
+  CHECK(topics_started(worker) == StartedTopics{"parent", "child", "child"});
+}
+
 TEST_CASE("A slot stays kept after the owner's restart") {
   LendingWorld w;
   auto& worker = w.worker();
