@@ -182,20 +182,20 @@ def relays_that_pass_the_lease(farm):
     return hosts[0], lambda _: farm.worker(lambda _: None)
 
 
-def home_with_a_hung_disk(farm):
-    anvil = farm.ready_daemon("anvil")
-    farm.run("queue set render topics=frame scope=cluster")
-    birch, ran = farm.ready_daemon("birch"), threading.Event()
-    farm.worker(lambda _: ran.set())
-    wait_for(lambda: "render" in run("queue", "list", "--node", birch.endpoint).stdout, PATIENCE)
-    overwrite(anvil.disk, HUNG)
+def owner_that_takes_no_jobs(farm):
+    anvil, birch = farm.ready_daemon("anvil"), farm.ready_daemon("birch")
     run("job", "add", "frame", "--node", birch.endpoint)
+    assert birch.stop() == 0
+    overwrite(anvil.disk, 0, 0, 1)
+    wait_for(lambda: "disk.full" in farm.troubles(), PATIENCE, interval=0.5)
 
     def cure(_):
-        overwrite(anvil.disk, 0)
+        ran = threading.Event()
+        overwrite(anvil.disk, 0, 0, 0)
+        farm.worker(lambda _: ran.set())
         assert ran.wait(PATIENCE)
 
-    return birch, cure
+    return farm.daemon("birch", "--owner", "anvil"), cure
 
 
 def forgotten_host(farm):
@@ -234,7 +234,12 @@ STALLS = [
     Stall(hung_webhook, ("durable.stalled",), "Delivery"),
     Stall(locked_outbox_table, ("relay.stalled",), "Relay"),
     Stall(relays_that_pass_the_lease, ("relay.stalled", "queue.full", "jobs.unconsumed"), "Relay"),
-    Stall(home_with_a_hung_disk, ("host.stranded", "store.stalled"), "Host"),
+    Stall(
+        owner_that_takes_no_jobs,
+        ("host.stranded", "disk.full", "jobs.unconsumed"),
+        "Host",
+        is_ready=False,
+    ),
     Stall(forgotten_host, ("host.forgotten",), "Host", is_ready=False, is_logged_at_once=True),
 ]
 
@@ -267,6 +272,8 @@ def check_stall(farm, stall):
     troubles = farm.expect(stall.troubles, NAMED_WITHIN)
     assert (daemon.get("/readyz")[0] == 200) == stall.is_ready
     assert daemon.get("/healthz")[0] == 200
+    # `status` also knows the age of a durable event, and the gauge follows within a second.
+    wait_for(lambda: any(stall_gauges(daemon).values()), 5, interval=0.2)
     check_alerts(farm, stall_gauges(daemon), stall.alert)
     if stall.is_logged_at_once:
         daemon.wait_for_log("progress.stalled")
