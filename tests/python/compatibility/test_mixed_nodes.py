@@ -85,14 +85,15 @@ def test_an_owner_of_release_0_2_gives_right_results_for_filters_that_it_ignores
         assert guest.jobs.count() == 1100
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", since("0.2"))
 def test_a_worker_without_a_store_is_ready_while_its_released_owner_is_there(
     elsewhere, tmp_path, release
 ):
     old = elsewhere(RELEASES[release])
     (tmp_path / "shop.py").write_text(APP)
     url = f"http://127.0.0.1:{reserved_port()}"
-    options = ["--node", old.endpoint, "--processes=1", f"--http={url.removeprefix('http://')}"]
+    command = [sys.executable, "-m", "headrace", "worker", "shop:app", "--processes=1"]
+    command += ["--http", url.removeprefix("http://")]
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def readiness():
@@ -102,7 +103,8 @@ def test_a_worker_without_a_store_is_ready_while_its_released_owner_is_there(
         except urllib.error.URLError as error:
             return getattr(error, "code", None)
 
-    with Process([sys.executable, "-m", "headrace", "worker", "shop:app", *options], cwd=tmp_path):
+    # A worker refuses an owner of release 0.1, and refuses to join release 0.2 directly.
+    with joined(old) as guest, Process([*command, "--node", guest.endpoint], cwd=tmp_path):
         wait_for(lambda: readiness() == 200, PATIENCE, interval=0.1)
         old.kill()
         wait_for(lambda: readiness() == 503, PATIENCE, interval=0.1)
