@@ -8,7 +8,7 @@
 #include "headrace/node.h"
 #include "nodes/events/reading.h"
 #include "nodes/threads/interrupt.h"
-#include "transport/forks.h"
+#include "transport/system/forks.h"
 
 namespace headrace {
 namespace {

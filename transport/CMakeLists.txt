@@ -1,4 +1,4 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 add_library(headrace_transport STATIC ${sources})
 headrace_groups(headrace_transport)
 add_library(headrace::transport ALIAS headrace_transport)

@@ -18,8 +18,8 @@
 #include "core/base/metric_list.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
-#include "transport/forks.h"
-#include "transport/interfaces.h"
+#include "transport/system/forks.h"
+#include "transport/system/interfaces.h"
 
 namespace headrace::transport {
 

@@ -10,15 +10,15 @@
 #include <string>
 #include <utility>
 
-#include "transport/forks.h"
-#include "transport/interfaces.h"
-#include "transport/redial_watch.h"
+#include "transport/system/forks.h"
+#include "transport/system/interfaces.h"
+#include "transport/dialling/redial_watch.h"
 #include "transport/sockets.h"
-#include "transport/standard_streams.h"
-#include "transport/steady_time.h"
-#include "transport/visit.h"
-#include "transport/waker.h"
-#include "transport/zones.h"
+#include "transport/system/standard_streams.h"
+#include "transport/system/steady_time.h"
+#include "transport/certificates/visit.h"
+#include "transport/system/waker.h"
+#include "transport/dialling/zones.h"
 
 namespace headrace::transport {
 

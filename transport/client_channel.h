@@ -29,7 +29,7 @@
 #include "headrace/time.h"
 #include "transport/endpoint.h"
 #include "transport/frame.h"
-#include "transport/names.h"
+#include "transport/dialling/names.h"
 #include "transport/routing_id.h"
 #include "transport/security.h"
 

@@ -7,7 +7,7 @@
 #include <charconv>
 #include <string_view>
 
-#include "transport/interfaces.h"
+#include "transport/system/interfaces.h"
 
 namespace headrace::transport {
 namespace {

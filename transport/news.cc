@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "transport/file_limit.h"
+#include "transport/system/file_limit.h"
 
 namespace headrace::transport {
 

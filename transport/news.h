@@ -12,9 +12,9 @@
 
 #include "core/base/log.h"
 #include "headrace/ids.h"
-#include "transport/mutex.h"
-#include "transport/unix_receiver.h"
-#include "transport/waker.h"
+#include "transport/system/mutex.h"
+#include "transport/system/waker.h"
+#include "transport/unix/unix_receiver.h"
 
 namespace headrace::transport {
 

@@ -9,8 +9,8 @@
 #include "core/base/program_signals.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/sockets.h"
-#include "transport/tcp.h"
-#include "transport/thread_sanitizer.h"
+#include "transport/system/tcp.h"
+#include "transport/system/thread_sanitizer.h"
 
 namespace headrace::transport {
 

@@ -12,12 +12,12 @@
 
 #include "headrace/limits/sockets.h"
 #include "headrace/limits/windows.h"
-#include "transport/connection_property.h"
-#include "transport/dealers.h"
-#include "transport/file_limit.h"
-#include "transport/gate.h"
+#include "transport/listening/connection_property.h"
+#include "transport/dialling/dealers.h"
+#include "transport/system/file_limit.h"
+#include "transport/listening/gate.h"
 #include "transport/sockets.h"
-#include "transport/waker.h"
+#include "transport/system/waker.h"
 
 namespace headrace::transport {
 

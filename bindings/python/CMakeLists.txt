@@ -3,7 +3,7 @@ set(PYBIND11_FINDPYTHON ON)
 find_package(Python 3.10 REQUIRED COMPONENTS Interpreter Development.Module)
 find_package(pybind11 CONFIG REQUIRED)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Without pybind11's link-time optimisation: it makes the build slow and the module no faster.
 pybind11_add_module(_headrace MODULE NO_EXTRAS ${sources})
 headrace_groups(_headrace)

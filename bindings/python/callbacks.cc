@@ -7,8 +7,8 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
-#include "bindings/python/event.h"
-#include "bindings/python/running_job.h"
+#include "bindings/python/events/event.h"
+#include "bindings/python/jobs/running_job.h"
 #include "core/wire/job.h"
 #include "nodes/events/told_already.h"
 

@@ -5,13 +5,13 @@
 #include <vector>
 
 #include "bindings/python/convert.h"
-#include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/events/durable.h"
 #include "bindings/python/futures.h"
-#include "bindings/python/jobs.h"
+#include "bindings/python/jobs/jobs.h"
+#include "bindings/python/jobs/queues.h"
 #include "bindings/python/node.h"
 #include "bindings/python/open_client.h"
-#include "bindings/python/queues.h"
 #include "bindings/python/replicas.h"
 #include "nodes/control/metrics.h"
 #include "nodes/control/try_calls.h"

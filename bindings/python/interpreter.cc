@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "nodes/threads/interrupt.h"
-#include "transport/forks.h"
+#include "transport/system/forks.h"
 
 namespace headrace::python {
 

@@ -8,7 +8,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/instances.h"
 #include "bindings/python/node.h"
-#include "nodes/daemon/monitor.h"
+#include "nodes/daemon/http/monitor.h"
 #include "nodes/daemon/service_manager.h"
 
 namespace headrace::python {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/context/owner_directory.h"
-#include "core/job/job_intake.h"
+#include "core/job/consumer/job_intake.h"
 #include "core/trust/mode.h"
 #include "core/wire/protocol_level.h"
 #include "headrace/bytes.h"

@@ -15,7 +15,7 @@
 #pragma once
 
 #include "core/engine/porter.h"
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 #include "core/outbox/relay.h"
 #include "core/schedule/scheduler.h"
 

@@ -1,6 +1,6 @@
 #include "core/engine/job_service.h"
 
-#include "core/job/job_news.h"
+#include "core/job/owner/job_news.h"
 #include "core/router/authorize.h"
 #include "core/rows/hosts.h"
 #include "core/topic/system_topics.h"

@@ -22,7 +22,7 @@
 #include <utility>
 
 #include "core/engine/whereabouts.h"
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 
 namespace headrace {
 

@@ -19,7 +19,7 @@
 
 #include "core/engine/order_waits.h"
 #include "core/engine/whereabouts.h"
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 
 namespace headrace {
 

@@ -13,8 +13,8 @@
 #include "core/engine/store_mover.h"
 #include "core/engine/tombstone_sweeper.h"
 #include "core/engine/whereabouts.h"
-#include "core/job/job_owner.h"
-#include "core/job/pack_order.h"
+#include "core/job/owner/job_owner.h"
+#include "core/job/queues/pack_order.h"
 #include "core/outbox/relay.h"
 
 namespace headrace {

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 #include "core/outbox/relay.h"
 
 namespace headrace {

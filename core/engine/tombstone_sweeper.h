@@ -10,7 +10,7 @@
 
 #include "core/call/queue_calls.h"
 #include "core/engine/whereabouts.h"
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 
 namespace headrace {
 

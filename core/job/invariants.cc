@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "core/base/invariant.h"
-#include "core/job/job_intake.h"
-#include "core/job/job_owner.h"
+#include "core/job/consumer/job_intake.h"
+#include "core/job/owner/job_owner.h"
 
 namespace headrace::job {
 namespace {

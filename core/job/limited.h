@@ -5,7 +5,7 @@
 // not reused for 1.1 leases. Any other job keeps running while its owner is unreachable.
 #pragma once
 
-#include "core/job/lane.h"
+#include "core/job/queues/lane.h"
 
 namespace headrace::job {
 

@@ -62,7 +62,7 @@ struct Parcel {
 std::optional<Parcel> read_parcel(BytesView row);
 
 // What is read for one parcel: the `listed` jobs in that order, or else the jobs with numbers from
-// `from` up to, but not including, `end`. core/job/pack_order.h chooses.
+// `from` up to, but not including, `end`. core/job/queues/pack_order.h chooses.
 struct Packing {
   std::string queue;
   std::uint64_t from = 0, end = 0;

@@ -18,7 +18,7 @@
 
 #include "core/base/metric_list.h"
 #include "core/context/node_context.h"
-#include "core/job/job_intake.h"
+#include "core/job/consumer/job_intake.h"
 #include "core/peer/activity_log.h"
 #include "core/peer/commit_gate.h"
 #include "core/peer/host_report.h"

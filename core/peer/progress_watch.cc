@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/words.h"
-#include "core/job/queue_inspector.h"
+#include "core/job/owner/queue_inspector.h"
 
 namespace headrace::progress {
 namespace {

@@ -11,7 +11,7 @@
 #include <map>
 #include <vector>
 
-#include "core/job/dispatcher.h"
+#include "core/job/dispatch/dispatcher.h"
 #include "core/router/call_router.h"
 
 namespace headrace::progress {

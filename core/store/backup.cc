@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "core/store/catalogue.h"
 #include "core/store/directory.h"
+#include "core/store/file_formats/catalogue.h"
+#include "core/store/file_formats/log_records.h"
 #include "core/store/files.h"
 #include "core/store/leveldb_store.h"
-#include "core/store/log_records.h"
 
 namespace headrace {
 

@@ -10,10 +10,10 @@
 #include <memory>
 #include <vector>
 
-#include "core/store/catalogue.h"
-#include "core/store/coding.h"
+#include "core/store/file_formats/catalogue.h"
+#include "core/store/file_formats/coding.h"
+#include "core/store/file_formats/log_records.h"
 #include "core/store/files.h"
-#include "core/store/log_records.h"
 
 namespace headrace {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/base/log.h"
-#include "core/store/catalogue.h"
+#include "core/store/file_formats/catalogue.h"
 #include "core/store/files.h"
 #include "headrace/error.h"
 

@@ -9,12 +9,12 @@
 #include <system_error>
 #include <utility>
 
-#include "core/store/catalogue.h"
-#include "core/store/coding.h"
+#include "core/store/file_formats/catalogue.h"
+#include "core/store/file_formats/coding.h"
+#include "core/store/file_formats/log_records.h"
+#include "core/store/file_formats/table_file.h"
 #include "core/store/files.h"
-#include "core/store/log_records.h"
 #include "core/store/record.h"
-#include "core/store/table_file.h"
 
 namespace headrace {
 namespace {

@@ -7,7 +7,7 @@
 #include <fstream>
 
 #include "core/base/program_signals.h"
-#include "core/store/table_file.h"
+#include "core/store/file_formats/table_file.h"
 
 namespace headrace {
 namespace {

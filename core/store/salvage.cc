@@ -5,12 +5,12 @@
 #include <map>
 #include <memory>
 
-#include "core/store/catalogue.h"
-#include "core/store/coding.h"
 #include "core/store/env.h"
 #include "core/store/file_check.h"
-#include "core/store/log_records.h"
-#include "core/store/table_file.h"
+#include "core/store/file_formats/catalogue.h"
+#include "core/store/file_formats/coding.h"
+#include "core/store/file_formats/log_records.h"
+#include "core/store/file_formats/table_file.h"
 #include "headrace/ids.h"
 
 namespace headrace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "nodes/threads/interrupt.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::client {
 namespace {

@@ -49,7 +49,7 @@
 #include "nodes/threads/signal_mask.h"
 #include "transport/client_channel.h"
 #include "transport/endpoint.h"
-#include "transport/forks.h"
+#include "transport/system/forks.h"
 
 namespace headrace::client {
 

@@ -7,7 +7,7 @@
 #include "nodes/client/connection.h"
 #include "nodes/client/default_node.h"
 #include "nodes/threads/interrupt.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::client {
 namespace {

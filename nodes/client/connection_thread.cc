@@ -5,7 +5,7 @@
 #include "core/wire/kinds.h"
 #include "headrace/limits/fields.h"
 #include "nodes/client/connection.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::client {
 namespace {

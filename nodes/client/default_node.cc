@@ -7,7 +7,7 @@
 #include <string>
 
 #include "nodes/trust/user_names.h"
-#include "transport/local_users.h"
+#include "transport/listening/local_users.h"
 
 namespace headrace::client {
 

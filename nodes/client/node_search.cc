@@ -7,7 +7,7 @@
 
 #include "core/wire/call.h"
 #include "core/wire/kinds.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::client {
 namespace {

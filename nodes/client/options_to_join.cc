@@ -15,7 +15,7 @@
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/protection.h"
 #include "transport/address.h"
-#include "transport/interfaces.h"
+#include "transport/system/interfaces.h"
 
 namespace headrace {
 namespace {

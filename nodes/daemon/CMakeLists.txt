@@ -3,7 +3,7 @@ find_package(Boost 1.74 CONFIG REQUIRED)  # the headers of Beast
 
 # The HTTP endpoints and the notifications for systemd. The Python module links this library for `headrace worker`, so
 # it must need nothing from headrace_daemon, whose libcurl would slow down every import.
-file(GLOB service_sources CONFIGURE_DEPENDS http_*.cc monitor.cc readiness*.cc scrape.cc service_manager.cc)
+file(GLOB service_sources CONFIGURE_DEPENDS http/*.cc service_manager.cc)
 add_library(headrace_service STATIC ${service_sources})
 # Beast is slow to compile, so a change to another source should not compile it again.
 headrace_groups(headrace_service KIND cold ALONE http_message.cc)
@@ -16,7 +16,7 @@ endif()
 # Kept registrations and their actions, and the status of a cluster.
 find_package(nlohmann_json REQUIRED)
 headrace_pkg_config(libcurl libcurl>=7.85)
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM sources ${service_sources})
 add_library(headrace_daemon STATIC ${sources})
 headrace_groups(headrace_daemon KIND cold)

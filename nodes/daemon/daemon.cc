@@ -10,7 +10,7 @@
 #include "headrace/limits/messages.h"
 #include "nodes/daemon/kept_rows.h"
 #include "nodes/daemon/registration_options.h"
-#include "nodes/daemon/retry.h"
+#include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/secrets.h"
 
 namespace headrace::daemon {

@@ -28,7 +28,7 @@
 #include "core/base/log.h"
 #include "core/wire/registration_calls.h"
 #include "headrace/node.h"
-#include "nodes/daemon/action_runner.h"
+#include "nodes/daemon/actions/action_runner.h"
 #include "nodes/daemon/durable_readers.h"
 #include "nodes/daemon/key_values.h"
 #include "nodes/runtime/service.h"

@@ -5,9 +5,9 @@
 
 #include "core/base/utf8.h"
 #include "headrace/limits/daemon.h"
+#include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/registration_options.h"
-#include "nodes/daemon/retry.h"
 #include "nodes/daemon/secrets.h"
 
 namespace headrace::daemon {

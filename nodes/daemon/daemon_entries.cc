@@ -8,11 +8,11 @@
 #include "core/outbox/registrations.h"
 #include "core/topic/system_topics.h"
 #include "nodes/control/on_options.h"
-#include "nodes/daemon/action_table.h"
+#include "nodes/daemon/actions/action_table.h"
+#include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/kept_rows.h"
 #include "nodes/daemon/registration_options.h"
-#include "nodes/daemon/retry.h"
 #include "nodes/daemon/secrets.h"
 
 namespace headrace::daemon {

@@ -14,7 +14,7 @@
 #include "core/call/host_calls.h"
 #include "headrace/node.h"
 #include "nodes/runtime/service.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::daemon {
 

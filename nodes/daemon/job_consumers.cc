@@ -12,14 +12,14 @@
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
-#include "nodes/daemon/action_table.h"
-#include "nodes/daemon/child_process.h"
-#include "nodes/daemon/command_environment.h"
+#include "nodes/daemon/actions/action_table.h"
+#include "nodes/daemon/actions/child_process.h"
+#include "nodes/daemon/actions/command_environment.h"
+#include "nodes/daemon/actions/memory_file.h"
+#include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/event_json.h"
-#include "nodes/daemon/memory_file.h"
-#include "nodes/daemon/retry.h"
 #include "nodes/daemon/secrets.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::daemon {
 namespace {

@@ -40,7 +40,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/queue/queue_spec.h"
-#include "nodes/daemon/action_table.h"
+#include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/event_json.h"
 #include "nodes/daemon/node_file_limits.h"
 #include "nodes/daemon/schedule_keys.h"

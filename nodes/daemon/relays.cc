@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/words.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::daemon {
 

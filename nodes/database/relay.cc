@@ -16,7 +16,7 @@
 #include "nodes/runtime/pulse.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::database {
 namespace {

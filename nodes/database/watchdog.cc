@@ -4,7 +4,7 @@
 
 #include "core/base/words.h"
 #include "nodes/threads/clock.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::database {
 namespace {

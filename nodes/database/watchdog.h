@@ -12,7 +12,7 @@
 
 #include "headrace/error.h"
 #include "headrace/time.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::database {
 

@@ -13,8 +13,8 @@
 #include "headrace/error.h"
 #include "headrace/node.h"
 #include "nodes/events/reading.h"
-#include "transport/forks.h"
-#include "transport/mutex.h"
+#include "transport/system/forks.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

@@ -5,8 +5,8 @@
 #include "nodes/events/waits.h"
 #include "nodes/threads/host_lock.h"
 #include "nodes/threads/interrupt.h"
-#include "transport/forks.h"
-#include "transport/thread.h"
+#include "transport/system/forks.h"
+#include "transport/system/thread.h"
 
 namespace headrace::runtime {
 namespace {

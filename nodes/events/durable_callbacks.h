@@ -9,7 +9,7 @@
 #include "core/turn/actions.h"
 #include "headrace/event.h"
 #include "headrace/event_queue.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

@@ -13,7 +13,7 @@
 #include "core/base/log.h"
 #include "core/event/route.h"
 #include "headrace/event.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

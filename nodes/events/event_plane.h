@@ -43,7 +43,7 @@
 #include "headrace/time.h"
 #include "nodes/events/evaluators.h"
 #include "nodes/events/waiting_publish.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

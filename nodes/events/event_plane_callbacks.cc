@@ -13,7 +13,7 @@
 #include "nodes/events/waits.h"
 #include "nodes/threads/host_lock.h"
 #include "nodes/threads/interrupt.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::runtime {
 namespace {

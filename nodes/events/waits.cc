@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

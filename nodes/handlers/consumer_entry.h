@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "core/base/log.h"
-#include "core/job/job_intake.h"
+#include "core/job/consumer/job_intake.h"
 #include "headrace/node.h"
 #include "nodes/handlers/run_desk.h"
 #include "nodes/handlers/start_check.h"

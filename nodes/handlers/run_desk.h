@@ -9,10 +9,10 @@
 #include <memory>
 #include <vector>
 
-#include "core/job/job_intake.h"
+#include "core/job/consumer/job_intake.h"
 #include "headrace/jobs.h"
 #include "nodes/handlers/deferred_run.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

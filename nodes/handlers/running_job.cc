@@ -8,7 +8,7 @@
 #include "headrace/limits/fields.h"
 #include "headrace/node.h"
 #include "nodes/handlers/consumer_entry.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace {
 namespace {

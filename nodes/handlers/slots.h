@@ -25,12 +25,12 @@
 #include <string>
 #include <vector>
 
-#include "core/job/handed_runs.h"
+#include "core/job/consumer/handed_runs.h"
 #include "headrace/error.h"
 #include "headrace/time.h"
 #include "nodes/handlers/consumer_entry.h"
 #include "nodes/threads/workers.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <system_error>
 
-#include "core/store/coding.h"
+#include "core/store/file_formats/coding.h"
 #include "core/store/files.h"
 #include "core/store/record.h"
 #include "nodes/threads/clock.h"

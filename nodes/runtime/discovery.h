@@ -20,7 +20,7 @@
 #include "headrace/ids.h"
 #include "headrace/time.h"
 #include "transport/beacon.h"
-#include "transport/knocker.h"
+#include "transport/dialling/knocker.h"
 
 namespace headrace::runtime {
 

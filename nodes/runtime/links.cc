@@ -8,7 +8,7 @@
 #include "headrace/limits/membership.h"
 #include "headrace/limits/node.h"
 #include "nodes/threads/clock.h"
-#include "transport/interfaces.h"
+#include "transport/system/interfaces.h"
 
 namespace headrace::runtime {
 

@@ -25,7 +25,7 @@
 #include "core/base/metric_list.h"
 #include "core/turn/actions.h"
 #include "core/wire/frame.h"
-#include "transport/names.h"
+#include "transport/dialling/names.h"
 #include "transport/transport.h"
 
 namespace headrace::runtime {

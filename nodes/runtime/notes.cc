@@ -9,7 +9,7 @@
 
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::runtime {
 

@@ -18,7 +18,7 @@
 #include "headrace/node.h"
 #include "headrace/time.h"
 #include "nodes/threads/workers.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

@@ -19,7 +19,7 @@
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
-#include "transport/standard_streams.h"
+#include "transport/system/standard_streams.h"
 
 namespace headrace::runtime {
 

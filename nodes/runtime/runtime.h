@@ -36,7 +36,7 @@
 #include "nodes/threads/done_queue.h"
 #include "nodes/threads/places.h"
 #include "nodes/threads/workers.h"
-#include "transport/forks.h"
+#include "transport/system/forks.h"
 #include "transport/transport.h"
 
 namespace headrace::runtime {

@@ -18,8 +18,8 @@
 #include "nodes/storage/data_directory.h"
 #include "transport/address.h"
 #include "transport/beacon.h"
-#include "transport/interfaces.h"
-#include "transport/zones.h"
+#include "transport/system/interfaces.h"
+#include "transport/dialling/zones.h"
 
 namespace headrace::runtime {
 

@@ -5,7 +5,7 @@
 
 #include <csignal>
 
-#include "core/job/job_intake.h"
+#include "core/job/consumer/job_intake.h"
 
 namespace headrace::runtime {
 namespace {

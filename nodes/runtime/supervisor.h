@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "core/job/supervision.h"
+#include "core/job/consumer/supervision.h"
 #include "headrace/ids.h"
 
 namespace headrace::runtime {

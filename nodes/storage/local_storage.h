@@ -8,7 +8,7 @@
 
 #include "core/store/leveldb_store.h"
 #include "nodes/storage/storage.h"
-#include "transport/forks.h"
+#include "transport/system/forks.h"
 
 namespace headrace::runtime {
 

@@ -15,7 +15,7 @@
 #include "nodes/threads/clock.h"
 #include "nodes/threads/host_lock.h"
 #include "nodes/threads/lead.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "transport/forks.h"
+#include "transport/system/forks.h"
 
 namespace headrace::runtime {
 

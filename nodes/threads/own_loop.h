@@ -9,8 +9,8 @@
 #include <deque>
 #include <functional>
 
-#include "transport/mutex.h"
-#include "transport/waker.h"
+#include "transport/system/mutex.h"
+#include "transport/system/waker.h"
 
 namespace headrace::runtime {
 

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "headrace/error.h"
-#include "transport/forks.h"
+#include "transport/system/forks.h"
 
 namespace headrace::runtime {
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "transport/thread.h"
+#include "transport/system/thread.h"
 
 namespace headrace::runtime {
 

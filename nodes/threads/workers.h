@@ -21,7 +21,7 @@
 #include "headrace/time.h"
 #include "nodes/threads/own_loop.h"
 #include "nodes/threads/signal_mask.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 

@@ -11,7 +11,7 @@
 #include "core/base/words.h"
 #include "core/calendar/text.h"
 #include "nodes/zones/zone_file.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::runtime {
 namespace {

@@ -43,9 +43,9 @@ if(TARGET headrace_database)
 endif()
 headrace_fuzz(job_options LIBRARIES headrace_core_call)
 # These fuzzers compile the few files that they need, because the command line is one large unit.
-headrace_fuzz(json_records SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/json_records.cc LIBRARIES headrace_core_call)
+headrace_fuzz(json_records SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/jobs/json_records.cc LIBRARIES headrace_core_call)
 headrace_fuzz(error_pattern SOURCES ${PROJECT_SOURCE_DIR}/tools/console/error_pattern.cc LIBRARIES headrace_core_call)
 headrace_fuzz(trust
-  SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/pairing_code.cc ${PROJECT_SOURCE_DIR}/tools/cli/pairing_message.cc
-          ${PROJECT_SOURCE_DIR}/tools/cli/authority_text.cc
+  SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/security/pairing_code.cc ${PROJECT_SOURCE_DIR}/tools/cli/security/pairing_message.cc
+          ${PROJECT_SOURCE_DIR}/tools/cli/security/authority_text.cc
   LIBRARIES headrace_node PkgConfig::libsodium)

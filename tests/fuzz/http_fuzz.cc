@@ -7,8 +7,8 @@
 #include <string>
 
 #include "core/base/check.h"
-#include "nodes/daemon/http_server.h"
-#include "transport/tcp.h"
+#include "nodes/daemon/http/http_server.h"
+#include "transport/system/tcp.h"
 
 namespace {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "core/base/check.h"
-#include "tools/cli/json_records.h"
+#include "tools/cli/jobs/json_records.h"
 
 namespace {
 

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "core/base/check.h"
+#include "nodes/daemon/actions/mail_message.h"
+#include "nodes/daemon/actions/value_template.h"
 #include "nodes/daemon/event_json.h"
-#include "nodes/daemon/mail_message.h"
-#include "nodes/daemon/value_template.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace headrace::daemon;

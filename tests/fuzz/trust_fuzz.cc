@@ -17,10 +17,10 @@
 #include "core/trust/authority.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
-#include "tools/cli/authority_text.h"
-#include "tools/cli/pairing_code.h"
-#include "tools/cli/pairing_message.h"
-#include "transport/door_protocol.h"
+#include "tools/cli/security/authority_text.h"
+#include "tools/cli/security/pairing_code.h"
+#include "tools/cli/security/pairing_message.h"
+#include "transport/certificates/door_protocol.h"
 
 namespace {
 

@@ -9,8 +9,8 @@
 
 #include "core/base/check.h"
 #include "headrace/limits/messages.h"
-#include "transport/unix_receiver.h"
-#include "transport/unix_socket.h"
+#include "transport/unix/unix_receiver.h"
+#include "transport/unix/unix_socket.h"
 
 namespace headrace::transport {
 namespace {

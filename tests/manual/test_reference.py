@@ -129,7 +129,7 @@ def test_the_errors_page_has_every_error_code():
     exits = exit_codes_in_source()
     exits["options.wrong"] = exits["kUsage"]
     # Any error can give kFailure. The commands single out some errors for another exit code.
-    special = find(r"== Code::(k\w+) \? (options\.wrong|kNotInTime)", read("tools/cli/*.cc"))
+    special = find(r"== Code::(k\w+) \? (options\.wrong|kNotInTime)", read("tools/cli/**/*.cc"))
     classes = {one.code: name for name, one in vars(headrace).items() if is_error_class(one)}
     expected = {
         name: (
@@ -209,12 +209,12 @@ def accepted_keys(flags):
         "retry.cc",
         "registration_options.*",
     ]
-    register = "".join(read(f"nodes/daemon/{files}") for files in actions)
+    register = "".join(read(f"nodes/daemon/**/{files}") for files in actions)
     (event,) = find(r"^Result<void> set_option[^\0]*?^}", read("nodes/database/item.cc"))
     # For the job options of schedules and registrations, the file refers to the job reference.
     (own,) = find(r"^Result<void> set_schedule_key[^\0]*?^}", read("nodes/daemon/schedule_keys.cc"))
     schedule = {"name", "params", "payload", *find(compared, own + event)}
-    command_line_only = find(compared, read("tools/cli/node_options.cc"))
+    command_line_only = find(compared, read("tools/cli/daemon/node_options.cc"))
     named = find(r'\bk\w+Key = "([\w-]+)"', register)
     return {
         "": flags[("node",)] - set(command_line_only),

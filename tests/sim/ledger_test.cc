@@ -1,5 +1,5 @@
 // What the checkers conclude from what they are told, one by one.
-#include "tools/sim/ledger.h"
+#include "tools/sim/checks/ledger.h"
 
 #include <catch2/catch.hpp>
 

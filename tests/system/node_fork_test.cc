@@ -10,7 +10,7 @@
 #include "headrace/client.h"
 #include "tests/system/node_support.h"
 #include "tests/unit/transport/held_port.h"
-#include "transport/interfaces.h"
+#include "transport/system/interfaces.h"
 
 using namespace headrace;
 using namespace headrace::test;

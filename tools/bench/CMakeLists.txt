@@ -2,14 +2,13 @@
 find_package(nlohmann_json REQUIRED)
 headrace_pkg_config(libcurl libcurl>=7.85)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
-set(command_sources ${sources})
-list(FILTER command_sources INCLUDE REGEX "/bench_[a-z]+\\.cc$")
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
+file(GLOB command_sources CONFIGURE_DEPENDS command/*.cc)
 list(REMOVE_ITEM sources ${command_sources})
 
 # The programs of `--python` and of the other systems are part of the binary, as C++ strings.
-foreach(source events_python.py jobs_python.py tasks_python.py events_zenoh.py jetstream_queue.c nats_events.c
-               redis_queue.c)
+file(GLOB_RECURSE programs CONFIGURE_DEPENDS *.py *.c)
+foreach(source IN LISTS programs)
   get_filename_component(name ${source} NAME_WE)
   file(READ ${source} program)
   file(CONFIGURE OUTPUT generated/tools/bench/${name}_program.h @ONLY CONTENT

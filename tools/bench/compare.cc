@@ -4,11 +4,11 @@
 #include <nlohmann/json.hpp>
 
 #include "core/base/utf8.h"
-#include "tools/bench/events.h"
-#include "tools/bench/jobs.h"
-#include "tools/bench/latency.h"
+#include "tools/bench/events/events.h"
+#include "tools/bench/jobs/jobs.h"
+#include "tools/bench/events/latency.h"
 #include "tools/bench/limits.h"
-#include "tools/bench/outbox.h"
+#include "tools/bench/events/outbox.h"
 #include "tools/bench/scratch.h"
 #include "tools/bench/stats.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
-#include "tools/bench/in_range.h"
+#include "tools/bench/command/in_range.h"
 #include "tools/bench/must.h"
 #include "tools/bench/python_pair.h"
 #include "tools/bench/scratch.h"

@@ -4,16 +4,16 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "tools/bench/core_nats.h"
-#include "tools/bench/events_python.h"
+#include "tools/bench/cluster/replicas.h"
+#include "tools/bench/events/events_python.h"
+#include "tools/bench/events/latency.h"
 #include "tools/bench/events_zenoh_program.h"
-#include "tools/bench/jetstream.h"
-#include "tools/bench/latency.h"
+#include "tools/bench/jobs/queue_jobs.h"
 #include "tools/bench/limits.h"
+#include "tools/bench/other_systems/core_nats.h"
+#include "tools/bench/other_systems/jetstream.h"
+#include "tools/bench/other_systems/redis_streams.h"
 #include "tools/bench/python_pair.h"
-#include "tools/bench/queue_jobs.h"
-#include "tools/bench/redis_streams.h"
-#include "tools/bench/replicas.h"
 
 namespace headrace::bench {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/bench/events.h"
+#include "tools/bench/events/events.h"
 
 namespace headrace::bench {
 

@@ -1,11 +1,11 @@
 // The program `headrace`.
 #include <iostream>
 
-#include "tools/bench/bench_command.h"
+#include "tools/bench/command/bench_command.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/describing_commands.h"
-#include "tools/cli/host_command.h"
-#include "transport/standard_streams.h"
+#include "tools/cli/cluster/host_command.h"
+#include "transport/system/standard_streams.h"
 
 namespace headrace::cli {
 namespace {

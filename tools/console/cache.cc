@@ -9,8 +9,8 @@
 
 #include "headrace/limits/console.h"
 #include "tools/console/guarded.h"
-#include "transport/mutex.h"
-#include "transport/thread.h"
+#include "transport/system/mutex.h"
+#include "transport/system/thread.h"
 
 namespace headrace::console {
 namespace {

@@ -5,10 +5,10 @@
 #include "nodes/client/connection.h"
 #include "nodes/trust/private_file.h"
 #include "nodes/trust/protection.h"
+#include "tools/cli/cluster/status_options.h"
 #include "tools/cli/commands.h"
-#include "tools/cli/daemon_signals.h"
+#include "tools/cli/daemon/daemon_signals.h"
 #include "tools/cli/reach.h"
-#include "tools/cli/status_options.h"
 #include "tools/cli/table.h"
 #include "tools/console/site.h"
 

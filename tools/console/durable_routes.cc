@@ -6,7 +6,7 @@
 #include "core/rows/hosts.h"
 #include "headrace/limits/console.h"
 #include "nodes/control/outbox_at.h"
-#include "tools/cli/outbox_survey.h"
+#include "tools/cli/events/outbox_survey.h"
 #include "tools/console/routes.h"
 
 namespace headrace::console {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "headrace/job_control.h"
-#include "tools/cli/job_report.h"
+#include "tools/cli/jobs/job_report.h"
 
 namespace headrace::console {
 

@@ -6,7 +6,7 @@
 #include "headrace/limits/console.h"
 #include "headrace/limits/fields.h"
 #include "nodes/control/owners.h"
-#include "tools/cli/job_filter.h"
+#include "tools/cli/jobs/job_filter.h"
 #include "tools/console/failure_groups.h"
 #include "tools/console/job_routes.h"
 

@@ -5,7 +5,7 @@
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "headrace/limits/console.h"
-#include "tools/cli/host_command.h"
+#include "tools/cli/cluster/host_command.h"
 #include "tools/console/routes.h"
 
 namespace headrace::console {

@@ -5,8 +5,8 @@
 #include "core/base/words.h"
 #include "core/call/new_job.h"
 #include "headrace/limits/console.h"
-#include "tools/cli/job_filter.h"
-#include "tools/cli/selector_hints.h"
+#include "tools/cli/events/selector_hints.h"
+#include "tools/cli/jobs/job_filter.h"
 
 namespace headrace::console {
 namespace {

@@ -1,7 +1,7 @@
 // What the routes for queues, jobs and failures share. Any thread.
 #pragma once
 
-#include "tools/cli/job_report.h"
+#include "tools/cli/jobs/job_report.h"
 #include "tools/console/routes.h"
 
 namespace headrace::console {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "tools/console/request.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::console {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "headrace/client.h"
-#include "nodes/daemon/status.h"
+#include "nodes/daemon/status/status.h"
 #include "tools/cli/json.h"
 #include "tools/console/cache.h"
 

@@ -1,6 +1,6 @@
 // The routes for schedules.
 #include "core/call/schedule_value.h"
-#include "tools/cli/schedule_command.h"
+#include "tools/cli/jobs/schedule_command.h"
 #include "tools/console/routes.h"
 
 namespace headrace::console {

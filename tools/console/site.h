@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "nodes/daemon/http_server.h"
+#include "nodes/daemon/http/http_server.h"
 #include "tools/console/access.h"
 #include "tools/console/node_link.h"
 #include "tools/console/routes.h"

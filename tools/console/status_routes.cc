@@ -1,6 +1,6 @@
 // The routes that describe the console itself and the status of the cluster.
 #include "headrace/version.h"
-#include "nodes/daemon/status_json.h"
+#include "nodes/daemon/status/status_json.h"
 #include "tools/console/routes.h"
 
 namespace headrace::console {

@@ -3,7 +3,7 @@
 #include <chrono>
 
 #include "headrace/limits/console.h"
-#include "tools/cli/tag_wait.h"
+#include "tools/cli/jobs/tag_wait.h"
 #include "tools/console/job_routes.h"
 
 namespace headrace::console {

@@ -16,7 +16,7 @@
 
 #include "headrace/client.h"
 #include "nodes/daemon/event_json.h"
-#include "transport/mutex.h"
+#include "transport/system/mutex.h"
 
 namespace headrace::console {
 

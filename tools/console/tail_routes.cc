@@ -8,7 +8,7 @@
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 #include "headrace/limits/console.h"
-#include "tools/cli/selector_hints.h"
+#include "tools/cli/events/selector_hints.h"
 #include "tools/console/routes.h"
 #include "tools/console/tail.h"
 

@@ -5,7 +5,7 @@
 #include "core/outbox/messages.h"
 #include "core/wire/job.h"
 #include "core/wire/kinds.h"
-#include "tools/sim/plan.h"
+#include "tools/sim/workloads/plan.h"
 
 namespace headrace::sim {
 namespace {

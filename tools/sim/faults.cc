@@ -1,8 +1,8 @@
 // What happens to a simulated world.
 #include <algorithm>
 
-#include "tools/sim/replica_set.h"
-#include "tools/sim/schedule_programs.h"
+#include "tools/sim/replica_set/replica_set.h"
+#include "tools/sim/workloads/schedule_programs.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {

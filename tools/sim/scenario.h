@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/sim/machine.h"
+#include "tools/sim/machine/machine.h"
 
 namespace headrace::sim {
 

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 #include "headrace/limits/fields.h"
-#include "tools/sim/durable_programs.h"
-#include "tools/sim/replica_set.h"
-#include "tools/sim/schedule_programs.h"
+#include "tools/sim/workloads/durable_programs.h"
+#include "tools/sim/replica_set/replica_set.h"
+#include "tools/sim/workloads/schedule_programs.h"
 
 namespace headrace::sim {
 namespace {

@@ -7,10 +7,10 @@
 #include <memory>
 #include <vector>
 
-#include "tools/sim/machine.h"
+#include "tools/sim/machine/machine.h"
 #include "tools/sim/scenario.h"
-#include "tools/sim/shared_records.h"
-#include "tools/sim/standstills.h"
+#include "tools/sim/workloads/shared_records.h"
+#include "tools/sim/workloads/standstills.h"
 
 namespace headrace::sim {
 

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/unit/nodes/support.h"
-#include "tools/bench/peer_program.h"
+#include "tools/bench/other_systems/peer_program.h"
 #include "tools/bench/python_pair.h"
 
 namespace headrace::bench {

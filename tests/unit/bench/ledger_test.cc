@@ -1,4 +1,4 @@
-#include "tools/bench/ledger.h"
+#include "tools/bench/jobs/ledger.h"
 
 #include <catch2/catch.hpp>
 #include <map>

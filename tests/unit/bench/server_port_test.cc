@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "tools/bench/peer_program.h"
+#include "tools/bench/other_systems/peer_program.h"
 
 namespace headrace::bench {
 

@@ -1,4 +1,4 @@
-#include "tools/bench/stall.h"
+#include "tools/bench/events/stall.h"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-#include "nodes/daemon/action_runner.h"
+#include "nodes/daemon/actions/action_runner.h"
 
 #include <atomic>
 #include <catch2/catch.hpp>

@@ -4,10 +4,10 @@
 #include <fstream>
 #include <thread>
 
-#include "nodes/daemon/action_table.h"
+#include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/event_json.h"
-#include "nodes/daemon/hops.h"
-#include "nodes/daemon/retry.h"
+#include "nodes/daemon/actions/hops.h"
+#include "nodes/daemon/actions/retry.h"
 #include "support.h"
 
 using namespace headrace;

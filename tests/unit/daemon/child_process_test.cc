@@ -1,4 +1,4 @@
-#include "nodes/daemon/child_process.h"
+#include "nodes/daemon/actions/child_process.h"
 
 #include <signal.h>
 #include <sys/resource.h>
@@ -9,7 +9,7 @@
 #include <future>
 
 #include "tests/unit/nodes/support.h"
-#include "transport/file_limit.h"
+#include "transport/system/file_limit.h"
 
 using namespace headrace;
 using namespace headrace::daemon;

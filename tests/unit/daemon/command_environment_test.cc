@@ -1,4 +1,4 @@
-#include "nodes/daemon/command_environment.h"
+#include "nodes/daemon/actions/command_environment.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-#include "nodes/daemon/http_server.h"
+#include "nodes/daemon/http/http_server.h"
 
 #include <sys/socket.h>
 
@@ -10,7 +10,7 @@
 
 #include "core/base/check.h"
 #include "headrace/limits/http.h"
-#include "transport/tcp.h"
+#include "transport/system/tcp.h"
 
 namespace headrace::daemon {
 namespace {

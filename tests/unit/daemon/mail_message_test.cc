@@ -1,4 +1,4 @@
-#include "nodes/daemon/mail_message.h"
+#include "nodes/daemon/actions/mail_message.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-#include "nodes/daemon/proxy.h"
+#include "nodes/daemon/actions/proxy.h"
 
 #include <unistd.h>
 

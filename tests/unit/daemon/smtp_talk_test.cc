@@ -1,4 +1,4 @@
-#include "nodes/daemon/smtp_talk.h"
+#include "nodes/daemon/actions/smtp_talk.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,6 +1,6 @@
 // The troubles that are hard to cause with real nodes. tests/python/operations/test_status.py covers
 // the others, and runs the suggested commands.
-#include "nodes/daemon/status.h"
+#include "nodes/daemon/status/status.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

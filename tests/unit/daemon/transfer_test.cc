@@ -1,4 +1,4 @@
-#include "nodes/daemon/transfer.h"
+#include "nodes/daemon/actions/transfer.h"
 
 #include <arpa/inet.h>
 #include <sys/socket.h>

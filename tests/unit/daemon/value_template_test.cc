@@ -1,4 +1,4 @@
-#include "nodes/daemon/value_template.h"
+#include "nodes/daemon/actions/value_template.h"
 
 #include <catch2/catch.hpp>
 

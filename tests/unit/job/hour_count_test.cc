@@ -1,4 +1,4 @@
-#include "core/job/hour_count.h"
+#include "core/job/queues/hour_count.h"
 
 #include <catch2/catch.hpp>
 

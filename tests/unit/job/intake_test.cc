@@ -1,5 +1,5 @@
 // The consumer's side: slots, states, completions, an owner's new life, stopping.
-#include "core/job/job_intake.h"
+#include "core/job/consumer/job_intake.h"
 
 #include <catch2/catch.hpp>
 #include <set>

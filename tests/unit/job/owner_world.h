@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/flow/window_receiver.h"
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 #include "core/store/keys.h"
 #include "core/store/memory_store.h"
 #include "core/wire/kinds.h"

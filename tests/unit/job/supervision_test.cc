@@ -3,7 +3,7 @@
 
 #include "core/flow/period.h"
 #include "core/flow/window_sender.h"
-#include "core/job/job_intake.h"
+#include "core/job/consumer/job_intake.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {

@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "core/job/job_intake.h"
+#include "core/job/consumer/job_intake.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {

@@ -1,7 +1,7 @@
 // A PeerWorld with one owner, and workers whose handlers take the time that a test says.
 #pragma once
 
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 #include "tests/unit/peer/peer_world.h"
 
 namespace headrace {

@@ -1,5 +1,5 @@
 // Adds through another node that are large, or meet a slow disk.
-#include "core/job/job_owner.h"
+#include "core/job/owner/job_owner.h"
 #include "core/router/add_parts.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"

@@ -1,5 +1,5 @@
 // Quick jobs under an order, a limit, a rate or a time limit take shortcuts, and every rule still holds.
-#include "core/job/handed_runs.h"
+#include "core/job/consumer/handed_runs.h"
 #include "tests/unit/peer/job_world.h"
 
 namespace headrace {

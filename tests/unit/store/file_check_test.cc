@@ -3,8 +3,8 @@
 #include "core/store/file_check.h"
 
 #include "core/base/random.h"
-#include "core/store/catalogue.h"
 #include "core/store/env.h"
+#include "core/store/file_formats/catalogue.h"
 #include "tests/unit/store/fault_env.h"
 #include "tests/unit/store/fixture.h"
 

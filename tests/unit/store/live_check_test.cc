@@ -1,6 +1,6 @@
 #include "core/store/live_check.h"
 
-#include "core/store/log_records.h"
+#include "core/store/file_formats/log_records.h"
 #include "core/store/record.h"
 #include "tests/unit/store/fixture.h"
 

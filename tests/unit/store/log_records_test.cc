@@ -1,7 +1,7 @@
 // Against files that LevelDB wrote.
-#include "core/store/log_records.h"
+#include "core/store/file_formats/log_records.h"
 
-#include "core/store/catalogue.h"
+#include "core/store/file_formats/catalogue.h"
 #include "tests/unit/store/fixture.h"
 
 using namespace headrace;

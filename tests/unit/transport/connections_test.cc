@@ -1,5 +1,5 @@
 // The limits on incoming connections, and descriptors that are reused.
-#include "transport/connections.h"
+#include "transport/listening/connections.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>

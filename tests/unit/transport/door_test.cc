@@ -1,9 +1,9 @@
 // The door's items, and both of its ends under a clock that the test sets.
-#include "transport/door.h"
+#include "transport/certificates/door.h"
 
 #include "headrace/limits/security.h"
 #include "tests/unit/transport/secure_support.h"
-#include "transport/file_limit.h"
+#include "transport/system/file_limit.h"
 
 namespace headrace::transport::test {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "tests/unit/transport/secure_support.h"
 #include "transport/client_channel.h"
-#include "transport/redial_watch.h"
+#include "transport/dialling/redial_watch.h"
 
 // The thread sanitizer tells libzmq's calls of write() from ours by the caller's address.
 #ifndef __SANITIZE_THREAD__

@@ -1,6 +1,6 @@
 // What happens when descriptors run out: an error, never an abort. Each case in a process of its own,
 // whose limit it lowers.
-#include "transport/file_limit.h"
+#include "transport/system/file_limit.h"
 
 #include <sys/resource.h>
 #include <sys/wait.h>

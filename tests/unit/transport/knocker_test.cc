@@ -1,4 +1,4 @@
-#include "transport/knocker.h"
+#include "transport/dialling/knocker.h"
 
 #include <arpa/inet.h>
 #include <poll.h>

@@ -9,7 +9,7 @@
 #include "headrace/limits/sockets.h"
 #include "tests/unit/metric.h"
 #include "tests/unit/transport/support.h"
-#include "transport/interfaces.h"
+#include "transport/system/interfaces.h"
 
 using namespace headrace;
 using namespace headrace::transport;

@@ -1,5 +1,5 @@
 // Which user of this machine a connection belongs to. The cases with another user need root.
-#include "transport/local_users.h"
+#include "transport/listening/local_users.h"
 
 #include <unistd.h>
 

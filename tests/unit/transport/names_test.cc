@@ -1,4 +1,4 @@
-#include "transport/names.h"
+#include "transport/dialling/names.h"
 
 #include <atomic>
 #include <catch2/catch.hpp>

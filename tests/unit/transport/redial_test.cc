@@ -3,7 +3,7 @@
 
 #include "tests/unit/transport/secure_support.h"
 #include "transport/client_channel.h"
-#include "transport/redial_watch.h"
+#include "transport/dialling/redial_watch.h"
 
 using namespace headrace;
 using namespace headrace::transport;

@@ -11,9 +11,9 @@
 #include "tests/unit/metric.h"
 #include "tests/unit/transport/support.h"
 #include "tests/unit/trust/trust_vectors.h"
+#include "transport/certificates/visit.h"
 #include "transport/sockets.h"
-#include "transport/steady_time.h"
-#include "transport/visit.h"
+#include "transport/system/steady_time.h"
 
 namespace headrace::transport::test {
 

@@ -8,7 +8,7 @@
 
 #include "headrace/limits/messages.h"
 #include "tests/unit/transport/secure_support.h"
-#include "transport/door_protocol.h"
+#include "transport/certificates/door_protocol.h"
 
 namespace headrace::transport::test {
 namespace {

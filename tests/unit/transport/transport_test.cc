@@ -14,7 +14,7 @@
 #include "headrace/limits/messages.h"
 #include "headrace/limits/sockets.h"
 #include "tests/unit/transport/support.h"
-#include "transport/redial_watch.h"
+#include "transport/dialling/redial_watch.h"
 #include "transport/sockets.h"
 
 using namespace headrace;

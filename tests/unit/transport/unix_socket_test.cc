@@ -1,5 +1,5 @@
 // The data lane over Unix sockets, and each way back to TCP. The cases with another user need root.
-#include "transport/unix_socket.h"
+#include "transport/unix/unix_socket.h"
 
 #include <poll.h>
 #include <sys/resource.h>
@@ -9,7 +9,7 @@
 #include "headrace/limits/messages.h"
 #include "tests/unit/transport/other_user.h"
 #include "tests/unit/transport/secure_support.h"
-#include "transport/unix_listener.h"
+#include "transport/unix/unix_listener.h"
 
 namespace headrace::transport::test {
 namespace {

@@ -1,4 +1,4 @@
-#include "transport/waker.h"
+#include "transport/system/waker.h"
 
 #include <poll.h>
 
@@ -6,7 +6,7 @@
 #include <catch2/catch.hpp>
 #include <thread>
 
-#include "transport/file_limit.h"
+#include "transport/system/file_limit.h"
 #include "transport/routing_id.h"
 
 using namespace headrace;

@@ -1,9 +1,9 @@
-#include "transport/zones.h"
+#include "transport/dialling/zones.h"
 
 #include <catch2/catch.hpp>
 
 #include "headrace/limits/fields.h"
-#include "transport/interfaces.h"
+#include "transport/system/interfaces.h"
 
 using namespace headrace;
 using namespace headrace::transport;

@@ -22,7 +22,7 @@ READY = "ready"  # The child takes jobs.
 STOPPING = "stopping"  # The child wants to exit, and asks for STOP.
 WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wait for other jobs.
 HUNG = "hung"  # Like STOPPING, and a thread hangs, whose programs must be killed after the exit.
-# From the child's node, followed by the fields of a `Run`. See core/job/supervision.h.
+# From the child's node, followed by the fields of a `Run`. See core/job/consumer/supervision.h.
 TIME_LIMIT = "time_limit"
 FAILED = "failed"
 ALONE = "alone"

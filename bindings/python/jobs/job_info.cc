@@ -1,0 +1,135 @@
+// JobHandle and JobInfo.
+#include "bindings/python/convert.h"
+#include "bindings/python/errors.h"
+#include "bindings/python/futures.h"
+#include "bindings/python/jobs/jobs.h"
+#include "core/call/job_value.h"
+
+namespace headrace::python {
+
+namespace {
+
+// The C++ handle is made anew for each call, so the object outlasts a client's connection.
+struct HandleObject {
+  JobHandle get() const { return {host->target(), id, level}; }
+
+  std::shared_ptr<Host> host;
+  JobId id;
+  Level level;
+  bool existed;
+};
+
+py::object time_or_none(const std::optional<WallTime>& time) {
+  return time ? from_time(*time) : py::none();
+}
+
+py::object info_of(const HandleObject& object, const py::object& timeout) {
+  const auto handle = object.get();
+  const auto wait = to_millis(timeout, "timeout");
+  return to_job_info(waiting([&] { return handle.info(wait); }));
+}
+
+py::object result_of(const HandleObject& object, const py::object& timeout) {
+  const auto handle = object.get();
+  const auto wait = to_millis_or_none(timeout, "timeout");
+  return to_result(waiting([&] { return handle.wait(wait); }));
+}
+
+// Cancelling the future ends the wait, and the job goes on.
+py::object result_future(const HandleObject& object) {
+  const auto handle = object.get();
+  const Promise promise(*object.host, Promise::Cancel::kAllowed);
+  take(handle.wait_async(promise.settler<JobInfo>(to_result), promise.given_up()));
+  return promise.future();
+}
+
+py::object info_later(const HandleObject& object, const py::object& timeout) {
+  return get_later(*object.host, object.id, timeout);
+}
+
+void bind_handle(py::module_& module) {
+  py::class_<HandleObject>(module, "JobHandle")
+      .def_property_readonly("id", [](const HandleObject& job) { return job.id.hex(); })
+      .def_property_readonly(
+          "level",
+          [](const HandleObject& job) { return std::string(to_string(job.level)); })
+      .def_property_readonly("existed", [](const HandleObject& job) { return job.existed; })
+      .def("info", info_of, py::arg("timeout") = 5.0)
+      .def("result", result_of, py::arg("timeout") = py::none())
+      .def("future", result_future)
+      .def("_info_later", info_later, py::arg("timeout") = 5.0)
+      .def("__repr__", [](const HandleObject& job) {
+        return "<headrace.JobHandle " + job.id.hex() + " " +
+               std::string(to_string(job.level)) + ">";
+      });
+}
+
+py::object progress_of(const JobInfo& job) {
+  if (!job.progress) return py::none();
+  const JobProgress& at = *job.progress;
+  return reports().attr("Progress")(at.done, at.total > 0 ? py::cast(at.total) : py::none(), time_or_none(at.eta));
+}
+
+py::object deliveries_of(const JobInfo& job) {
+  const auto text_or_none = [](const std::string& text) { return text.empty() ? py::object(py::none()) : py::object(from_text(text)); };
+  py::list deliveries;
+  for (const JobDelivery& one : job.delivery_log) {
+    deliveries.append(reports().attr("JobDelivery")(one.node.hex(), text_or_none(one.worker), from_time(one.started),
+                                                    time_or_none(one.ended), std::string(to_string(one.outcome)),
+                                                    text_or_none(one.error), one.counted()));
+  }
+  return deliveries;
+}
+
+using Getter = py::object (*)(const JobInfo&);
+
+// The getter of an attribute whose form differs from its value in to_dict(). Null for the others.
+Getter special_getter(std::string_view name) {
+  if (name == "max_attempts") return [](const JobInfo& job) -> py::object { return py::int_(job.max_attempts); };
+  if (name == "error") return [](const JobInfo& job) -> py::object { return from_text(job.error); };
+  if (name == "traceback") return [](const JobInfo& job) -> py::object { return from_text(job.traceback); };
+  // A result may be large, so it is not copied into a Value first.
+  if (name == "result") return [](const JobInfo& job) -> py::object { return job.result ? from_value(*job.result) : py::none(); };
+  if (name == "delivery_log") return deliveries_of;
+  return name == "progress" ? progress_of : nullptr;
+}
+
+py::dict info_to_dict(const JobInfo& job) {
+  py::dict dict;
+  for (const auto& [name, value] : headrace::to_value(job)) dict[from_text(name)] = from_value(value);
+  return dict;
+}
+
+}  // namespace
+
+py::object to_job_handle(Host& host, const JobHandle& handle, bool existed) {
+  return py::cast(HandleObject{host.for_handles(), handle.id(), handle.level(), existed || handle.existed()});
+}
+
+py::object to_job_info(JobInfo info) {
+  return py::cast(std::make_unique<JobInfo>(std::move(info)));
+}
+
+py::object to_result(const JobInfo& ended) {
+  if (ended.state != JobState::kSucceeded) raise(to_exception(ended));
+  return ended.result ? from_value(*ended.result) : py::none();
+}
+
+void bind_job_info(py::module_& module) {
+  bind_handle(module);
+  py::class_<JobInfo> info(module, "JobInfo");
+  for (const JobField& field : job_fields()) {
+    info.def_property_readonly(
+        std::string(field.name).c_str(),
+        [&field, special = special_getter(field.name)](const JobInfo& job) {
+          return special != nullptr ? special(job) : from_value(field.of(job));
+        });
+  }
+  info.def("to_dict", info_to_dict)
+      .def("__repr__", [](const JobInfo& job) {
+        return "<headrace.JobInfo " + job.id.hex() + " '" + job.topic + "' " +
+               std::string(to_string(job.state)) + ">";
+      });
+}
+
+}  // namespace headrace::python

@@ -1,0 +1,113 @@
+#include "bindings/python/jobs/queues.h"
+
+#include "bindings/python/convert.h"
+#include "bindings/python/errors.h"
+#include "bindings/python/jobs/jobs.h"
+
+namespace headrace::python {
+namespace {
+
+struct QueueObject {
+  std::shared_ptr<Host> host;
+  std::string name;
+};
+
+// What a method of Queues gives for a name.
+template <auto kMethod>
+auto with_name(const QueueObject& self, const py::object& timeout) {
+  auto queues = self.host->queues();
+  const auto wait = to_millis(timeout, "timeout");
+  return waiting([&] { return (queues.*kMethod)(self.name, wait); });
+}
+
+template <auto kMethod>
+void with_node(const QueuesObject& self, const py::object& node, const py::object& timeout) {
+  with_name<kMethod>({self.host, std::string(to_text(node, "node"))}, timeout);
+}
+
+py::dict set_queue(const QueueObject& self, const py::kwargs& given) {
+  auto queues = self.host->queues();
+  ParamSet options;
+  for (const auto& [key, value] : given) {
+    const std::string name = py::str(key);
+    options.set(name, py::hasattr(value, "total_seconds")
+                          ? to_value(value.attr("total_seconds")(), name)
+                          : to_value(value, name));
+  }
+  return from_params(waiting([&] { return queues.set(self.name, options); }));
+}
+
+py::object drain_queue(const QueueObject& self, const py::object& timeout) {
+  auto queues = self.host->queues();
+  const auto wait = to_millis_or_none(timeout, "timeout");
+  return reports().attr("owners")(
+      from_value(headrace::to_value(waiting([&] { return queues.drain(self.name, wait); }))));
+}
+
+void move_queue(const QueueObject& self, const py::object& to, bool force,
+                const py::object& timeout) {
+  auto queues = self.host->queues();
+  const std::string home(to_text(to, "to"));
+  const auto wait = to_millis_or_none(timeout, "timeout");
+  waiting([&] { return queues.move(self.name, home, force, wait); });
+}
+
+bool cancel_queue_move(const QueueObject& self, const py::object& timeout) {
+  auto queues = self.host->queues();
+  const auto wait = to_millis_or_none(timeout, "timeout");
+  return waiting([&] { return queues.cancel_move(self.name, wait); });
+}
+
+py::object purge_queue(const QueueObject& self, const py::object& timeout) {
+  return to_tally(with_name<&Queues::purge>(self, timeout));
+}
+
+py::object to_report(const QueueReport& report) {
+  return reports().attr("report")(from_value(headrace::to_value(report)));
+}
+
+py::object show_queue(const QueueObject& self, const py::object& timeout) {
+  return to_report(with_name<&Queues::show>(self, timeout)).attr("queues")[from_text(self.name)];
+}
+
+py::object list_queues(const QueuesObject& self, const py::object& timeout) {
+  return to_report(waiting([queues = self.host->queues(), wait = to_millis(timeout, "timeout")] {
+    return queues.list(wait);
+  }));
+}
+
+}  // namespace
+
+void bind_queues(py::module_& module) {
+  const auto timeout = py::arg("timeout") = 30.0;
+  py::class_<QueueObject>(module, "Queue")
+      .def_readonly("name", &QueueObject::name)
+      .def("set", set_queue)
+      .def("info", show_queue, py::arg("timeout") = 5.0)
+      .def("suspend", with_name<&Queues::suspend>, timeout)
+      .def("drain", drain_queue, py::arg("timeout") = py::none())
+      .def("resume", with_name<&Queues::resume>, timeout)
+      .def("move", move_queue, py::arg("to"), py::kw_only(), py::arg("force").noconvert() = false,
+           py::arg("timeout") = py::none())
+      .def("cancel_move", cancel_queue_move, py::arg("timeout") = py::none())
+      .def("purge", purge_queue, timeout)
+      .def("remove", with_name<&Queues::remove>, timeout)
+      .def("__repr__",
+           [](const QueueObject& self) { return "<headrace.Queue " + self.name + ">"; });
+  py::class_<QueuesObject>(module, "Queues")
+      .def(
+          "__getitem__",
+          [](const QueuesObject& self, const py::object& name) {
+            return QueueObject{self.host, std::string(to_text(name, "name"))};
+          },
+          py::arg("name"))
+      .def("__iter__",
+           [](const QueuesObject& self) {
+             return py::iter(list_queues(self, py::float_(5.0)).attr("queues"));
+           })
+      .def("info", list_queues, py::arg("timeout") = 5.0)
+      .def("suspend_node", with_node<&Queues::suspend_node>, py::arg("node"), timeout)
+      .def("resume_node", with_node<&Queues::resume_node>, py::arg("node"), timeout);
+}
+
+}  // namespace headrace::python

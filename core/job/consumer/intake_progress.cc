@@ -1,0 +1,40 @@
+// What the consumers of a node report about their progress.
+#include <algorithm>
+
+#include "core/call/progress_report.h"
+#include "core/job/consumer/job_intake.h"
+
+namespace headrace::job {
+
+void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) const {
+  constexpr Millis kIdleAfter{3'000};  // A shorter rest may lie between two jobs.
+  struct Ended {
+    unsigned count = 0;
+    const Running* oldest = nullptr;
+  };
+  std::map<ConsumerNumber, Ended> ended;
+  bool works = false;
+  for (const auto& [run, running] : running_) {
+    works |= !running.refused;
+    if (!running.refused || running.waits) continue;  // A run that waits has lent its slot.
+    Ended& of_consumer = ended[running.consumer];
+    if (of_consumer.count++ == 0 || running.refused_at < of_consumer.oldest->refused_at)
+      of_consumer.oldest = &running;
+  }
+  // The consumers may share their slots, so each of them counts as busy while one of them works.
+  for (const auto& [number, consumer] : consumers_) works |= now - consumer.moved < kIdleAfter;
+  for (const auto& [number, consumer] : consumers_) {
+    const auto [count, oldest] = ended[number];
+    const unsigned slots = consumer.config.parallel;
+    if (!works || count >= slots) report.idle_consumers.push_back(number);
+    if (oldest == nullptr) continue;
+    report.waits.push_back({.cause = call::WaitingWork::Cause::kEndedRuns,
+                            .subject = consumer.config.topics.text(),
+                            .age = std::chrono::floor<Micros>(now - oldest->refused_at),
+                            .count = std::min(count, slots),
+                            .total = slots,
+                            .detail = "the first one was job " + oldest->job->id.hex()});
+  }
+}
+
+}  // namespace headrace::job

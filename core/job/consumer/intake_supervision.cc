@@ -1,0 +1,91 @@
+// Decides when a supervised process is killed because of a hard time limit, and what its parent is
+// told.
+//
+// A thread cannot be killed, so the whole process is. The node starts no further job, and reports
+// for each run that the process is about to end. When the owner later loses such a run, the owner
+// fails the attempt if the run was late, and otherwise counts nothing. A late run under an order or
+// a limit is never reported as finished while it runs, so the run keeps its place until the kill.
+#include <algorithm>
+#include <utility>
+
+#include "core/job/consumer/job_intake.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr Millis kCancelWithin{3000};  // A cancelled coroutine gets this long to clean up.
+constexpr Millis kOwnersAnswerWithin{2000};
+constexpr Millis kSuperviseEvery{10};
+constexpr Millis kParentAnswersWithin{2000};
+constexpr Millis kStalledAfter{900};  // The third answer to a waiting run's reports comes later.
+
+}  // namespace
+
+// Whether the owner may soon give the run's place to another job.
+bool JobIntake::loses_place(const Now& now, RunId run) const {
+  const Running& running = running_.at(run);
+  if (!running.job->terms->in_order || !running.job->terms->fenced) return false;
+  return running.refused || running.answered + running.job->trusted_for() <= now.mono;
+}
+
+void JobIntake::supervise(const Now& now) {
+  if (now.mono < next_supervision_) return;
+  next_supervision_ = kNever;
+  for (const auto run : runs_that([](const Running& one) { return one.limit_at != kNever; })) {
+    Running& running = running_.at(run);
+    next_supervision_ =
+        std::min(next_supervision_, std::max(running.limit_at, now.mono + kSuperviseEvery));
+    if (now.mono < running.limit_at) continue;
+    const bool urgent = loses_place(now, run);
+    const bool cleans_up = supervision_->cancellable.contains(running.job->topic) &&
+                           now.mono < running.limit_at + kCancelWithin;
+    if (cleans_up && !urgent) continue;
+    if (!std::exchange(running.is_reported_late, true)) notify(Notice::kLate, *running.job);
+    if (!overrun_) {
+      overrun_ = Overrun{now.mono};
+      for (const auto& entry : running_) keep_reporting(entry.first);
+    }
+    overrun_->kill_now |= urgent;
+  }
+  if (!overrun_) return;
+  overrun_->kill_now |= is_drained(now);
+  next_supervision_ = now.mono + kSuperviseEvery;
+}
+
+// Whether the other jobs have had their time, and the owners know what the kill means for each job.
+bool JobIntake::is_drained(const Now& now) const {
+  const auto drained_at = overrun_->since + supervision_->drain;
+  if (now.mono >= drained_at + kOwnersAnswerWithin) return true;
+  const auto delays_kill = [&](const auto& entry) {
+    const auto& [run, running] = entry;
+    if (running.refused) return false;
+    if (!running.late && now.mono < drained_at) return true;
+    const auto changed = std::max(overrun_->since, running.late ? running.limit_at : MonoTime{});
+    return watched_.contains(run) && running.answered < changed;
+  };
+  return completions_.empty() && std::ranges::none_of(running_, delays_kill);
+}
+
+void JobIntake::notify(Notice notice, const HeldJob& job) const {
+  if (supervision_ && supervision_->notify) supervision_->notify(notice, job);
+}
+
+// The parent answers by stopping the consumers. If it does not, the run lends its slot after all.
+void JobIntake::keep_alone(const Now& now, Running& waiter) {
+  if (!supervision_ || !waiter.job->terms->alone) return;
+  waiter.alone_until = now.mono + kParentAnswersWithin;
+  notify(Notice::kAloneWaits, *waiter.job);
+}
+
+void JobIntake::check_stall(const Now& now, const HeldJob& job) const {
+  const auto is_stopped = [](const auto& entry) { return entry.second.stopped; };
+  const auto is_stalled = [&](const auto& entry) {
+    const auto at = watched_.find(entry.first);
+    return entry.second.refused ||
+           (at != watched_.end() && at->second.stalled_since <= now.mono - kStalledAfter);
+  };
+  if (std::ranges::all_of(consumers_, is_stopped) && std::ranges::all_of(running_, is_stalled))
+    notify(Notice::kStalled, job);
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,53 @@
+// PackOrder: which jobs of a halted queue go into the next parcel, so that they leave in the order
+// in which they would have run. The receiver numbers jobs as they arrive, so they keep their places
+// there, also through a restart.
+//
+// The jobs leave in three stages:
+//   1. The jobs that hold up their order while they wait for a retry.
+//   2. The jobs that waited in the queue's lanes when this stage began, by their places. A place
+//      can differ from the job's number, and only the lanes know it, so they are listed first.
+//   3. All others by their numbers: delayed jobs, and jobs that are added later.
+// The first two stages have a fixed end, so steady adds cannot prolong them.
+//
+// A value that belongs to one route of the Porter. A copy is cheap, and is the point to go back to
+// when a parcel is refused. One thread.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "core/job/queues/queues.h"
+#include "core/job_store/parcel.h"
+
+namespace headrace::job {
+
+class PackOrder final {
+ public:
+  enum class Step : std::uint8_t {
+    kPack,      // next() says what to pack
+    kList,      // call advance() again in the next turn
+    kSort,      // sort places(), which may be many, on another thread, and then call sorted()
+    kCaughtUp,  // no job below `end` is left
+  };
+
+  // `next_job` is the number that the owner gives next. Stage 3 stops at `end`.
+  Step advance(Queues& queues, const Queue& queue, std::uint64_t next_job, std::uint64_t end);
+  const std::shared_ptr<std::vector<Place>>& places() const { return places_; }
+  void sorted() { enter(Stage::kListed, places_->size()); }
+
+  Packing next(const std::string& queue, std::size_t most) const;
+  void packed(const Packing& packing);
+
+ private:
+  enum class Stage : std::uint8_t { kNew, kRetries, kListing, kListed, kRest };
+
+  void enter(Stage stage, std::uint64_t end);
+  bool list_some(Queues& queues, const Queue& queue);
+
+  Stage stage_ = Stage::kNew;
+  // Job numbers. While listing, `next_` is a lane number. In stage 2, both are indexes of `places_`.
+  std::uint64_t next_ = 0, end_ = 0;
+  std::shared_ptr<std::vector<Place>> places_;
+};
+
+}  // namespace headrace::job

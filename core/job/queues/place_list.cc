@@ -1,0 +1,158 @@
+#include "core/job/queues/place_list.h"
+
+#include <algorithm>
+
+#include "core/base/check.h"
+
+namespace headrace::job {
+namespace {
+
+// Below a run's step: what follows it.
+constexpr std::uint64_t kHasCount = 1, kHasBehind = 2;
+constexpr std::size_t kLongestRun = 30;
+constexpr std::size_t kMarkBytes = 48;  // of a node in a std::set
+
+}  // namespace
+
+PlaceList::Run PlaceList::read(std::size_t& at) const {
+  const auto number = [&] {
+    std::uint64_t value = 0;
+    for (unsigned shift = 0;; shift += 7) {
+      const std::uint64_t byte = bytes_[at++];
+      value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return value;
+    }
+  };
+  const auto head = number();
+  return {head >> 2, (head & kHasCount) != 0 ? number() : 1,
+          (head & kHasBehind) != 0 ? number() : 0};
+}
+
+void PlaceList::write(const Run& run) {
+  // Not by doubling: there may be 100,000 of them.
+  if (bytes_.size() + kLongestRun > bytes_.capacity())
+    bytes_.reserve(bytes_.size() * 5 / 4 + kLongestRun + 10);
+  const auto number = [&](std::uint64_t value) {
+    for (; value >= 0x80; value >>= 7) bytes_.push_back(static_cast<std::uint8_t>(value | 0x80));
+    bytes_.push_back(static_cast<std::uint8_t>(value));
+  };
+  last_run_ = bytes_.size();
+  number(run.step << 2 | (run.count > 1 ? kHasCount : 0) | (run.behind > 0 ? kHasBehind : 0));
+  if (run.count > 1) number(run.count);
+  if (run.behind > 0) number(run.behind);
+}
+
+void PlaceList::push(const Place& last) {
+  unmark(last.job);
+  HEADRACE_CHECK(last.place >= last_place_ && last.place >= last.job);
+  append({last.place - last_place_, 1, last.place - last.job});
+  ++size_;
+}
+
+// `count` jobs from `first` on, `step` apart.
+void PlaceList::append(const Place& first, std::uint64_t step, std::uint64_t count) {
+  if (count > 0) append({first.place - last_place_, 1, first.place - first.job});
+  if (count > 1) append({step, count - 1, first.place - first.job});
+}
+
+void PlaceList::append(Run run) {
+  last_place_ += run.step * run.count;
+  if (auto at = last_run_; !bytes_.empty()) {
+    if (const Run before = read(at); before.step == run.step && before.behind == run.behind) {
+      run.count += before.count;
+      bytes_.resize(last_run_);
+    }
+  }
+  write(run);
+}
+
+// A job that was removed to start out of turn comes back: its mark would remove it again.
+void PlaceList::unmark(std::uint64_t job) {
+  if (odd_ && odd_->removed.contains(job)) repack();
+}
+
+void PlaceList::put_back(const Place& taken) {
+  unmark(taken.job);
+  HEADRACE_CHECK(odd_.edit().back.insert(taken).second);
+  ++size_;
+}
+
+Place PlaceList::pass(Position& at) const {
+  auto end = at.run;
+  const Run run = read(end);
+  at.place += run.step;
+  if (++at.passed == run.count) at = {end, 0, at.place};
+  return {at.place, at.place - run.behind};
+}
+
+Place PlaceList::Walk::next() {
+  --left_;
+  if (!list_->odd_) return list_->pass(at_);
+  for (const Odd& odd = *list_->odd_;;) {
+    const Place place = back_ != odd.back.end() ? *back_++ : list_->pass(at_);
+    if (!odd.removed.contains(place.job)) return place;
+  }
+}
+
+Place PlaceList::pop() {
+  HEADRACE_CHECK(size_-- > 0);
+  const Place first = take_first();
+  while (odd_ && !odd_->removed.empty()) {
+    Position at = front_;
+    if (odd_.edit().removed.erase((odd_->back.empty() ? pass(at) : *odd_->back.begin()).job) == 0)
+      break;
+    take_first();
+  }
+  return first;
+}
+
+void PlaceList::remove(std::uint64_t job) {
+  HEADRACE_CHECK(size_ > 0);
+  if (front().job == job) {
+    pop();
+  } else {
+    HEADRACE_CHECK(--size_ > 0 && odd_.edit().removed.insert(job).second);
+    if (odd_->removed.size() * kMarkBytes >= bytes_.size() + odd_->back.size()) repack();
+  }
+}
+
+// Takes time for each run and each mark, not for each job.
+void PlaceList::repack() {
+  auto [back, removed] = std::move(odd_.edit());
+  std::erase_if(back, [&marks = removed](const Place& place) { return marks.contains(place.job); });
+  PlaceList packed;
+  for (Position at = front_; at.run < bytes_.size(); at.passed = 0) {
+    const Run run = read(at.run);
+    auto next = at.place + run.step - run.behind;  // the first job that is not copied yet
+    auto left = run.count - at.passed;
+    at.place += run.step * left;
+    const auto last = at.place - run.behind;
+    const auto step = std::max<std::uint64_t>(run.step, 1);
+    for (auto mark = removed.lower_bound(next); mark != removed.end() && *mark <= last; ++mark) {
+      // A job of another run can have a number between two jobs of this run.
+      if (*mark < next || (*mark - next) % step != 0) continue;
+      const auto before = (*mark - next) / step;
+      packed.append({next + run.behind, next}, step, before);
+      left -= before + 1;
+      next = *mark + step;
+    }
+    packed.append({next + run.behind, next}, step, left);
+  }
+  if (!back.empty()) packed.odd_.edit().back = std::move(back);
+  packed.size_ = size_;
+  *this = std::move(packed);
+}
+
+Place PlaceList::take_first() {
+  if (odd_ && !odd_->back.empty()) return odd_.edit().back.extract(odd_->back.begin()).value();
+  const Place first = pass(front_);
+  if (2 * front_.run > bytes_.size()) {
+    bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(front_.run));
+    if (bytes_.capacity() > 4 * (bytes_.size() + kLongestRun)) bytes_.shrink_to_fit();
+    last_run_ = bytes_.empty() ? 0 : last_run_ - front_.run;
+    front_.run = 0;
+  }
+  return first;
+}
+
+}  // namespace headrace::job

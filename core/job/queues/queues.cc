@@ -1,0 +1,294 @@
+#include "core/job/queues/queues.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "core/base/check.h"
+#include "headrace/limits/queues.h"
+
+namespace headrace::job {
+namespace {
+
+std::size_t hash_of(const LaneName& name) {
+  const std::hash<std::string_view> hash;
+  return hash(name.topic) + (name.queue.empty() ? 0 : 31 * hash(name.queue)) +
+         (name.key.empty() ? 0 : 961 * hash(name.key));
+}
+
+std::optional<std::string_view> group_of(const Lane& lane) {
+  const auto type = lane.queue->spec.shape.type;
+  if (lane.topic.empty()) return {};
+  if (type == QueueType::kOrdered) return "";
+  if (!lane.asked->key.empty()) return lane.asked->key;
+  if (type == QueueType::kKeyed) return lane.topic;
+  return {};
+}
+
+}  // namespace
+
+Queues::Queues(QueueTablePtr table) {
+  // Shards fill evenly. With equal load factors they would all rehash in the same turn.
+  float load = 0.75F;
+  for (LanesByHash& lanes : by_hash_) {
+    lanes.max_load_factor(load);
+    load += 0.75F / static_cast<float>(by_hash_.size());
+  }
+  follow(std::move(table));
+}
+
+// Puts the lane into the group that its queue gives it now, and ranks it anew.
+void Queues::regroup(Lane& lane) {
+  const auto name = group_of(lane);
+  offer(lane, 0);
+  if (lane.in && (lane.in->group->queue != lane.queue || name != lane.in->group->name))
+    leave_group(lane);
+  if (name && !lane.in) {
+    auto& [key, group] = *lane.queue->groups.try_emplace(std::string(*name)).first;
+    group.queue = lane.queue;
+    group.name = key;
+    ++group.lanes;
+    ++lane.queue->grouped;
+    lane.in = std::make_unique<Lane::Membership>();
+    lane.in->group = &group;
+  }
+  changed(lane);
+}
+
+void Queues::leave_group(Lane& lane) {
+  const auto in = std::move(lane.in);
+  Group& group = *in->group;
+  Queue& queue = *group.queue;
+  --queue.grouped;
+  if (--group.lanes == 0) {
+    queue.groups.erase(queue.groups.find(group.name));
+    return;
+  }
+  group.busy -= in->busy;
+  if (in->head) group.heads.erase(*in->head);
+  offer_next(group);
+}
+
+Lane& Queues::make_lane(LaneNumber number, const LaneName& name) {
+  const auto [at, is_new] =
+      bundles_.try_emplace({std::string(name.topic), std::string(name.queue), name.priority});
+  Bundle& bundle = at->second;
+  if (is_new) {
+    bundle.name = &at->first;
+    bundle.serial = ++last_bundle_;
+  }
+  if (bundle.shapes != shapes_) refresh(bundle);
+  if (number >= lanes_.size()) lanes_.resize(std::size_t{number} + 1);
+  Lane& lane = *(lanes_[number] = std::make_unique<Lane>(bundle));
+  lane.number = number;
+  lane.priority = name.priority;
+  if (lane.name() != name) lane.asked.edit() = {std::string(name.queue), std::string(name.key)};
+  lane.index = bundle.lanes.size();
+  bundle.lanes.push_back(&lane);
+  const auto hash = hash_of(name);
+  shard(hash).emplace(hash, &lane);
+  regroup(lane);
+  return lane;
+}
+
+// The lane has no unfinished job.
+void Queues::erase_lane(Lane& lane) {
+  if (lane.in) leave_group(lane);
+  const auto hash = hash_of(lane.name());
+  const auto [first, end] = shard(hash).equal_range(hash);
+  shard(hash).erase(std::find_if(first, end, [&](const auto& one) { return one.second == &lane; }));
+  Bundle& bundle = lane.bundle;
+  bundle.lanes.back()->index = lane.index;
+  bundle.lanes[lane.index] = bundle.lanes.back();
+  bundle.lanes.pop_back();
+  set_outdated(bundle, std::min(bundle.outdated, bundle.lanes.size()));
+  free_.push_back(lane.number);
+  lanes_[lane.number].reset();
+  if (!bundle.lanes.empty()) return;
+  leave_queue(bundle);
+  bundles_.erase(bundles_.find(*bundle.name));
+}
+
+Lane& Queues::restore(LaneNumber number, const LaneName& name) {
+  Lane& lane = make_lane(number, name);
+  lane.stored = true;
+  return lane;
+}
+
+void Queues::restore_waiting(LaneNumber lane, std::uint64_t job) {
+  constexpr std::size_t kEach = 24, kMost = 3'000'000;
+  if (found_.size() >= std::min(kEach * lanes_.size(), kMost) || job - first_found_ > UINT32_MAX) {
+    enter_found();
+    first_found_ = job;
+  }
+  found_.emplace_back(lane, job - first_found_);
+}
+
+// Lane by lane, if they are many: to reach one of 100,000 takes longer than to enter twenty jobs there.
+void Queues::enter_found() {
+  const auto enter = [&](Lane& lane, std::uint32_t above) {
+    ++lane.unfinished;
+    lane.waiting.push({first_found_ + above, first_found_ + above});
+  };
+  if (found_.size() < lanes_.size()) {
+    for (const auto& [number, above] : found_) enter(lane(number), above);
+  } else {
+    std::vector<std::uint32_t> ends(lanes_.size()), sorted(found_.size());
+    for (const auto& [number, above] : found_) ++ends[number];
+    std::exclusive_scan(ends.begin(), ends.end(), ends.begin(), 0U);
+    for (const auto& [number, above] : found_) sorted[ends[number]++] = above;
+    for (std::uint32_t number = 0, at = 0; number < ends.size(); ++number) {
+      for (; at < ends[number]; ++at) enter(lane(number), sorted[at]);
+    }
+  }
+  found_.clear();
+}
+
+void Queues::restored() {
+  enter_found();
+  found_.shrink_to_fit();
+  for (auto number = static_cast<LaneNumber>(lanes_.size()); number-- > 0;) {
+    if (Lane* lane = find(number)) {
+      waiting_ += lane->waiting.size();
+      if (lane->unfinished == 0) idle_.insert(number);
+      lane->bundle.unfinished += lane->unfinished;
+      lane->bundle.waiting += lane->waiting.size();
+      lane->bundle.running += lane->running;
+      lane->queue->unfinished += lane->unfinished;
+      lane->queue->waiting += lane->waiting.size();
+      lane->queue->running += lane->running;
+      changed(*lane);
+    } else {
+      free_.push_back(number);
+    }
+  }
+}
+
+Lane* Queues::find(const LaneName& name) {
+  const auto hash = hash_of(name);
+  for (auto [at, end] = shard(hash).equal_range(hash); at != end; ++at) {
+    if (at->second->name() == name) return at->second;
+  }
+  return nullptr;
+}
+
+Lane& Queues::admit(const LaneName& name) {
+  Lane* lane = find(name);
+  if (lane == nullptr) {
+    if (free_.empty()) free_.push_back(static_cast<LaneNumber>(lanes_.size()));
+    lane = &make_lane(free_.back(), name);
+    free_.pop_back();
+  } else if (!settled()) {
+    settle(*lane);
+  }
+  if (lane->unfinished++ == 0) idle_.erase(lane->number);
+  ++lane->bundle.unfinished;
+  ++lane->queue->unfinished;
+  return *lane;
+}
+
+void Queues::came(Lane& lane) {
+  ++waiting_;
+  ++lane.bundle.waiting;
+  ++lane.queue->waiting;
+  changed(lane);
+}
+
+void Queues::went(Lane& lane) {
+  --waiting_;
+  --lane.bundle.waiting;
+  --lane.queue->waiting;
+  changed(lane);
+}
+
+void Queues::push(Lane& lane, const Place& place) {
+  lane.waiting.push(place);
+  came(lane);
+}
+
+void Queues::push_ahead(Lane& lane, const Place& place) {
+  lane.waiting.put_back(place);
+  came(lane);
+}
+
+void Queues::remove(Lane& lane, std::uint64_t job) {
+  lane.waiting.remove(job);
+  went(lane);
+}
+
+Place Queues::start(Lane& lane) {
+  HEADRACE_CHECK(lane.offered > 0 && (!lane.strict() || lane.in->group->busy == 0));
+  const Place first = lane.waiting.pop();
+  if (lane.in) lane.in->group->last_started = first.job;
+  ++lane.running;
+  ++lane.bundle.running;
+  ++lane.queue->running;
+  HEADRACE_CHECK(lane.queue->places_taken() <= lane.queue->spec.concurrency);
+  if (lane.queue->spec.interval != Nanos{}) pay(*lane.queue);
+  went(lane);
+  return first;
+}
+
+void Queues::start_out_of_turn(Lane& lane) {
+  ++lane.running;
+  ++lane.bundle.running;
+  ++lane.queue->running;
+  changed(lane);
+}
+
+void Queues::borrow(Lane& lane) {
+  ++lane.queue->borrowers;
+  if (lane.queue->spec.interval != Nanos{}) pay(*lane.queue);
+  start_out_of_turn(lane);
+}
+
+void Queues::stop(Lane& lane, std::optional<Place> back) {
+  HEADRACE_CHECK(lane.running-- > 0);
+  --lane.bundle.running;
+  --lane.queue->running;
+  if (lane.queue->places_taken() + 1 == lane.queue->spec.concurrency) reopen(*lane.queue);
+  if (back) {
+    lane.waiting.put_back(*back);
+    came(lane);
+  } else if (lane.in) {
+    changed(lane);
+  }
+}
+
+void Queues::pause(Lane& lane) {
+  ++lane.pausing;
+  changed(lane);
+}
+
+void Queues::end_pause(Lane& lane, std::optional<Place> last) {
+  HEADRACE_CHECK(lane.pausing-- > 0);
+  if (!last) return changed(lane);
+  lane.strict() ? lane.waiting.put_back(ahead_of_all(last->job)) : lane.waiting.push(*last);
+  came(lane);
+}
+
+void Queues::finish(Lane& lane) {
+  HEADRACE_CHECK(lane.unfinished > lane.running + lane.pausing + lane.waiting.size());
+  --lane.bundle.unfinished;
+  --lane.queue->unfinished;
+  ++lane.queue->departed;
+  if (--lane.unfinished == 0) idle_.insert(lane.number);
+}
+
+void Queues::forget_idle(const std::function<void(const Lane&)>& forgotten) {
+  if (idle_.size() <= kIdleLanes) return;
+  for (const auto number : std::exchange(idle_, {})) {
+    forgotten(lane(number));
+    erase_lane(lane(number));
+  }
+}
+
+JobFigures& Queues::figures_of(Lane& lane) {
+  JobFigures*& figures = lane.bundle.figures;
+  if (figures != nullptr) return *figures;
+  auto& all = lane.queue->figures;
+  const bool own = all.size() < limits::kQueueTopics || all.contains(lane.topic);
+  return *(figures = &all[own ? lane.topic : std::string(kOtherTopics)]);
+}
+
+}  // namespace headrace::job

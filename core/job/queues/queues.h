@@ -1,0 +1,192 @@
+// Queues: the jobs that wait for a consumer, and which of them is next for whom.
+//
+// A job waits in a lane (lane.h). Lanes that differ only in their key form a bundle. A bundle belongs
+// to the queue that takes its topic, and offers its jobs to that queue's feeds, one for each pattern
+// that is consumed. So a job costs O(log lanes) for each pattern that matches it, whatever else there
+// is. No call takes longer than a slice of kSlice bundles or lanes: larger changes continue in the
+// following turns (queues_sweep.cc). Running jobs stay counted through such a change.
+//
+// Memory alone, one thread: the standings of the jobs build it anew at each start.
+#pragma once
+
+#include <array>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <unordered_map>
+
+#include "core/job/queues/lane.h"
+#include "core/queue/queue_table.h"
+#include "core/topic/topic_tree.h"
+
+namespace headrace::job {
+
+class Queues final {
+ public:
+  static constexpr std::size_t kIdleLanes = 256;  // are kept, as most topics come again
+  static constexpr std::uint64_t kOldShare = 8;  // of so many starts one is for a job that has aged
+  static constexpr std::string_view kOtherTopics = "(others)";
+  static constexpr std::size_t kSlice = 2048;  // bundles or lanes in one turn: a few milliseconds
+
+  explicit Queues(QueueTablePtr table);
+  // True if lanes may belong to other queues or groups now.
+  bool follow(QueueTablePtr table);
+  // Whether every bundle and lane is where the table and the open feeds put it.
+  bool settled() const { return sweeps_.empty() && regrouping_.empty(); }
+  // While this is true, some bundles are still counted in the queues of an earlier table.
+  bool reshaping() const { return reshapes_ > 0; }
+  // Puts one lane into its queue and group at once.
+  void settle(Lane& lane);
+  const QueueTablePtr& table() const { return table_; }
+  std::deque<Queue>& all() { return queues_; }  // with those that are in the table no more
+  const std::deque<Queue>& all() const { return queues_; }
+  Queue& of(const QueueSpec& spec) { return *by_name_.at(spec.name); }
+  void use(Queue& queue) { newly_used_ |= !std::exchange(queue.used, true); }
+  bool take_newly_used() { return std::exchange(newly_used_, false); }
+
+  // What the store holds comes first. A lane without a topic is in no feed.
+  Lane& restore(LaneNumber number, const LaneName& name);
+  void restore_waiting(LaneNumber lane, std::uint64_t job);  // numbers ascend
+  void restored();
+  Lane* find(LaneNumber number) { return number < lanes_.size() ? lanes_[number].get() : nullptr; }
+  Lane* find(const LaneName& name);
+  Lane& lane(LaneNumber number) { return *lanes_[number]; }
+  std::size_t lane_numbers() const { return lanes_.size(); }  // all are below this
+  std::size_t lanes() const { return lanes_.size() - free_.size(); }
+  const std::map<BundleName, Bundle>& bundles() const { return bundles_; }
+
+  // A job's way: it is admitted, then waits, runs and pauses any number of times, and finishes.
+  Lane& admit(const LaneName& name);
+  void push(Lane& lane, const Place& place);
+  void push_ahead(Lane& lane, const Place& place);
+  void remove(Lane& lane, std::uint64_t waiting);
+  Place start(Lane& lane);
+  void start_out_of_turn(Lane& lane);  // a job that has been removed from the lane
+  // Likewise, in the place of a waiting run: until repay() it does not count for the concurrency.
+  void borrow(Lane& lane);
+  void repay(Lane& lane) { --lane.queue->borrowers; }
+  // With a place it waits there again.
+  void stop(Lane& lane, std::optional<Place> back = {});
+  void pause(Lane& lane);
+  // With a place it waits there, or first in a strict lane.
+  void end_pause(Lane& lane, std::optional<Place> last = {});
+  void finish(Lane& lane);
+  void forget_idle(const std::function<void(const Lane&)>& forgotten);
+  std::uint64_t waiting() const { return waiting_; }
+  static JobFigures& figures_of(Lane& lane);
+
+  Feed& open_feed(Queue& queue, const TopicSet& topics);  // or the one that is open
+  void close_feed(Feed& feed);
+  Feed* feed(FeedNumber number);  // null: closed
+  std::size_t feeds() const { return feeds_.size(); }
+
+  // --- What is next: queues_order.cc.
+  // Once a turn, before anything starts. `next_job`: the number that the next one will get.
+  void advance(MonoTime now, std::uint64_t next_job);
+  MonoTime next_timer() const { return settled() ? opens_at_ : now_; }
+  // While they are held nothing starts.
+  void hold(bool held);
+  void halt(Queue& queue, std::string why);
+  void set_elsewhere(Queue& queue, const PlacesElsewhere& places);
+  // How many of its jobs may start now, as far as the queue as a whole is concerned.
+  std::uint64_t room(const Queue& queue) const;
+  // Whether that waiting job may borrow a place now. `in_group`: the lender is in the job's group.
+  bool may_borrow(const Lane& lane, std::uint64_t job, bool in_group) const;
+  // Whether the next job of this feed is the next of its queue, and lacks only a free place.
+  bool may_share(const Feed& feed) const;
+  std::uint64_t offered(const Feed& feed) const {
+    return feed.sweeps > 0 ? 0 : std::min(feed.offered, room(*feed.queue));
+  }
+  // A job of a queue with a rate is about to reach its handler. Returns how long the job must wait.
+  // The start is booked, unless the wait is longer than kLongestStartWait.
+  Nanos book_start(Queue& queue, MonoTime now);
+  // Those that have more to start since the last call.
+  std::vector<FeedNumber> take_grown();
+  bool has_grown() const { return !grown_.empty(); }
+  static Lane& next(const Feed& feed);
+  // The jobs that are likely to start next, in that order.
+  std::vector<std::uint64_t> upcoming(const Feed& feed, std::size_t most) const;
+  // The waiting jobs of a queue with drop_oldest, the oldest first, without those that are `spared`.
+  static std::vector<std::uint64_t> oldest(const Queue& queue, std::size_t most,
+                                           const std::function<bool(std::uint64_t)>& spared);
+
+  void invariants() const;  // see core/base/invariant.h
+
+ private:
+  struct TopicRange {
+    std::string prefix{};
+    bool exact = false;
+    bool covers(std::string_view topic) const {
+      return exact ? topic == prefix : topic.starts_with(prefix);
+    }
+    bool operator==(const TopicRange&) const = default;
+  };
+  struct Sweep {
+    TopicRange range;
+    std::optional<BundleName> next{};  // once it has begun
+    std::vector<FeedNumber> feeds{};   // that wait for its end
+    bool reshapes = false;
+  };
+  using LanesByHash = std::unordered_multimap<std::size_t, Lane*>;
+
+  Lane& make_lane(LaneNumber number, const LaneName& name);
+  void erase_lane(Lane& lane);
+  LanesByHash& shard(std::size_t hash) { return by_hash_[hash % by_hash_.size()]; }
+  void regroup(Lane& lane);
+  void leave_group(Lane& lane);
+  void came(Lane& lane);  // a job, to wait there
+  void went(Lane& lane);
+  void enter_found();
+
+  // queues_sweep.cc
+  void sweep_for(Feed& feed);
+  void sweep_for(Feed& feed, const TopicPattern& topics);
+  void swept(Feed& feed);
+  Sweep& plan_sweep(TopicRange range);
+  void sweep_some();
+  void refresh(Bundle& bundle);
+  void join_queue(Bundle& bundle, Queue& queue);
+  void leave_queue(Bundle& bundle);
+  void set_outdated(Bundle& bundle, std::size_t lanes);
+  void attach_feeds(Bundle& bundle);
+
+  // queues_order.cc
+  void changed(Lane& lane);
+  void offer_next(Group& group);
+  void offer(Lane& lane, std::uint64_t jobs);
+  void grow(Feed& feed);
+  void reopen(Queue& queue);
+  void reopen_all();
+  bool is_stopped(const Queue& queue) const;
+  std::uint64_t room_by_rate(const Queue& queue) const;
+  void pay(Queue& queue);
+
+  QueueTablePtr table_;
+  std::deque<Queue> queues_;
+  std::map<std::string, Queue*> by_name_;
+  bool newly_used_ = false, held_ = false;
+  MonoTime now_{}, opens_at_ = kNever, ages_at_{};
+  std::uint64_t rounds_ = 0;
+
+  std::map<BundleName, Bundle> bundles_;
+  std::uint64_t last_bundle_ = 0, last_layout_ = 0, shapes_ = 0;
+  std::deque<Sweep> sweeps_;
+  unsigned reshapes_ = 0;                        // among these sweeps
+  std::map<std::uint64_t, Bundle*> regrouping_;  // those with outdated lanes, by serial
+
+  std::vector<std::unique_ptr<Lane>> lanes_;
+  std::vector<LaneNumber> free_;
+  std::array<LanesByHash, 64> by_hash_;  // in shards, so that no rehash takes long
+  std::set<LaneNumber> idle_;
+  std::uint64_t waiting_ = 0;
+  // Not entered yet: by how far above first_found_.
+  std::vector<std::pair<LaneNumber, std::uint32_t>> found_;
+  std::uint64_t first_found_ = 0;
+
+  std::unordered_map<FeedNumber, Feed> feeds_;
+  TopicTree<std::vector<Feed*>> by_pattern_;
+  FeedNumber last_feed_ = 0;
+  std::vector<FeedNumber> grown_;
+};
+
+}  // namespace headrace::job

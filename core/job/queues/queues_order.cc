@@ -1,0 +1,332 @@
+// What may start next: by a lane's group, its rank, and the limits of its queue.
+#include <algorithm>
+#include <queue>
+
+#include "core/job/queues/queues.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr Millis kRateSlack{5};          // timers are late, and a rate is not to suffer for it
+constexpr std::size_t kGroupAhead = 64;  // one at a time is slower than reading
+
+MonoTime paid_until(const Queue& queue, MonoTime now) {
+  return std::max(queue.paid, now - queue.spec.interval - kRateSlack);
+}
+
+// Of the lower priorities, that which has waited longest, if it has aged.
+Lane* aged_lane(const Feed& feed) {
+  Lane* oldest = nullptr;
+  auto below = feed.queue->old_below;
+  for (auto at = feed.ready.begin(); at != feed.ready.end();) {
+    at = feed.ready.lower_bound({at->first.tier + 1});
+    if (at == feed.ready.end() || at->first.place.place >= below) continue;
+    below = at->first.place.place;
+    oldest = at->second;
+  }
+  return oldest;
+}
+
+// Walks through several lanes at once, by rank.
+class Merge final {
+ public:
+  struct Next {
+    Rank rank;
+    PlaceList::Walk rest;
+    std::size_t left;
+    bool operator<(const Next& other) const { return rank > other.rank; }
+  };
+
+  void add(Next next) {
+    if (!next.rest.more() || next.left-- == 0) return;
+    next.rank.place = next.rest.next();
+    begun_.push(next);
+  }
+  bool empty() const { return begun_.empty(); }
+  const Rank& first() const { return begun_.top().rank; }
+  Next take() {
+    const Next first = begun_.top();
+    begun_.pop();
+    return first;
+  }
+
+ private:
+  std::priority_queue<Next> begun_;
+};
+
+// Yields the lanes of several bundles in the order of their keys. `firsts` has the first lane of
+// each bundle, and `member` names the set in which a bundle has the others.
+template <typename Key>
+class LaneWalk final {
+ public:
+  LaneWalk(const std::map<Key, Lane*>& firsts, SortedLanes<Key> Bundle::*member)
+      : first_(firsts.begin()), end_(firsts.end()), member_(member) {}
+
+  // Null at the end.
+  const Lane* next() {
+    const bool of_new_bundle =
+        first_ != end_ && (others_.empty() || first_->first < others_.begin()->first);
+    if (!of_new_bundle && others_.empty()) return nullptr;
+    const auto [key, lane] = of_new_bundle ? *first_++ : *others_.begin();
+    if (!of_new_bundle) others_.erase(others_.begin());
+    if (const auto after = (lane->bundle.*member_).after(key); after.lane != nullptr)
+      others_.emplace(after.key, after.lane);
+    return lane;
+  }
+
+ private:
+  typename std::map<Key, Lane*>::const_iterator first_, end_;
+  SortedLanes<Key> Bundle::*member_;
+  std::map<Key, Lane*> others_;  // the next lane of each bundle that has been entered
+};
+
+// A bundle's first lane has changed. As a rule, the first of the index goes to its end.
+template <typename Key, typename Entry>
+void replace_first(std::map<Key, Lane*>& index, const Entry& before, const Entry& now) {
+  if (before.lane == nullptr) {
+    index.emplace_hint(index.end(), now.key, now.lane);
+    return;
+  }
+  auto node =
+      index.extract(index.begin()->second == before.lane ? index.begin() : index.find(before.key));
+  if (now.lane == nullptr) return;
+  node.key() = now.key;
+  node.mapped() = now.lane;
+  index.insert(index.end(), std::move(node));
+}
+
+void update_head(Lane& lane) {
+  const Place head = lane.waiting.empty() ? Place{} : lane.waiting.front();
+  if (head == lane.head) return;
+  Bundle& bundle = lane.bundle;
+  const auto before = bundle.heads.first();
+  if (lane.head != Place{}) bundle.heads.erase(lane.head);
+  if (head != Place{}) bundle.heads.insert({head, &lane});
+  lane.head = head;
+  if (bundle.in_oldest && bundle.heads.first() != before)
+    replace_first(bundle.queue->oldest, before, bundle.heads.first());
+}
+
+}  // namespace
+
+void Queues::changed(Lane& lane) {
+  update_head(lane);
+  if (!lane.in) return offer(lane, lane.waiting.size());
+  auto& [group, head, busy] = *lane.in;
+  group->busy -= busy;
+  group->busy += busy = lane.running + (lane.strict() ? lane.pausing : 0);
+  if (const auto first = lane.waiting.empty() ? std::nullopt : std::optional(lane.head);
+      first != head) {
+    if (head) group->heads.erase(*head);
+    if (first) group->heads.emplace(*first, &lane);
+    head = first;
+  }
+  offer_next(*group);
+}
+
+void Queues::offer_next(Group& group) {
+  const auto most = std::max<std::uint64_t>(group.queue->spec.shape.per_key, 1);
+  const auto taken = places_taken_in(group);
+  Lane* next = taken < most && !group.heads.empty() ? group.heads.begin()->second : nullptr;
+  if (group.next != nullptr && group.next != next) offer(*group.next, 0);
+  if (next != nullptr) offer(*next, std::min(most - taken, next->waiting.size()));
+  group.next = next;
+}
+
+void Queues::offer(Lane& lane, std::uint64_t jobs) {
+  Rank rank = jobs > 0 ? lane.rank : Rank{};
+  if (jobs > 0 && lane.head != rank.place) {
+    const bool in_turns = lane.queue->spec.shape.type == QueueType::kRoundRobin;
+    rank = {9U - lane.priority, in_turns ? ++rounds_ : 0, lane.head};
+  }
+  Bundle& bundle = lane.bundle;
+  if (rank != lane.rank) {
+    const auto before = bundle.ready.first();
+    if (lane.offered > 0) bundle.ready.erase(lane.rank);
+    if (jobs > 0) bundle.ready.insert({rank, &lane});
+    if (bundle.ready.first() != before) {
+      for (Feed* feed : bundle.feeds) replace_first(feed->ready, before, bundle.ready.first());
+    }
+  }
+  bundle.offered += jobs - lane.offered;
+  for (Feed* feed : bundle.feeds) {
+    feed->offered += jobs - lane.offered;
+    if (jobs > lane.offered) grow(*feed);
+  }
+  lane.offered = jobs;
+  lane.rank = rank;
+}
+
+void Queues::grow(Feed& feed) {
+  if (!std::exchange(feed.grown, true)) grown_.push_back(feed.number);
+}
+
+std::vector<FeedNumber> Queues::take_grown() {
+  for (const auto number : grown_) {
+    if (Feed* open = feed(number)) open->grown = false;
+  }
+  return std::exchange(grown_, {});
+}
+
+bool Queues::is_stopped(const Queue& queue) const {
+  return held_ || !queue.halted.empty() || queue.spec.suspended || reshaping() ||
+         queue.outdated > 0;
+}
+
+std::uint64_t Queues::room(const Queue& queue) const {
+  if (is_stopped(queue) || queue.places_taken() >= queue.spec.concurrency) return 0;
+  return std::min(queue.spec.concurrency - queue.places_taken(), room_by_rate(queue));
+}
+
+bool Queues::may_share(const Feed& feed) const {
+  const Queue& queue = *feed.queue;
+  if (is_stopped(queue) || queue.places_taken() != queue.spec.concurrency) return false;
+  if (feed.sweeps > 0 || feed.offered == 0) return false;
+  return std::ranges::none_of(queue.feeds, [&](FeedNumber number) {
+    const Feed& other = feeds_.at(number);
+    return other.offered > 0 && other.ready.begin()->first < feed.ready.begin()->first;
+  });
+}
+
+std::uint64_t Queues::room_by_rate(const Queue& queue) const {
+  if (queue.spec.interval == Nanos{}) return kNoLimit;
+  return static_cast<std::uint64_t>((now_ - paid_until(queue, now_)) / queue.spec.interval);
+}
+
+bool Queues::may_borrow(const Lane& lane, std::uint64_t job, bool in_group) const {
+  const Queue& queue = *lane.queue;
+  if (held_ || queue.spec.suspended || (!queue.halted.empty() && !queue.departs)) return false;
+  if (reshaping() || queue.outdated > 0 || room_by_rate(queue) == 0) return false;
+  if (!lane.in) return true;
+  const Group& group = *lane.in->group;
+  if (lane.strict()) return group.next == &lane && lane.head.job == job;
+  return in_group || places_taken_in(group) < queue.spec.shape.per_key;
+}
+
+void Queues::pay(Queue& queue) {
+  queue.paid = paid_until(queue, now_) + queue.spec.interval;
+  queue.opens_at = queue.paid + queue.spec.interval;
+  opens_at_ = std::min(opens_at_, queue.opens_at);
+}
+
+// Dispatches keep to the rate, but jobs may then wait for slots and reach their handlers together.
+// Starts may be a sixteenth closer than dispatches, so that a delay does not last for ever.
+Nanos Queues::book_start(Queue& queue, MonoTime now) {
+  const auto interval = queue.spec.interval;
+  const auto start = std::max(queue.granted + (interval - interval / 16), now);
+  const auto wait = std::max<Nanos>(start - kRateSlack - now, {});
+  if (wait > kLongestStartWait) return wait;
+  queue.granted = start;
+  // After a late start the next dispatch waits too, or its job would only be handed back.
+  if (const auto paid = start - kLongestStartWait / 2; paid > queue.paid) {
+    queue.paid = paid;
+    reopen(queue);
+  }
+  return wait;
+}
+
+void Queues::reopen(Queue& queue) {
+  const auto next = queue.paid + queue.spec.interval;
+  queue.opens_at = next > now_ ? next : kNever;
+  opens_at_ = std::min(opens_at_, queue.opens_at);
+  for (const auto number : queue.feeds) {
+    if (Feed& open = feeds_.at(number); open.offered > 0) grow(open);
+  }
+}
+
+void Queues::reopen_all() {
+  for (Queue& queue : queues_) reopen(queue);
+}
+
+void Queues::hold(bool held) {
+  if (std::exchange(held_, held) != held) reopen_all();
+}
+
+void Queues::halt(Queue& queue, std::string why) {
+  const bool goes_on = !queue.halted.empty() && why.empty();
+  queue.halted = std::move(why);
+  if (goes_on) reopen(queue);
+}
+
+void Queues::set_elsewhere(Queue& queue, const PlacesElsewhere& places) {
+  if (queue.elsewhere == places) return;
+  auto before = std::exchange(queue.elsewhere, places);
+  if (before.all_groups != places.all_groups) {
+    for (auto& [name, group] : queue.groups) offer_next(group);
+  }
+  before.groups.insert(places.groups.begin(), places.groups.end());
+  for (const auto& [name, count] : before.groups) {
+    if (const auto at = queue.groups.find(name); at != queue.groups.end()) offer_next(at->second);
+  }
+  reopen(queue);
+}
+
+void Queues::advance(MonoTime now, std::uint64_t next_job) {
+  now_ = now;
+  if (!settled()) sweep_some();
+  if (now < opens_at_ && now < ages_at_) return;
+  opens_at_ = ages_at_ = kNever;
+  for (Queue& queue : queues_) {
+    if (queue.opens_at <= now) reopen(queue);
+    if (queue.ages_at <= now) {
+      queue.old_below = std::exchange(queue.aging_below, next_job);
+      queue.ages_at = now + queue.spec.aging;
+    }
+    opens_at_ = std::min(opens_at_, queue.opens_at);
+    ages_at_ = std::min(ages_at_, queue.ages_at);
+  }
+}
+
+Lane& Queues::next(const Feed& feed) {
+  Lane* aged = feed.starts % kOldShare == kOldShare - 1 ? aged_lane(feed) : nullptr;
+  return aged != nullptr ? *aged : *feed.ready.begin()->second;
+}
+
+std::vector<std::uint64_t> Queues::upcoming(const Feed& feed, std::size_t most) const {
+  if (feed.ready.empty()) return {};
+  std::vector<std::uint64_t> jobs{next(feed).rank.place.job};
+  const auto take = [&](const Place& place) {
+    if (place.job != jobs.front()) jobs.push_back(place.job);
+  };
+  if (const Lane* aged = aged_lane(feed)) {
+    for (PlaceList::Walk walk(aged->waiting);
+         walk.more() && jobs.size() < std::min(most / kOldShare, kGroupAhead);)
+      take(walk.next());
+  }
+  const auto in_group = std::clamp<std::size_t>(most / (feed.queue->grouped + 1), 1, kGroupAhead);
+  Merge merge;
+  auto rounds = rounds_;
+  LaneWalk lanes(feed.ready, &Bundle::ready);
+  for (const Lane* lane = lanes.next(); jobs.size() < most;) {
+    if (lane != nullptr && (merge.empty() || lane->rank < merge.first())) {
+      merge.add({lane->rank, PlaceList::Walk(lane->waiting), lane->strict() ? in_group : most});
+      lane = lanes.next();
+    }
+    if (merge.empty()) break;
+    auto first = merge.take();
+    take(first.rank.place);
+    if (first.rank.round != 0) first.rank.round = ++rounds;
+    merge.add(first);
+  }
+  return jobs;
+}
+
+std::vector<std::uint64_t> Queues::oldest(const Queue& queue, std::size_t most,
+                                          const std::function<bool(std::uint64_t)>& spared) {
+  std::vector<std::uint64_t> jobs;
+  Merge merge;
+  LaneWalk lanes(queue.oldest, &Bundle::heads);
+  for (const Lane* lane = lanes.next(); jobs.size() < most;) {
+    if (lane != nullptr && (merge.empty() || lane->head < merge.first().place)) {
+      merge.add({{}, PlaceList::Walk(lane->waiting), SIZE_MAX});
+      lane = lanes.next();
+    }
+    if (merge.empty()) break;
+    const auto first = merge.take();
+    if (!spared(first.rank.place.job)) jobs.push_back(first.rank.place.job);
+    merge.add(first);
+  }
+  return jobs;
+}
+
+}  // namespace headrace::job

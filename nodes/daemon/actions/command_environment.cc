@@ -1,0 +1,83 @@
+#include "nodes/daemon/actions/command_environment.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "nodes/daemon/event_json.h"
+#include "nodes/runtime/setup.h"
+
+namespace headrace::daemon {
+namespace {
+
+constexpr std::string_view kOurs = "HEADRACE_";
+constexpr std::size_t kOneVariable = 100 << 10;  // Linux takes 128 KiB
+constexpr std::size_t kAllParams = 512 << 10;    // and all together a quarter of the stack's limit
+constexpr std::size_t kPointer = sizeof(char*);
+
+bool is_plain(const std::string& name) {
+  return !name.empty() && std::all_of(name.begin(), name.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+  });
+}
+
+// The name with `_` for each `-` and `.`, which no shell accepts in a variable.
+std::string as_variable(std::string name) {
+  std::replace_if(name.begin(), name.end(), [](char c) { return c == '-' || c == '.'; }, '_');
+  return name;
+}
+
+}  // namespace
+
+NodeAccess access_to(const Node& node) {
+  const auto mode = runtime::security_mode(node);
+  return {node.endpoint(), runtime::credential_path(node).string(),
+          mode == trust::Mode::kPlainMigrating || mode == trust::Mode::kSecureMigrating};
+}
+
+std::vector<std::string> command_environment(const ClientEvent& event, const NodeAccess& node,
+                                             const char* const* inherited) {
+  std::vector<std::string> all;
+  for (; *inherited != nullptr; ++inherited) {
+    if (!std::string_view(*inherited).starts_with(kOurs)) all.emplace_back(*inherited);
+  }
+  all.push_back("HEADRACE_NODE=" + node.endpoint);
+  if (!node.credential.empty()) all.push_back("HEADRACE_CREDENTIAL=" + node.credential);
+  if (node.migrate) all.emplace_back("HEADRACE_MIGRATE=1");
+  all.push_back("HEADRACE_TOPIC=" + event.topic);
+  all.push_back("HEADRACE_ID=" + event.id.hex());
+  all.push_back("HEADRACE_PUBLISHER=" + event.node.hex());
+  all.push_back("HEADRACE_TIME=" + format_rfc3339(event.time));
+  all.push_back("HEADRACE_SEQ=" + std::to_string(event.seq));
+  std::size_t bytes = 0;
+  std::size_t omitted = 0;
+  const auto add = [&](std::string variable) {
+    const auto more = variable.size() + 1 + kPointer;
+    // A zero byte would end the value early.
+    const bool fits = variable.size() < kOneVariable && bytes + more <= kAllParams &&
+                      variable.find('\0') == std::string::npos;
+    if (!fits) return void(++omitted);
+    bytes += more;
+    all.push_back(std::move(variable));
+  };
+  add("HEADRACE_PARAMS=" + line(to_json(event.params)));
+  std::set<std::string> taken;
+  for (const auto& param : event.params) taken.insert(param.name);
+  for (const auto& [name, value] : event.params) {
+    const auto* text = value.get_if<std::string>();
+    const auto variable = as_variable(name);
+    if (is_plain(variable) && (variable == name || taken.insert(variable).second)) {
+      add("HEADRACE_PARAM_" + variable + "=" + (text != nullptr ? *text : line(to_json(value))));
+    } else if (name == "$schedule" && text != nullptr) {
+      add("HEADRACE_SCHEDULE=" + *text);
+    } else if (name == "$due" && value.as_time()) {
+      add("HEADRACE_DUE=" + format_rfc3339(*value.as_time()));
+    } else {
+      ++omitted;
+    }
+  }
+  all.push_back("HEADRACE_OMITTED=" + std::to_string(omitted));
+  return all;
+}
+
+}  // namespace headrace::daemon

@@ -1,0 +1,44 @@
+#include "nodes/daemon/http/readiness.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "core/base/words.h"
+#include "core/peer/disk_verdict.h"
+#include "nodes/daemon/question.h"
+#include "nodes/threads/clock.h"
+
+namespace headrace::daemon {
+
+Result<void> check_readiness(CallTarget& target, Millis timeout) {
+  constexpr Millis kFirstPause{2}, kLongestPause{100};
+  const MonoTime deadline = runtime::mono_now() + timeout;
+  NodeId node;  // Zero until the add would be forwarded.
+  for (Millis pause = kFirstPause;; pause = std::min(2 * pause, kLongestPause)) {
+    const std::string where = node.is_zero() ? "" : "at the owner of this node's jobs: ";
+    const auto left = std::chrono::ceil<Millis>(deadline - runtime::mono_now());
+    const call::ReadReport question{node, call::ReadReport::Probe::kAdd};
+    const auto body = status::Question(target, question, std::max(left, kLongestPause)).get();
+    if (!body) return fail(body.error().code, where + body.error().message);
+    call::NodeReport report;
+    call::ProgressReport facts;
+    if (!call::from_bytes(*body, report))
+      return fail(Code::kProtocol, where + "the report is malformed");
+    if (!call::from_bytes(report.progress, facts)) {  // Release 0.3 reports only a full disk.
+      if (report.disk.full) return fail(Code::kFull, where + "the disk is full");
+      return {};
+    }
+    if (!facts.refusal.empty()) return fail(Code::kUnreachable, where + facts.refusal);
+    const bool stores_job = facts.owner.is_zero();
+    if (stores_job && report.outbox.empty())
+      return {};  // No store here, and an owner of 0.1 or 0.2.
+    const auto disk = stores_job ? progress::judge_disk(facts) : progress::Disk::kUnknown;
+    if (disk == progress::Disk::kWorks) return {};
+    if (disk == progress::Disk::kHangs || runtime::mono_now() >= deadline)
+      return fail(Code::kTimeout, where + "the store does not finish its writes; check the disk");
+    if (stores_job) std::this_thread::sleep_for(pause);
+    if (!stores_job) node = facts.owner;
+  }
+}
+
+}  // namespace headrace::daemon

@@ -1,0 +1,12 @@
+// The troubles of work that does not move. core/peer/stalls.h decides what a stall is.
+#pragma once
+
+#include "nodes/daemon/status/status.h"
+
+namespace headrace::status {
+
+// Appends a trouble for each stall that the troubles in `status` do not explain already, and a note
+// about the nodes that do not report their progress.
+void add_stalls(const Survey& survey, const Criteria& criteria, Status& status);
+
+}  // namespace headrace::status

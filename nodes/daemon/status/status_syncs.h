@@ -1,0 +1,15 @@
+// Waits until each store of a survey has shown that its disk works, or that its disk hangs.
+//
+// An idle store knows nothing about its disk, and a write that has just begun is no stall yet. A
+// caller that takes only one survey needs the outcome of that write. Any thread except the node's loop.
+#pragma once
+
+#include "nodes/daemon/status/status_survey.h"
+
+namespace headrace::status {
+
+// Updates the facts about progress in `survey`. Takes one sync if all disks work, and otherwise up
+// to progress::kShortestStall. `timeout` applies to each question.
+void await_syncs(CallTarget& target, Survey& survey, Millis timeout);
+
+}  // namespace headrace::status

@@ -1,0 +1,571 @@
+#include "nodes/daemon/status/status_troubles.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "core/base/shell_word.h"
+#include "core/base/words.h"
+#include "core/rows/hosts.h"
+#include "core/store/space.h"
+#include "headrace/limits/jobs.h"
+#include "nodes/control/replica_survey.h"
+#include "nodes/daemon/status/status_forward.h"
+#include "nodes/daemon/status/status_replicas.h"
+
+namespace headrace::status {
+namespace {
+
+constexpr Severity kWarning = Severity::kWarning, kCritical = Severity::kCritical;
+// A busy node answers pings late, so a smaller difference may be an error of the measurement.
+constexpr Millis kLargestSkew{5'000};
+
+// By then, a new member has been pinged, or has been suspected if no node reaches it. A node pings
+// one member a second, and a new member may have to wait for the end of the next round.
+Millis pinged_within(const Survey& survey) {
+  const auto members = std::ranges::count_if(
+      survey.nodes, [](const SurveyedNode& node) { return is_live(node.member); });
+  return std::max<Millis>(Millis{10'000}, 2 * members * Millis{1'000});
+}
+
+std::string last_backup_sentence(const std::optional<Micros>& age) {
+  return age ? "Its last backup was " + format_age(*age) + " ago." : "No backup of it is known.";
+}
+
+// A command that concerns the store of one node.
+std::string command_at(const Member& member, const std::string& words) {
+  return "headrace " + words + " --node " + shell_word(member.endpoint);
+}
+
+class TroubleFinder final {
+ public:
+  TroubleFinder(const Survey& survey, const std::vector<QueueStatus>& queues,
+                const Criteria& criteria)
+      : survey_(survey), queues_(queues), criteria_(criteria) {}
+
+  std::vector<Trouble> find() && {
+    for (const ReplicaSetInfo& set : survey_.replica_sets) check_replica_set(set);
+    for (const OwnerInfo& owner : survey_.owners) check_owner(owner);
+    for (const SurveyedNode& node : survey_.nodes) check_node(node);
+    check_workers();
+    for (const QueueStatus& queue : queues_) check_queue(queue);
+    for_each_queue(survey_,
+                   [this](const auto& node, const auto& queue) { check_length(node, queue); });
+    if (survey_.schedules) {
+      for (const ScheduleInfo& schedule : *survey_.schedules) check_schedule(schedule);
+    }
+    for (const SurveyedNode& node : survey_.nodes) {
+      for (const auto& destination : node.outbox.destinations) check_destination(node, destination);
+    }
+    return std::move(troubles_);
+  }
+
+ private:
+  void add(const char* code, Severity severity, std::string subject, std::string message,
+           std::vector<Remedy> remedies) {
+    troubles_.push_back(
+        {code, severity, std::move(subject), std::move(message), std::move(remedies)});
+  }
+
+  // A command that any node can serve.
+  std::string command(const std::string& words) const {
+    return "headrace " + words + node_option(criteria_);
+  }
+
+  // An owner that could take over a queue: the node that was asked, if possible.
+  const OwnerInfo* new_home() const {
+    const OwnerInfo* found = nullptr;
+    for (const OwnerInfo& owner : survey_.owners) {
+      const SurveyedNode* node = find_node(survey_, owner.id);
+      if (node == nullptr || !node->queues || (node->report && node->report->disk.full)) continue;
+      if (found == nullptr || owner.id == survey_.asked) found = &owner;
+    }
+    return found;
+  }
+
+  void suggest_new_home(const QueueStatus& queue, std::vector<Remedy>& remedies) const {
+    if (const OwnerInfo* home = new_home()) {
+      remedies.push_back({"To continue without its jobs, if they may run out of order or twice",
+                          command("queue move " + shell_word(queue.name) + ' ' +
+                                  owner_word(survey_, *home) + " --force")});
+    }
+  }
+
+  // A daemon that starts on an empty disk is a new node with the old name.
+  const SurveyedNode* namesake_of(const OwnerInfo& owner) const {
+    const auto found = std::ranges::find_if(survey_.nodes, [&](const SurveyedNode& node) {
+      return node.member.name == owner.name && node.member.has_store && is_live(node.member);
+    });
+    return found == survey_.nodes.end() ? nullptr : &*found;
+  }
+
+  bool hosts_a_set(const OwnerInfo& owner) const {
+    return std::ranges::any_of(survey_.replica_sets, [&](const ReplicaSetInfo& set) {
+      return std::ranges::count(set.hosts, owner.id, &ReplicaInfo::id) > 0;
+    });
+  }
+
+  static std::string backlog_sentence(const OwnerInfo& owner) {
+    if (!owner.unfinished) return "It is not known how many jobs it owns.";
+    if (*owner.unfinished == 0) return "It last reported no unfinished jobs.";
+    std::string parts;
+    for (const auto& backlog : owner.queues)
+      parts += (parts.empty() ? " (" : ", ") + backlog.queue + ' ' + std::to_string(backlog.jobs);
+    return "It last reported " + count_of(*owner.unfinished, "unfinished job") + parts +
+           (parts.empty() ? "." : ").");
+  }
+
+  // A snapshot or a copy is not recorded as a backup, but a restore is. After a restore, the offline
+  // node is the one that ran on the empty disk, so only its namesake has a backup.
+  static bool may_need_restore(const OwnerInfo& owner, const SurveyedNode& namesake,
+                               bool is_needed) {
+    const bool has_backup = owner.last_backup.has_value();
+    const bool may_be_restored = namesake.report && namesake.report->last_backup;
+    return may_be_restored ? is_needed && has_backup : is_needed || has_backup;
+  }
+
+  void check_owner(const OwnerInfo& owner) {
+    const SurveyedNode* node = find_node(survey_, owner.id);
+    if ((node != nullptr && is_live(node->member)) || is_replica_set(survey_, owner.id)) return;
+    std::string message = owner.name + " is offline. ";
+    if (node != nullptr) {
+      const auto age = format_age(std::max(survey_.time - node->member.since, Micros{0}));
+      message = owner.name + (node->member.state == "left" ? " shut down " + age + " ago. "
+                                                           : " has been dead for " + age + ". ");
+    }
+    message += backlog_sentence(owner);
+    std::vector<Remedy> remedies;
+    const SurveyedNode* namesake = namesake_of(owner);
+    if (namesake == nullptr) {
+      remedies.push_back({"To start its service, on that host", "systemctl start headrace"});
+    } else {
+      message += " Another node named " + owner.name + " is online, with another data directory.";
+    }
+    bool is_home = false;
+    for (const QueueStatus& queue : queues_) {
+      if (!queue.home_offline || !is_home_of(owner, queue.name, queue.home, survey_.homes))
+        continue;
+      is_home = true;
+      message += " It is the home of queue " + queue.name + ", which is stalled.";
+      suggest_new_home(queue, remedies);
+    }
+    const bool is_needed = is_home || owner.unfinished != 0U;
+    if (namesake != nullptr && may_need_restore(owner, *namesake, is_needed)) {
+      remedies.insert(remedies.begin(),
+                      {"To restore its data from a backup or a copy, after you have stopped the "
+                       "other node",
+                       "headrace store restore BACKUP --config /etc/headrace/node.toml"});
+    }
+    remedies.push_back({hosts_a_set(owner)
+                            ? "If it is gone for good, once it is out of its replica set"
+                            : "If it is gone for good",
+                        command("host forget " + owner_word(survey_, owner))});
+    add("owner.offline", is_needed ? kCritical : kWarning, owner.name,
+        message + ' ' + last_backup_sentence(owner.last_backup), std::move(remedies));
+  }
+
+  void check_replica_set(const ReplicaSetInfo& set) {
+    const SurveyedNode* node = find_node(survey_, set.id);
+    const auto owner = std::ranges::find(survey_.owners, set.id, &OwnerInfo::id);
+    ReplicaSetFacts facts{.answers = node != nullptr && node->queues.has_value()};
+    if (owner != survey_.owners.end()) {
+      facts.at_stake = backlog_sentence(*owner);
+      for (const QueueStatus& queue : queues_) {
+        if (queue.home_offline && is_home_of(*owner, queue.name, queue.home, survey_.homes))
+          facts.at_stake += " It is the home of queue " + queue.name + ", which is stalled.";
+      }
+    }
+    facts.node_option = node_option(criteria_);
+    for (Trouble& trouble : replica_troubles(survey_, set, facts))
+      troubles_.push_back(std::move(trouble));
+  }
+
+  void check_node(const SurveyedNode& node) {
+    const Member& member = node.member;
+    // The hosts of a replica set stand for its disk and its clock.
+    if (!is_live(member) || is_replica_set(survey_, member.id)) return;
+    const auto name = display_name(member);
+    if (node.silent) report_silent(member);
+    if (member.state == "duplicate") {
+      add("node.held", kCritical, name,
+          name + " starts no jobs, because another copy of its data directory is running, or has " +
+              "replaced this copy. Only one copy may run.",
+          {{"To read which copy that is, on that host", "journalctl -u headrace"}});
+    } else if (node.outbox.held) {
+      add("node.held", kCritical, name,
+          name + " starts no jobs, because its data directory may be a copy. This ends by itself " +
+              "once no other node has used its identity for 10 s.",
+          {{"If it lasts, read the reason on that host", "journalctl -u headrace"}});
+    }
+    if (!node.set_aside.empty()) {
+      add("replicas.set_aside", kWarning, name,
+          name + " has set a replica aside, because its replica set was recovered or rolled back " +
+              "at another host. The set may lack acknowledged jobs that this replica has.",
+          {{"To add its unfinished jobs to the set, on that host as the daemon's user",
+            command_at(member, "store salvage " + shell_word(node.set_aside))},
+           {"To end this warning and keep the files, on that host",
+            "rm " + shell_word(node.set_aside + "/unsalvaged")}});
+    }
+    if (!member.has_store) return;
+    if (member.clock_skew && std::chrono::abs(*member.clock_skew) >= kLargestSkew) {
+      add("clock.skewed", kWarning, name,
+          "The clock of " + name + " is " + format_age(std::chrono::abs(*member.clock_skew)) +
+              (*member.clock_skew > Micros{0} ? " ahead of" : " behind") +
+              " the node that was asked, so schedules and delayed jobs may start at the wrong "
+              "time.",
+          {{"To correct it, on each host", "timedatectl set-ntp true"}});
+    }
+    if (node.report) check_store(member, *node.report);
+  }
+
+  void report_silent(const Member& member) {
+    const auto name = display_name(member);
+    const auto severity = member.has_store ? kCritical : kWarning;
+    const SurveyedNode* asked = find_node(survey_, survey_.asked);
+    // A member stays alive only while some node reaches it.
+    if (asked != nullptr && member.id != survey_.asked && member.state == "alive" &&
+        !member.round_trip && survey_.time - member.since >= pinged_within(survey_)) {
+      return add(
+          "node.silent", severity, name,
+          name + " is running, but " + asked->member.name + " has never reached it at " +
+              member.endpoint + " and " + member.data_endpoint +
+              ". Admit these ports in the firewall, or give it admitted ports with --listen.",
+          {{"To see the firewall's rules, on that host", "nft list ruleset"}});
+    }
+    std::string message = name + " does not answer";
+    if (member.state == "suspect") {
+      message += ", and other members get no answer either. It is frozen, down or cut off.";
+    } else {
+      message += member.has_store
+                     ? ". It may be frozen, overloaded or cut off, or its disk may hang."
+                     : ". It may be frozen, overloaded or cut off.";
+    }
+    add("node.silent", severity, name, std::move(message),
+        {{"To see whether it returns", command("members --watch")}});
+  }
+
+  void check_disk(const Member& member, const call::NodeReport::Disk& disk) {
+    if (!is_low(disk)) return;
+    const auto& name = member.name;
+    auto message =
+        disk.full ? "The disk of " + name + " is full, so it refuses jobs and durable events. " +
+                        format_size(disk.free) + " are free, and it needs " +
+                        format_size(disk.needed) + '.'
+                  : "The disk of " + name + " is nearly full: " + format_size(disk.free) + " of " +
+                        format_size(disk.total) + " are free.";
+    std::vector<Remedy> remedies{{"To find the full file system, on that host", "df -h"}};
+    if (!disk.directory.empty()) {
+      message += " Its store takes " + format_size(disk.store) + " in " + disk.directory + '.';
+      remedies = {
+          {"To find the largest folders of that file system, on that host",
+           "du -xh -d 3 \"$(stat -c %m " + shell_word(disk.directory) + ")\" | sort -h | tail"}};
+    }
+    const auto wanted = disk.full ? disk.needed : nearly_full_below(disk.total);
+    if (disk.store > 0 && disk.free + disk.store >= wanted) {
+      remedies.push_back({"To delete its succeeded jobs with their results",
+                          command_at(member, "job remove --state succeeded")});
+    }
+    add(disk.full ? "disk.full" : "disk.low", disk.full ? kCritical : kWarning, name,
+        std::move(message), std::move(remedies));
+  }
+
+  void check_store(const Member& member, const call::NodeReport& report) {
+    const auto& name = member.name;
+    check_disk(member, report.disk);
+    const auto& limit = criteria_.max_backup_age;
+    if (limit && (!report.last_backup || *report.last_backup > *limit)) {
+      add("backup.old", kWarning, name,
+          name + " needs a backup. " + last_backup_sentence(report.last_backup),
+          {{"To make one, on that host", command_at(member, "store backup NEW_DIR")}});
+    }
+  }
+
+  // Each owner counts a worker's failures by itself, so the worst count stands for the worker.
+  void check_workers() {
+    std::map<NodeId, const QueueConsumer*> worst;
+    const auto rank = [](const QueueConsumer& one) {
+      return std::pair(one.paused_until.has_value(), one.failures_in_a_row);
+    };
+    for_each_queue(survey_, [&](const SurveyedNode&, const QueueInfo& queue) {
+      for (const QueueConsumer& consumer : queue.failing) {
+        const QueueConsumer*& known = worst[consumer.node];
+        if (known == nullptr || rank(consumer) > rank(*known)) known = &consumer;
+      }
+    });
+    for (const auto& [id, consumer] : worst) {
+      const SurveyedNode* node = find_node(survey_, id);
+      if (node != nullptr && is_live(node->member)) check_worker(node->member, *consumer);
+    }
+  }
+
+  void check_worker(const Member& member, const QueueConsumer& consumer) {
+    const bool paused = consumer.paused_until.has_value();
+    if (!paused && consumer.failures_in_a_row < limits::kFailuresBeforePause) return;
+    const auto name = display_name(member);
+    const auto host = shell_word(host_of(member.name, member.tags));
+    const Remedy first =
+        paused ? Remedy{"Once it is repaired", command("host resume " + host)}
+               : Remedy{"To give its host no more jobs", command("host drain " + host)};
+    add(paused ? "worker.paused" : "worker.failing", paused ? kCritical : kWarning, name,
+        "Worker " + name + " failed " + count_of(consumer.failures_in_a_row, "job") + " in a row" +
+            (paused ? ", and is paused" : "") + ". Last error: " + consumer.last_error,
+        {first,
+         {"To run its failed jobs again",
+          command("job retry --failed --worker " + host + " --everywhere")}});
+  }
+
+  // The trouble of an offline owner covers its queues, but only until the owner is forgotten.
+  void check_home(const QueueStatus& queue) {
+    const auto is_its_home = [&](const OwnerInfo& owner) {
+      return is_home_of(owner, queue.name, queue.home, survey_.homes);
+    };
+    if (!queue.home_offline || std::ranges::any_of(survey_.owners, is_its_home)) return;
+    std::vector<Remedy> remedies;
+    suggest_new_home(queue, remedies);
+    add("queue.homeless", kCritical, queue.name,
+        "Queue " + queue.name + " is stalled, because its home " + queue.home +
+            " has been removed from the cluster.",
+        std::move(remedies));
+  }
+
+  void check_queue(const QueueStatus& queue) {
+    check_home(queue);
+    const JobFigures& figures = queue.figures;
+    const auto word = shell_word(queue.name);
+    if (figures.unhandled > 0) {
+      const auto selection = " --failed --queue " + word + " --everywhere";
+      add("jobs.failed", kWarning, queue.name,
+          count_of(figures.unhandled, "job") + " of queue " + queue.name + " failed for good.",
+          {{"To see why", command("job list" + selection)},
+           {"To retry", command("job retry" + selection)},
+           {"To dismiss", command("job remove" + selection)}});
+    }
+    if (queue.draining) {
+      add("queue.draining", kWarning, queue.name,
+          "Queue " + queue.name + " is draining, so it refuses new jobs.",
+          {{"To accept jobs again", command("queue resume " + word)}});
+    } else if (queue.suspended && figures.oldest >= criteria_.max_wait) {
+      add("queue.suspended", kWarning, queue.name,
+          "Queue " + queue.name + " is suspended with " + count_of(figures.queued, "waiting job") +
+              ". The oldest has waited " + format_age(figures.oldest.value_or(Micros{})) + '.',
+          {{"To continue", command("queue resume " + word)}});
+    }
+    if (!queue.home_offline && !queue.suspended && figures.oldest_unconsumed >= criteria_.max_wait)
+      report_unconsumed(queue);
+  }
+
+  std::vector<std::string> consumed_topics() const {
+    std::vector<std::string> topics;
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (!node.report) continue;
+      for (const auto& consumer : node.report->consumers) topics.push_back(consumer.topics);
+    }
+    return topics;
+  }
+
+  // The drained host of a worker that consumes the topic. Empty if there is none.
+  std::string drained_host_for(const std::string& topic) const {
+    const auto consumes = [&](const call::NodeReport::Consumer& consumer) {
+      const auto pattern = TopicPattern::parse(consumer.topics);
+      return pattern && Topic::check(topic) && pattern->matches(topic);
+    };
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (node.member.draining && node.report &&
+          std::ranges::any_of(node.report->consumers, consumes))
+        return host_of(node.member.name, node.member.tags);
+    }
+    return {};
+  }
+
+  // The workers that have followed a daemon, and that no live node of the same name has replaced.
+  std::map<std::string, const Member*> offline_workers() const {
+    std::map<std::string, const Member*> workers;
+    for (const SurveyedNode& node : survey_.nodes) {
+      const Member& member = node.member;
+      if (!is_live(member) && !member.has_store && member.host != member.name)
+        workers[display_name(member)] = &member;
+    }
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (is_live(node.member)) workers.erase(display_name(node.member));
+    }
+    return workers;
+  }
+
+  // Stopping the jobs is suggested only if the facts point to a mistake in the topic.
+  void advise_on_topic(const QueuePart& topic, std::string& message,
+                       std::vector<Remedy>& remedies) const {
+    if (const auto host = drained_host_for(topic.name); !host.empty()) {
+      message += " Host " + host + " has a worker for that topic, but is drained.";
+      return remedies.push_back(
+          {"To use that host again", command("host resume " + shell_word(host))});
+    }
+    const auto consumed = consumed_topics();
+    const auto similar = closest_word(topic.name, consumed);
+    const auto offline = offline_workers();
+    const bool has_run = topic.figures.run.count > 0;
+    if (!has_run && !similar.empty() && similar != topic.name)
+      message += " Did you mean " + similar + '?';
+    // An owner forgets its runs when it restarts, and an offline worker's topics are not known.
+    if (!has_run && !consumed.empty() && offline.empty()) {
+      return remedies.push_back(
+          {"If the topic is a mistake",
+           command("job stop --topic " + shell_word(topic.name) + " --everywhere")});
+    }
+    if (consumed.empty()) message += " No worker is running in the cluster.";
+    if (!offline.empty()) {
+      const auto& [name, worker] = *offline.begin();
+      message +=
+          " Worker " + name +
+          (offline.size() == 1 ? " is"
+                               : " and " + std::to_string(offline.size() - 1) + " more are") +
+          " offline.";
+      remedies.push_back({"To see which workers are offline", command("members --all")});
+      // The unit of the Debian package names its worker HOST/INSTANCE.
+      const auto slash = worker->name.find('/');
+      if (offline.size() == 1 && slash != std::string::npos) {
+        remedies.push_back(
+            {"If that worker takes these jobs and is a systemd service, on its host",
+             "systemctl start " + shell_word("headrace-worker@" + worker->name.substr(slash + 1))});
+      }
+    }
+    message += " The jobs run as soon as you start a worker for them.";
+  }
+
+  void report_unconsumed(const QueueStatus& queue) {
+    std::set<std::string> topics;
+    const QueuePart* oldest = nullptr;
+    for_each_queue(survey_, [&](const SurveyedNode&, const QueueInfo& info) {
+      if (info.name != queue.name) return;
+      for (const QueuePart& topic : info.topics) {
+        const auto& age = topic.figures.oldest_unconsumed;
+        if (!age) continue;
+        topics.insert(topic.name);
+        if (*age >= criteria_.max_wait) stuck_topics_.insert(topic.name);
+        if (oldest == nullptr || age > oldest->figures.oldest_unconsumed) oldest = &topic;
+      }
+    });
+    std::string message =
+        "No worker takes " + count_of(queue.figures.unconsumed, "job") + " of queue " + queue.name;
+    if (oldest != nullptr) message += " at " + oldest->name;
+    if (topics.size() > 1) message += " and " + count_of(topics.size() - 1, "other topic");
+    message += ". The oldest has waited " +
+               format_age(queue.figures.oldest_unconsumed.value_or(Micros{})) + '.';
+    std::vector<Remedy> remedies{
+        {"To see topics and workers", command("queue show " + shell_word(queue.name))}};
+    if (oldest != nullptr && Topic::check(oldest->name))
+      advise_on_topic(*oldest, message, remedies);
+    add("jobs.unconsumed", kWarning, queue.name, std::move(message), std::move(remedies));
+  }
+
+  void check_length(const SurveyedNode& node, const QueueInfo& queue) {
+    const auto spec = spec_of(queue);
+    const auto length = queue.figures.queued + queue.figures.delayed;
+    if (spec.drop_oldest || length < spec.max_length) return;
+    add("queue.full", kWarning, queue.name,
+        "Queue " + queue.name + " has reached its max_length of " +
+            std::to_string(spec.max_length) + " at " + node.member.name +
+            ", so it refuses new jobs there.",
+        {{"To raise the limit", command("queue set " + shell_word(queue.name) +
+                                        " max_length=" + std::to_string(2 * length))}});
+  }
+
+  void check_schedule(const ScheduleInfo& schedule) {
+    const auto& job = schedule.spec.job;
+    const Remedy show{"To see the schedule", command("schedule show " + shell_word(schedule.name))};
+    // A remark can also be a harmless note about the schedule's times.
+    const bool lacks_queue = job && !job->queue.empty() &&
+                             std::ranges::count(queues_, job->queue, &QueueStatus::name) == 0;
+    const bool loses_runs =
+        !schedule.remark.empty() && (lacks_queue || schedule.counts.refused > 0);
+    if (schedule.state == ScheduleState::kSuspended) return;
+    if (schedule.state == ScheduleState::kWaiting || loses_runs) {
+      add("schedule.blocked", kWarning, schedule.name,
+          "Schedule " + schedule.name + " cannot run: " + schedule.remark + '.', {show});
+    } else if (job && schedule.last && stuck_topics_.contains(job->topic) &&
+               (!schedule.outcome || schedule.outcome->job != schedule.last->id)) {
+      add("schedule.late", kWarning, schedule.name,
+          "The job of schedule " + schedule.name + " that was due at " +
+              format_time(schedule.last->due) + " has not started. No worker takes " + job->topic +
+              '.',
+          {show});
+    }
+  }
+
+  void check_destination(const SurveyedNode& node, const DestinationInfo& destination) {
+    const Member& member = node.member;
+    const auto label = destination.label();
+    const auto outbox = [&](const std::string& verb) {
+      return command_at(member, "outbox " + verb + ' ' + shell_word(label));
+    };
+    if (destination.dead > 0) {
+      add("durable.dead", kWarning, label,
+          member.name + " has given up " + count_of(destination.dead, "durable event") + " for " +
+              label + '.',
+          {{"To see why", outbox("rows")},
+           {"To retry", outbox("retry")},
+           {"To dismiss", outbox("discard")}});
+    }
+    const bool stopped = !node.outbox.running && !destination.inbox;
+    if (destination.pending == 0 || destination.oldest < criteria_.max_wait) return;
+    if (!stopped && destination.why.empty()) return;
+    Remedy remedy{"To see the destination", outbox("list")};
+    if (destination.paused) remedy = {"To continue", outbox("resume")};
+    if (stopped) remedy = {"To continue", command_at(member, "outbox start")};
+    auto remedies = suggest_forward(survey_, node, destination);
+    remedies.insert(remedies.begin(), std::move(remedy));
+    add("durable.stalled", kWarning, label,
+        member.name + " has held " + count_of(destination.pending, "durable event") + " for " +
+            label + " for up to " + format_age(destination.oldest.value_or(Micros{})) + ": " +
+            (stopped ? "sending is stopped" : destination.why) + '.',
+        std::move(remedies));
+  }
+
+  const Survey& survey_;
+  const std::vector<QueueStatus>& queues_;
+  const Criteria& criteria_;
+  std::set<std::string> stuck_topics_;  // Filled by check_queue(), for check_schedule().
+  std::vector<Trouble> troubles_;
+};
+
+}  // namespace
+
+std::string count_of(std::uint64_t count, const std::string& noun) {
+  return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+}
+
+std::string node_option(const Criteria& criteria) {
+  return criteria.node.empty() ? "" : " --node " + shell_word(criteria.node);
+}
+
+std::string owner_word(const Survey& survey, const OwnerInfo& owner) {
+  const bool shared = std::ranges::count(survey.owners, owner.name, &OwnerInfo::name) > 1 ||
+                      std::ranges::any_of(survey.nodes, [&](const SurveyedNode& node) {
+                        return node.member.name == owner.name && node.member.id != owner.id;
+                      });
+  return shared ? owner.id.hex() : shell_word(owner.name);
+}
+
+std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<QueueStatus>& queues,
+                                   const Criteria& criteria) {
+  return TroubleFinder(survey, queues, criteria).find();
+}
+
+const SurveyedNode* find_node(const Survey& survey, const NodeId& id) {
+  const auto at =
+      std::ranges::find(survey.nodes, id, [](const SurveyedNode& node) { return node.member.id; });
+  return at == survey.nodes.end() ? nullptr : &*at;
+}
+
+bool is_replica_set(const Survey& survey, const NodeId& id) {
+  const SurveyedNode* node = find_node(survey, id);
+  return std::ranges::count(survey.replica_sets, id, &ReplicaSetInfo::id) > 0 ||
+         (node != nullptr && control::is_set_node(node->member));
+}
+
+job::QueueSpec spec_of(const QueueInfo& queue) {
+  job::QueueSpec spec{queue.name};
+  static_cast<void>(read_options(spec, queue.options));  // The owner ignores bad values too.
+  return spec;
+}
+
+}  // namespace headrace::status

@@ -1,0 +1,35 @@
+// The rules by which assess() finds troubles, and the lookups and words that all rules need.
+#pragma once
+
+#include <vector>
+
+#include "core/queue/queue_table.h"
+#include "nodes/daemon/status/status.h"
+
+namespace headrace::status {
+
+std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<QueueStatus>& queues,
+                                   const Criteria& criteria);
+
+const SurveyedNode* find_node(const Survey& survey, const NodeId& id);  // Null: not a member.
+bool is_replica_set(const Survey& survey, const NodeId& id);
+job::QueueSpec spec_of(const QueueInfo& queue);
+inline std::uint64_t unfinished_in(const JobFigures& figures) {
+  return figures.queued + figures.delayed + figures.active;
+}
+
+std::string count_of(std::uint64_t count, const std::string& noun);  // "1 job", or "2 jobs".
+std::string node_option(const Criteria& criteria);  // For a command that any node can serve.
+// The name of an owner for a command, or its ID if another node has the same name.
+std::string owner_word(const Survey& survey, const OwnerInfo& owner);
+
+// Calls use(owner, queue) for each queue of each owner that answered.
+template <typename Use>
+void for_each_queue(const Survey& survey, const Use& use) {
+  for (const SurveyedNode& node : survey.nodes) {
+    if (!node.queues) continue;
+    for (const QueueInfo& queue : *node.queues) use(node, queue);
+  }
+}
+
+}  // namespace headrace::status

@@ -1,0 +1,112 @@
+#include "tools/bench/command/bench_all.h"
+
+#include <cmath>
+#include <iostream>
+#include <string>
+#include <vector>
+
+#include "tools/bench/command/bench_options.h"
+#include "tools/bench/headline.h"
+#include "tools/cli/table.h"
+
+namespace headrace::bench {
+namespace {
+
+std::string headline_figure(const nlohmann::json& figure, const char* unit) {
+  return figure.is_number() ? number_text(figure.get<double>()) + unit : "-";
+}
+
+// The distance between the lowest and the highest round, as a share of the median.
+std::string headline_spread(const nlohmann::json& range, const nlohmann::json& median) {
+  if (range.is_null()) return "-";
+  const double distance = range.at(1).get<double>() - range.at(0).get<double>();
+  return std::to_string(std::lround(100 * distance / median.get<double>())) + "%";
+}
+
+void print_headline(const nlohmann::json& report) {
+  using cli::Align;
+  using cli::Fit;
+  cli::Table table({{"MEASUREMENT"},
+                    {"HEADRACE", Fit::kKeep, Align::kRight},
+                    {"SPREAD", Fit::kKeep, Align::kRight},
+                    {"AGAINST"},
+                    {"BASELINE", Fit::kKeep, Align::kRight},
+                    {"SPREAD", Fit::kKeep, Align::kRight},
+                    {"RATIO", Fit::kKeep, Align::kRight}});
+  for (const auto& row : report.at("rows")) {
+    const char* unit = row.at("unit") == "us" ? " us" : "/s";
+    table.add({row.at("title").get<std::string>(), headline_figure(row.at("headrace"), unit),
+               headline_spread(row.at("headrace_range"), row.at("headrace")),
+               row.at("against").get<std::string>(), headline_figure(row.at("baseline"), unit),
+               headline_spread(row.at("baseline_range"), row.at("baseline")),
+               headline_figure(row.at("ratio"), "")});
+  }
+  std::cout << table.text(true) << '\n'
+            << cli::wrapped("",
+                            "Rounds: " + report.at("rounds").dump() + ", in " +
+                                headline_figure(report.at("seconds"), " s") +
+                                ". The figures are medians. The spread is the distance between the "
+                                "lowest and the highest round. The ratio is Headrace's figure "
+                                "divided by the baseline, so less is better for a time.",
+                            0);
+  for (const auto& note : report.at("skipped")) {
+    std::cout << '\n' << cli::wrapped("", cli::cell(note.get<std::string>()), 0);
+  }
+}
+
+}  // namespace
+
+int run_headline_bench(const cli::Arguments& arguments) {
+  cli::Options options(
+      "bench all", "[OPTION...]",
+      "Measure the headline figures, each beside a baseline or another system. The systems take "
+      "turns, and the figures are medians of the rounds. These are the groups:\n\n"
+      "  jobs      adds and runs, against Redis Streams\n"
+      "  queues    orders, limits and rates, against a plain queue\n"
+      "  events    events and round trips, against NATS and libzmq\n"
+      "  python    large events between Python programs, against Zenoh\n"
+      "  secure    secure links, against plain links and libzmq with CURVE\n"
+      "  replicas  a replica set, against one owner node and NATS JetStream\n"
+      "  small     only the events of 100 bytes and the round trips of these groups\n\n"
+      "A system that is not installed is skipped, and the report says what to install. If a "
+      "measurement fails or loses an event, the command prints the other figures and exits with "
+      "code 1.");
+  HeadlineOptions given;
+  options.add()("only", cli::texts_value("GROUP"), "Measure only this group. May be repeated.");
+  add_number(options, "rounds", given.rounds, "Rounds, in which all systems take turns.");
+  add_seconds(options, "seconds", "480", "Begin no further round that would end after this time.");
+  add_number(options, "shrink", 1, "Make each measurement N times smaller, for a quick trial.");
+  options.add()("python", cli::text_value("PROGRAM"),
+                "The interpreter. Default: that of build/venv, or else python3.");
+  add_directory(options);
+  options.example("headrace bench all");
+  options.example("headrace bench all --only queues --rounds 3");
+  if (const auto code = options.parse(arguments)) return *code;
+
+  Reader reader(options);
+  given.groups = options.all("only");
+  reader.number("rounds", given.rounds);
+  reader.seconds("seconds", given.time);
+  reader.number("shrink", given.setup.shrink);
+  given.setup.interpreter = options.text_or_empty("python");
+  given.setup.directory = options.text("dir");
+  if (!reader.wrong().empty()) return options.wrong(reader.wrong());
+  const auto good = checked(given);
+  if (!good) return options.wrong(good.error().message);
+
+  const auto report = measure_headline(*good, progress_for(options));
+  if (options.json()) {
+    // A message of another program may hold bytes that are not UTF-8.
+    std::cout << report.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
+  } else {
+    print_headline(report);
+  }
+  std::string failures;
+  for (const auto& failure : report.at("failed")) {
+    failures += (failures.empty() ? "" : "; ") + failure.get<std::string>();
+  }
+  if (failures.empty()) return cli::kDone;
+  return cli::failure({Code::kInternal, "some measurements failed: " + failures});
+}
+
+}  // namespace headrace::bench

@@ -1,0 +1,300 @@
+#include "tools/cli/cluster/host_control.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "core/base/shell_word.h"
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/call/host_calls.h"
+#include "core/queue/queue_table.h"
+#include "core/rows/hosts.h"
+#include "core/settings/shared_settings.h"
+#include "core/wire/protocol_level.h"
+#include "nodes/client/connection.h"
+#include "nodes/control/owners.h"
+#include "nodes/control/replica_survey.h"
+#include "nodes/daemon/status/status_survey.h"
+
+namespace headrace::cli {
+namespace {
+
+using DaemonView = call::ViewDaemon::View;
+
+constexpr Millis kHostAnswersWithin{10'000};
+constexpr Millis kHostMemberAnswersWithin{2'000};
+
+control::Line host_line(const Client& client, Millis timeout = kHostAnswersWithin) {
+  return {client::connection_of(client), timeout};
+}
+
+std::string drain_record(const std::string& host) {
+  return (std::string(job::kDrainedRecords) + to_hex(host)).substr(0, limits::kSettingNameBytes);
+}
+
+// Whether the host was drained.
+Result<bool> remove_drain_record(Client& client, const std::string& host) {
+  const auto removed = client.remove_setting(drain_record(host));
+  if (!removed && removed.error().code != Code::kNotFound) return fail(removed.error());
+  return removed.has_value();
+}
+
+bool ignores_drains(const Member& member) {
+  return is_known_to_lack(member.protocol_level, Feature::kHosts);
+}
+
+// A node of release 0.1 or 0.2 reports neither versions nor stores, not even its own.
+Result<std::vector<Member>> members_with_hosts(Client& client, const call::Need& need) {
+  auto members = client.members();
+  if (!members) return members;
+  const auto own = std::ranges::find(*members, client.node(), &Member::id);
+  const ProtocolLevel level = own != members->end() ? own->protocol_level : kUnknownLevel;
+  if (supports(level, need.feature)) return members;
+  return fail(call::needs_upgrade(client.node_name(), level, need));
+}
+
+// A node that has restarted knows an offline owner only from the cluster's records.
+Result<void> check_host_is_known(const Client& client, const std::vector<Member>& members,
+                                 const std::string& host) {
+  std::vector<std::string> hosts;
+  hosts.reserve(members.size());
+  for (const Member& member : members) hosts.push_back(member.host);
+  const auto view = host_line(client)(call::ViewQueues{});
+  if (!view) return fail(view.error());
+  for (const OwnerInfo& owner : view->owners) hosts.push_back(owner.name);
+  if (std::ranges::count(hosts, host) > 0) return {};
+  if (const auto member = find_member(members, host)) {
+    return fail(Code::kNotFound, shown(host) + " is not the name of a host; it is a node of host " +
+                                     shown(member->host));
+  }
+  const auto hint = did_you_mean(host, hosts);
+  return fail(Code::kNotFound, "there is no host " + shown(host) +
+                                   (hint.empty() ? "; `headrace status` lists the hosts" : hint));
+}
+
+// Workers may run on a machine that has the same name as a replica set.
+bool is_only_a_set(std::vector<Member> members, const std::string& host) {
+  std::erase_if(members, [&](const Member& member) { return member.host != host; });
+  return !members.empty() && std::ranges::all_of(members, control::is_set_node);
+}
+
+bool has_confirmed_drain(const Client& client, const Member& owner, const std::string& host) {
+  const auto seen = host_line(client, kHostMemberAnswersWithin)(call::ListMembers{owner.id});
+  return seen && std::ranges::all_of(*seen, [&](const Member& member) {
+           return member.host != host || member.draining;
+         });
+}
+
+Result<DaemonView> view_daemon(const Client& daemon) {
+  const auto bytes = host_line(daemon)(call::ViewDaemon{});
+  if (!bytes) return fail(bytes.error());
+  DaemonView view;
+  if (call::from_bytes(*bytes, view)) return view;
+  return fail(Code::kProtocol, "the answer of daemon " + daemon.node_name() + " cannot be read");
+}
+
+Error host_is_online(const OwnerInfo& owner) {
+  return {Code::kInUse, "host " + printable(owner.name) +
+                            " is online, so it cannot be forgotten; to remove it without losing "
+                            "jobs, run `headrace host retire " +
+                            shell_word(owner.name) + "`"};
+}
+
+Result<OwnerInfo> find_offline_owner(Client& client, const std::string& name) {
+  constexpr std::size_t kShortestId = 8;
+  const auto view = host_line(client)(call::ViewQueues{});
+  if (!view) return fail(view.error());
+  std::vector<OwnerInfo> found;
+  std::vector<std::string> names;
+  for (const OwnerInfo& owner : view->owners) {
+    names.push_back(owner.name);
+    if (owner.name == name || (name.size() >= kShortestId && owner.id.hex().starts_with(name))) {
+      found.push_back(owner);
+    }
+  }
+  if (found.empty()) {
+    const auto hint = did_you_mean(name, names);
+    return fail(Code::kNotFound,
+                "no node with a data directory has the name or ID " + shown(name) +
+                    (hint.empty() ? "; other nodes own no jobs, and the cluster forgets them by "
+                                    "itself"
+                                  : hint));
+  }
+  const auto offline = std::ranges::find_if(found, &OwnerInfo::away);
+  if (offline == found.end()) return fail(host_is_online(found.front()));
+  if (found.size() == 1) return *offline;
+  std::string choices;
+  for (const OwnerInfo& owner : found) {
+    choices +=
+        (choices.empty() ? "" : ", ") + owner.id.hex() + (owner.away ? " (offline)" : " (online)");
+  }
+  return fail(Code::kInvalid, "several nodes match " + shown(name) + "; use an ID: " + choices);
+}
+
+// A replica set would keep counting a host that has gone. Forgetting a set ends its replicas.
+Result<void> check_no_replica_set_needs(const Client& client, const NodeId& node) {
+  const auto sets = control::list_replica_sets(*client::connection_of(client), kHostAnswersWithin);
+  if (!sets) return fail(sets.error());
+  for (const ReplicaSetInfo& set : *sets) {
+    const auto name = shell_word(set.name);
+    if (set.id == node && !set.hosts.empty()) {
+      return fail(Code::kInUse, printable(set.name) + " is a replica set, and a host with its " +
+                                    "jobs is online; see `headrace replicas list " + name + "`");
+    }
+    const auto host = std::ranges::find(set.hosts, node, &ReplicaInfo::id);
+    if (host == set.hosts.end()) continue;
+    const auto remedy = set.hosts.size() == 1 ? "dissolve " + name + " --heir NODE"
+                                              : "remove " + name + ' ' + shell_word(host->name);
+    return fail(Code::kInUse, printable(host->name) + " is a host of the replica set " +
+                                  printable(set.name) + "; first run `headrace replicas " + remedy +
+                                  "`");
+  }
+  return {};
+}
+
+}  // namespace
+
+std::vector<Member> workers_of(const std::vector<Member>& members, const std::string& host) {
+  std::vector<Member> workers;
+  for (const Member& member : members) {
+    if (member.host == host && member.name != host && is_live(member)) workers.push_back(member);
+  }
+  return workers;
+}
+
+Result<std::vector<std::string>> drain_host(Client& client, const std::string& host) {
+  const auto members = members_with_hosts(client, {Feature::kHosts, "cannot drain a host"});
+  if (!members) return fail(members.error());
+  if (auto known = check_host_is_known(client, *members, host); !known) return fail(known.error());
+  if (is_only_a_set(*members, host)) {
+    return fail(Code::kInvalid, printable(host) +
+                                    " is a replica set, which runs no jobs; drain one of " +
+                                    "its hosts, or use `headrace queue drain` to refuse new jobs");
+  }
+  if (auto set = client.set_setting(drain_record(host), host); !set) return fail(set.error());
+  std::vector<std::string> ignoring;
+  for (const Member& member : *members) {
+    if (is_live(member) && ignores_drains(member) && member.has_store) {
+      ignoring.push_back(member.name);
+    }
+  }
+  return ignoring;
+}
+
+Result<HostLoad> load_of_host(Client& client, const std::string& host) {
+  const auto members = client.members();
+  if (!members) return fail(members.error());
+  HostLoad load;
+  // The owners come first, because a node that holds no job can get one until they all know.
+  for (const Member& member : *members) {
+    if (is_live(member) && member.has_store && !has_confirmed_drain(client, member, host)) {
+      load.awaited.push_back(member.name);
+    }
+  }
+  for (const Member& member : *members) {
+    if (!is_live(member) || member.host != host) continue;
+    const auto view = host_line(client, kHostMemberAnswersWithin)(
+        call::ViewQueues{call::ViewQueues::Part::kConsumers, member.id});
+    if (!view) {
+      load.awaited.push_back(display_name(member));
+      continue;
+    }
+    for (const auto& consumer : view->consumers) {
+      load.jobs += std::max(consumer.held, consumer.running);
+    }
+  }
+  return load;
+}
+
+Result<Resumed> resume_host(Client& client, const std::string& host) {
+  const auto members = client.members();
+  if (!members) return fail(members.error());
+  const auto was_drained = remove_drain_record(client, host);
+  if (!was_drained) return fail(was_drained.error());
+  if (auto known = check_host_is_known(client, *members, host); !known && !*was_drained) {
+    return fail(known.error());
+  }
+  std::vector<NodeId> nodes;
+  for (const Member& member : *members) {
+    if (member.host == host && is_live(member)) nodes.push_back(member.id);
+  }
+  if (nodes.empty()) return Resumed{*was_drained};
+  return client.queues().resume_workers(nodes).map([&](std::size_t pauses) {
+    return Resumed{*was_drained, pauses};
+  });
+}
+
+Result<std::filesystem::path> data_directory_of(const Client& daemon) {
+  return view_daemon(daemon).map(
+      [](const DaemonView& view) { return std::filesystem::path(view.data); });
+}
+
+Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
+                                    std::optional<Millis> drain) {
+  constexpr Millis kAskEvery{100};
+  const auto name = printable(daemon.node_name());
+  const auto members = members_with_hosts(daemon, call::RetireDaemon::kNeeds);
+  if (!members) return fail(members.error());
+  if (std::ranges::none_of(*members, [&](const Member& member) {
+        return member.id != daemon.node() && member.has_store && is_live(member);
+      })) {
+    return fail(Code::kUnreachable,
+                "daemon " + name +
+                    " cannot retire, because no other node with a data directory is online to take "
+                    "its jobs; start another daemon first");
+  }
+  if (auto free = check_no_replica_set_needs(daemon, daemon.node()); !free)
+    return fail(free.error());
+  if (auto begun = host_line(daemon)(call::RetireDaemon{heir, drain}); !begun)
+    return fail(begun.error());
+  for (;; std::this_thread::sleep_for(kAskEvery)) {
+    const auto view = view_daemon(daemon);
+    if (!view || view->retirement == DaemonView::Retirement::kNone) {
+      return fail(Code::kOutcomeUnknown, "daemon " + name +
+                                             " stopped or restarted while it was retiring; its "
+                                             "log says whether it has retired");
+    }
+    if (view->retirement == DaemonView::Retirement::kDone) return view->jobs;
+    if (view->retirement == DaemonView::Retirement::kFailed) {
+      return fail(Code::kUnreachable,
+                  "daemon " + name + " has not retired, and keeps running: " + view->error);
+    }
+  }
+}
+
+Result<HostLosses> losses_of_host(Client& client, const std::string& name) {
+  auto owner = find_offline_owner(client, name);
+  if (!owner) return fail(owner.error());
+  if (auto free = check_no_replica_set_needs(client, owner->id); !free) return fail(free.error());
+  HostLosses losses{std::move(*owner)};
+  const auto queues = host_line(client)(call::ViewQueues{call::ViewQueues::Part::kQueues});
+  if (!queues) return fail(queues.error());
+  const auto homes = status::read_queue_homes(*client::connection_of(client), kHostAnswersWithin);
+  for (const QueueInfo& queue : queues->queues) {
+    if (status::is_home_of(losses.owner, queue.name, queue.home, homes))
+      losses.home_of.push_back(queue.name);
+  }
+  const auto outbox = client.outbox().info();
+  if (!outbox) return fail(outbox.error());
+  for (const DestinationInfo& destination : outbox->destinations) {
+    if (destination.node == losses.owner.id) losses.durable_events += destination.pending;
+  }
+  return losses;
+}
+
+Result<void> forget_host(Client& client, const OwnerInfo& owner) {
+  // The owner may have returned while a person was reading the question.
+  if (auto offline = find_offline_owner(client, owner.id.hex()); !offline) {
+    return fail(offline.error());
+  }
+  const auto members = client.members();
+  if (!members) return fail(members.error());
+  auto set = client.set_setting(std::string(kStoreNames) + owner.id.hex(), false);
+  const bool name_in_use = std::ranges::any_of(
+      *members, [&](const Member& member) { return member.host == owner.name && is_live(member); });
+  if (!set || name_in_use) return set;
+  // A replacement with the same name must not start out drained.
+  return remove_drain_record(client, owner.name).map([](bool) {});
+}
+
+}  // namespace headrace::cli

@@ -1,0 +1,187 @@
+// `headrace members`: the nodes that a node knows, once or as they change.
+#include <algorithm>
+#include <csignal>
+#include <iostream>
+
+#include "core/base/words.h"
+#include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
+#include "nodes/client/connection.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/cluster/host_command.h"
+#include "tools/cli/json.h"
+#include "tools/cli/cluster/members_watch.h"
+#include "tools/cli/reach.h"
+#include "tools/cli/cluster/status_text.h"
+#include "tools/cli/table.h"
+
+namespace headrace::cli {
+namespace {
+
+std::string tags_of(const Member& member) {
+  std::string text;
+  for (const auto& [name, value] : member.tags) {
+    if (name == kHostTag) continue;
+    text += (text.empty() ? "" : ",") + name + "=" + value;
+  }
+  return text;
+}
+
+constexpr Millis kStep{100};      // the longest that an interrupt waits
+constexpr int kStepsPerLook = 5;  // an event of `$sys.member` makes us look at once
+constexpr Millis kAnswerTime{1000};
+constexpr int kSilentLooks = 5;  // before it is said that the node does not answer
+
+volatile std::sig_atomic_t watch_ended = 0;
+
+WallTime now() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
+
+std::string round_trip(const Member& member) {
+  if (!member.round_trip) return "-";
+  const auto us = member.round_trip->count();
+  if (us < 10'000) return std::to_string(us) + "us";
+  return std::to_string(us / 1'000) + "ms";
+}
+
+// The names and IDs of `headrace queue suspend --at`. Empty if no store answers in time.
+std::vector<std::string> suspended_nodes(const Client& client, const std::vector<Member>& members) {
+  const auto is_owner = [](const Member& member) { return member.has_store && is_live(member); };
+  if (std::ranges::none_of(members, is_owner)) return {};
+  const call::ViewQueues call{call::ViewQueues::Part::kQueues};
+  return ask(*client::connection_of(client), call, kAnswerTime).value_or(QueueView{}).suspended_nodes;
+}
+
+std::string marks_of(const Member& member, const std::vector<std::string>& suspended) {
+  std::string marks = member.has_store ? ",owner" : "";
+  if (member.tags.contains("replica_set")) marks += ",replicated";
+  if (member.draining) marks += ",drained";
+  const auto names_it = [&](const auto& one) { return one == member.name || one == member.id.hex(); };
+  if (std::ranges::any_of(suspended, names_it)) marks += ",suspended";
+  return marks.empty() ? "-" : marks.substr(1);
+}
+
+void print_table(const std::vector<Member>& members, const std::vector<std::string>& suspended,
+                 bool wide) {
+  std::vector<Column> columns{{"NAME", Fit::kShrink}, {"STATE"}, {"SINCE"}, {"HOST", Fit::kShrink},
+                              {"NOTE"}, {"VERSION", Fit::kDrop}, {"ENDPOINT", Fit::kDrop},
+                              {"RTT", Fit::kDrop}, {"SKEW", Fit::kDrop}, {"ID", Fit::kWide}};
+  const bool secure =
+      std::ranges::any_of(members, [](const Member& one) { return !one.credential.empty(); });
+  if (secure) {
+    // During the upgrade to secure links, even a narrow terminal must show each node's mode.
+    const bool mixed =
+        std::ranges::any_of(members, [](const Member& one) { return one.security != "secure"; });
+    columns.push_back({"SECURITY", mixed ? Fit::kKeep : Fit::kDrop});
+    columns.push_back({"CREDENTIAL", Fit::kDrop});
+  }
+  columns.push_back({"TAGS", Fit::kDrop});
+  Table table(std::move(columns));
+  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : cell(text); };
+  for (const auto& member : members) {
+    std::vector row{cell(member.name), cell(member.state),
+                    format_age(std::max(now() - member.since, Micros{0})),
+                    cell(host_of(member.name, member.tags)), marks_of(member, suspended),
+                    or_dash(member.version), cell(member.endpoint), round_trip(member),
+                    skew_text(member.clock_skew), member.id.hex(), or_dash(tags_of(member))};
+    if (secure) row.insert(row.end() - 1, {cell(member.security), or_dash(member.credential)});
+    table.add(std::move(row));
+  }
+  std::cout << table.text(wide);
+}
+
+// Each restart of a worker leaves such a member behind. A node of release 0.1 or 0.2 reports no
+// levels, and does not say which members have a store.
+bool is_former_worker(const Member& member) {
+  return !is_live(member) && !member.has_store && member.protocol_level != kUnknownLevel;
+}
+
+void print(const MemberChange& change, bool json) {
+  if (json) {
+    auto object = to_json(change);
+    object["time"] = format_rfc3339(now());
+    std::cout << line(object) << std::endl;
+    return;
+  }
+  std::cout << format_rfc3339(now()) << ' ' << cell(change.member.name) << ' '
+            << to_string(change.what) << ' ';
+  if (change.what == MemberChange::What::kState) std::cout << cell(change.before) << " -> ";
+  std::cout << cell(change.member.state) << ' ' << cell(change.member.endpoint) << ' '
+            << change.member.id.hex() << std::endl;
+}
+
+// Until an event says that something has changed, or it is time to look again.
+Result<void> wait_for_news(ClientSubscription& events) {
+  for (int step = 0; step < kStepsPerLook && watch_ended == 0; ++step) {
+    auto event = events.next(kStep);
+    if (!event) return fail(event.error());
+    if (!*event) continue;
+    while (event && *event) event = events.next(Millis{0});
+    return {};
+  }
+  return {};
+}
+
+int watch(const Options& options, Client& client) {
+  const auto interrupt = [](int) { watch_ended = 1; };
+  std::signal(SIGINT, interrupt);
+  std::signal(SIGTERM, interrupt);
+  auto events = client.subscribe("$sys.member.>");
+  if (!events) return ended(options, events.error());
+  MembersWatch seen;
+  for (int silent = 0; watch_ended == 0;) {
+    const auto members = client.members(kAnswerTime);
+    if (members) {
+      silent = 0;
+      for (const auto& change : seen.changes(*members)) print(change, options.json());
+      if (!std::cout) return failure({Code::kInternal, "cannot write the output"});
+    } else if (++silent == kSilentLooks) {
+      std::cerr << "headrace: " << members.error().message << "; still trying\n";
+    }
+    if (const auto waited = wait_for_news(*events); !waited) return failure(waited.error());
+  }
+  return kDone;
+}
+
+}  // namespace
+
+int run_members(const Arguments& arguments) {
+  if (const auto at = leading_options(arguments);
+      at < arguments.size() && (arguments[at] == "remove" || arguments[at] == "rm")) {
+    auto rest = arguments;
+    rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(at));
+    return run_members_remove(rest);
+  }
+  Options options(
+      "members", "[OPTION...]",
+      "List the nodes of the cluster as one node sees them. In the column NOTE, an \"owner\" has a "
+      "data directory, and a \"drained\" or \"suspended\" node receives no jobs.\n\n"
+      "In a terminal, the table leaves out dead and departed nodes without a data directory, such "
+      "as earlier runs of a worker. "
+      "To remove an owner that will not return, use \"headrace host forget NAME\".");
+  options.add()("alive", "List only the nodes that are running.")(
+      "all", "List all dead and departed nodes too, as in a pipe.")(
+      "watch", "Print a line for each node, then a line for each change, until interrupted.");
+  options.prints_table();
+  options.example("headrace members --alive");
+  options.reaches_node();
+  if (const auto code = options.parse(arguments)) return *code;
+  if (options.has("alive") && (options.has("all") || options.has("watch")))
+    return options.wrong("--alive cannot be combined with --all or --watch");
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  if (options.has("watch")) return watch(options, *client);
+  auto members = client->members();
+  if (!members) return ended(options, members.error());
+  if (options.has("alive")) std::erase_if(*members, [](const Member& one) { return !is_live(one); });
+  if (options.json()) {
+    Json rows = Json::array();
+    for (const auto& member : *members) rows.push_back(to_json(member));
+    std::cout << line(rows) << '\n';
+  } else {
+    if (!options.has("all") && stdout_is_terminal()) std::erase_if(*members, is_former_worker);
+    print_table(*members, suspended_nodes(*client, *members), options.wide());
+  }
+  return kDone;
+}
+
+}  // namespace headrace::cli

@@ -1,0 +1,11 @@
+// `headrace node --check`: finds what would keep a daemon from starting. Starts and creates nothing.
+#pragma once
+
+#include "tools/cli/daemon/node_plan.h"
+
+namespace headrace::cli {
+
+// Prints the result, and what a reload would change if the daemon runs. Returns the exit code.
+int check_node(const NodePlan& plan, const Options& options);
+
+}  // namespace headrace::cli

@@ -1,0 +1,121 @@
+#include "tools/cli/daemon/node_plan.h"
+
+#include <utility>
+
+#include "nodes/daemon/actions/retry.h"
+#include "nodes/daemon/http/http_server.h"
+#include "nodes/daemon/job_consumers.h"
+#include "nodes/daemon/secrets.h"
+#include "nodes/runtime/setup.h"
+#include "tools/cli/daemon/database_options.h"
+#include "tools/cli/daemon/node_options.h"
+#include "tools/cli/log_options.h"
+#include "tools/cli/worker_options.h"
+#include "transport/endpoint.h"
+
+namespace headrace::cli {
+
+namespace {
+
+Result<NodePlan> plan_of(const Options& options, const daemon::NodeFile& file) {
+  NodePlan plan{.file = file, .any_port = !options.has("listen")};
+  auto chosen = node_options(options);
+  if (!chosen) return fail(chosen.error());
+  plan.node = std::move(*chosen);
+  const auto drain = read_worker(options, plan.node);
+  if (!drain) return fail(drain.error());
+  plan.drain = *drain;
+  if (const auto valid = LogWriter().apply(options); !valid) return fail(valid.error());
+  if (options.has("http")) {
+    const auto address = daemon::parse_http_address(options.text("http"));
+    if (!address) return fail(Code::kInvalid, "option --http: " + address.error().message);
+    plan.http = *address;
+  }
+  auto relays = relays_of(options, file);
+  if (!relays) return fail(relays.error());
+  plan.relays = std::move(*relays);
+  const auto checked = runtime::make_setup(plan.node, {});
+  if (!checked) return fail(checked.error());
+  plan.data = checked->options.data;
+  plan.listen = checked->listen;
+  for (const auto& note : checked->protection.warnings) plan.warnings.push_back(note.text);
+  plan.daemon = {.logs = plan.data / "log",
+                 .sendmail = options.text("sendmail"),
+                 .allow_exec = options.has("allow-exec"),
+                 .note = [](LogCode /*code*/, const std::string& /*text*/) {}};
+  return plan;
+}
+
+// Whether a file with only these keys fails with `error`.
+bool keys_cause(const std::vector<daemon::FileOption>& keys, const Error& error) {
+  Options options("node", "", "");
+  declare_node(options);
+  options.parse({"--data", "."});  // Nothing is opened, but the default may be missing.
+  for (const auto& key : keys) {
+    if (!set_from_file(options, key)) return false;
+  }
+  const auto plan = plan_of(options, {});
+  return !plan && plan.error().message == error.message;
+}
+
+// Adds the file and the line to an error that one top-level key causes by itself.
+Error with_line_of_key(Error error, const daemon::NodeFile& file) {
+  if (file.options.empty() || keys_cause({}, error)) return error;
+  for (const auto& key : file.options) {
+    if (!keys_cause({key}, error)) continue;
+    constexpr std::string_view kAsOption = "option --";
+    if (error.message.starts_with(kAsOption)) error.message.erase(0, kAsOption.size());
+    error.message.insert(0, key.where);
+    break;
+  }
+  return error;
+}
+
+}  // namespace
+
+Result<NodePlan> read_plan(Options& options) {
+  auto typed_databases = options.all("database");  // before the file adds its own
+  const auto file = read_config(options);
+  if (!file) return fail(file.error());
+  auto plan = plan_of(options, *file);
+  if (!plan) return fail(with_line_of_key(plan.error(), *file));
+  plan->typed_databases = std::move(typed_databases);
+  if (!options.has("config")) return plan;
+  // Links are not followed: one may lead to each new version of the file.
+  std::error_code unknown;
+  plan->config = std::filesystem::absolute(options.text("config"), unknown).lexically_normal();
+  if (unknown) return fail(Code::kInvalid, "option --config: " + unknown.message());
+  return plan;
+}
+
+Result<std::vector<std::string>> check_actions(const daemon::NodeFile& file,
+                                               const daemon::DaemonOptions& options) {
+  for (const auto& consumer : file.consumers) {
+    if (const auto checked = daemon::check_consumer(consumer, options); !checked) {
+      return fail(checked.error().code, daemon::without_secrets(checked.error().message));
+    }
+  }
+  std::vector<std::string> warnings;
+  for (const auto& registration : file.registrations) {
+    const auto checked = daemon::check_registration(registration, options);
+    if (checked) continue;
+    auto why = daemon::without_secrets(checked.error().message);
+    if (!daemon::may_pass(checked.error().code)) return fail(checked.error().code, std::move(why));
+    warnings.push_back(why + "; the registration receives no events until this is corrected");
+  }
+  return warnings;
+}
+
+Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {
+  const runtime::InternalOptions internal{.service = std::move(service), .log = plan.log};
+  auto node = plan.node;
+  auto opened = runtime::open_node(node, internal);
+  if (opened || !plan.any_port || opened.error().code != Code::kInUse) return opened;
+  // It was the data directory that is in use, if this fails likewise.
+  auto endpoint = transport::Endpoint::parse(node.listen).value();
+  endpoint.port = 0;
+  node.listen = endpoint.text();
+  return runtime::open_node(std::move(node), internal);
+}
+
+}  // namespace headrace::cli

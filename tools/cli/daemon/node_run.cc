@@ -1,0 +1,166 @@
+#include "tools/cli/daemon/node_run.h"
+#include "nodes/daemon/service_manager.h"
+
+#include <cstdlib>
+#include <future>
+#include <iostream>
+#include <thread>
+
+#include "core/base/words.h"
+#include "nodes/daemon/daemon.h"
+#include "nodes/daemon/host_service.h"
+#include "nodes/daemon/http/monitor.h"
+#include "nodes/daemon/job_consumers.h"
+#include "tools/cli/daemon/daemon_signals.h"
+#include "tools/cli/daemon/database_options.h"
+#include "tools/cli/daemon/last_start.h"
+#include "tools/cli/daemon/node_declarations.h"
+#include "tools/cli/daemon/node_leaving.h"
+#include "tools/cli/daemon/node_options.h"
+#include "tools/cli/daemon/node_reload.h"
+#include "tools/cli/daemon/reload_calls.h"
+#include "tools/cli/json.h"
+#include "tools/cli/reach.h"
+#include "transport/address.h"
+
+namespace headrace::cli {
+
+namespace {
+
+constexpr Millis kDrain{5000};
+constexpr Millis kStopWithin{1000};  // of actions that are told to stop after the drain
+constexpr Millis kLook{1000};        // for registrations that could not be made so far
+
+// Warns about a set-up that works, but probably not as the operator expects.
+void warn_at_start(const Options& options, const Node& node, const Log& log) {
+  const auto bound = transport::Endpoint::parse(node.endpoint());
+  if (!options.has("listen") && bound && bound->port != transport::kDefaultPort) {
+    log(LogCode::warning("daemon.port_taken"), "port " + std::to_string(transport::kDefaultPort) +
+                                                   " is taken, so commands reach this daemon "
+                                                   "only with --node " +
+                                                   node.endpoint() + " or $HEADRACE_NODE");
+  }
+  if (options.has("insecure") && options.has("allow-exec")) {
+    log(LogCode::warning("daemon.insecure_exec"),
+        "with --insecure and --allow-exec, anyone who can reach this daemon over the network "
+        "can run commands as its user; run `headrace pair`, and leave out --insecure");
+  }
+}
+
+// `http` is empty without --http.
+void print_ready(const Node& node, const std::string& data, const std::string& http, bool json) {
+  if (json) {
+    Json ready{{"name", node.name()},
+               {"id", node.id().hex()},
+               {"data", data},
+               {"listen", node.endpoint()}};
+    if (!http.empty()) ready["http"] = http;
+    std::cout << line(ready) << std::endl;
+  } else {
+    // Scripts take what is behind `listen=`, to the end of the line.
+    // The text is written in one piece, because a log line may go to the same terminal.
+    std::cout << "ready name=" + node.name() + " id=" + node.id().hex() +
+                     " listen=" + node.endpoint() + "\ndata=" + data +
+                     (http.empty() ? "" : "\nhttp=" + http) + '\n'
+              << std::flush;
+  }
+}
+
+// Ends the line of `systemctl status`, so that a file which is not in effect does not go unnoticed.
+std::string remark_on_reload(const daemon::ReloadReport& report) {
+  if (!report.error.empty()) return "; the last reload failed: " + report.error;
+  for (const auto& change : report.changes) {
+    if (!change.is_applied()) return "; " + change.text();
+  }
+  return "";
+}
+
+// False if an action does not stop, as one that writes to a pipe which nobody reads.
+bool stop_in_time(daemon::Daemon& daemon) {
+  std::packaged_task<void()> stop([&daemon] { daemon.stop(kDrain); });
+  const auto stopped = stop.get_future();
+  std::thread(std::move(stop)).detach();
+  return stopped.wait_for(kDrain + kStopWithin) == std::future_status::ready;
+}
+
+}  // namespace
+
+int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan,
+               LogWriter& writer) {
+  const Log log = writer.log();
+  DaemonSignals signals;
+  daemon::ServiceManager manager;
+  ReloadCalls reload_calls;
+  plan.daemon.note = log;
+  daemon::Monitor monitor;
+  if (plan.http) {
+    if (const auto serving = monitor.listen(*plan.http); !serving) return failure(serving.error());
+  }
+  daemon::HostService host(plan.data, log);
+  const auto daemon = std::make_shared<daemon::Daemon>(plan.daemon);
+  auto node = open_planned(
+      plan, reload_calls.intercept(host.around(daemon->service()), [&] { signals.wake(); }));
+  if (!node) return failure(node.error());
+  writer.set_node(node->name());
+  auto watcher = manager.watch(*node);
+  warn_at_start(options, *node, log);
+  daemon::JobConsumers consumers(*node);
+  auto started = declare_queues(*node, plan.file, options.has("set"), log);
+  if (started) started = daemon->start(*node, plan.file.registrations);
+  if (started) started = consumers.replace(plan.file.consumers, plan.daemon);
+  if (started) started = declare_schedules(*node, plan, log);
+  if (started) started = plan.relays.start(*node, log);
+  if (!started) {
+    daemon->stop(Millis{0});
+    if (!plan.relays.stop(kDrain)) std::_Exit(ended(options, started.error()));
+    return ended(options, started.error());
+  }
+  warn_of_typed_passwords(plan.typed_databases, log);
+  monitor.set_running(*node);
+  record_last_start(plan, *node);
+  host.start(*node, plan.drain);
+  print_ready(*node, plan.data.string(), monitor.url(), options.json());
+  Reloader reloader(arguments, plan, {*node, *daemon, consumers, writer});
+  const auto status = node->name() + " listens on " + node->endpoint();
+  const auto reload = [&](bool preview) {
+    if (preview) return reloader.reload(true);
+    manager.reloading();
+    auto report = reloader.reload(false);
+    host.start(*node, reloader.drain());
+    manager.ready(status + remark_on_reload(report));
+    return report;
+  };
+  manager.ready(status);
+  for (auto wish = signals.next(kLook); wish != DaemonSignals::Wish::kEnd;
+       wish = signals.next(kLook)) {
+    if (wish == DaemonSignals::Wish::kReadAgain) reload(false);
+    reload_calls.answer(reload);
+    daemon->try_again();
+    if (host.has_retired()) break;
+  }
+  manager.stopping("Waiting for running jobs and actions");
+  reload_calls.close();
+  monitor.set_stopping();
+  signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
+  const bool relayed = plan.relays.stop(kDrain);
+  consumers.drain(reloader.drain());
+  // A second hand-over would compete with a retirement that is under way.
+  const bool hands_over = options.has("hand-over");
+  const bool retired = host.finish_retirement(hands_over ? kLongestDuration : kDrain);
+  const bool stopped = stop_in_time(*daemon);  // its actions use the node
+  const int handed = hands_over && !retired ? hand_over(*node, options, reloader.drain()) : kDone;
+  watcher = {};
+  const auto closed = node->close(kDrain);
+  host.stop();
+  const int code = closed ? handed : failure(closed.error());
+  if (stopped && relayed && closed) return code;
+  if (!relayed)
+    log(LogCode::warning("daemon.relay_abandoned"),
+        "a relay is still waiting for its database; exiting without it");
+  if (!stopped)
+    log(LogCode::warning("daemon.action_abandoned"),
+        "an action did not stop in time; exiting without it");
+  std::_Exit(code);  // destructors would wait for what still runs
+}
+
+}  // namespace headrace::cli

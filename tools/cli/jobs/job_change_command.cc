@@ -1,0 +1,171 @@
+// `headrace job count|stop|remove|retry`: of one job, or of all that a filter finds.
+#include <iostream>
+
+#include "tools/cli/commands.h"
+#include "tools/cli/jobs/job_filter.h"
+#include "tools/cli/jobs/job_report.h"
+#include "tools/cli/json.h"
+
+namespace headrace::cli {
+namespace {
+
+struct JobChange {
+  std::string verb, done, summary;
+  Result<JobId> (*one)(JobControl& jobs, JobId id);  // gives the id to print
+  Result<JobTally> (JobControl::*all)(const JobFilter&, Millis);
+  std::vector<JobState> usual_states{};
+  std::vector<std::string> examples{};
+
+  bool retries() const { return all == &JobControl::retry_all; }
+};
+
+int change_by_id(const Options& options, const Client& client, const JobChange& change) {
+  auto jobs = client.jobs();
+  int code = kDone;
+  for (const auto& text : options.all("id")) {
+    const auto id =
+        resolve_id(client, text).and_then([&](JobId found) { return change.one(jobs, found); });
+    if (id) std::cout << (options.json() ? line({{"id", id->hex()}}) : id->hex()) << '\n';
+    if (!id) code = ended(options, id.error());
+  }
+  return code;
+}
+
+bool has_other_owners(const Client& client) {
+  const auto page = client.jobs().search({.limit = 0, .cluster_queues = true});
+  return page && page->partial;
+}
+
+// An offline home is only a warning, unless the user has asked for that node's jobs.
+int tell_filter_tally(const Options& options, const JobFilter& filter,
+                      const Result<JobTally>& tally, std::string_view done) {
+  const int code = tell_tally(options, tally, done);
+  const bool unasked = filter.cluster_queues && !filter.everywhere && filter.queue.empty();
+  return unasked && tally && tally->refused == 0 ? kDone : code;
+}
+
+int change_by_filter(const Options& options, Client& client, const JobChange& change,
+                     JobFilter filter) {
+  if (!options.has("state") && !filter.failed) filter.states = change.usual_states;
+  // A command that destroys work reaches other nodes only with --everywhere.
+  filter.cluster_queues = change.retries();
+  const auto tell = [&](Result<JobTally> tally) {
+    if (tally && !filter.cluster_queues && !filter.everywhere)
+      tally->partial = has_other_owners(client);
+    if (tally && tally->count + tally->refused == 0) explain_no_match(client, filter);
+    return tell_filter_tally(options, filter, tally, change.done);
+  };
+  if (!options.has("yes")) {
+    auto counted = filter;
+    if (change.retries()) counted.retried = false;
+    const auto found = client.jobs().count(counted);
+    if (!found || found->count == 0) return tell(found);
+    if (const auto code = confirm(options, change.verb + " up to " + count_of_jobs(found->count)))
+      return *code;
+  }
+  return tell((client.jobs().*change.all)(filter, Millis{30000}));
+}
+
+int run_change(const Arguments& arguments, const JobChange& change) {
+  Options options("job " + change.verb, "ID... | OPTION...", change.summary);
+  options.rest("id");
+  declare_filter(options);
+  if (change.retries()) options.alias("all", "failed");
+  options.group("Scope")("yes,y", "Do not ask before changing the selected jobs.");
+  options.reaches_node();
+  for (const auto& example : change.examples) options.example(example);
+  if (const auto code = options.parse(arguments)) return *code;
+  const bool all_failed =
+      change.retries() && options.has("everywhere") && !options.has("id") && !narrows(options);
+  if (options.has("id") == narrows(options) && !all_failed)
+    return options.wrong(
+        std::string("give either job ids or filter options, but not both; ") +
+        (change.retries() ? "--failed selects all failed jobs" : "--topic '*' matches all jobs"));
+  for (const auto& text : options.all("id")) {
+    if (const auto good = check_id_part(text); !good) return options.wrong(good.error().message);
+  }
+  auto filter = filter_of(options);
+  if (!filter) return options.wrong(filter.error().message);
+  if (all_failed) filter->failed = true;
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  if (options.has("id")) return change_by_id(options, *client, change);
+  return change_by_filter(options, *client, change, std::move(*filter));
+}
+
+Result<JobId> stop_one(JobControl& jobs, JobId id) {
+  const auto stopped = jobs.stop(id);
+  if (stopped && *stopped) return id;
+  return stopped ? fail(Code::kJobFailed, "job " + id.hex() + " had already finished")
+                 : fail(stopped.error());
+}
+
+}  // namespace
+
+int run_job_stop(const Arguments& arguments) {
+  return run_change(
+      arguments,
+      {"stop",
+       "stopped",
+       "Stop jobs. A waiting job becomes STOPPED at once. A running job is asked to stop, and "
+       "becomes STOPPED when its handler returns.\n\n"
+       "The options select among the jobs that this node owns, unless you pass --everywhere.",
+       stop_one,
+       &JobControl::stop_all,
+       {JobState::kQueued, JobState::kDelayed, JobState::kActive},
+       {"headrace job stop 3fa1c07e", "headrace job stop --tag intro --everywhere"}});
+}
+
+int run_job_remove(const Arguments& arguments) {
+  const auto one = [](JobControl& jobs, JobId id) -> Result<JobId> {
+    return jobs.remove(id).map([&] { return id; });
+  };
+  return run_change(
+      arguments,
+      {"remove",
+       "removed",
+       "Remove jobs. A finished job is deleted permanently, with its result. An unfinished job is "
+       "stopped and becomes DROPPED.\n\n"
+       "The options select among the jobs that this node owns, unless you pass --everywhere.",
+       one,
+       &JobControl::remove_all,
+       {},
+       {"headrace job remove --failed --until 2d --everywhere"}});
+}
+
+int run_job_retry(const Arguments& arguments) {
+  const auto one = [](JobControl& jobs, JobId id) { return jobs.retry(id); };
+  return run_change(
+      arguments,
+      {"retry",
+       "retried",
+       "Add a copy of each finished job, and print the IDs of the copies. "
+       "A job is copied only once. With options instead of IDs, the command "
+       "prints a count, and adds the IDs in a terminal or with --json.\n\n"
+       "Without --failed or --state, the options select GIVEN_UP jobs. "
+       "--all is the same as --failed. The options cover the jobs that "
+       "this node owns and the jobs of all cluster queues.",
+       one,
+       &JobControl::retry_all,
+       {JobState::kGivenUp},
+       {"headrace job retry 3fa1c07e", "headrace job retry --failed --worker cedar --everywhere"}});
+}
+
+int run_job_count(const Arguments& arguments) {
+  Options options("job count", "[OPTION...]",
+                  "Count the jobs that this node owns and the jobs of all cluster queues.");
+  declare_filter(options);
+  options.reaches_node();
+  options.example("headrace job count --failed --queue render");
+  if (const auto code = options.parse(arguments)) return *code;
+  auto filter = filter_of(options);
+  if (!filter) return options.wrong(filter.error().message);
+  filter->cluster_queues = true;
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  const auto tally = client->jobs().count(*filter);
+  if (tally && tally->count == 0) explain_no_match(*client, *filter);
+  return tell_filter_tally(options, *filter, tally, "");
+}
+
+}  // namespace headrace::cli

@@ -1,0 +1,183 @@
+#include "tools/cli/jobs/tag_wait.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <iostream>
+#include <thread>
+
+#include "core/base/shell_word.h"
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "headrace/replicas.h"
+#include "tools/cli/command.h"
+#include "tools/cli/json.h"
+#include "tools/cli/table.h"
+
+namespace headrace::cli {
+namespace {
+
+using TagClock = std::chrono::steady_clock;
+
+// The progress bar and the notes on standard error.
+class TagDisplay final {
+ public:
+  explicit TagDisplay(std::string tag) : tag_(std::move(tag)) {}
+
+  void show(const TagCounts& counts) {
+    if (!terminal_ || counts.total() == 0) return;
+    constexpr std::uint64_t kBarWidth = 16;
+    const auto now = TagClock::now();
+    if (began_ == TagClock::time_point{}) began_ = now, finished_at_start_ = counts.finished();
+    const auto filled = kBarWidth * counts.finished() / counts.total();
+    auto text = shortened(cell(tag_), 16) + " [" + std::string(filled, '#') +
+                std::string(kBarWidth - filled, '-') + "] " + std::to_string(counts.finished()) +
+                " of " + std::to_string(counts.total());
+    if (counts.active > 0) text += ", " + std::to_string(counts.active) + " active";
+    if (counts.failed > 0) text += ", " + std::to_string(counts.failed) + " failed";
+    if (counts.finished() > finished_at_start_ && counts.unfinished() > 0) {
+      const auto pace = static_cast<double>(counts.unfinished()) /
+                        static_cast<double>(counts.finished() - finished_at_start_);
+      text += ", about " + format_age(std::chrono::ceil<Micros>((now - began_) * pace));
+    }
+    std::cerr << '\r' << shortened(text, terminal_width() - 1) << "\x1b[K" << std::flush;
+  }
+
+  // Says why nothing happens, unless the last note said the same.
+  void note(const std::string& why) {
+    if (why.empty() || std::exchange(noted_, why) == why) return;
+    clear();
+    std::cerr << "headrace: waiting: " << printable(why) << '\n';
+  }
+
+  void clear() const {
+    if (terminal_) std::cerr << "\r\x1b[K" << std::flush;
+  }
+
+ private:
+  const std::string tag_;
+  const bool terminal_ = ::isatty(STDERR_FILENO) != 0;
+  TagClock::time_point began_{};
+  std::uint64_t finished_at_start_ = 0;
+  std::string noted_;
+};
+
+int report_tag(const TagWait& wait, const TagCounts& counts) {
+  if (wait.json) {
+    std::cout << line({{"tag", wait.tag},
+                       {"succeeded", counts.succeeded},
+                       {"failed", counts.failed},
+                       {"stopped", counts.stopped},
+                       {"unfinished", counts.unfinished()}})
+              << '\n';
+  } else {
+    std::cout << cell(wait.tag) << ": " << counts.succeeded << " succeeded, " << counts.failed
+              << " failed, " << counts.stopped << " stopped, " << counts.unfinished()
+              << " unfinished\n";
+    if (counts.failed > 0) {
+      print_hint("`headrace job list --failed --everywhere --tag " + shell_word(wait.tag) +
+                 "` shows the failed jobs");
+    }
+  }
+  return counts.failed + counts.stopped == 0 ? kDone : kFailure;
+}
+
+// Any other owner may have accepted jobs after its last report. But a host of a replica set stores
+// new jobs in its set, which is an owner of its own.
+std::string first_with_hidden_jobs(const Client& client, const std::vector<OwnerInfo>& offline,
+                                   Millis timeout) {
+  if (offline.empty()) return {};
+  const auto sets = client.replicas().list(timeout).value_or(std::vector<ReplicaSetInfo>());
+  for (const OwnerInfo& owner : offline) {
+    const auto works_without_it = [&](const ReplicaSetInfo& set) {
+      return (set.state == "healthy" || set.state == "degraded") &&
+             std::ranges::count(set.hosts, owner.id, &ReplicaInfo::id) > 0;
+    };
+    if (owner.unfinished != 0U || std::ranges::none_of(sets, works_without_it)) return owner.name;
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<TagCounts> count_tag(const Client& client, const std::string& tag, Millis timeout) {
+  const auto jobs = client.jobs();
+  TagCounts counts;
+  std::vector<OwnerInfo> offline;
+  Result<void> good;
+  const auto count = [&](std::vector<JobState> states, bool without_retried = false) {
+    JobFilter filter{.states = std::move(states), .tag = tag, .everywhere = true};
+    if (without_retried) filter.retried = false;
+    const auto tally = good.and_then([&] { return jobs.count(filter, timeout); });
+    if (!tally) good = fail(tally.error());
+    if (tally) offline.insert(offline.end(), tally->away.begin(), tally->away.end());
+    return tally ? tally->count : 0;
+  };
+  const std::vector unfinished{JobState::kQueued, JobState::kDelayed, JobState::kActive};
+  auto left = count(unfinished);
+  if (left > 0) counts.active = count({JobState::kActive});
+  counts.succeeded = count({JobState::kSucceeded});
+  counts.failed = count({std::begin(kFailedStates), std::end(kFailedStates)}, true);
+  counts.stopped = count({JobState::kStopped, JobState::kDropped}, true);
+  // One count can miss a job that moves between owners, or the copy of a job that is retried.
+  if (left == 0) left = count(unfinished);
+  counts.active = std::min(counts.active, left);
+  counts.waiting = left - counts.active;
+  if (good) counts.offline = first_with_hidden_jobs(client, offline, timeout);
+  return good.map([&] { return counts; });
+}
+
+std::string why_tag_waits(const JobControl& jobs, const std::string& tag, const TagCounts& counts,
+                          Millis timeout) {
+  if (!counts.offline.empty()) {
+    return "owner " + counts.offline + " is offline, and may have jobs with this tag";
+  }
+  if (counts.active > 0) return {};
+  const auto page = jobs.search(
+      {.state = JobState::kQueued, .limit = 1, .tag = tag, .everywhere = true}, timeout);
+  return page && !page->jobs.empty() ? page->jobs.front().why : "";
+}
+
+int wait_for_tag(const Client& client, const TagWait& wait) {
+  constexpr Millis kShortestPause{200}, kLongestPause{5000}, kQuiet{2000};
+  const auto jobs = client.jobs();
+  const auto began = TagClock::now();
+  const auto deadline = began + wait.timeout.value_or(kLongestDuration);
+  TagDisplay display(wait.tag);
+  std::optional<TagCounts> last;
+  for (bool has_jobs = wait.has_jobs;;) {
+    const auto asked = TagClock::now();
+    const auto timeout =
+        std::clamp(std::chrono::ceil<Millis>(deadline - asked), Millis{5000}, Millis{30000});
+    const auto counts = count_tag(client, wait.tag, timeout);
+    const Code code = counts ? Code::kTimeout : counts.error().code;
+    if (!counts && (!last || (code != Code::kUnreachable && code != Code::kTimeout))) {
+      display.clear();
+      return failure(counts.error());
+    }
+    if (counts) last = *counts;
+    has_jobs = has_jobs || last->total() > 0;
+    if (last->complete()) {
+      display.clear();
+      if (has_jobs) return report_tag(wait, *last);
+      return failure({Code::kNotFound, "no job has the tag " + shown(wait.tag)});
+    }
+    const auto now = TagClock::now();
+    if (!counts) display.note(counts.error().message);
+    if (counts && (now - began >= kQuiet || now >= deadline)) {
+      display.note(why_tag_waits(jobs, wait.tag, *last, timeout));
+    }
+    if (now >= deadline) break;
+    display.show(*last);
+    // A count reads all retained jobs, so slow counts are repeated less often.
+    const auto pause =
+        std::clamp(std::chrono::ceil<Millis>(4 * (now - asked)), kShortestPause, kLongestPause);
+    std::this_thread::sleep_until(std::min(now + pause, deadline));
+  }
+  display.clear();
+  report_tag(wait, *last);
+  failure({Code::kTimeout, "the jobs with the tag " + shown(wait.tag) + " did not finish in time"});
+  return kNotInTime;
+}
+
+}  // namespace headrace::cli

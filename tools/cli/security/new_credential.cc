@@ -1,0 +1,94 @@
+#include "tools/cli/security/new_credential.h"
+
+#include <sodium.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "nodes/trust/private_file.h"
+
+namespace headrace::cli {
+namespace {
+
+bool is_letter_or_digit(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+bool fits_machine_name(char c) { return is_letter_or_digit(c) || c == '-' || c == '.' || c == '_'; }
+
+}  // namespace
+
+void declare_rights(Options& options) {
+  auto add = options.group("Rights");
+  add("role", text_value("ROLE"),
+      "What the credential allows. The role node allows everything, including running a node. The "
+      "role client may publish, subscribe and add jobs. The role viewer may only read. Default: "
+      "node.");
+  add("topic", texts_value("TOPIC"),
+      "Limit a client to TOPIC and the topics below it. May be repeated.");
+}
+
+Result<trust::Certificate> requested_certificate(const Options& options, std::string name) {
+  const auto role_text = options.has("role") ? options.text("role") : "node";
+  const auto role = trust::role_named(plain_name(role_text));
+  if (!role) {
+    return fail(Code::kInvalid,
+                "option --role: invalid role " + shown(role_text) + "; use node, client or viewer");
+  }
+  if (options.has("topic") && *role != trust::Role::kClient)
+    return fail(Code::kInvalid, "option --topic needs --role client");
+  trust::Certificate certificate{{}, std::move(name), *role, options.all("topic")};
+  if (const auto good = trust::check_certificate(certificate); !good) return fail(good.error());
+  return certificate;
+}
+
+trust::Key random_key() {
+  trust::start_sodium();
+  trust::Key key{};
+  randombytes_buf(key.data(), key.size());
+  return key;
+}
+
+bool is_machine_name(std::string_view name) {
+  return !name.empty() && is_letter_or_digit(name.front()) &&
+         std::all_of(name.begin(), name.end(), fits_machine_name);
+}
+
+std::string machine_name() {
+  std::array<char, 256> host{};
+  ::gethostname(host.data(), host.size() - 1);
+  std::string name = host.data();
+  std::erase_if(name, [](char c) { return !fits_machine_name(c); });
+  return is_machine_name(name) ? name : "machine";
+}
+
+Result<void> write_credential(const std::filesystem::path& path,
+                              const trust::Credential& credential) {
+  return runtime::create_private_file(path, trust::credential_text(credential) + '\n');
+}
+
+std::string topic_list(const trust::Certificate& certificate) {
+  std::string list;
+  for (const auto& topic : certificate.topics)
+    list += (list.empty() ? "" : ", ") + printable(topic);
+  return list;
+}
+
+std::string certificate_summary(const trust::Certificate& certificate) {
+  auto text = shown(certificate.name) + " (role " + std::string(trust::role_name(certificate.role));
+  if (!certificate.topics.empty()) text += ", topics " + topic_list(certificate);
+  return text + ")";
+}
+
+Json certificate_json(const trust::Certificate& certificate) {
+  return {{"name", certificate.name},
+          {"role", std::string(trust::role_name(certificate.role))},
+          {"topics", certificate.topics},
+          {"key", trust::to_base64(trust::bytes_of(certificate.key))}};
+}
+
+}  // namespace headrace::cli

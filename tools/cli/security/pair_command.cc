@@ -1,0 +1,227 @@
+// `headrace pair`: gives a new machine a credential over the network.
+#include <algorithm>
+#include <iostream>
+
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "nodes/trust/credential_files.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/security/authority_folder.h"
+#include "tools/cli/security/new_credential.h"
+#include "tools/cli/security/pairing_listener.h"
+#include "tools/cli/security/pairing_newcomer.h"
+#include "transport/address.h"
+#include "transport/system/interfaces.h"
+
+namespace headrace::cli {
+namespace {
+
+constexpr std::uint16_t kPairingPort = 7419;
+constexpr std::chrono::seconds kCodeLifetime{600};
+
+// Like any address, but an IPv6 address needs brackets only with a port.
+Result<transport::Endpoint> pairing_endpoint(std::string text, std::uint64_t default_port) {
+  constexpr std::string_view kScheme = "tcp://";
+  if (text.starts_with(kScheme)) text.erase(0, kScheme.size());
+  if (const transport::Endpoint bare{text}; bare.is_ipv6() && bare.is_numeric())
+    text = "[" + text + "]";
+  return transport::parse_address(text, static_cast<std::uint16_t>(default_port));
+}
+
+// As pairing_endpoint() and a shell read it.
+std::string host_argument(const std::string& host, std::uint16_t port) {
+  if (port == kPairingPort) return host;
+  const auto suffix = ":" + std::to_string(port);
+  return host.find(':') == std::string::npos ? host + suffix : "'[" + host + "]" + suffix + "'";
+}
+
+void print_invitation(const Options& options, const PairingOffer& offer, std::uint16_t port,
+                      const PairingCode& code) {
+  auto hosts = offer.at.is_wildcard() ? transport::hosts_here() : std::vector{offer.at.host};
+  if (hosts.empty()) hosts.emplace_back("127.0.0.1");
+  if (options.json()) {
+    std::cout << line({{"host", hosts.front()}, {"port", port}, {"code", code.text()}}) << '\n';
+  } else {
+    const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(offer.lifetime);
+    std::cout << "On the new machine, run this command within "
+              << (seconds == kCodeLifetime ? "10 minutes" : std::to_string(seconds.count()) + " s")
+              << ":\n\n  headrace pair " << host_argument(hosts.front(), port) << ' ' << code.text()
+              << "\n\n";
+    for (std::size_t i = 1; i < hosts.size(); ++i)
+      std::cout << "This machine also has the address " << hosts[i] << ".\n";
+  }
+  std::cout.flush();
+}
+
+// Sets the key of `certificate`, and its name unless --name has fixed the name.
+Result<PairingMessage> grant_certificate(const Options& options, const PairingMessage& request,
+                                         trust::Certificate& certificate) {
+  auto folder = AuthorityFolder::open();
+  if (!folder) return fail(folder.error());
+  certificate.key = request.key;
+  if (!options.has("name")) {
+    certificate.name = request.text;
+    if (!is_machine_name(certificate.name)) {
+      return fail(Code::kInvalid, "the name " + shown(certificate.name) +
+                                      " must begin with a letter or a digit, and have only ASCII "
+                                      "letters, digits, '.', '-' and '_'");
+    }
+    if (const auto free = folder->check_name_is_free(certificate.name); !free) {
+      return fail(Code::kInUse,
+                  free.error().message + " with --name on the new machine; the code stays valid");
+    }
+  }
+  auto signed_certificate = folder->certify(certificate);
+  if (!signed_certificate) return fail(signed_certificate.error());
+  return PairingMessage{PairingMessage::Kind::kGrant, folder->public_key(), "",
+                        std::move(*signed_certificate), folder->revocations().all()};
+}
+
+Result<PairingOffer> pairing_offer(const Options& options, std::uint64_t port) {
+  const auto timeout = options.duration("timeout");
+  if (!timeout) return fail(timeout.error());
+  if (*timeout < std::chrono::seconds{1} || *timeout > kCodeLifetime)
+    return fail(Code::kInvalid, "option --timeout: give a duration between 1s and 10m");
+  const auto at = pairing_endpoint(options.has("address") ? options.text("address") : "*", port);
+  if (!at || !(at->is_numeric() || at->is_wildcard()))
+    return fail(Code::kInvalid, "option --address: give an IP address of this machine");
+  return PairingOffer{*at, std::chrono::floor<std::chrono::seconds>(*timeout)};
+}
+
+Result<void> prepare_authority(const std::string& name) {
+  const auto folder = AuthorityFolder::open_or_create(name);
+  if (!folder) return fail(folder.error());
+  return folder->check_name_is_free(name);
+}
+
+int invite_machine(const Options& options, std::uint64_t port) {
+  auto certificate =
+      requested_certificate(options, options.has("name") ? options.text("name") : "newcomer");
+  if (!certificate) return options.wrong(certificate.error().message);
+  auto offer = pairing_offer(options, port);
+  if (!offer) return options.wrong(offer.error().message);
+  if (const auto ready = prepare_authority(options.text_or_empty("name")); !ready)
+    return failure(ready.error());
+  const auto code = PairingCode::random();
+  std::string from;
+  offer->on_listening = [&](std::uint16_t bound) {
+    print_invitation(options, *offer, bound, code);
+  };
+  offer->grant = [&](const PairingMessage& request, const std::string& address) {
+    from = address;
+    auto grant = grant_certificate(options, request, *certificate);
+    if (!grant) std::cerr << "Refused " << from << ": " << grant.error().message << '\n';
+    return grant;
+  };
+  if (auto paired = listen_for_newcomer(code, *offer); !paired) {
+    if (paired.error().code == Code::kOutcomeUnknown) {
+      paired.error().message += "; the credential " + shown(certificate->name) + " was issued to " +
+                                from + "; unless that machine reports success, revoke the " +
+                                "credential and pair again";
+    }
+    return failure(paired.error());
+  }
+  if (options.json()) {
+    auto json = certificate_json(*certificate);
+    json["address"] = from;
+    std::cout << line(json) << '\n';
+  } else {
+    std::cout << "Paired with " << certificate_summary(*certificate) << " at " << from << ".\n";
+  }
+  return kDone;
+}
+
+// A failure to store the credential would use up the code, so this check comes before the request.
+Result<std::filesystem::path> place_for_credential() {
+  const auto folder = make_config_folder();
+  if (!folder) return fail(folder.error());
+  auto path = *folder / "credential";
+  const auto can = runtime::check_can_create(path);
+  if (can) return path;
+  if (can.error().code != Code::kInUse) return fail(can.error());
+  const bool has_authority = runtime::is_visible(*folder / "authority");
+  return fail(Code::kInUse,
+              "this machine has a credential already, which \"headrace keys\" shows; to join "
+              "with a new one, move " +
+                  printable(has_authority ? folder->native() : path.native()) +
+                  " away and repeat this command; the code stays valid");
+}
+
+void print_joined(const Options& options, const trust::Certificate& certificate,
+                  const std::filesystem::path& path) {
+  if (runtime::names_credential(""))
+    std::cerr
+        << "warning: unset HEADRACE_CREDENTIAL, or programs will not use the new credential\n";
+  if (options.json()) {
+    auto json = certificate_json(certificate);
+    json["path"] = printable(path.native());
+    std::cout << line(json) << '\n';
+    return;
+  }
+  std::cout << "Paired as " << certificate_summary(certificate) << ". The credential is in "
+            << printable(path.native()) << ".\n";
+  if (certificate.role == trust::Role::kNode)
+    std::cout << "Start a node with: headrace node --lan\n";
+}
+
+int join_cluster(const Options& options, const std::vector<std::string>& words,
+                 std::uint64_t port) {
+  if (words.size() < 2) return options.wrong("give both HOST and CODE, or neither");
+  for (const std::string flag : {"role", "topic", "address", "timeout"}) {
+    if (options.given(flag))
+      return options.wrong("give --" + flag + " on the machine that shows the code");
+  }
+  std::string typed;
+  for (std::size_t i = 1; i < words.size(); ++i) typed += words[i];
+  const auto code = PairingCode::parse(typed);
+  if (!code) return options.wrong(code.error().message);
+  const auto at = pairing_endpoint(words.front(), port);
+  if (!at || !transport::check_dialable(*at)) {
+    return options.wrong("invalid HOST " + shown(words.front()) +
+                         ": give an address or a host name, optionally with :PORT");
+  }
+  const auto name = options.has("name") ? options.text("name") : machine_name();
+  if (const auto good = trust::check_certificate({.name = name}); !good)
+    return options.wrong(good.error().message);
+  const auto path = place_for_credential();
+  if (!path) return failure(path.error());
+  const auto credential = join_by_code(*code, *at, name, [&](const trust::Credential& granted) {
+    return write_credential(*path, granted);
+  });
+  if (!credential) return failure(credential.error());
+  print_joined(options, credential->certificate, *path);
+  return kDone;
+}
+
+}  // namespace
+
+int run_pair(const Arguments& arguments) {
+  Options options(
+      "pair", "[HOST[:PORT] CODE] [OPTION...]",
+      "Add a machine to a secure cluster. First run the command without arguments on "
+      "a machine of the cluster. It shows a code and waits. Then run the command on "
+      "the new machine, with the first machine as HOST and with that CODE. A code works "
+      "once, for 10 minutes.\n\n"
+      "The first use also creates the cluster's authority (its signing key) and this "
+      "machine's credential.");
+  options.rest("word");
+  auto add = options.add();
+  add("name", text_value("NAME"),
+      "Name of the new credential. If both machines give a name, the machine that shows the code "
+      "decides. Default: the host name of the new machine.");
+  add("port", number_value(kPairingPort), "TCP port for pairing. 0 takes a free port.");
+  add("address", text_value("IP"),
+      "Listen only on this address of this machine. Default: all addresses.");
+  add("timeout", text_value("DURATION")->default_value(format_duration(kCodeLifetime)),
+      "Let the code expire after this time, at most 10m.");
+  declare_rights(options);
+  options.example("headrace pair");
+  options.example("headrace pair 10.0.0.5 K7QM-2XHD-9RTB-4WPA");
+  if (const auto code = options.parse(arguments)) return *code;
+  const auto port = options.number("port", 0, UINT16_MAX);
+  if (!port) return options.wrong(port.error().message);
+  const auto words = options.all("word");
+  return words.empty() ? invite_machine(options, *port) : join_cluster(options, words, *port);
+}
+
+}  // namespace headrace::cli

@@ -1,0 +1,46 @@
+#include "tools/cli/security/pairing_message.h"
+
+#include "core/trust/revocations.h"
+#include "core/wire/codec.h"
+#include "headrace/limits/security.h"
+
+namespace headrace::cli {
+namespace {
+
+constexpr std::size_t kPairingFields = 5;
+constexpr std::size_t kPairingTextBytes = 8192;
+
+// The largest grant fits, with room for the heads of msgpack and CURVE.
+static_assert(limits::kCertificateBytes + limits::kRevocations * (trust::kRevocationBytes + 2) +
+                  256 <
+              kPairingAnswerBytes);
+
+}  // namespace
+
+Bytes encode_pairing(const PairingMessage& message) {
+  Bytes bytes;
+  wire::Writer out(bytes);
+  out.array(kPairingFields).u64(static_cast<std::uint64_t>(message.kind));
+  out.bin(trust::bytes_of(message.key)).text(message.text).bin(message.certificate);
+  out.array(message.revocations.size());
+  for (const auto& revocation : message.revocations) out.bin(revocation);
+  return bytes;
+}
+
+std::optional<PairingMessage> decode_pairing(BytesView bytes) {
+  wire::Reader in(bytes);
+  // A later version may append fields.
+  if (in.array(bytes.size()) < kPairingFields) in.fail();
+  PairingMessage message;
+  message.kind = static_cast<PairingMessage::Kind>(in.u64(UINT8_MAX));
+  const auto key = trust::key_from(in.bin(sizeof(trust::Key)));
+  message.text = in.text(kPairingTextBytes);
+  message.certificate = in.bin(limits::kCertificateBytes);
+  message.revocations.resize(in.array(limits::kRevocations));
+  for (auto& revocation : message.revocations) revocation = in.bin(trust::kRevocationBytes);
+  if (!in.ok() || !key) return std::nullopt;
+  message.key = *key;
+  return message;
+}
+
+}  // namespace headrace::cli

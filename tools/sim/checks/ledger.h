@@ -1,0 +1,197 @@
+// Ledger: the checkers. It is told what goes in and out of each machine and what stands on its
+// disk, asks no Peer what it believes, and says which promises were broken.
+//
+// Owned by a World; one thread. Each check can fail: tests plant a fault for each.
+#pragma once
+
+#include <array>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/job/consumer/job_intake.h"
+#include "tools/sim/network.h"
+#include "tools/sim/workloads/plan.h"
+#include "tools/sim/checks/shadow.h"
+
+namespace headrace::sim {
+
+enum class Check : unsigned {
+  kNothingLost,   // an acknowledged job is on disk as deep as was said, until it has ended
+  kOneOutcome,    // an outcome never changes, and no second one is accepted
+  kHighWater,     // no consumer holds more than its mark, none runs more than its slots
+  kBeforeCommit,  // nothing leaves before what it depends on is on disk
+  kAllDone,       // every job ends once faults have
+  kNeedlessRuns,  // a job whose runners all lived ran once for each attempt
+  kDeliveries,    // no job is handed out without end
+  kAnswers,       // each call is answered once, with what is so
+  kWhole,         // a job arrives as it was added
+  kViews,         // live nodes agree on who lives
+  kRest,          // with nothing to do nothing is said of jobs
+  kProtocol,      // no frame was unreadable, no loop went round for nothing
+  kRecordsAgree,  // all stores hold the same shared records
+  kChangesKept,   // of shared records the highest acknowledged change stands
+  kEventsOrder,   // a registration gets an event once, and in the order of its publisher
+  kEventsWanted,  // ... and none that it does not want; of a group only one does
+  kEventsReach,   // once faults are over, an event reaches exactly those whom the rules name
+  kRequests,      // a request ends once, with the answers of those who were called for it
+  kOrder,         // jobs of a key run one by one, in order
+  kProbation,     // a suspect runs alone, and only who crashes is charged
+  kRowsKept,      // a durable event reaches each destination, or is DEAD, dropped or lost, with a reason
+  kRowsOnce,      // ... once, whole, and in the order of its publisher
+  kRowsHandled,   // ... and its callback; again only after a crash or a failure
+  kAllOrNone,     // of a transaction, or of a job's success and its outputs
+  kMarks,         // only after a restore do marks go back and streams diverge; a copy is held
+  kAttempts,      // a row is charged for what failed or was refused, and for nothing else
+  kDrains,        // all lines become empty once faults are over
+  kLimits,        // a cluster's queue dispatches at one owner, within its concurrency and unique keys
+  kFiresOnce,     // a time has a second job only at a node that could not know of the first
+  kFiresInTime,   // ... none too soon, and none later than its catch-up rule allows
+  kFiresAll,      // ... and one wherever that wants one; all are counted
+  kInvariants,    // the invariants() of each node hold after each of its turns
+  kBrokenWorkers,  // a broken worker ruins no job and tries none twice, and no other worker is paused
+  kOnePrimary,     // the node of a replica set runs at one host at a time
+  kSetServes,      // that node runs while the set has a quorum, and the set becomes whole again
+  kHasWorker,      // no job of the set stays ACTIVE without a worker
+  kReplicasEqual,  // all replicas have the same rows at rest
+  kStalls,         // work that stands still is reported as a stall, unless somebody has asked for the wait
+};
+inline constexpr std::size_t kChecks = 38;
+const char* name_of(Check check);
+
+class Ledger final {
+ public:
+  enum class AddState : std::uint8_t { kNone, kAsked, kAdded, kRefused, kUnknown };
+  struct Tracked {
+    JobPlan plan;
+    AddState call = AddState::kNone;
+    MachineNumber adder = 0;
+    std::optional<Incarnation> asked_in;  // of the adder, when it was first asked for
+    std::optional<JobId> id;
+    std::optional<MachineNumber> owner;
+    Level added_level = Level::kMemory;
+    bool may_be_lost = false;  // by the level that was asked for
+    bool disturbed = false;    // was in the hands of somebody who ended or was out of touch
+    unsigned runs = 0;
+    unsigned lone_crashes = 0;
+    bool stopped = false;  // as its owner has answered
+    std::optional<wire::Token> early;  // left before it was on record
+    std::set<wire::Token> ends;  // accepted completions that end it
+    std::optional<wire::Token> in_hand;
+    std::uint64_t asked_as = 0, added_as = UINT64_MAX;  // first, among all such moments
+    bool handed_over = false;
+    std::set<std::pair<MachineNumber, job::ConsumerNumber>> refused_by{};
+  };
+
+  static constexpr std::string_view kCannotRun = "its program is missing";
+
+  // `exact`: kNeedlessRuns is a promise of this scenario.
+  explicit Ledger(bool exact) : exact_(exact) {}
+  std::function<void(const std::string& what)> on_broken;
+
+  void add_machine(const Shadow* shadow, NodeId id);
+  MachineNumber machine_of(const NodeId& id) const;
+  std::optional<MachineNumber> worker_of(const wire::Token& token) const;  // once the job was sent
+  Tracked& track(JobPlan plan);
+  Tracked& job(Tag tag) { return jobs_.at(tag - 1); }
+  std::vector<Tracked>& jobs() { return jobs_; }
+
+  // Calls of a program.
+  void asked(Tag tag, MachineNumber machine);
+  // `from_elsewhere`: the owner is another machine, so its answer was on its way for a while.
+  void added(Tag tag, const JobId& id, Level level, bool from_elsewhere = false);
+  void refused(Tag tag);
+  void unknown(Tag tag);
+
+  // What an owner says, as it is handed to the network.
+  void item_sent(MachineNumber owner, const NodeId& to, const wire::JobItem& item);
+  void ack_sent(MachineNumber owner, const wire::JobDoneAck& ack);
+  // What a consumer does.
+  void run_started(const job::HeldJob& job);
+  void run_ended(const wire::Token& token, JobEnd::Kind kind);
+  void run_refused(MachineNumber machine, job::ConsumerNumber consumer, const job::HeldJob& held);
+  void worker_paused(const std::string& note);
+  void worker_resumed();
+  void check_company(MachineNumber machine, const job::HeldJob& held);  // of one that starts
+  void run_was_late(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // whatever it returns
+  void outputs_refused(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // likewise
+  void run_disowned(const wire::Token& token);
+  void holds(MachineNumber machine, std::uint64_t occupancy, std::uint64_t before, unsigned high);
+  // What happens to machines.
+  void row_put(MachineNumber machine, const Shadow::Row* before, const Shadow::Row& now);
+  void process_ended(MachineNumber machine, bool power);
+  void reopened(MachineNumber machine);
+  void out_of_touch(MachineNumber machine);
+  void stands_still(MachineNumber machine);
+
+  // Jobs change their owner: ledger_travel.cc.
+  struct Travel {
+    bool forced = false;
+    std::uint64_t concurrency = 0;
+    bool keeps_order = false;  // The jobs of one adder and key stay in order at whichever owners.
+  };
+  void expect_travel(const Travel& travel) { travel_ = travel; }
+  void allow_overtaking() { travel_->keeps_order = false; }
+  std::set<NodeId> retired;
+  void rows_stored(const WriteBatch& batch);
+  void rows_sent(wire::Reader& in);
+  const std::map<std::string, std::uint64_t>& travelled() const { return travelled_; }
+
+  // At the end, with what the owner says of the job.
+  void final_info(Tag tag, const Result<JobInfo>& info);
+  void final_rows();
+
+  void broken(Check check, const std::string& what);
+  bool holds_all() const;
+  const std::vector<std::string>& broken(Check check) const {
+    return broken_[static_cast<std::size_t>(check)];
+  }
+  std::uint64_t total_runs() const { return total_runs_; }
+  std::uint64_t dispatches() const { return dispatches_.size(); }
+
+ private:
+  struct Dispatch {
+    Tag tag = 0;
+    NodeId to;
+    std::uint64_t place = 0;  // The token number of the first job in its place under a concurrency.
+  };
+  using KeyAt = std::pair<NodeId, std::string>;  // of an owner
+  struct Run {
+    Tag tag = 0;
+    MachineNumber machine = 0;
+    KeyAt key;
+    bool alone = false, stood_still = false, disowned = false;
+  };
+  struct Latest {
+    std::uint64_t number = 0;
+    std::optional<Incarnation> at_owner_in;
+  };
+  bool is_shared(const Tracked& tracked) const;
+  bool is_promised(const Tracked& tracked) const;
+  void check_limits(MachineNumber owner);
+  void check_shared(const Tracked& tracked);
+  void check_order_of_adder(const Tracked& tracked);
+  void final_places();
+  void check_fate(const Tracked& tracked, const JobInfo& info);
+  const Shadow::Row* row_of(const JobId& id, bool synced, MachineNumber* owner) const;
+  void missing(const Tracked& job, const std::string& when);
+
+  bool exact_;
+  std::optional<Travel> travel_;
+  std::map<std::string, std::uint64_t> travelled_;
+  std::uint64_t moments_ = 0;
+  std::vector<Tracked> jobs_;  // by tag
+  std::vector<const Shadow*> shadows_;
+  std::vector<NodeId> ids_;
+  std::map<wire::Token, Dispatch> dispatches_;
+  std::map<wire::Token, JobEnd::Kind> ends_;  // what handlers said
+  std::map<wire::Token, Run> runs_;
+  std::map<KeyAt, Latest> latest_;  // that began
+  std::array<std::vector<std::string>, kChecks> broken_;
+  std::uint64_t total_runs_ = 0;
+};
+
+}  // namespace headrace::sim

@@ -1,0 +1,98 @@
+// The checkers of what runs beside what: the order of keys, concurrency, and probation.
+#include <algorithm>
+
+#include "tools/sim/checks/ledger.h"
+
+namespace headrace::sim {
+
+void Ledger::check_company(MachineNumber machine, const job::HeldJob& held) {
+  const Tag tag = tag_of(held.params);
+  Tracked& tracked = job(tag);
+  const auto name = "job " + std::to_string(tag);
+  const KeyAt key{is_promised(tracked) ? NodeId{} : held.from.node, tracked.plan.key};
+  for (const auto& [token, other] : runs_) {
+    const auto beside = name + " begins beside job " + std::to_string(other.tag);
+    if (!key.second.empty() && other.key == key && !other.stood_still)
+      broken(Check::kOrder, beside + " of its key");
+    if (other.machine == machine && (held.terms->alone || other.alone) && !other.disowned) {
+      broken(Check::kProbation, beside + ", and one is to run alone");
+    }
+  }
+  if (travel_ && travel_->keeps_order && !key.second.empty()) check_order_of_adder(tracked);
+  runs_[held.token] = {tag, machine, key, held.terms->alone};
+  if (held.attempt > tracked.plan.max_attempts)
+    broken(Check::kDeliveries, name + " has more attempts than it may");
+  if (tracked.plan.poison && held.terms->alone &&
+      ++tracked.lone_crashes > job::QueueSpec{}.max_crashes && exact_) {
+    broken(Check::kProbation, name + " crashes more often than it may");
+  }
+  if (is_promised(tracked)) {
+    check_shared(tracked);
+    // Handlers count, whatever their owner has on record: one that is cut off must have stopped.
+    const auto running = std::ranges::count_if(runs_, [this](const auto& run) {
+      return !run.second.stood_still && is_shared(job(run.second.tag));
+    });
+    if (static_cast<std::uint64_t>(running) > travel_->concurrency)
+      broken(Check::kLimits, name + " makes " + std::to_string(running) + " handlers run at once");
+  }
+  if (key.second.empty() || is_shared(tracked) || tracked.handed_over) return;
+  // What an owner's own handlers ran ahead of its disk, they may run again after its end.
+  Latest& latest = latest_[key];
+  if (held.number < latest.number && latest.at_owner_in.value_or(held.life) == held.life) {
+    broken(Check::kOrder, name + " begins after a later one of its key");
+  }
+  latest = {held.number, ids_[machine] == held.from.node ? std::optional(held.life) : std::nullopt};
+}
+
+void Ledger::run_ended(const wire::Token& token, JobEnd::Kind kind) {
+  ends_.try_emplace(token, kind);
+  runs_.erase(token);
+}
+
+// Such a run is no attempt, and only its owner knows whether it ends the job.
+void Ledger::run_refused(MachineNumber machine, job::ConsumerNumber consumer,
+                         const job::HeldJob& held) {
+  run_ended(held.token, JobEnd::Kind::kFail);
+  Tracked& tracked = job(tag_of(held.params));
+  --tracked.runs;
+  if (!tracked.refused_by.emplace(machine, consumer).second && exact_ &&
+      !tracked.plan.runs_nowhere) {
+    broken(Check::kBrokenWorkers,
+           "job " + std::to_string(tracked.plan.tag) + " returns to a broken worker");
+  }
+}
+
+void Ledger::worker_paused(const std::string& note) {
+  if (exact_ && note.find(kCannotRun) == std::string::npos) broken(Check::kBrokenWorkers, note);
+}
+
+void Ledger::worker_resumed() {
+  for (Tracked& tracked : jobs_) tracked.refused_by.clear();
+}
+
+void Ledger::run_disowned(const wire::Token& token) {
+  if (const auto at = runs_.find(token); at != runs_.end()) at->second.disowned = true;
+}
+
+// No handler can heed anything meanwhile.
+void Ledger::stands_still(MachineNumber machine) {
+  out_of_touch(machine);
+  for (auto& [token, run] : runs_) run.stood_still |= run.machine == machine;
+}
+
+void Ledger::check_fate(const Tracked& tracked, const JobInfo& info) {
+  const auto name =
+      "job " + std::to_string(tracked.plan.tag) + " is " + std::string(to_string(info.state));
+  if (tracked.stopped && info.state != JobState::kStopped)
+    broken(Check::kOneOutcome, name + ", and was told to be stopped");
+  if (!exact_) return;
+  if (tracked.plan.runs_nowhere != (info.error == kCannotRun)) {
+    broken(Check::kBrokenWorkers, name + " with the error '" + info.error + "'");
+  }
+  if (tracked.plan.poison != (info.crashes > 0) ||
+      (tracked.plan.poison && info.state != JobState::kGivenUp)) {
+    broken(Check::kProbation, name + " with " + std::to_string(info.crashes) + " crashes");
+  }
+}
+
+}  // namespace headrace::sim

@@ -1,0 +1,103 @@
+// The checkers of jobs that change their owner: each is somewhere, once; a queue of the cluster keeps its
+// order, its concurrency and its unique keys, unless it was moved by force.
+#include "core/job_store/parcel.h"
+#include "core/outbox/messages.h"
+#include "tools/sim/checks/ledger.h"
+#include "tools/sim/checks/story.h"
+
+namespace headrace::sim {
+
+bool Ledger::is_shared(const Tracked& tracked) const {
+  return travel_ && tracked.plan.topic != "work.b.c";
+}
+
+bool Ledger::is_promised(const Tracked& tracked) const {
+  return is_shared(tracked) && !travel_->forced;
+}
+
+// A job gives up its order once a hand-over has put it into a parcel, even if that parcel never leaves.
+void Ledger::rows_stored(const WriteBatch& batch) {
+  if (!travel_) return;
+  for (const Changes changes(batch); const auto& [name, line] : changes.lines) {
+    for (const BytesView row : line.appended) {
+      const auto parcel = job::read_parcel(row);
+      if (!parcel || parcel->label.purpose != job::ParcelLabel::Purpose::kBequest) continue;
+      for (const auto& one : parcel->jobs) job(tag_of(one.params)).handed_over = true;
+    }
+  }
+}
+
+void Ledger::rows_sent(wire::Reader& in) {
+  outbox::Rows rows;
+  if (!travel_ || !outbox::read_message(in, rows) || rows.rows.empty()) return;
+  const auto parcel = job::read_parcel(wire::Reader(rows.rows).bin(SIZE_MAX));
+  if (!parcel) return broken(Check::kProtocol, "a parcel cannot be read");
+  static constexpr std::array kPurposes{"jobs sent home", "jobs moved", "jobs handed over",
+                                        "failed jobs moved", "parcels of events"};
+  travelled_[kPurposes.at(static_cast<std::size_t>(parcel->label.purpose))] += parcel->jobs.size();
+  travelled_["unique keys moved"] += parcel->label.keys.size();
+}
+
+// By what is on record at all owners, as this one dispatches.
+void Ledger::check_limits(MachineNumber owner) {
+  std::set<wire::Token> places;
+  for (MachineNumber at = 0; at < shadows_.size(); ++at) {
+    for (const auto& [number, token] : shadows_[at]->written().active) {
+      const auto sent = dispatches_.find(token);
+      if (sent == dispatches_.end() || !is_shared(job(sent->second.tag))) continue;
+      places.insert({token.life, sent->second.place});
+      if (at != owner) broken(Check::kLimits, "two owners have jobs of one queue out");
+    }
+  }
+  if (places.size() > travel_->concurrency)
+    broken(Check::kLimits, "jobs are out in " + std::to_string(places.size()) + " places at once");
+}
+
+// Of a job that begins. Of two that one node took one after the other, the first runs first.
+void Ledger::check_shared(const Tracked& tracked) {
+  const JobPlan& plan = tracked.plan;
+  for (const Tracked& other : jobs_) {
+    if (other.runs == 0 || &other == &tracked) continue;
+    const auto pair = [&] {
+      return "job " + std::to_string(plan.tag) + " begins after job " +
+             std::to_string(other.plan.tag);
+    };
+    if (!plan.unique.empty() && other.plan.unique == plan.unique && other.plan.topic == plan.topic)
+      broken(Check::kLimits, pair() + ", which has its unique key");
+    if (!plan.key.empty() && other.plan.key == plan.key && other.adder == tracked.adder &&
+        other.asked_as > tracked.added_as && !tracked.handed_over)
+      broken(Check::kOrder, pair() + " of its key, which was added later");
+  }
+}
+
+// Of a job that begins, and is not yet among the runs.
+void Ledger::check_order_of_adder(const Tracked& tracked) {
+  const auto is_in_line = [&](const Tracked& other) {
+    return other.plan.key == tracked.plan.key && other.adder == tracked.adder;
+  };
+  const auto name = "job " + std::to_string(tracked.plan.tag) + " begins ";
+  for (const Tracked& other : jobs_) {
+    if (is_in_line(other) && other.runs > 0 && other.asked_as > tracked.added_as)
+      broken(Check::kOrder, name + "after the later job " + std::to_string(other.plan.tag));
+  }
+  for (const auto& [token, run] : runs_) {
+    if (is_in_line(job(run.tag)) && !run.stood_still)
+      broken(Check::kOrder, name + "beside job " + std::to_string(run.tag) + " of its adder");
+  }
+}
+
+void Ledger::final_places() {
+  std::map<JobId, unsigned> places;
+  for (const Shadow* shadow : shadows_) {
+    for (const auto& [number, row] : shadow->written().jobs) {
+      if (!row.moved && ++places[row.id] == 2)
+        broken(Check::kOneOutcome, row.id.hex() + " is at two owners");
+    }
+  }
+  for (const Tracked& tracked : jobs_) {
+    if (tracked.call == AddState::kAdded && !places.contains(*tracked.id))
+      missing(tracked, "from all owners");
+  }
+}
+
+}  // namespace headrace::sim

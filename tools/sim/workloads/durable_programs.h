@@ -1,0 +1,82 @@
+// DurablePrograms: the programs of a world that register, publish and handle durable events, their
+// operators, and the faults that only they meet.
+//
+// Owned by a World, which calls prepare(), plan(), and when faults are over drain() and finish().
+#pragma once
+
+#include "tools/sim/checks/durable_ledger.h"
+#include "tools/sim/scenario.h"
+
+namespace headrace::sim {
+
+class DurablePrograms final : public Program {
+ public:
+  DurablePrograms(Surroundings world, const Scenario& scenario,
+                  const std::vector<std::unique_ptr<Machine>>& machines,
+                  std::function<JobPlan()> plan_job);
+
+  void prepare();  // runs until all stores know the registrations that stay
+  void plan();
+  bool is_latecomer(MachineNumber at) const;  // a store that the World must not start
+  void drain();
+  void finish();
+  const std::map<std::string, std::uint64_t>& seen() const { return ledger_.seen(); }
+
+ private:
+  using How = call::ChangeOutbox::How;
+  struct Site {
+    std::uint64_t life = 0;
+    MonoTime no_records_until{};  // what it is told of shared records is lost
+    std::optional<std::pair<WriteBatch, Story>> copy;
+  };
+
+  Machine& machine(MachineNumber at) const { return *machines_[at]; }
+  MachineNumber some_store() const;
+  Millis up_to(std::int64_t millis) const { return Millis{world_.random.between(1, millis)}; }
+  void sometimes(unsigned times, const std::function<void()>& what);
+  bool planted(Plant plant) const { return world_.plant == plant && world_.random.chance(0.1); }
+
+  // durable_programs.cc
+  void started(MachineNumber at) override;
+  void ended(MachineNumber at, bool power) override;
+  void handle(MachineNumber at, const HandleRows& rows) override;
+  void removed(MachineNumber at, const std::string& name) override;
+  Bytes outputs(const job::HeldJob& job, bool succeeds) override;
+  void declare_soon(const Destination& destination, Nanos delay);
+  Bundle& make_bundle(MachineNumber caller, std::uint64_t events, std::uint64_t jobs);
+  Bytes items_of(const Bundle& bundle) const;
+  void publish(MachineNumber caller, std::uint64_t jobs);
+  void ask(std::size_t number);
+  void ask_soon(std::size_t number);
+
+  // durable_faults.cc
+  void submitted(MachineNumber at, const Commit& commit) override;
+  void wrote(MachineNumber at, CommitNumber synced) override;
+  bool sends(MachineNumber at, Send& send) override;
+  void plan_faults();
+  void crash_soon(MachineNumber at, Nanos delay, bool power);
+  void tempt_fate(MachineNumber at);
+  void operate(MachineNumber at, How how, const std::string& destination);
+  void some_operation();
+  void copy(MachineNumber at);
+  void restore(MachineNumber at);
+
+  // durable_start.cc
+  void run_latecomers_early();
+  void plan_latecomers();
+  bool sends_records(MachineNumber at, Send& send, wire::Kind kind, wire::Reader& in);
+
+  Surroundings world_;
+  const Scenario& scenario_;
+  const std::vector<std::unique_ptr<Machine>>& machines_;
+  std::function<JobPlan()> plan_job_;
+  DurablePlan plan_;
+  DurableLedger ledger_;
+  std::vector<Site> sites_;
+  std::map<Tag, std::size_t> bundles_;  // of jobs
+  unsigned repeats_ = 0;                // that wait
+  MonoTime declare_from_{};
+  bool prepared_ = false;
+};
+
+}  // namespace headrace::sim

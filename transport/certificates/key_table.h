@@ -1,0 +1,33 @@
+// KeyTable: the keys that may connect to a secure node. The door adds the key of each valid
+// certificate, so only the authority can make the table grow.
+//
+// Any thread. Nothing blocks.
+#pragma once
+
+#include <map>
+#include <set>
+#include <vector>
+
+#include "core/trust/certificate.h"
+#include "transport/system/mutex.h"
+
+namespace headrace::transport {
+
+class KeyTable final {
+ public:
+  // False if the key is revoked.
+  bool admit(const trust::Certificate& certificate);
+  void revoke(const std::vector<trust::Key>& keys);
+
+  // Null unless the key has been admitted and is not revoked. The certificate lives as long as the
+  // table.
+  const trust::Certificate* find(const trust::Key& key);
+  bool is_revoked(const trust::Key& key);
+
+ private:
+  Mutex mutex_;
+  std::map<trust::Key, trust::Certificate> admitted_ HEADRACE_GUARDED_BY(mutex_);
+  std::set<trust::Key> revoked_ HEADRACE_GUARDED_BY(mutex_);
+};
+
+}  // namespace headrace::transport

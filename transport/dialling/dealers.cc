@@ -1,0 +1,406 @@
+#include "transport/dialling/dealers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "headrace/limits/sockets.h"
+#include "transport/lost_addresses.h"
+#include "transport/sockets.h"
+#include "transport/unix/unix_socket.h"
+
+namespace headrace::transport {
+namespace {
+
+constexpr int kMadeFree = 8;  // DEALERs closed at a time for want of descriptors
+// A DEALER that is closed to make room may still hold mail for a peer that is alive.
+constexpr Millis kEvictLinger{250};
+constexpr std::size_t kLooksAtOnce = 8;
+
+constexpr std::array kLanes{Lane::kControl, Lane::kData};
+
+std::size_t index(Lane lane) { return static_cast<std::size_t>(lane); }
+
+}  // namespace
+
+bool Dealers::Dealer::has_room() {
+  if (sender) return sender->has_room();
+  return socket && (socket.get(zmq::sockopt::events) & ZMQ_POLLOUT) != 0;
+}
+
+Result<LinkId> Dealers::open_link(const Endpoint& control, const std::optional<Endpoint>& data) {
+  if (auto good = check_dialable(control); !good) return fail(good.error());
+  if (data) {
+    if (auto good = check_dialable(*data); !good) return fail(good.error());
+  }
+  const LinkId id{++links_made_};
+  links_[id].endpoints = {control, data};
+  return id;
+}
+
+Result<void> Dealers::set_data_endpoint(LinkId id, const Endpoint& data) {
+  const auto found = links_.find(id);
+  if (found == links_.end()) return fail(Code::kNotFound, "no such link");
+  if (auto good = check_dialable(data); !good) return good;
+  auto& endpoint = found->second.endpoints[index(Lane::kData)];
+  if (endpoint == data) return {};
+  endpoint = data;
+  drop_dealer(found->second.dealers[index(Lane::kData)], Lane::kData, Millis{0});
+  return {};
+}
+
+void Dealers::close_link(LinkId id) {
+  const auto found = links_.find(id);
+  if (found == links_.end()) return;
+  for (const auto lane : kLanes) drop_dealer(found->second.dealers[index(lane)], lane, Millis{0});
+  links_.erase(found);
+  std::erase_if(full_, [id](const LaneOf& lane) { return lane.link == id; });
+}
+
+void Dealers::close_idle(Nanos idle) {
+  for (auto& [id, link] : links_) {
+    for (const auto lane : kLanes) {
+      auto& dealer = link.dealers[index(lane)];
+      if (dealer && !dealer->full && now_ - dealer->used >= idle) {
+        drop_dealer(dealer, lane, kEvictLinger);
+      }
+    }
+  }
+  close_spare();
+  // Clients and connections of data are not met one by one.
+  for (int i = 0; i < kMadeFree; ++i) keep_reserve(Lane::kControl);
+}
+
+void Dealers::lost_addresses(const std::vector<std::string>& hosts) const {
+  std::vector<Endpoint> dialled;
+  for (const auto& [id, link] : links_) {
+    for (const auto& dealer : link.dealers) {
+      if (dealer && dealer->socket) dialled.push_back(dealer->connected_to);
+    }
+  }
+  end_connections(hosts, dialled);
+}
+
+// The oldest first.
+void Dealers::close_spare() {
+  if (open_[index(Lane::kControl)] <= options_.kept_control) return;
+  std::vector<std::optional<Dealer>*> silent;
+  for (auto& [id, link] : links_) {
+    auto& dealer = link.dealers[index(Lane::kControl)];
+    if (dealer && !dealer->full && now_ - dealer->used >= options_.spare_after) {
+      silent.push_back(&dealer);
+    }
+  }
+  std::sort(silent.begin(), silent.end(),
+            [](const auto* a, const auto* b) { return (*a)->used < (*b)->used; });
+  for (auto* dealer : silent) {
+    if (open_[index(Lane::kControl)] <= options_.kept_control) return;
+    drop_dealer(*dealer, Lane::kControl, kEvictLinger);
+  }
+}
+
+void Dealers::drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linger) {
+  if (!dealer) return;
+  close_socket(dealer->socket, linger);
+  if (dealer->sender) --stats_.unix_sockets;
+  dealer.reset();
+  --open_[index(lane)];
+  --stats_.dealers;
+}
+
+// False if there is none. A DEALER stays until it has taken a frame. Otherwise two lanes could end each
+// other's visits for ever, and neither would send. A UnixSender cannot linger, so it stays while frames wait.
+bool Dealers::evict_oldest(Lane lane) {
+  std::optional<Dealer>* oldest = nullptr;
+  for (auto& [id, link] : links_) {
+    auto& dealer = link.dealers[index(lane)];
+    if (!dealer || (dealer->sender ? dealer->sender->has_backlog() : !dealer->watch.has_put()))
+      continue;
+    if (!oldest || dealer->used < (*oldest)->used) oldest = &dealer;
+  }
+  if (!oldest) return false;
+  drop_dealer(*oldest, lane, kEvictLinger);
+  ++stats_.evicted;
+  return true;
+}
+
+void Dealers::keep_limit(Lane lane, std::size_t to_open) {
+  const auto most = lane == Lane::kControl ? options_.max_control : options_.max_data;
+  while (open_[index(lane)] + to_open > std::max<std::size_t>(most, 1) && evict_oldest(lane))
+    continue;
+}
+
+// Whoever dials in takes descriptors, too: of those that are left some are kept for them.
+void Dealers::keep_reserve(Lane lane) {
+  if (!spare_descriptors_.fewer_than(limits::kDescriptorReserve)) return;
+  ++stats_.starved;
+  if (!evict_oldest(lane)) evict_oldest(lane == Lane::kControl ? Lane::kData : Lane::kControl);
+}
+
+Dealers::Dealer* Dealers::dealer_of(const LaneOf& lane) {
+  const auto found = links_.find(lane.link);
+  if (found == links_.end()) return nullptr;
+  auto& dealer = found->second.dealers[index(lane.lane)];
+  return dealer ? &*dealer : nullptr;
+}
+
+// Both lanes of a secure peer begin at its door.
+Endpoint Dealers::address_for(const Link& link, Lane lane) const {
+  const auto first = options_.security.credential ? Lane::kControl : lane;
+  return zones_.here(link.endpoints[index(first)].value_or(Endpoint{}));
+}
+
+Dealers::Dealer* Dealers::open_dealer(Link& link, Lane lane) {
+  keep_limit(lane, 1);
+  keep_reserve(lane);
+  Dealer dealer{address_for(link, lane), RedialWatch(lane), now_};
+  const bool tries_unix = lane == Lane::kData && uses_unix_sockets(options_);
+  if (auto socket = tries_unix ? unix_connect(dealer.at) : Descriptor()) {
+    dealer.sender = std::make_unique<UnixSender>(std::move(socket), *spare_);
+    ++stats_.unix_sockets;
+  } else if (options_.security.credential) {
+    // now_ is old if another thread sends while the Transport's thread waits.
+    now_ = steady_now();
+    dealer.visit = begin_visit(dealer.at);
+  } else if (!connect(dealer, lane, dealer.at)) {
+    return nullptr;
+  }
+  ++open_[index(lane)];
+  ++stats_.dealers;
+  return &link.dealers[index(lane)].emplace(std::move(dealer));
+}
+
+Result<void> Dealers::connect(Dealer& dealer, Lane lane, const Endpoint& to) {
+  auto socket = make_dealer(context_, lane, RoutingId::peer(options_.node, dealers_made_++),
+                            Threads::kOneForEachLane);
+  if (!socket) return fail(socket.error());
+  if (const auto& credential = options_.security.credential)
+    prepare_after_visit(*socket, *credential, dealer.key);
+  auto watch = RedialWatch::dial(context_, *socket, lane, to);
+  if (!watch) return fail(watch.error());
+  dealer.socket = std::move(*socket);
+  dealer.connected_to = to;
+  dealer.opened = now_;
+  dealer.watch = std::move(*watch);
+  return {};
+}
+
+Visit Dealers::begin_visit(const Endpoint& at) {
+  return {at, options_.security, [this](const trust::Key& key) { return keys_.is_revoked(key); },
+          now_};
+}
+
+void Dealers::go_on_visiting(const LaneOf& lane, Dealer& dealer) {
+  if (!dealer.visit && now_ < dealer.backoff.retry_at()) return;
+  if (!dealer.visit) dealer.visit = begin_visit(dealer.at);
+  const auto outcome = dealer.visit->step(now_);
+  if (!outcome) return;
+  dealer.visit.reset();
+  dealer.backoff.failed(now_);  // Of no effect once the DEALER has a socket.
+  if (!*outcome) {
+    if (outcome->error().code == Code::kForbidden)
+      news_.note_once(LogCode::warning("security.dial_refused"), outcome->error().message);
+    return;
+  }
+  const Listener& listener = **outcome;
+  if (listener.key && keys_.is_revoked(*listener.key)) return;  // During the visit.
+  auto to = listener.control;
+  if (lane.lane == Lane::kData) {
+    const auto& told = links_.at(lane.link).endpoints[index(Lane::kData)];
+    to.port = listener.key || !told ? listener.data_port : told->port;
+  }
+  dealer.key = listener.key;
+  keep_limit(lane.lane, 0);  // Visits may have exceeded the limit.
+  static_cast<void>(connect(dealer, lane.lane, to));
+}
+
+void Dealers::look_for_door(LinkId id) {
+  const auto found = links_.find(id);
+  if (found == links_.end() || options_.security.credential || looks_.size() >= kLooksAtOnce)
+    return;
+  looks_.push_back(begin_visit(address_for(found->second, Lane::kControl)));
+}
+
+void Dealers::go_on_looking() {
+  std::erase_if(looks_, [this](Visit& look) {
+    const auto outcome = look.step(now_);
+    if (outcome && !*outcome && outcome->error().code == Code::kForbidden) {
+      news_.note_once(LogCode::warning("security.dial_refused"),
+                      outcome->error().message +
+                          "; to join that node, run `headrace pair` once, and start this node with "
+                          "--lan and without --insecure (Python: lan=True)");
+    }
+    return outcome.has_value();
+  });
+}
+
+Sent Dealers::send(LinkId id, Lane lane, Bytes& frame) {
+  const auto found = links_.find(id);
+  if (found == links_.end() || !found->second.endpoints[index(lane)]) return Sent::kClosed;
+  auto& place = found->second.dealers[index(lane)];
+  if (place && !place->full && place->watch.never_connected(now_ - place->opened))
+    give_up(place, lane);
+  Dealer* dealer = place ? &*place : open_dealer(found->second, lane);
+  if (dealer == nullptr) return Sent::kClosed;
+  if (dealer->full) return Sent::kFull;
+  const auto outcome = put(id, *dealer, frame);
+  if (outcome == Put::kNoRoute) return Sent::kClosed;
+  if (outcome == Put::kDone) {
+    dealer->used = now_;
+    return Sent::kQueued;
+  }
+  dealer->full = true;
+  full_.push_back({id, lane});
+  return Sent::kFull;
+}
+
+Put Dealers::put(LinkId id, Dealer& dealer, Bytes& frame) {
+  if (dealer.socket) return dealer.watch.put(dealer.socket, frame, spare_);
+  if (!dealer.has_room()) return Put::kFull;
+  dealer.sender->put(frame);
+  if (dealer.sender->has_backlog() && std::ranges::find(backlogs_, id) == backlogs_.end())
+    backlogs_.push_back(id);
+  return Put::kDone;
+}
+
+void Dealers::go_on_sending() {
+  std::erase_if(backlogs_, [this](LinkId id) {
+    const auto* dealer = dealer_of({id, Lane::kData});
+    if (dealer == nullptr || !dealer->sender) return true;
+    dealer->sender->advance(now_);
+    if (!dealer->sender->has_failed()) return !dealer->sender->has_backlog();
+    fall_back(links_.at(id).dealers[index(Lane::kData)]);
+    return true;
+  });
+}
+
+// Replaces a UnixSender by a DEALER, whose queue is as long as the sender's.
+void Dealers::fall_back(std::optional<Dealer>& dealer) {
+  auto frames = dealer->sender->take_backlog();
+  dealer->sender.reset();
+  --stats_.unix_sockets;
+  if (!connect(*dealer, Lane::kData, dealer->at)) {
+    ++stats_.starved;
+    return drop_dealer(dealer, Lane::kData, Millis{0});
+  }
+  for (auto& frame : frames) dealer->watch.put(dealer->socket, frame, spare_);
+}
+
+// Drops a DEALER that libzmq does not dial any more. The next send opens a new one.
+void Dealers::give_up(std::optional<Dealer>& dealer, Lane lane) {
+  if (dealer && dealer->key && dealer->watch.never_connected(now_ - dealer->opened)) {
+    news_.note_once(LogCode::warning("network.port_blocked"),
+                    "the node at " + dealer->at.text() + " answers, but connecting to its port " +
+                        std::to_string(dealer->connected_to.port) +
+                        " has failed; check that all three TCP ports of a secure node are open");
+  }
+  drop_dealer(dealer, lane, Millis{0});
+}
+
+void Dealers::close_revoked() {
+  for (auto& [id, link] : links_) {
+    for (const auto lane : kLanes) {
+      auto& dealer = link.dealers[index(lane)];
+      if (dealer && dealer->key && keys_.is_revoked(*dealer->key))
+        drop_dealer(dealer, lane, Millis{0});
+    }
+  }
+}
+
+// The first frame of a connection tells over which interface its sender is reached. Who was dialled
+// over another is dialled anew.
+void Dealers::met(std::string_view source) {
+  keep_reserve(Lane::kControl);
+  if (!zones_.saw(source)) return;
+  for (auto& [id, link] : links_) {
+    for (const auto lane : kLanes) {
+      auto& dealer = link.dealers[index(lane)];
+      if (dealer && dealer->at.is_link_local() && address_for(link, lane) != dealer->at)
+        drop_dealer(dealer, lane, Millis{0});
+    }
+  }
+}
+
+Nanos Dealers::prepare_wait(std::vector<pollfd>& items) {
+  if (full_.empty() && looks_.empty() && backlogs_.empty()) return Nanos::max();
+  const auto now = steady_now();
+  MonoTime until = now + kRedialAfterError;
+  const auto wait_for = [&](const Visit& visit) {
+    items.push_back({visit.fd(), POLLIN, 0});
+    until = std::min(until, visit.deadline());
+  };
+  for (const auto& look : looks_) wait_for(look);
+  for (const auto id : backlogs_) {
+    const auto* dealer = dealer_of({id, Lane::kData});
+    if (dealer == nullptr || !dealer->sender) return Nanos{0};  // tell_room() removes the entry.
+    items.push_back(dealer->sender->awaited());
+    until = std::min(until, dealer->sender->deadline());
+  }
+  for (const auto& lane : full_) {
+    auto* dealer = dealer_of(lane);
+    if (dealer == nullptr || dealer->has_room()) {
+      until = now;  // If the DEALER was closed meanwhile, the next one has room.
+    } else if (dealer->socket) {
+      items.push_back({dealer->socket.get(zmq::sockopt::fd), POLLIN, 0});
+    } else if (dealer->visit) {
+      wait_for(*dealer->visit);
+    } else if (!dealer->sender) {
+      until = std::min(until, dealer->backoff.retry_at());
+    }
+  }
+  return until - now;
+}
+
+// Asks each socket anew, since the callbacks before may have closed some. Room found is taken off
+// the list before its owner is told: the owner may fill it again at once.
+void Dealers::tell_room(TransportEvents& events) {
+  if (!looks_.empty()) go_on_looking();
+  go_on_sending();
+  if (full_.empty()) return;
+  for (const auto& lane : full_) {
+    auto* dealer = dealer_of(lane);
+    if (dealer == nullptr || dealer->sender) continue;
+    if (!dealer->socket) {
+      go_on_visiting(lane, *dealer);
+    } else if (dealer->watch.has_given_up(dealer->socket, now_ - dealer->opened)) {
+      give_up(links_.at(lane.link).dealers[index(lane.lane)], lane.lane);
+    }
+  }
+  std::vector<LaneOf> roomy;
+  std::erase_if(full_, [&](const LaneOf& lane) {
+    auto* dealer = dealer_of(lane);
+    if (dealer != nullptr && !dealer->has_room()) return false;
+    if (dealer != nullptr) dealer->full = false;
+    roomy.push_back(lane);
+    return true;
+  });
+  for (const auto& lane : roomy) {
+    if (links_.contains(lane.link)) events.on_room(lane.link, lane.lane);
+  }
+}
+
+// The DEALERs linger in the background, while this thread serves all Unix sockets together.
+void Dealers::close(Millis flush) {
+  const auto until = steady_now() + flush;
+  full_.clear();
+  looks_.clear();
+  for (auto& [id, link] : links_) {
+    for (const auto lane : kLanes) {
+      auto& dealer = link.dealers[index(lane)];
+      if (dealer && !dealer->sender) drop_dealer(dealer, lane, flush);
+    }
+  }
+  for (;;) {
+    now_ = steady_now();
+    go_on_sending();
+    if (backlogs_.empty() || now_ >= until) break;
+    std::vector<pollfd> items;
+    const auto at_most = std::min<Nanos>(prepare_wait(items), until - now_);
+    ::poll(items.data(), items.size(), wait_ms(at_most));
+  }
+  const Millis left{wait_ms(until - now_)};
+  for (auto& [id, link] : links_) drop_dealer(link.dealers[index(Lane::kData)], Lane::kData, left);
+  links_.clear();
+  backlogs_.clear();
+}
+
+}  // namespace headrace::transport

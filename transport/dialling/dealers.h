@@ -1,0 +1,133 @@
+// Dealers: the dialling side of a Transport. Transport's header describes links and their limits.
+//
+// Without a credential, libzmq dials and redials each DEALER. With a credential, each DEALER begins
+// with a Visit at the peer's address, and its lane counts as full meanwhile. Such a DEALER is never
+// redialled, because a restarted peer has forgotten the dialler's key. When its connection ends, the
+// DEALER looks full, RedialWatch notices that, and the next DEALER begins with another visit.
+//
+// A plain data lane begins with a UnixSender, if the peer listens for one. If that sender fails, a
+// DEALER takes its place and its waiting frames.
+//
+// Owned by the Transport and called by its thread. Only close() blocks.
+#pragma once
+
+#include <poll.h>
+
+#include <array>
+#include <optional>
+#include <random>
+#include <unordered_map>
+#include <vector>
+
+#include "transport/certificates/key_table.h"
+#include "transport/certificates/visit.h"
+#include "transport/dialling/redial_watch.h"
+#include "transport/dialling/zones.h"
+#include "transport/news.h"
+#include "transport/system/file_limit.h"
+#include "transport/system/steady_time.h"
+#include "transport/transport.h"
+#include "transport/unix/unix_sender.h"
+
+namespace headrace::transport {
+
+inline bool uses_unix_sockets(const TransportOptions& options) {
+  return options.unix_sockets && !options.security.credential;
+}
+
+class Dealers final {
+ public:
+  // All arguments must outlive this object.
+  Dealers(zmq::context_t& context, const TransportOptions& options, KeyTable& keys, News& news,
+          TransportStats& stats)
+      : context_(context), options_(options), keys_(keys), news_(news), stats_(stats) {}
+
+  // As in Transport.
+  Result<LinkId> open_link(const Endpoint& control, const std::optional<Endpoint>& data);
+  Result<void> set_data_endpoint(LinkId id, const Endpoint& data);
+  Endpoint dialled(const Endpoint& told) const { return zones_.here(told); }
+  void close_link(LinkId id);
+  void close_idle(Nanos idle);
+  void lost_addresses(const std::vector<std::string>& hosts) const;
+  void look_for_door(LinkId id);
+  Sent send(LinkId id, Lane lane, Bytes& frame);
+  std::vector<Bytes> take_spare() { return spare_->take(); }
+  void close(Millis flush);
+
+  // Closes the DEALERs to keys that the KeyTable has revoked.
+  void close_revoked();
+  // A node has connected from the numeric address `source`, which may be empty.
+  void met(std::string_view source);
+
+  // The number of Unix sockets for which frames wait. A wait must begin again when it grows.
+  std::size_t backlogs() const { return backlogs_.size(); }
+  // Before a wait: adds the descriptors that announce room, and returns how long the wait may be.
+  Nanos prepare_wait(std::vector<pollfd>& items);
+  // After a wait. Ages are measured by this time.
+  void set_time(MonoTime now) { now_ = now; }
+  // Goes on with the backlogs and the visits, and reports the full lanes that have room again.
+  void tell_room(TransportEvents& events);
+
+ private:
+  struct Dealer {
+    Endpoint at;  // The peer's address for this lane, or its door.
+    RedialWatch watch;
+    MonoTime used{};
+    MonoTime opened{};
+    bool full = false;
+    zmq::socket_t socket{};  // None until a visit has succeeded.
+    Endpoint connected_to{};
+    std::optional<trust::Key> key{};  // Of a secure peer.
+    std::optional<Visit> visit{};
+    Backoff backoff{};
+    std::unique_ptr<UnixSender> sender{};  // In place of `socket`.
+
+    bool has_room();
+  };
+  struct Link {
+    std::array<std::optional<Endpoint>, 2> endpoints{};
+    std::array<std::optional<Dealer>, 2> dealers{};
+  };
+  struct LaneOf {
+    LinkId link;
+    Lane lane;
+  };
+
+  Dealer* dealer_of(const LaneOf& lane);
+  Endpoint address_for(const Link& link, Lane lane) const;
+  Dealer* open_dealer(Link& link, Lane lane);
+  Result<void> connect(Dealer& dealer, Lane lane, const Endpoint& to);
+  Put put(LinkId id, Dealer& dealer, Bytes& frame);
+  void go_on_sending();
+  void fall_back(std::optional<Dealer>& dealer);
+  Visit begin_visit(const Endpoint& at);
+  void go_on_visiting(const LaneOf& lane, Dealer& dealer);
+  void go_on_looking();
+  void give_up(std::optional<Dealer>& dealer, Lane lane);
+  void drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linger);
+  void close_spare();
+  bool evict_oldest(Lane lane);
+  void keep_limit(Lane lane, std::size_t to_open);
+  void keep_reserve(Lane lane);
+
+  zmq::context_t& context_;
+  const TransportOptions& options_;
+  KeyTable& keys_;
+  News& news_;
+  TransportStats& stats_;
+  Zones zones_;
+  SpareDescriptors spare_descriptors_;
+  const std::shared_ptr<SpareFrames> spare_ = std::make_shared<SpareFrames>();
+  std::array<std::size_t, 2> open_{};
+  std::unordered_map<LinkId, Link> links_;
+  std::uint64_t links_made_ = 0;
+  // Numbers the DEALERs. Not from 0: a node restarted, or its twin, must not meet the names of the
+  // other.
+  std::uint32_t dealers_made_ = std::random_device{}();
+  std::vector<LaneOf> full_;      // Lanes whose owner waits for on_room().
+  std::vector<LinkId> backlogs_;  // Links whose UnixSender may have frames that wait.
+  std::vector<Visit> looks_;      // Of look_for_door().
+  MonoTime now_ = steady_now();
+};
+
+}  // namespace headrace::transport

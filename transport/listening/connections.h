@@ -1,0 +1,114 @@
+// Connections: the incoming connections of a node's two ROUTERs, and the limits on their number.
+//
+// libzmq accepts every connection and cannot be told to close one. But its monitor reports the
+// descriptor of each connection, and each frame names the descriptor over which it came. This class
+// shuts such a descriptor down, and libzmq then closes it. Descriptors are reused and reports are
+// late, so each entry also remembers which socket the descriptor meant.
+//
+// Any thread. Nothing blocks. The limits are limits::kHandshakes and limits::kConnections.
+#pragma once
+
+#include <sys/types.h>
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "core/trust/certificate.h"
+#include "core/wire/frame.h"
+#include "headrace/time.h"
+#include "transport/listening/local_users.h"
+#include "transport/routing_id.h"
+#include "transport/system/mutex.h"
+#include "transport/system/tcp.h"
+
+namespace headrace::transport {
+
+class Connections final {
+ public:
+  // Takes two descriptors. Like a Waker, it ends the process if there are none.
+  explicit Connections(bool secure);
+
+  // The most connections that stay open, under the present limit of open files.
+  static std::size_t limit();
+  // A client that waits for anything sends a frame each second.
+  static constexpr Millis kIdleAfter{3'000};
+
+  // Reports of the monitor. `port` is the lane's. accepted() returns false if it has closed the
+  // connection for lack of descriptors. ended() returns the node that was connected.
+  bool accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime now);
+  std::optional<NodeId> ended(wire::Lane lane, int fd);
+  // Closes the connections beyond the limits, and returns their number.
+  std::size_t enforce_limits(MonoTime now);
+
+  // CURVE does not protect the length of a frame. After an altered length, libzmq waits for bytes that
+  // never come and swallows the later frames. This closes the secure connections whose bytes have
+  // long given no frame, and returns their number. Call it every few seconds, on the thread that
+  // reads the frames.
+  std::size_t close_stalled(MonoTime now);
+
+  // The descriptors of a plain lane that may still wait for ZAP's answer, with their diallers.
+  std::vector<std::pair<int, Dialler>> unanswered(wire::Lane lane);
+
+  // The connection over which a frame came. A frame can be read after its connection has ended and
+  // another has taken the descriptor. So each ZAP answer carries the current ticket(), which is
+  // lower than the number of every later connection.
+  struct Source {
+    wire::Lane lane = wire::Lane::kControl;
+    int fd = -1;
+    std::uint64_t ticket = 0;
+  };
+  std::uint64_t ticket();
+  // A frame has come. Returns whether it is the connection's first.
+  bool heard(const Source& source, const RoutingId& from, const trust::Certificate* certificate,
+             MonoTime now);
+  void close(const Source& source);
+  // Closes the connections of these keys, and returns the clients among them.
+  std::vector<RoutingId> close_keys(const std::vector<trust::Key>& keys);
+
+  std::size_t size();
+
+ private:
+  struct Look {  // A connection as close_stalled() saw it last.
+    std::uint64_t used = 0;
+    TcpCounts counts{};
+    bool unfinished = false;  // Bytes had come, but no frame.
+  };
+  struct Connection {
+    int fd = -1;
+    ino_t socket = 0;
+    MonoTime accepted{};
+    MonoTime used_at{};  // At the accept or at the latest frame.
+    Dialler dialler{};
+    std::uint64_t number = 0;  // The value of uses_ at the accept.
+    std::uint64_t used = 0;    // The value of uses_ at the accept or at the latest frame.
+    bool answered = false;     // By ZAP.
+    bool closing = false;
+    std::optional<RoutingId> from{};  // Known from the first frame on.
+    const trust::Certificate* certificate = nullptr;
+    Look look{};
+  };
+  using Table = std::unordered_map<int, Connection>;
+
+  Table& table(wire::Lane lane) HEADRACE_REQUIRES(mutex_) {
+    return tables_.at(static_cast<std::size_t>(lane));
+  }
+  Connection* find(const Source& source) HEADRACE_REQUIRES(mutex_);
+  bool is_answered(Connection& connection) const;
+  void shut(Connection& connection) HEADRACE_REQUIRES(mutex_);
+
+  const bool secure_;
+  // shut() puts a duplicate into the slot, and afterwards the placeholder again.
+  const Descriptor placeholder_;
+  const Descriptor slot_;
+  Mutex mutex_;
+  std::array<Table, 2> tables_ HEADRACE_GUARDED_BY(mutex_);
+  std::uint64_t uses_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  MonoTime looked_at_ HEADRACE_GUARDED_BY(mutex_){};
+  std::size_t newest_fd_ HEADRACE_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace headrace::transport
