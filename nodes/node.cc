@@ -15,7 +15,7 @@
 #include "nodes/events/event_access.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/replica/make_host.h"
-#include "nodes/runtime/pulse.h"
+#include "nodes/runtime/relay_heartbeat.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 
@@ -264,9 +264,9 @@ void runtime::count(const Node& node, const MetricList& increments) {
   if (node.runtime_->usable()) node.runtime_->board().count(increments);
 }
 
-void runtime::watch(const Node& node, const std::shared_ptr<Pulse>& pulse) {
+void runtime::watch(const Node& node, const std::shared_ptr<RelayHeartbeat>& heartbeat) {
   const auto runtime = std::static_pointer_cast<Runtime>(target_of(node));
-  if (runtime->usable()) runtime->board().watch(pulse);
+  if (runtime->usable()) runtime->board().watch(heartbeat);
 }
 
 Result<void> Node::close(Millis drain) { return runtime_->close(drain); }

@@ -16,7 +16,7 @@
 #include "transport/sockets.h"
 #include "transport/system/standard_streams.h"
 #include "transport/system/steady_time.h"
-#include "transport/certificates/visit.h"
+#include "transport/certificates/certificate_client.h"
 #include "transport/system/waker.h"
 #include "transport/dialling/zones.h"
 
@@ -37,7 +37,7 @@ constexpr Millis kLinger{200};
 // node is away, they take turns at this distance.
 constexpr Millis kSilent{2'000};
 constexpr Millis kTurn{1'000};
-constexpr Millis kLookForDoor{500};
+constexpr Millis kLookForCertificateServer{500};
 // So long after its last frame, the data DEALER is not worth a redial. Calls are repeated by then.
 constexpr Millis kDataIdle{1'000};
 // Without any redial, libzmq discards the unread frames of a connection that ends, which may be the
@@ -64,7 +64,7 @@ SteadyClock::time_point end_of(Millis timeout) {
 
 class ClientChannel::Impl {
  public:
-  Impl(const Endpoint& node, Names::LookUp look_up, Security security)
+  Impl(const Endpoint& node, Resolver::LookUp look_up, Security security)
       : node_(node),
         given_mode_(security.mode),
         security_(std::move(security)),
@@ -108,8 +108,8 @@ class ClientChannel::Impl {
   Result<void> open_control();
   Result<void> dial_control(const std::optional<Endpoint>& to);
   void close_control();
-  void go_on_visiting();
-  std::optional<Error> look_for_door();
+  void continue_exchange();
+  std::optional<Error> look_for_certificate_server();
   int wait(long most_ms, bool for_frames);
   Result<void> open_data();
   void close_data(Millis linger);
@@ -118,14 +118,14 @@ class ClientChannel::Impl {
   void renew_if_given_up(Lane lane);
   void watch();
   void forget_names() { names_.emplace([this] { waker_.wake(); }, look_up_); }
-  std::optional<Names::Hosts> addresses();
+  std::optional<Resolver::Hosts> addresses();
   std::optional<std::size_t> seek(Millis pause);
 
   const Endpoint node_;
   const trust::Mode given_mode_;
   Security security_;  // for the address that is dialled
-  std::optional<Visit> visit_;
-  std::optional<Listener> listener_;  // as the latest visit has found it
+  std::optional<CertificateClient> exchange_;
+  std::optional<Listener> listener_;  // as the latest certificate exchange has found it
   const pid_t pid_ = getpid();
   zmq::context_t context_{1};
   std::array<LaneDealer, 2> dealers_{
@@ -148,9 +148,9 @@ class ClientChannel::Impl {
   bool has_failed_ = false;  // since the control socket was opened, so libzmq may be backing off
   bool stopped_ = false;     // by stop_dialling()
   bool broke_ = false;  // a connection that stood is gone, and recv() has not said so yet
-  const Names::LookUp look_up_;
-  Names::Hosts last_hosts_;
-  std::optional<Names> names_;
+  const Resolver::LookUp look_up_;
+  Resolver::Hosts last_hosts_;
+  std::optional<Resolver> names_;
 };
 
 Result<void> ClientChannel::Impl::open() {
@@ -171,7 +171,7 @@ Result<void> ClientChannel::Impl::open_control() {
   const auto is_revoked = [this](const trust::Key& key) {
     return std::ranges::find(security_.revoked, key) != security_.revoked.end();
   };
-  visit_.emplace(*at_, security_, is_revoked, steady_now());
+  exchange_.emplace(*at_, security_, is_revoked, steady_now());
   return {};
 }
 
@@ -189,7 +189,7 @@ Result<void> ClientChannel::Impl::dial_control(const std::optional<Endpoint>& to
   auto dealer = make_dealer(context_, Lane::kControl, self_, Threads::kShared);
   if (!dealer) return fail(dealer.error());
   if (listener_) {
-    prepare_after_visit(*dealer, *security_.credential, listener_->key);
+    prepare_after_exchange(*dealer, *security_.credential, listener_->key);
     dealer->set(zmq::sockopt::reconnect_ivl, kRedialPutOffMs);
   }
   auto monitor = make_monitor(context_, *dealer, std::to_string(++monitors_made_), kWatched);
@@ -202,11 +202,11 @@ Result<void> ClientChannel::Impl::dial_control(const std::optional<Endpoint>& to
   return dial(control(), *to);
 }
 
-void ClientChannel::Impl::go_on_visiting() {
-  const auto outcome = visit_->step(steady_now());
+void ClientChannel::Impl::continue_exchange() {
+  const auto outcome = exchange_->step(steady_now());
   if (!outcome) return;
-  was_cut_off_ |= !*outcome && visit_->has_met_door();
-  visit_.reset();
+  was_cut_off_ |= !*outcome && exchange_->has_met_server();
+  exchange_.reset();
   const bool refused = !*outcome && outcome->error().code == Code::kForbidden;
   refusal_ = refused ? std::optional(outcome->error()) : std::nullopt;
   if (*outcome) listener_ = **outcome;
@@ -216,11 +216,11 @@ void ClientChannel::Impl::go_on_visiting() {
   ended_at_ = SteadyClock::now();
 }
 
-// To libzmq, a door looks like a connection that breaks. Blocks for up to kLookForDoor.
-std::optional<Error> ClientChannel::Impl::look_for_door() {
+// To libzmq, a certificate server looks like a connection that breaks. Blocks for up to kLookForCertificateServer.
+std::optional<Error> ClientChannel::Impl::look_for_certificate_server() {
   if (security_.credential || !at_) return std::nullopt;
-  Visit look(*at_, security_, {}, steady_now());
-  const auto end = end_of(kLookForDoor);
+  CertificateClient look(*at_, security_, {}, steady_now());
+  const auto end = end_of(kLookForCertificateServer);
   auto outcome = look.step(steady_now());
   for (; !outcome && left_ms(end) > 0; outcome = look.step(steady_now())) {
     pollfd item{look.fd(), POLLIN, 0};
@@ -237,9 +237,9 @@ std::optional<Error> ClientChannel::Impl::look_for_door() {
 int ClientChannel::Impl::wait(long most_ms, bool for_frames) {
   std::array<zmq_pollitem_t, 4> items{{{nullptr, waker_.fd(), ZMQ_POLLIN, 0}}};
   std::size_t count = 1;
-  if (visit_) {
-    items[count++] = {nullptr, visit_->fd(), ZMQ_POLLIN, 0};
-    most_ms = std::min<long>(most_ms, wait_ms(visit_->deadline() - steady_now()));
+  if (exchange_) {
+    items[count++] = {nullptr, exchange_->fd(), ZMQ_POLLIN, 0};
+    most_ms = std::min<long>(most_ms, wait_ms(exchange_->deadline() - steady_now()));
   } else if (control()) {
     items[count++] = {monitor_.handle(), 0, ZMQ_POLLIN, 0};
     if (for_frames) items[count++] = {control().handle(), 0, ZMQ_POLLIN, 0};
@@ -254,7 +254,7 @@ int ClientChannel::Impl::wait(long most_ms, bool for_frames) {
 Result<void> ClientChannel::Impl::open_data() {
   auto dealer = make_dealer(context_, Lane::kData, self_, Threads::kShared);
   if (!dealer) return fail(dealer.error());
-  if (listener_) prepare_after_visit(*dealer, *security_.credential, listener_->key);
+  if (listener_) prepare_after_exchange(*dealer, *security_.credential, listener_->key);
   auto watch = RedialWatch::dial(context_, *dealer, Lane::kData, *data_at_);
   if (!watch) return fail(watch.error());
   close_data(kLinger);
@@ -312,7 +312,7 @@ void ClientChannel::Impl::renew_if_given_up(Lane lane) {
 }
 
 // The earlier addresses serve if the name server fails, or stays silent after resume_dialling().
-std::optional<Names::Hosts> ClientChannel::Impl::addresses() {
+std::optional<Resolver::Hosts> ClientChannel::Impl::addresses() {
   auto hosts = names_->addresses(node_.host);
   if (hosts && !hosts->empty()) last_hosts_ = *hosts;
   const bool awaits_answer = !hosts && !at_ && SteadyClock::now() - dialled_ < kSilent;
@@ -341,9 +341,9 @@ std::optional<std::size_t> ClientChannel::Impl::seek(Millis pause) {
   return hosts->size();
 }
 
-// Takes in what the visit and the monitor have seen.
+// Takes in what the certificate exchange and the monitor have seen.
 void ClientChannel::Impl::watch() {
-  if (visit_) go_on_visiting();
+  if (exchange_) continue_exchange();
   while (const auto event = take_event(monitor_)) {
     const auto number = event->number;
     const bool stood = state_ == State::kConnected;
@@ -361,7 +361,7 @@ void ClientChannel::Impl::stop_dialling() {
   if (!has_failed_) return;
   close_control();
   forget_data();
-  visit_.reset();
+  exchange_.reset();
   refusal_.reset();
   broke_ = false;
   stopped_ = true;
@@ -408,7 +408,7 @@ Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bo
     if (places && failed >= *places) {
       // A refusal comes at once. A frozen node accepts the connection, and the handshake times out.
       const bool silent = SteadyClock::now() - began >= kHandshakeTime * 9 / 10;
-      if (auto secure = look_for_door()) return fail(std::move(*secure));
+      if (auto secure = look_for_certificate_server()) return fail(std::move(*secure));
       if (silent) return fail(Code::kTimeout, "no answer to the handshake from " + node_.text());
       return fail(Code::kUnreachable, "no node answers at " + node_.text() +
                                           ": start one there (headrace node), or name another");
@@ -416,7 +416,7 @@ Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bo
     if (give_up && give_up()) return fail(Code::kTimeout, "the wait was interrupted");
     const auto left = left_ms(end);
     if (wait(std::min<long>(left, kRedialAfterError.count()), false) == 0 && left == 0) {
-      if (listener_ && listener_->key && !visit_) {
+      if (listener_ && listener_->key && !exchange_) {
         return fail(Code::kProtocol, "the node at " + node_.text() + " answers, but its port " +
                                          std::to_string(listener_->control.port) +
                                          " does not; a secure node needs three open TCP ports");
@@ -454,7 +454,7 @@ Result<void> ClientChannel::Impl::send(Lane lane, Bytes& frame, Millis timeout) 
   if (!dealer.socket) return fail(Code::kInvalid, "the lane is not connected yet");
   // libzmq may have stopped redialling, and a caller that only sends must notice that too.
   if (lane == Lane::kControl && state_ != State::kConnected) renew_if_given_up(lane);
-  // The frame would be lost with the DEALERs, which the next visit replaces.
+  // The frame would be lost with the DEALERs, which the next certificate exchange replaces.
   if (listener_ && ended_at_)
     return fail(Code::kUnreachable, "the connection to " + node_.text() + " broke");
   const auto end = end_of(timeout);
@@ -484,11 +484,11 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
       while (body.more() && take_part(control(), body)) continue;  // no frame of ours: dropped
       continue;
     }
-    const bool visiting = visit_.has_value();
+    const bool visiting = exchange_.has_value();
     const bool stood = state_ == State::kConnected;
     watch();
     if (stood && state_ != State::kConnected) continue;  // The last frames go before the error.
-    if (visiting && !visit_) return std::optional<Frame>{};  // The caller may have frames to send.
+    if (visiting && !exchange_) return std::optional<Frame>{};  // The caller may have frames to send.
     const bool connected = state_ == State::kConnected;
     if (!connected && !stopped_) {
       const bool had_address = at_.has_value();
@@ -512,7 +512,7 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
   }
 }
 
-Result<ClientChannel> ClientChannel::open(const Endpoint& node, Names::LookUp look_up,
+Result<ClientChannel> ClientChannel::open(const Endpoint& node, Resolver::LookUp look_up,
                                           Security security) {
   fill_standard_streams();
   auto impl = std::make_unique<Impl>(node, std::move(look_up), std::move(security));

@@ -13,7 +13,7 @@
 // Of a node that was given by its name all addresses are tried in turn, and they are looked up again
 // while none answers.
 //
-// With a credential, each connection begins with a Visit at the node's address. Such a channel
+// With a credential, each connection begins with a CertificateClient at the node's address. Such a channel
 // accepts a plain node only on this machine, or if its Security says so. It queues nothing while it has
 // no connection, only connect() and recv() make a new connection, and each new connection needs
 // set_data_endpoint() again.
@@ -29,7 +29,7 @@
 #include "headrace/time.h"
 #include "transport/endpoint.h"
 #include "transport/frame.h"
-#include "transport/dialling/names.h"
+#include "transport/dialling/resolver.h"
 #include "transport/routing_id.h"
 #include "transport/security.h"
 
@@ -38,7 +38,7 @@ namespace headrace::transport {
 class ClientChannel final {
  public:
   // Starts to dial. kInvalid for what can't be dialled. `look_up`: see Names.
-  static Result<ClientChannel> open(const Endpoint& node, Names::LookUp look_up = {},
+  static Result<ClientChannel> open(const Endpoint& node, Resolver::LookUp look_up = {},
                                     Security security = {});
   ~ClientChannel();
   ClientChannel(ClientChannel&&) noexcept;

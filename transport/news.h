@@ -1,4 +1,4 @@
-// News: what the parts of a Transport have to tell its owner. The gate's thread and senders put
+// News: what the parts of a Transport have to tell its owner. The acceptor's thread and senders put
 // items in, and Transport::poll() takes them out.
 //
 // Any thread. Nothing blocks.

@@ -178,7 +178,7 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
   return dealer;
 }
 
-void prepare_after_visit(zmq::socket_t& dealer, const trust::Credential& credential,
+void prepare_after_exchange(zmq::socket_t& dealer, const trust::Credential& credential,
                          const std::optional<trust::Key>& listener) {
   dealer.set(zmq::sockopt::reconnect_ivl, -1);
   if (!listener) return;

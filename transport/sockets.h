@@ -40,7 +40,7 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
                                   Threads threads);
 // Turns libzmq's redial off. With the listener's key, also makes the DEALER a CURVE client. That key
 // must be certified, because a listener whose key a DEALER accepts can make libzmq abort.
-void prepare_after_visit(zmq::socket_t& dealer, const trust::Credential& credential,
+void prepare_after_exchange(zmq::socket_t& dealer, const trust::Credential& credential,
                          const std::optional<trust::Key>& listener);
 // libzmq dials, and redials until the socket is closed or a protocol error occurs: see RedialWatch.
 // kInvalid for a name, which it would look up on the thread that carries the lane: see Names.

@@ -15,7 +15,7 @@
 #include "transport/listening/connection_property.h"
 #include "transport/dialling/dealers.h"
 #include "transport/system/file_limit.h"
-#include "transport/listening/gate.h"
+#include "transport/listening/acceptor.h"
 #include "transport/sockets.h"
 #include "transport/system/waker.h"
 
@@ -67,7 +67,7 @@ class Transport::Impl {
   void watch(std::span<const int> fds) { watched_.assign(fds.begin(), fds.end()); }
   void close(Millis flush);
 
-  Gate& gate() { return *gate_; }
+  Acceptor& acceptor() { return *acceptor_; }
   Dealers& dealers() { return dealers_; }
 
   TransportStats stats_;
@@ -89,7 +89,7 @@ class Transport::Impl {
   KeyTable keys_;
   News news_;
   Dealers dealers_{context_, options_, keys_, news_, stats_};
-  std::optional<Gate> gate_;
+  std::optional<Acceptor> acceptor_;
   std::vector<std::unique_ptr<UnixReceiver>> receivers_;
   bool open_ = false;
   bool waits_ = false;  // poll() has gathered its descriptors, and has not returned from the wait.
@@ -104,10 +104,10 @@ class Transport::Impl {
 
 Result<void> Transport::Impl::bind() {
   keys_.revoke(options_.security.revoked);
-  auto& gate = gate_.emplace(context_, options_.security, keys_, news_);
-  if (auto opened = gate.open(options_.listen, uses_unix_sockets(options_)); !opened) return opened;
-  announcing_ = {gate.router(Lane::kControl).get(zmq::sockopt::fd),
-                 gate.router(Lane::kData).get(zmq::sockopt::fd), news_.fd()};
+  auto& acceptor = acceptor_.emplace(context_, options_.security, keys_, news_);
+  if (auto opened = acceptor.open(options_.listen, uses_unix_sockets(options_)); !opened) return opened;
+  announcing_ = {acceptor.router(Lane::kControl).get(zmq::sockopt::fd),
+                 acceptor.router(Lane::kData).get(zmq::sockopt::fd), news_.fd()};
   untold_ = {true, true};
   open_ = true;
   return {};
@@ -126,7 +126,7 @@ Sent Transport::Impl::reply(const RoutingId& client, Bytes& frame) {
   // A peer is never answered here, whatever its routing id asks for.
   if (!client.is_client() || !open_) return Sent::kClosed;
   const auto size = frame.size();
-  const auto outcome = put_frame_to(gate_->router(Lane::kControl), client, frame);
+  const auto outcome = put_frame_to(acceptor_->router(Lane::kControl), client, frame);
   untold_[0] = true;
   if (outcome == Put::kDone) count_sent(size);
   return sent(outcome);
@@ -135,12 +135,12 @@ Sent Transport::Impl::reply(const RoutingId& client, Bytes& frame) {
 std::vector<RoutingId> Transport::Impl::revoke(const std::vector<trust::Key>& keys) {
   keys_.revoke(keys);
   dealers_.close_revoked();
-  return gate_->cut_off(keys);
+  return acceptor_->cut_off(keys);
 }
 
 void Transport::Impl::close_idle(Nanos idle) {
   dealers_.close_idle(idle);
-  if (open_) gate_->close_stalled();
+  if (open_) acceptor_->close_stalled();
 }
 
 void Transport::Impl::count_sent(std::size_t bytes) {
@@ -164,7 +164,7 @@ void Transport::Impl::gather_items() {
 
 bool Transport::Impl::has_untold() {
   for (std::size_t i = 0; i < untold_.size(); ++i) {
-    auto& router = gate_->router(static_cast<Lane>(i));
+    auto& router = acceptor_->router(static_cast<Lane>(i));
     if (untold_[i]) untold_[i] = (router.get(zmq::sockopt::events) & ZMQ_POLLIN) != 0;
   }
   return untold_[0] || untold_[1] || std::ranges::any_of(receivers_, &UnixReceiver::has_more);
@@ -213,7 +213,7 @@ void Transport::Impl::tell_news(TransportEvents& events) {
 bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
   bool& untold = untold_[static_cast<std::size_t>(lane)];
   const bool was_empty = !std::exchange(untold, true);
-  auto& router = gate_->router(lane);
+  auto& router = acceptor_->router(lane);
   std::size_t bytes = 0;
   zmq::message_t id;
   zmq::message_t rest;
@@ -234,7 +234,7 @@ bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
       continue;
     }
     // Only the body has the connection's properties after a poll.
-    const auto checked = gate_->check(lane, *from, body, woke_at_);
+    const auto checked = acceptor_->check(lane, *from, body, woke_at_);
     if (!checked) continue;
     if (checked->first && lane == Lane::kControl && from->node())
       dealers_.met(property_of(body, "Peer-Address"));
@@ -268,10 +268,10 @@ void Transport::Impl::close(Millis flush) {
   open_ = false;
   receivers_.clear();  // Two nodes that close together must not wait for each other to read.
   dealers_.close(flush);
-  if (gate_) gate_->close(flush);
+  if (acceptor_) acceptor_->close(flush);
   static_cast<void>(news_.take());  // Closes the connections that poll() has not taken over.
   context_.close();  // waits for the flush, and until the ports are free
-  if (gate_) gate_->forget_ports();
+  if (acceptor_) acceptor_->forget_ports();
 }
 
 Result<Transport> Transport::open(const TransportOptions& options) {
@@ -291,8 +291,8 @@ Transport::~Transport() {
   if (impl_ && !impl_->is_ours()) static_cast<void>(impl_.release());
 }
 
-const Endpoint& Transport::control_endpoint() const { return impl_->gate().endpoint(); }
-const Endpoint& Transport::data_endpoint() const { return impl_->gate().data_endpoint(); }
+const Endpoint& Transport::control_endpoint() const { return impl_->acceptor().endpoint(); }
+const Endpoint& Transport::data_endpoint() const { return impl_->acceptor().data_endpoint(); }
 Result<LinkId> Transport::open_link(const Endpoint& control, const std::optional<Endpoint>& data) {
   return impl_->dealers().open_link(control, data);
 }
@@ -309,7 +309,7 @@ Sent Transport::send(LinkId link, Lane lane, Bytes& frame) {
   return impl_->send(link, lane, frame);
 }
 Sent Transport::reply(const RoutingId& client, Bytes& frame) { return impl_->reply(client, frame); }
-void Transport::look_for_door(LinkId link) { impl_->dealers().look_for_door(link); }
+void Transport::look_for_certificate_server(LinkId link) { impl_->dealers().look_for_certificate_server(link); }
 std::vector<RoutingId> Transport::revoke(const std::vector<trust::Key>& keys) {
   return impl_->revoke(keys);
 }
@@ -333,7 +333,7 @@ void Transport::metrics(MetricList& out) const {
               "Times that too few file descriptors were free to open a socket.");
   out.counter("headrace_socket_messages_malformed_total", now.malformed,
               "Incoming ZeroMQ messages that did not come from a node or a client.");
-  impl_->gate().metrics(out);
+  impl_->acceptor().metrics(out);
 }
 
 }  // namespace headrace::transport

@@ -17,8 +17,8 @@
 // that is possible (see unix_socket.h). Its frames arrive with a nameless routing id. The frames that
 // the kernel does not take at once leave in poll() or close().
 //
-// Security (see Security). A secure node has a third port, its door, which is then the node's
-// address. The Gate checks who connects, and Dealers checks whom this node connects to.
+// Security (see Security). A secure node has a third port, its certificate server, which is then the node's
+// address. The Acceptor checks who connects, and Dealers checks whom this node connects to.
 //
 // Limits. limits::kFrameBytes a frame, both ways: a larger one cuts the connection. Queues are
 // counted in frames: control 1,000 each way (small frames); data 64, some 4 MiB of full batches, so
@@ -151,7 +151,7 @@ class Transport final {
   void lost_addresses(const std::vector<std::string>& hosts);
 
   // Without a credential: finds out whether the link leads to a secure node, and logs that if so.
-  void look_for_door(LinkId link);
+  void look_for_certificate_server(LinkId link);
   // Closes all connections to and from these keys, and refuses the keys from now on. Returns the
   // clients that were cut off.
   std::vector<RoutingId> revoke(const std::vector<trust::Key>& keys);

@@ -10,7 +10,7 @@
 #include "bindings/python/events/event.h"
 #include "bindings/python/jobs/running_job.h"
 #include "core/wire/job.h"
-#include "nodes/events/told_already.h"
+#include "nodes/events/already_reported.h"
 
 namespace headrace::python {
 
@@ -153,7 +153,7 @@ bool call_with_event(Kept& function, const Event& event, bool as_truth) {
       error.discard_as_unraisable("an event callback of headrace");
     }
   }
-  throw runtime::ToldAlready(why);
+  throw runtime::AlreadyReported(why);
 }
 
 }  // namespace
@@ -161,7 +161,7 @@ bool call_with_event(Kept& function, const Event& event, bool as_truth) {
 std::function<void(const Event&)> event_callback(std::shared_ptr<Kept> function) {
   return [function = std::move(function)](const Event& event) {
     if (!call_with_event(*function, event, false) && event.durable)
-      throw runtime::ToldAlready("the subscriber was exiting");
+      throw runtime::AlreadyReported("the subscriber was exiting");
   };
 }
 

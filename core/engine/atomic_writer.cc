@@ -39,7 +39,7 @@ void AtomicWriter::commit(Items items, Level level, bool look_up, job::Origin fr
   owner_.add(turn_, std::move(items.jobs), look_up, std::move(admitted), from, beside);
 }
 
-void AtomicWriter::fire(schedule::Made made, bool look_up, const Port::Beside& mark,
+void AtomicWriter::fire(schedule::FiringOutput made, bool look_up, const Port::Beside& mark,
                         const Port::Done& done) {
   if (!made.job) return done(turn_, fire_event(made.event, mark));
   const auto admitted = [this, done](const Result<Added>& added) {
@@ -61,10 +61,10 @@ Result<Port::Run> AtomicWriter::fire_event(BytesView event, const Port::Beside& 
   });
 }
 
-void AtomicWriter::end_turn(Porter& porter, schedule::Scheduler& scheduler) {
+void AtomicWriter::end_turn(JobTransfer& job_transfer, schedule::Scheduler& scheduler) {
   owner_.end_turn(turn_);
   relay_.end_turn(turn_);
-  porter.end_turn(turn_);
+  job_transfer.end_turn(turn_);
   scheduler.end_turn(turn_);
 }
 

@@ -9,12 +9,12 @@
 //    sealed them. The seal is the part that goes into the group. Events that come alone are sealed
 //    at the end of the relay's turn.
 // 3. The owner ends its turn first, so that its journal has written the groups. Only then do the
-//    relay, the porter and the scheduler write rows that would outdate the ones in a group.
+//    relay, JobTransfer and the scheduler write rows that would outdate the ones in a group.
 //
 // Owned by the StoreEngine. One thread.
 #pragma once
 
-#include "core/engine/porter.h"
+#include "core/engine/job_transfer.h"
 #include "core/job/owner/job_owner.h"
 #include "core/outbox/relay.h"
 #include "core/schedule/scheduler.h"
@@ -35,12 +35,12 @@ class AtomicWriter final {
   void commit(Items items, Level level, bool look_up, job::Origin from, Done done);
   // Stores the job or the event of a schedule together with the schedule's mark. If the relay
   // refuses the event, the mark is stored all the same, so that this time does not fire again.
-  void fire(schedule::Made made, bool look_up, const schedule::Port::Beside& mark,
+  void fire(schedule::FiringOutput made, bool look_up, const schedule::Port::Beside& mark,
             const schedule::Port::Done& done);
   // Stores rows that must not overtake the groups above.
   void write(const WriteBatch& rows) { owner_.write(turn_, rows); }
 
-  void end_turn(Porter& porter, schedule::Scheduler& scheduler);
+  void end_turn(JobTransfer& job_transfer, schedule::Scheduler& scheduler);
 
  private:
   Result<schedule::Port::Run> fire_event(BytesView event, const schedule::Port::Beside& mark);

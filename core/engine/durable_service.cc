@@ -79,7 +79,7 @@ void DurableService::follow_conditions() {
       .lacks_record = settings_.up_to_date() && !settings_.is_complete()};
   if (conditions != parts_.relay->conditions()) {
     parts_.relay->set_conditions(conditions);
-    if (parts_.porter) parts_.porter->reconsider();
+    if (parts_.job_transfer) parts_.job_transfer->reconsider();
   }
 }
 
@@ -114,12 +114,12 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
   if (parts_.waiting.any(Awaits::kRoutes) ||
       (!parts_.relay->conditions().routes() && std::ranges::any_of(items->events, requires_some)))
     return parts_.waiting.add(Awaits::kRoutes, ticket, std::move(call));
-  const Caller& caller = desk_.at(ticket).caller;
+  const Caller& caller = pending_calls_.at(ticket).caller;
   if (caller.kind != Caller::Kind::kProgram) {
     parts_.for_adds.take(call.items.size());
     parts_.for_adds.hand_on(call.items.size());
   }
-  desk_.set_deadline(ticket, kNever);  // the store knows in the end
+  pending_calls_.set_deadline(ticket, kNever);  // the store knows in the end
   parts_.writer->commit(std::move(*items), call.level, call.repeat, origin_of(caller),
                         [this, ticket](Result<Committed> committed, Level level) {
                           const After after = committed ? turn_.after(level) : After{};
@@ -163,7 +163,7 @@ void DurableService::serve(Ticket ticket, call::ViewOutbox& call) {
 void DurableService::serve(Ticket ticket, call::ChangeOutbox& call) {
   if (call.how == call::ChangeOutbox::How::kRemove)
     return parts_.waiting.add(Awaits::kRecords, ticket, std::move(call));
-  desk_.set_deadline(ticket, kNever);
+  pending_calls_.set_deadline(ticket, kNever);
   const auto answer = [this, ticket](Turn& turn, const Result<std::uint64_t>& count) {
     meta::set_format_version(turn.batch(Level::kDisk),
                              meta::kFormatVersion);  // so that there is a sync to wait for

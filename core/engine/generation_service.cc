@@ -110,7 +110,7 @@ bool GenerationService::adds_wait() const {
 // that a caller has given.
 bool GenerationService::hold_early_add(Ticket ticket, call::Any& call) {
   if ((!parts_.waiting.any(Awaits::kGeneration) && !adds_wait()) || !call::adds(call)) return false;
-  const auto deadline = desk_.at(ticket).deadline;
+  const auto deadline = pending_calls_.at(ticket).deadline;
   adds_wait_until_ = std::min(adds_wait_until_, turn_.mono + (deadline - turn_.mono) / 2);
   parts_.waiting.add(Awaits::kGeneration, ticket, std::move(call));
   return true;
@@ -120,7 +120,7 @@ void GenerationService::stand_down() {
   node_.membership.leave(turn_.mono);
   node_.members_changed = true;
   turn_.note(LogCode::warning("node.superseded"), superseded().message);
-  for (const auto ticket : desk_.changing_or_waiting())
+  for (const auto ticket : pending_calls_.changing_or_waiting())
     router_.close_call(ticket, fail(superseded()));
 }
 

@@ -3,8 +3,9 @@
 
 namespace headrace {
 
-void Porter::invariants() const {
-  HEADRACE_INVARIANT(!offered_ && !taken_, "An arriving parcel is delivered within one turn.");
+void JobTransfer::invariants() const {
+  HEADRACE_INVARIANT(!offered_ && !taken_,
+                     "An arriving transfer batch is delivered within one turn.");
   HEADRACE_INVARIANT(read_ != Read::kUnderWay || routes_.contains(served_),
                      "A read for a route that has ended is marked as outdated.");
   for (const auto& [queue, route] : routes_) {
@@ -12,11 +13,12 @@ void Porter::invariants() const {
                        "A route leads from the queue of its name to a node.");
     HEADRACE_INVARIANT(!route.queue->halted.empty(),
                        "A queue whose jobs leave starts no job here.");
-    HEADRACE_INVARIANT(!route.before_parcel || under_way_.contains(route.aim.to),
-                       "A route keeps its earlier position only while a parcel is under way.");
+    HEADRACE_INVARIANT(
+        !route.before_transfer || under_way_.contains(route.aim.to),
+        "A route keeps its earlier position only while a transfer batch is under way.");
   }
   HEADRACE_INVARIANT(under_way_.empty() || plan_at_ != kNever,
-                     "A timer looks after the parcels that are under way.");
+                     "A timer looks after the transfer batches that are under way.");
   HEADRACE_INVARIANT(!attempt_ || leaving_, "A hand-over runs only at a node that is leaving.");
   HEADRACE_INVARIANT(!leaving_ || !leaving_->begun || !leaving_->heir.is_zero(),
                      "A hand-over sends jobs only after it has chosen a successor node.");
@@ -27,7 +29,7 @@ void StoreEngine::invariants() const {
   parts_.owner->invariants();
   parts_.relay->invariants();
   parts_.scheduler->invariants();
-  parts_.porter->invariants();
+  parts_.job_transfer->invariants();
   HEADRACE_INVARIANT(parts_.relay->conditions().room == parts_.room,
                      "The relay knows whether the disk is full.");
   HEADRACE_INVARIANT(!is_superseded() || node_.membership.left(),

@@ -27,7 +27,7 @@ void JobService::tick() {
 // --- Calls.
 
 void JobService::serve(Ticket ticket, call::AddJobs& call) {
-  Desk::Entry& entry = desk_.at(ticket);
+  PendingCalls::Entry& entry = pending_calls_.at(ticket);
   // The program's own calls are bounded where it makes them.
   if (entry.caller.kind != Caller::Kind::kProgram) {
     for (const auto& job : call.jobs) entry.bytes += call::bytes_of(job);
@@ -36,7 +36,7 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
   if (call.hears && entry.caller.kind == Caller::Kind::kNode)
     parts_.owner->set_listening(entry.caller.node, true);
   const auto admitted = [this, ticket](Result<Added> added) {
-    const auto* open = desk_.find(ticket);
+    const auto* open = pending_calls_.find(ticket);
     if (open == nullptr) return;  // the program's, which has waited long enough
     parts_.for_adds.hand_on(open->bytes);
     if (!added) return router_.close_call(ticket, fail(added.error()));
@@ -52,13 +52,13 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
 void JobService::serve(Ticket ticket, call::AddPart& call) {
   if (auto good = check_new(call.jobs); !good)
     return router_.close_call(ticket, fail(good.error()));
-  const auto here = partial_adds_.take(turn_.mono, desk_.at(ticket).caller, call);
+  const auto here = partial_adds_.take(turn_.mono, pending_calls_.at(ticket).caller, call);
   if (!here) return router_.close_call(ticket, fail(here.error()));
   // "None" must not overtake the "all" of an add whose last part was repeated while it waited for its sync.
   if (*here < call.total)
     return router_.close_call(ticket, part_answer(*here),
                               *here == 0 ? turn_.after(Level::kDisk) : After{});
-  desk_.at(ticket).last_part = true;
+  pending_calls_.at(ticket).last_part = true;
   call::Any whole = call::AddJobs{call.look_up, std::move(call.jobs)};
   if (router_.forwards_adds()) return router_.dispatch(ticket, whole);
   serve(ticket, std::get<call::AddJobs>(whole));
@@ -74,26 +74,26 @@ void JobService::serve(Ticket ticket, call::FindJobs& call) {
     call.query.workers.push_back(node);
   auto filter = job::Filter::make(std::move(call.filter), call.query);
   if (!filter) return router_.close_call(ticket, fail(filter.error()));
-  const bool own = desk_.at(ticket).caller.kind == Caller::Kind::kProgram;
+  const bool own = pending_calls_.at(ticket).caller.kind == Caller::Kind::kProgram;
   parts_.owner->find(turn_, {std::move(*filter), own ? SIZE_MAX : limits::kReplyBytes,
-                             [this, ticket] { return desk_.find(ticket) != nullptr; },
+                             [this, ticket] { return pending_calls_.find(ticket) != nullptr; },
                              [this, ticket](Turn& later, Result<FoundJobs> found) {
                                router_.close_call(ticket, std::move(found), later.visible());
                              }});
 }
 
 void JobService::serve(Ticket ticket, call::ChangeJobs& call) {
-  desk_.set_deadline(ticket, kNever);  // the store knows in the end
-  parts_.owner->change(turn_, call, adder_of(desk_.at(ticket).caller),
+  pending_calls_.set_deadline(ticket, kNever);  // the store knows in the end
+  parts_.owner->change(turn_, call, adder_of(pending_calls_.at(ticket).caller),
                        [this, ticket](ChangedJobs changed, const After& after) {
                          router_.close_call(ticket, std::move(changed), after);
                        });
 }
 
 void JobService::serve(Ticket ticket, call::WaitJob& call) {
-  desk_.wait_for(ticket, call.id);
+  pending_calls_.wait_for(ticket, call.id);
   // A caller that may not see the job is refused now, and not when the job finishes.
-  if (is_limited(desk_.at(ticket).caller.identity) || !parts_.owner->surely_runs(call.id))
+  if (is_limited(pending_calls_.at(ticket).caller.identity) || !parts_.owner->surely_runs(call.id))
     look_at(ticket, call.id);
 }
 
@@ -133,7 +133,7 @@ void JobService::ended(const job::Job& job) {
   if (is_failure(job.state)) raise_alarm(job);
   if (job.extras && parts_.scheduler && job.error != job::kGaveWay)
     parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
-  for (const auto ticket : desk_.take_waiters(job.id)) {
+  for (const auto ticket : pending_calls_.take_waiters(job.id)) {
     if (job.stored() && (job.result_bytes > limits::kResultInRow || job.params_dropped)) {
       look_at(ticket, job.id);  // too large to be read and copied on this thread
     } else {
@@ -147,7 +147,7 @@ void JobService::ended(const job::Job& job) {
 void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
   using Look = job::JobOwner::Look;
   const auto seen = [this, ticket, id, payload](Result<JobInfo> info) {
-    auto* call = desk_.find(ticket);
+    auto* call = pending_calls_.find(ticket);
     if (call == nullptr) return;
     if (info && call->waits && !is_terminal(info->state) && authorize_job(call->caller, *info))
       return;
@@ -161,9 +161,9 @@ void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
     router_.seek_elsewhere(ticket, std::move(question), info.error());
   };
   parts_.owner->look(turn_, id, seen,
-                     desk_.at(ticket).waits ? Look::kAwaited
-                     : payload              ? Look::kWithPayload
-                                            : Look::kPlain);
+                     pending_calls_.at(ticket).waits ? Look::kAwaited
+                     : payload                       ? Look::kWithPayload
+                                                     : Look::kPlain);
 }
 
 // --- Messages.
@@ -192,7 +192,7 @@ bool JobService::receive(const NodeId& from, Incarnation life, wire::Kind kind, 
         owner.on_report(turn_, from, std::move(report));
       return true;
     case Kind::kJobFence:
-      if (job::Fence fence; read_message(in, fence)) parts_.porter->on_fence(turn_, fence);
+      if (job::Fence fence; read_message(in, fence)) parts_.job_transfer->on_fence(turn_, fence);
       return true;
     default: return false;
   }

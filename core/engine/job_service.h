@@ -37,7 +37,7 @@ class JobService final : public Service {
 
   std::vector<Bytes> alarms_;  // EventRows that wait for the Relay to open.
   AddParts partial_adds_;
-  Allowance for_results_;
+  ByteBudget for_results_;
 };
 
 }  // namespace headrace

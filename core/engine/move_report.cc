@@ -27,8 +27,8 @@ void add_moving(call::MoveReport& report, std::uint64_t count, const std::string
 }
 
 void report_queue(const StoreParts& parts, const job::Queue& queue, call::MoveReport& report) {
-  using State = Porter::Departure::State;
-  const auto departure = parts.porter->departure(parts.node.turn, queue);
+  using State = JobTransfer::Departure::State;
+  const auto departure = parts.job_transfer->departure(parts.node.turn, queue);
   const auto name = "queue " + queue.spec.name;
   const auto waiting = count_of(queue.length(), "waiting job");
   if (departure.state == State::kMoving) {
@@ -53,7 +53,7 @@ void report_queue(const StoreParts& parts, const job::Queue& queue, call::MoveRe
 // Inboxes belong to this node. The dead letters that are left when nothing moves any more stay too.
 void report_events(const StoreParts& parts, call::MoveReport& report) {
   const OutboxInfo outbox = parts.relay->info(parts.node.turn.mono);
-  const auto moving = parts.porter->mover().events_left();
+  const auto moving = parts.job_transfer->mover().events_left();
   add_moving(report, moving + outbox.unrouted, "durable events");
   const auto at_node = " --node " + shell_word(parts.node.config.name) + "`";
   std::uint64_t outgoing = 0;
@@ -90,8 +90,8 @@ call::MoveReport report_move(const StoreParts& parts) {
   if (report.to.is_zero()) return report;
   for (const auto& [name, spec] : parts.owner->queues().all())
     report_queue(parts, parts.owner->queue(spec), report);
-  StoreMover& mover = parts.porter->mover();
-  if (parts.porter->keys_must_follow(now))
+  StoreMover& mover = parts.job_transfer->mover();
+  if (parts.job_transfer->keys_must_follow(now))
     add_moving(report, std::max<std::uint64_t>(parts.owner->keys_with_window(), 1), "unique keys");
   report_events(parts, report);
   const auto failures = mover.failures_left(now);

@@ -78,7 +78,7 @@ MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
     }
     const bool may_change = conditions.may_write && !conditions.dissolves;
     if (at == self_ && wait.stage == Stage::kSending && may_change &&
-        !conditions.has_parcel_for(wait.owner)) {
+        !conditions.has_transfer_for(wait.owner)) {
       wait.stage = Stage::kAllQueues;
       static_cast<void>(where_.set_wait(wait));
     }

@@ -12,7 +12,7 @@
 // with a warning, when that owner has been offline for longer than the queue's lease, and where the
 // wait could be a deadlock.
 //
-// Owned by the Porter. One thread. The references must outlive this object.
+// Owned by JobTransfer. One thread. The references must outlive this object.
 #pragma once
 
 #include <functional>
@@ -21,7 +21,7 @@
 #include <string>
 #include <utility>
 
-#include "core/engine/whereabouts.h"
+#include "core/engine/placement_table.h"
 #include "core/job/owner/job_owner.h"
 
 namespace headrace {
@@ -32,10 +32,10 @@ class OrderWaits final {
   struct Conditions {
     bool may_write = false;
     bool dissolves = false;  // This node is a set whose jobs are leaving.
-    std::function<bool(const NodeId& to)> has_parcel_for;
+    std::function<bool(const NodeId& to)> has_transfer_for;
   };
 
-  OrderWaits(NodeId self, job::JobOwner& owner, Whereabouts& where)
+  OrderWaits(NodeId self, job::JobOwner& owner, PlacementTable& where)
       : self_(self), owner_(owner), where_(where) {}
 
   // This node's earlier jobs are at `owner` or at its successor. kFull.
@@ -68,7 +68,7 @@ class OrderWaits final {
 
   const NodeId self_;
   job::JobOwner& owner_;
-  Whereabouts& where_;
+  PlacementTable& where_;
   std::map<std::pair<NodeId, NodeId>, Watch> watches_;  // By the `at` and `owner` of the record.
   std::map<std::string, std::string> held_;
 };

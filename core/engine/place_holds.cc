@@ -90,7 +90,7 @@ void PlaceHolds::review(Own& own, const NodeId& heir) {
     run.lends = at != running.end() && at->number == run.job && at->lends;
   }
   write(own, std::move(hold));
-  // The Porter releases the jobs that it can send after their runs. The other jobs stay here.
+  // JobTransfer releases the jobs that it can send after their runs. The other jobs stay here.
   const bool follow = own.hold.at == heir && !spec->cluster;
   if (!follow) release(spec->name, own.hold.at, ended_runs(queue, own.hold.at));
 }

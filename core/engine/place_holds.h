@@ -9,7 +9,7 @@
 //
 // A hold ends when its holder has been offline for longer than the queue's lease.
 //
-// Owned by the Porter. One thread. The references must outlive this object.
+// Owned by JobTransfer. One thread. The references must outlive this object.
 #pragma once
 
 #include <map>
@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "core/engine/order_waits.h"
-#include "core/engine/whereabouts.h"
+#include "core/engine/placement_table.h"
 #include "core/job/owner/job_owner.h"
 
 namespace headrace {
@@ -26,7 +26,7 @@ namespace headrace {
 class PlaceHolds final {
  public:
   // The queues that `waits` holds lose all their places.
-  PlaceHolds(NodeId self, job::JobOwner& owner, Whereabouts& where, SharedSettings& settings,
+  PlaceHolds(NodeId self, job::JobOwner& owner, PlacementTable& where, SharedSettings& settings,
              const OrderWaits& waits)
       : self_(self), owner_(owner), where_(where), settings_(settings), waits_(waits) {}
 
@@ -56,7 +56,7 @@ class PlaceHolds final {
 
   const NodeId self_;
   job::JobOwner& owner_;
-  Whereabouts& where_;
+  PlacementTable& where_;
   SharedSettings& settings_;
   const OrderWaits& waits_;
   std::map<Name, Own> own_;

@@ -58,7 +58,7 @@ job::QueueTablePtr QueueService::read_queues() {
 void QueueService::subscribe() {
   parts_.records.subscribe(describes_queues, [this] {
     parts_.owner->set_queues(turn_, read_queues());
-    parts_.porter->on_queues_changed();
+    parts_.job_transfer->on_queues_changed();
     node_.members_changed = true;  // Member::draining may have changed.
   });
 }
@@ -94,8 +94,8 @@ void QueueService::make_change(Ticket ticket, const call::ChangeQueue& call) {
   if (!bytes) return router_.close_call(ticket, fail(bytes.error()));
   if (job::QueueSpec queue{call.name}; read_options(queue, *options) && queue.cluster) {
     const job::QueueSpec* was = parts_.owner->queues().find(call.name);
-    if (auto given =
-            was != nullptr && was->cluster ? Result<void>{} : parts_.porter->give_home(call.name);
+    if (auto given = was != nullptr && was->cluster ? Result<void>{}
+                                                    : parts_.job_transfer->give_home(call.name);
         !given)
       return router_.close_call(ticket, fail(given.error()));
   }
@@ -125,7 +125,7 @@ void QueueService::serve(Ticket ticket, call::ViewQueues& call) {
     for (QueueInfo& info : view->queues) {
       const job::QueueSpec* queue = parts_.owner->queues().find(info.name);
       if (queue != nullptr && queue->cluster)
-        info.home = parts_.porter->where().home(info.name).name;
+        info.home = parts_.job_transfer->where().home(info.name).name;
     }
     router_.close_call(ticket, std::move(view));
   });

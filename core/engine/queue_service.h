@@ -10,7 +10,7 @@ class QueueService final : public Service {
   using Service::Service;
 
   job::QueueTablePtr read_queues();
-  // Passes changed queues on to the owner and the porter from now on.
+  // Passes changed queues on to the owner and JobTransfer from now on.
   void subscribe();
 
   void serve(Ticket ticket, call::ViewQueues& call);

@@ -37,7 +37,7 @@ Result<void> ScheduleService::open(const Snapshot& store) {
 schedule::Port ScheduleService::make_port() {
   using schedule::Port;
   Port port;
-  port.make = [this](Turn&, schedule::Made made, bool look_up, const Port::Beside& mark,
+  port.make = [this](Turn&, schedule::FiringOutput made, bool look_up, const Port::Beside& mark,
                      const Port::Done& done) {
     parts_.writer->fire(std::move(made), look_up, mark, done);
   };
@@ -46,7 +46,9 @@ schedule::Port ScheduleService::make_port() {
   port.drop = [this](const JobId& job, std::function<void()> done) {
     parts_.owner->give_way(job, std::move(done));
   };
-  port.successor = [this](const NodeId& node) { return parts_.porter->where().successor(node); };
+  port.successor = [this](const NodeId& node) {
+    return parts_.job_transfer->where().successor(node);
+  };
   port.name_of = [this](const NodeId& node) {
     const auto* member = node_.membership.find(node);
     return member != nullptr || node_.owners.is_set(node) ? node_.owners.name_of(node) : "";
@@ -79,7 +81,7 @@ void ScheduleService::follow_member(const NodeId& member, bool restarted) {
   if (member == node_.config.id) return;
   if (restarted) parts_.scheduler->set_there(member, false);
   parts_.scheduler->set_there(member,
-                              parts_.porter->where().is_there(member) &&
+                              parts_.job_transfer->where().is_there(member) &&
                                   !is_known_to_lack(node_.level_of(member), Feature::kSchedules));
 }
 
@@ -130,13 +132,13 @@ void ScheduleService::end_turn() {
   });
   const bool open = conditions.view && conditions.room && !conditions.held && !node_.closing;
   parts_.scheduler->fire_due(turn_, {conditions.view, open});
-  if (const NodeId set = parts_.porter->set_that_takes_store(); !set.is_zero())
+  if (const NodeId set = parts_.job_transfer->set_that_takes_store(); !set.is_zero())
     parts_.scheduler->move_to(turn_, set);
 }
 
 void ScheduleService::change_schedule(Ticket ticket, const call::ChangeSchedule& call) {
   parts_.records.deliver();
-  desk_.set_deadline(ticket, kNever);  // the store knows in the end
+  pending_calls_.set_deadline(ticket, kNever);  // the store knows in the end
   parts_.scheduler->change(turn_, call, parts_.room,
                            [this, ticket](Result<ScheduleAnswer> answer, const After& after) {
                              auto body = body_of(std::move(answer));
@@ -147,7 +149,7 @@ void ScheduleService::change_schedule(Ticket ticket, const call::ChangeSchedule&
 
 void ScheduleService::serve(Ticket ticket, call::ViewSchedules& call) {
   parts_.records.deliver();
-  const Caller& caller = desk_.at(ticket).caller;
+  const Caller& caller = pending_calls_.at(ticket).caller;
   const auto asks = caller.kind == Caller::Kind::kNode ? caller.node : node_.config.id;
   router_.close_call(ticket, body_of(parts_.scheduler->view(turn_, call, asks)),
                      settings_.stored(turn_));

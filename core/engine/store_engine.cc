@@ -157,8 +157,8 @@ void StoreEngine::on_member(const NodeId& member, Liveness change) {
   if (change == Liveness::kSame) return;
   if (change == Liveness::kForgotten) return parts_.owner->forget(turn_, member);
   parts_.relay->meet(member, change == Liveness::kUp);
-  parts_.porter->reconsider();
-  if (parts_.settings.is_retired(member)) transfer_.follow_whereabouts();
+  parts_.job_transfer->reconsider();
+  if (parts_.settings.is_retired(member)) transfer_.follow_placement();
   if (change == Liveness::kDown) return parts_.owner->on_dead(turn_, member);
   remember_peers();
   // A node that is met for the first time in this life may have begun anew since the last one.
@@ -177,7 +177,7 @@ void StoreEngine::on_advert(const NodeId& member, const NodeAdvert& advert) {
   const auto& known = *node_.membership.find(member);
   const auto& about = known.about();
   schedules_.follow_member(member);
-  if (advert.role != OwnerRole{}) parts_.porter->reconsider();
+  if (advert.role != OwnerRole{}) parts_.job_transfer->reconsider();
   parts_.owner->set_consumers(turn_, member, known.life->incarnation, advert.consumers,
                               {about.name, about.tags, advert.cores, advert.level()});
   parts_.owner->set_listening(member, advert.hears_jobs);
@@ -235,19 +235,20 @@ void StoreEngine::end_turn(bool can_send) {
                                 parts_.scheduler->holds_jobs());
   transfer_.follow_hand_over(*this);
   backlog_.end_turn();
-  if (!parts_.scheduler->holds_jobs()) parts_.porter->plan(turn_);
+  if (!parts_.scheduler->holds_jobs()) parts_.job_transfer->plan(turn_);
   // Jobs are dispatched, and everything is written.
-  parts_.writer->end_turn(*parts_.porter, *parts_.scheduler);
-  if (parts_.porter->end_first_hand_over(turn_)) node_.renew_advert();
+  parts_.writer->end_turn(*parts_.job_transfer, *parts_.scheduler);
+  if (parts_.job_transfer->end_first_hand_over(turn_)) node_.renew_advert();
   parts_.for_adds.end_turn(turn_);
   jobs_.end_turn();
   parts_.settings.end_turn(turn_);
 }
 
 MonoTime StoreEngine::next_timer(const Now& now) const {
-  const auto porter = parts_.scheduler->holds_jobs() ? kNever : parts_.porter->next_timer();
+  const auto job_transfer =
+      parts_.scheduler->holds_jobs() ? kNever : parts_.job_transfer->next_timer();
   return std::min({parts_.owner->next_timer(now),
-                   std::max(std::min(parts_.relay->next_timer(), porter), now.mono),
+                   std::max(std::min(parts_.relay->next_timer(), job_transfer), now.mono),
                    generation_.next_timer(), schedules_.next_timer(now),
                    parts_.settings.next_timer()});
 }
@@ -256,7 +257,7 @@ MonoTime StoreEngine::next_timer(const Now& now) const {
 
 bool StoreEngine::relayed() const {
   const bool will_route = !parts_.settings.freshness().overdue();
-  return parts_.relay->streams_idle() && parts_.porter->idle() &&
+  return parts_.relay->streams_idle() && parts_.job_transfer->idle() &&
          (parts_.relay->unrouted() == 0 || !will_route);
 }
 

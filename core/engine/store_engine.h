@@ -1,5 +1,5 @@
 // StoreEngine: everything that exists once for each store. These are the shared records, the job
-// owner, the relay of durable events, the porter and the scheduler (store_parts.h).
+// owner, the relay of durable events, JobTransfer and the scheduler (store_parts.h).
 //
 // The engine opens these machines, hands each call to the service for its subject, and fixes the
 // order in which the machines end a turn.
@@ -42,11 +42,13 @@ class StoreEngine final : public StorePort {
     return parts_.owner->has_added_lately(job);
   }
   bool has_handed_over(const NodeId& owner) const override {
-    return parts_.porter->has_handed_over(owner);
+    return parts_.job_transfer->has_handed_over(owner);
   }
-  std::string why_not_handed_over() const override { return parts_.porter->why_not_handed_over(); }
+  std::string why_not_handed_over() const override {
+    return parts_.job_transfer->why_not_handed_over();
+  }
   NodeId successor(const NodeId& node) const override {
-    return parts_.porter->where().successor(node);
+    return parts_.job_transfer->where().successor(node);
   }
   bool is_retired(const NodeId& node) const override { return parts_.settings.is_retired(node); }
   std::string why_not_ready() const override { return parts_.settings.why_incomplete(); }

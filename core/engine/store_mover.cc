@@ -54,8 +54,8 @@ MonoTime StoreMover::advance(Turn& turn) {
   if (turn.mono < look_at_) return look_at_;
   if (has_keys(turn)) {
     const auto& [queue, keys] = *keys_.begin();
-    const job::ParcelLabel label{self_, Purpose::kBequest, queue, 0, keys};
-    send_(turn, label, job::parcel_row(label, {}));
+    const job::TransferLabel label{self_, Purpose::kBequest, queue, 0, keys};
+    send_(turn, label, job::transfer_row(label, {}));
     return kNever;
   }
   if (target_.takes_events && pack_events(turn)) return kNever;
@@ -74,8 +74,8 @@ bool StoreMover::pack_events(Turn& turn) {
     if (events.empty()) return void(look_at_ = later.mono + kLookForMoreEvery);
     events_ = std::move(events);
     relay_.send_events(events_);
-    const job::ParcelLabel label{self_, Purpose::kEvents};
-    send_(later, label, job::parcel_row(label, {}) + events_);
+    const job::TransferLabel label{self_, Purpose::kEvents};
+    send_(later, label, job::transfer_row(label, {}) + events_);
   });
   return reading_;
 }
@@ -87,7 +87,8 @@ void StoreMover::pack_failures(Turn& turn) {
     failures_before_pass_ = owner_.failures(turn).so_far;
   }
   reading_ = true;
-  const auto packed = [this, target = target_](Turn& later, Result<job::Packing> packing) {
+  const auto packed = [this, target = target_](Turn& later,
+                                               Result<job::TransferSelection> packing) {
     reading_ = false;
     if (target != target_) return;
     if (!packing) return put_off(later, packing.error().message);
@@ -97,8 +98,8 @@ void StoreMover::pack_failures(Turn& turn) {
       owner_.send_failure(*one.job);
       failures_.push_back(one.job);
     }
-    const job::ParcelLabel label{self_, Purpose::kFailures};
-    send_(later, label, job::parcel_row(label, packing->jobs));
+    const job::TransferLabel label{self_, Purpose::kFailures};
+    send_(later, label, job::transfer_row(label, packing->jobs));
   };
   owner_.pack(turn, {.queue = {}, .from = pass_from_, .end = pass_end_, .failures = true}, packed);
 }
@@ -108,17 +109,17 @@ void StoreMover::put_off(const Now& now, std::string why) {
   look_at_ = now.mono + kPauseAfterTrouble;
 }
 
-bool StoreMover::has_packed(const job::ParcelLabel& label) {
+bool StoreMover::has_packed(const job::TransferLabel& label) {
   return label.purpose == Purpose::kFailures || label.purpose == Purpose::kEvents ||
          (label.purpose == Purpose::kBequest && !label.keys.empty());
 }
 
-void StoreMover::restore(job::Parcel parcel, job::JobReader& reader) {
-  if (parcel.label.purpose == Purpose::kEvents) {
-    events_ = std::move(parcel.events);
+void StoreMover::restore(job::TransferBatch transfer, job::JobReader& reader) {
+  if (transfer.label.purpose == Purpose::kEvents) {
+    events_ = std::move(transfer.events);
     relay_.send_events(events_);
   }
-  for (const job::Job& sent : parcel.jobs) {
+  for (const job::Job& sent : transfer.jobs) {
     const auto here = reader.standing(sent.number).value_or(nullptr);
     if (!here || here->purged || !here->unhandled()) continue;
     owner_.send_failure(*here);
@@ -126,7 +127,7 @@ void StoreMover::restore(job::Parcel parcel, job::JobReader& reader) {
   }
 }
 
-void StoreMover::settled(Turn& turn, const NodeId& to, const job::ParcelLabel& label,
+void StoreMover::settled(Turn& turn, const NodeId& to, const job::TransferLabel& label,
                          const std::optional<std::string>& refusal) {
   trouble_.clear();
   if (refusal) put_off(turn, "it was refused, because " + *refusal);
@@ -141,9 +142,9 @@ void StoreMover::settled(Turn& turn, const NodeId& to, const job::ParcelLabel& l
     restart_keys();
   } else {
     if (!keeps_keys_) owner_.forget_keys(turn, label.keys);
-    // The parcel may be from before a restart or for an earlier target, and hold other keys.
+    // The transfer batch may be from before a restart or for an earlier target, and hold other keys.
     const auto packed = keys_.find(label.queue);
-    const auto name = &job::TravellingKey::name;
+    const auto name = &job::TransferredKey::name;
     if (to == target_.node && packed != keys_.end() &&
         std::ranges::equal(packed->second, label.keys, {}, name, name))
       keys_.erase(packed);

@@ -2,10 +2,10 @@
 // the unique keys that outlast their jobs, the waiting durable events, and the jobs that have
 // failed permanently. The keys and the failed jobs also follow the jobs of a set that is dissolved.
 //
-// Everything travels as parcels, which the Porter sends. The content of a parcel stays here, and
-// cannot change, until the other node has taken or refused the parcel.
+// Everything travels as transfer batches, which JobTransfer sends. The content of a transfer batch stays here, and
+// cannot change, until the other node has taken or refused the transfer batch.
 //
-// Owned by the Porter. One thread. The references must outlive this object.
+// Owned by JobTransfer. One thread. The references must outlive this object.
 #pragma once
 
 #include <functional>
@@ -27,7 +27,7 @@ class StoreMover final {
 
     bool operator==(const Target&) const = default;
   };
-  using Send = std::function<void(Turn& turn, const job::ParcelLabel& label, const Bytes& row)>;
+  using Send = std::function<void(Turn& turn, const job::TransferLabel& label, const Bytes& row)>;
 
   // A set takes adds until it has retired, and its dissolution may fail. So a set keeps its keys.
   StoreMover(NodeId self, bool keeps_keys, job::JobOwner& owner, outbox::Relay& relay, Send send)
@@ -39,15 +39,15 @@ class StoreMover final {
 
   void aim_at(const Target& target);
   const Target& target() const { return target_; }
-  // Sends the next parcel, now or after a read. Call only while no other parcel is being packed or
+  // Sends the next transfer batch, now or after a read. Call only while no other transfer batch is being packed or
   // is under way to the target. Returns when to call again at the latest.
   MonoTime advance(Turn& turn);
   bool is_reading() const { return reading_; }
 
-  static bool has_packed(const job::ParcelLabel& label);
-  // At the start, for a parcel that is still under way.
-  void restore(job::Parcel parcel, job::JobReader& reader);
-  void settled(Turn& turn, const NodeId& to, const job::ParcelLabel& label,
+  static bool has_packed(const job::TransferLabel& label);
+  // At the start, for a transfer batch that is still under way.
+  void restore(job::TransferBatch transfer, job::JobReader& reader);
+  void settled(Turn& turn, const NodeId& to, const job::TransferLabel& label,
                const std::optional<std::string>& refusal);
 
   bool has_keys(const Now& now);
@@ -58,7 +58,7 @@ class StoreMover final {
   const std::string& trouble() const { return trouble_; }
 
  private:
-  using Purpose = job::ParcelLabel::Purpose;
+  using Purpose = job::TransferLabel::Purpose;
 
   void restart_keys();
   bool pack_events(Turn& turn);
@@ -76,8 +76,8 @@ class StoreMover final {
   MonoTime look_at_{};
 
   // One pass over all keys, in the order of their names, packs them a few thousand at a time.
-  std::map<std::string, std::vector<job::TravellingKey>> keys_;  // The next to go, by queue.
-  std::string last_key_;                                         // The last that was packed.
+  std::map<std::string, std::vector<job::TransferredKey>> keys_;  // The next to go, by queue.
+  std::string last_key_;                                          // The last that was packed.
   bool keys_done_ = false;
   Bytes events_;                       // Under way.
   std::vector<job::JobPtr> failures_;  // Under way.

@@ -6,8 +6,8 @@
 
 #include <memory>
 
-#include "core/engine/allowance.h"
 #include "core/engine/atomic_writer.h"
+#include "core/engine/byte_budget.h"
 #include "core/engine/record_feed.h"
 #include "core/engine/store_generation.h"
 #include "core/engine/waiting_calls.h"
@@ -26,11 +26,11 @@ struct StoreParts {
   std::unique_ptr<job::JobOwner> owner{};
   std::unique_ptr<outbox::Relay> relay{};
   std::unique_ptr<AtomicWriter> writer{};
-  std::unique_ptr<Porter> porter{};
+  std::unique_ptr<JobTransfer> job_transfer{};
   std::unique_ptr<schedule::Scheduler> scheduler{};
 
-  WaitingCalls waiting{router.desk()};
-  Allowance for_adds{};
+  WaitingCalls waiting{router.pending_calls()};
+  ByteBudget for_adds{};
   bool room = true;      // The disk takes new work.
   bool retired = false;  // The store has handed its jobs over for good.
 };
@@ -50,7 +50,7 @@ class Service {
  protected:
   ~Service() = default;
 
-  static job::Adder adder_of(const Caller& caller) {
+  static job::AddedBy adder_of(const Caller& caller) {
     return {caller.node, caller.kind == Caller::Kind::kClient};
   }
   static job::Origin origin_of(const Caller& caller) {
@@ -61,7 +61,7 @@ class Service {
   NodeContext& node_ = parts_.node;
   Turn& turn_ = node_.turn;
   CallRouter& router_ = parts_.router;
-  Desk& desk_ = router_.desk();
+  PendingCalls& pending_calls_ = router_.pending_calls();
   SharedSettings& settings_ = parts_.settings;
 };
 

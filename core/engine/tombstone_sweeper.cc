@@ -30,7 +30,7 @@ void TombstoneSweeper::begin(Turn& turn, std::vector<job::Job> tombstones) {
   std::erase_if(silent_until_, [&](const auto& one) { return one.second <= turn.mono; });
   std::map<NodeId, Inquiry> by_node;
   for (auto& one : tombstones) {
-    Inquiry& inquiry = by_node[one.course->travel.went_to];
+    Inquiry& inquiry = by_node[one.extended->travel.went_to];
     inquiry.tombstones.push_back(std::move(one));
   }
   for (auto& [node, inquiry] : by_node) {

@@ -5,11 +5,11 @@
 // the job has moved on, that node's own tombstone answers for it. If that node has retired, all
 // other owners are asked. A tombstone stays while a node that must be asked is away.
 //
-// Owned by the Porter. One thread, one batch of ids at a time, and nothing blocks.
+// Owned by JobTransfer. One thread, one batch of ids at a time, and nothing blocks.
 #pragma once
 
 #include "core/call/queue_calls.h"
-#include "core/engine/whereabouts.h"
+#include "core/engine/placement_table.h"
 #include "core/job/owner/job_owner.h"
 
 namespace headrace {
@@ -21,7 +21,7 @@ class TombstoneSweeper final {
                                  std::function<void(Turn& turn, BytesView answer)> then)>;
 
   // `owner` and `where` must outlive the sweeper.
-  TombstoneSweeper(job::JobOwner& owner, const Whereabouts& where, Ask ask)
+  TombstoneSweeper(job::JobOwner& owner, const PlacementTable& where, Ask ask)
       : owner_(owner), where_(where), ask_(std::move(ask)) {}
 
   void end_turn(Turn& turn);
@@ -41,7 +41,7 @@ class TombstoneSweeper final {
   void go_without_answer(const Now& now);
 
   job::JobOwner& owner_;
-  const Whereabouts& where_;
+  const PlacementTable& where_;
   const Ask ask_;
   bool reading_ = false;
   std::vector<Inquiry> inquiries_;  // the last one is under way

@@ -18,18 +18,18 @@ Result<void> TransferService::open(const Snapshot& store) {
       then(turn_, std::get<Bytes>(answer));
     });
   };
-  parts_.porter = std::make_unique<Porter>(
+  parts_.job_transfer = std::make_unique<JobTransfer>(
       node_.config.id,
-      Porter::Parts{
+      JobTransfer::Parts{
           *parts_.owner, parts_.intake, *parts_.relay, settings_,
-          Whereabouts(node_.config.id, settings_, node_.membership, node_.owners, node_.random),
+          PlacementTable(node_.config.id, settings_, node_.membership, node_.owners, node_.random),
           [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask,
           node_.config.is_replica_set});
   const auto retired = meta::retired(store);
   if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());
-  parts_.records.subscribe(Whereabouts::concerns, [this] { follow_whereabouts(); });
-  follow_whereabouts();
-  return parts_.porter->open(store);
+  parts_.records.subscribe(PlacementTable::concerns, [this] { follow_placement(); });
+  follow_placement();
+  return parts_.job_transfer->open(store);
 }
 
 Error TransferService::has_retired() const { return retired_error(node_.config.name); }
@@ -43,14 +43,14 @@ void TransferService::report_retired_set() {
   turn_.when(settings_.stored(turn_), [replicas, set](Turn&) { replicas->on_retired(set); });
 }
 
-void TransferService::follow_whereabouts() {
-  whereabouts_changed_ = true;
-  parts_.porter->reconsider();
-  if (!node_.jobs_travel && parts_.porter->where().jobs_travel()) {
+void TransferService::follow_placement() {
+  placement_changed_ = true;
+  parts_.job_transfer->reconsider();
+  if (!node_.jobs_travel && parts_.job_transfer->where().jobs_travel()) {
     node_.jobs_travel = true;
     node_.renew_advert();
   }
-  const auto succeeds = parts_.porter->where().succeeded();
+  const auto succeeds = parts_.job_transfer->where().succeeded();
   if (std::exchange(succeeds_, succeeds) != succeeds) node_.renew_advert();
   if (parts_.retired || !settings_.has_retired_itself(node_.config.id)) return;
   parts_.retired = true;
@@ -61,8 +61,8 @@ void TransferService::follow_whereabouts() {
 
 // Who waits for it goes on at its new owner; another node is told which that is.
 void TransferService::left(const job::Job& job, const NodeId& to) {
-  for (const auto ticket : desk_.take_waiters(job.id)) {
-    if (desk_.at(ticket).caller.kind == Caller::Kind::kNode) {
+  for (const auto ticket : pending_calls_.take_waiters(job.id)) {
+    if (pending_calls_.at(ticket).caller.kind == Caller::Kind::kNode) {
       auto info = job::to_listed(job, parts_.owner->viewpoint(turn_), JobQuery::Detail::kBrief);
       info.owner = to;
       router_.close_call(ticket, std::move(info));
@@ -76,8 +76,8 @@ void TransferService::left(const job::Job& job, const NodeId& to) {
 // Its own program's adds go on, since closing waits for them.
 bool TransferService::hold_add(Ticket ticket, call::Any& call) {
   if (!holds_adds_) return false;
-  const bool of_program = desk_.at(ticket).caller.kind == Caller::Kind::kProgram;
-  if (!call::adds(call) || (of_program && !parts_.porter->holds_adds())) return false;
+  const bool of_program = pending_calls_.at(ticket).caller.kind == Caller::Kind::kProgram;
+  if (!call::adds(call) || (of_program && !parts_.job_transfer->holds_adds())) return false;
   if (held_adds_.hold(ticket, call, of_program)) return true;
   router_.close_call(
       ticket, fail(Code::kFull, "node " + node_.config.name +
@@ -87,7 +87,7 @@ bool TransferService::hold_add(Ticket ticket, call::Any& call) {
 }
 
 void TransferService::follow_hand_over(const StorePort& store) {
-  if (std::exchange(whereabouts_changed_, false)) {
+  if (std::exchange(placement_changed_, false)) {
     report_retired_set();
     if (router_.forwards_adds()) {
       router_.review_owner();
@@ -95,13 +95,14 @@ void TransferService::follow_hand_over(const StorePort& store) {
     }
   }
   if (const NodeId set = router_.used_set().take_ended(); !set.is_zero())
-    parts_.porter->await_jobs_of(node_.turn, set);
+    parts_.job_transfer->await_jobs_of(node_.turn, set);
   const NodeId owner = router_.owner_of_new_jobs();
-  parts_.porter->keep_jobs_at(owner == node_.config.id ? NodeId{} : owner);
-  const bool holds = parts_.porter->holds_adds() || (node_.closing && parts_.porter->has_heir());
+  parts_.job_transfer->keep_jobs_at(owner == node_.config.id ? NodeId{} : owner);
+  const bool holds =
+      parts_.job_transfer->holds_adds() || (node_.closing && parts_.job_transfer->has_heir());
   if (!std::exchange(holds_adds_, holds) || holds) return;
   for (auto& held : held_adds_.release()) {
-    if (desk_.find(held.ticket) == nullptr) continue;  // Its caller has been answered.
+    if (pending_calls_.find(held.ticket) == nullptr) continue;  // Its caller has been answered.
     if (auto may = store.accepts(held.call); !may) {
       router_.close_call(held.ticket, fail(may.error()));
     } else {
@@ -144,12 +145,12 @@ void TransferService::serve(Ticket ticket, call::FindIds& call) {
 }
 
 void TransferService::make_change(Ticket ticket, const call::MoveQueue& call) {
-  auto headway = parts_.porter->move(call).map(call::to_bytes<Headway>);
+  auto headway = parts_.job_transfer->move(call).map(call::to_bytes<Headway>);
   router_.close_call(ticket, std::move(headway), settings_.stored(turn_));
 }
 
 void TransferService::make_change(Ticket ticket, const call::HandOver& call) {
-  const auto headway = parts_.porter->hand_over(turn_, call);
+  const auto headway = parts_.job_transfer->hand_over(turn_, call);
   const bool done = headway && headway->awaited.empty() && call.step != call::HandOver::Step::kStay;
   if (done && parts_.retired) meta::set_retired(turn_.batch(Level::kDisk), headway->node.raw());
   router_.close_call(ticket, headway.map(call::to_bytes<Headway>),

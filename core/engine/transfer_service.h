@@ -20,7 +20,7 @@ class TransferService final : public Service {
   // Takes an add that must wait for the end of a hand-over, and returns true.
   bool hold_add(Ticket ticket, call::Any& call);
 
-  void follow_whereabouts();
+  void follow_placement();
   // Tells the replica of this node if its set has retired.
   void report_retired_set();
   // Once a turn, before jobs are dispatched. `store` is asked again about the adds that were held.
@@ -38,7 +38,7 @@ class TransferService final : public Service {
 
   bool holds_adds_ = false;  // for a hand-over
   HeldAdds held_adds_;
-  bool whereabouts_changed_ = false;  // in this turn
+  bool placement_changed_ = false;  // in this turn
   std::vector<NodeId> succeeds_;
 };
 

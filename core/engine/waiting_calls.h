@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/call/calls.h"
-#include "core/router/desk.h"
+#include "core/router/pending_calls.h"
 
 namespace headrace {
 
@@ -24,8 +24,8 @@ enum class Awaits : std::uint8_t {
 
 class WaitingCalls final {
  public:
-  // `desk` must outlive this object.
-  explicit WaitingCalls(Desk& desk) : desk_(desk) {}
+  // `pending_calls` must outlive this object.
+  explicit WaitingCalls(PendingCalls& pending_calls) : pending_calls_(pending_calls) {}
 
   void add(Awaits what, Ticket ticket, call::Any call) {
     calls_[index(what)].emplace_back(ticket, std::move(call));
@@ -33,20 +33,20 @@ class WaitingCalls final {
   bool any(Awaits what) const { return !calls_[index(what)].empty(); }
   // Whether the oldest of these calls is still unanswered. There must be one.
   bool oldest_is_open(Awaits what) const {
-    return desk_.find(calls_[index(what)].front().first) != nullptr;
+    return pending_calls_.find(calls_[index(what)].front().first) != nullptr;
   }
   // Calls serve(ticket, call) for each of these calls. `serve` may add a call again.
   template <typename Serve>
   void release(Awaits what, const Serve& serve) {
     for (auto& [ticket, call] : std::exchange(calls_[index(what)], {})) {
-      if (desk_.find(ticket) != nullptr) serve(ticket, call);
+      if (pending_calls_.find(ticket) != nullptr) serve(ticket, call);
     }
   }
 
  private:
   static constexpr std::size_t index(Awaits what) { return static_cast<std::size_t>(what); }
 
-  Desk& desk_;
+  PendingCalls& pending_calls_;
   std::array<std::vector<std::pair<Ticket, call::Any>>, 4> calls_;
 };
 

@@ -44,7 +44,7 @@ Result<void> check(const LocalRegistration& registration) {
 
 }  // namespace
 
-Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program, Question::Shared question) {
+Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program, NamedFilter::Shared question) {
   if (wanted.every < Micros{0} || wanted.every > kEveryMost) {
     return fail(Code::kInvalid, "`every` must be between 0 and 365 days");
   }

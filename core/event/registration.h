@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "core/event/question.h"
+#include "core/event/named_filter.h"
 #include "core/selector/selector.h"
 #include "headrace/error.h"
 #include "headrace/registration.h"
@@ -38,12 +38,12 @@ struct LocalRegistration {
   std::optional<std::size_t> queue{};  // events that may wait; nothing: their bytes are the limit
   // A plain subscription: a sink that takes no event from anybody, as it never counts as delivered.
   bool aside = false;
-  Question::Shared question{};  // then `by_program`, for events that bring no verdict
+  NamedFilter::Shared question{};  // then `by_program`, for events that bring no verdict
 };
 
 // kInvalid for a topic or selector that is none, and for what contradicts itself. No id yet.
 Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program = false,
-                                          Question::Shared question = {});
+                                          NamedFilter::Shared question = {});
 
 // What was asked for; nothing has been counted.
 RegistrationInfo info_of(const LocalRegistration& registration);
@@ -54,7 +54,7 @@ struct Interest {
   std::string topic;  // or a pattern
   bool sink = false;
   bool phase = true;    // false: the events that `where` does not select
-  std::string where{};  // a selector in its canonical form, perhaps behind a Question; empty: every event
+  std::string where{};  // a selector in its canonical form, perhaps behind a NamedFilter; empty: every event
   std::string group{};
   // The registration, if it asks for the latest events; so it is an interest of its own.
   RegistrationId latest = 0;

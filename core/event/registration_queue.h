@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "core/event/asked.h"
-#include "core/event/pace.h"
+#include "core/event/drain_rate.h"
 #include "core/event/registration.h"
 #include "core/wire/event.h"
 #include "headrace/ids.h"
@@ -126,7 +126,7 @@ class RegistrationQueue final {
   std::size_t taken_ = 0;      // of that, by what runs
   std::size_t last_size_ = 0;  // of the batch taken last
   std::size_t events_ = 0;      // that wait
-  Pace pace_;
+  DrainRate pace_;
 };
 
 }  // namespace headrace

@@ -9,7 +9,7 @@
 namespace headrace {
 
 Condition Condition::parse(std::string_view where, bool phase) {
-  auto question = Question::take(where);
+  auto question = NamedFilter::take(where);
   auto selector = Selector::parse(where);
   return selector ? Condition{std::move(*selector), phase, std::move(question)} : Condition{};
 }

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/event/question.h"
+#include "core/event/named_filter.h"
 #include "core/selector/selector.h"
 #include "headrace/ids.h"
 
@@ -20,7 +20,7 @@ namespace headrace {
 struct Condition {
   Selector where{};
   bool phase = true;  // the answer that is wanted, of `where` and `question` together
-  Question::Shared question{};
+  NamedFilter::Shared question{};
 
   // Of an Interest. One that this version can't read holds always: its own node evaluates it.
   static Condition parse(std::string_view where, bool phase);

@@ -8,7 +8,7 @@
 namespace headrace::job {
 namespace {
 
-// The recounted figures of a bundle or a queue.
+// The recounted figures of a lane set or a queue.
 struct JobTotals {
   std::uint64_t unfinished = 0, waiting = 0, running = 0;
 
@@ -53,37 +53,41 @@ void lane_invariants(const Lane& lane, bool regrouped) {
                      "A group with a free place offers a waiting job.");
 }
 
-void bundle_invariants(const Bundle& bundle, bool reshaping) {
+void lane_set_invariants(const LaneSet& lane_set, bool reshaping) {
   JobTotals totals;
   std::uint64_t offered = 0;
-  for (std::size_t index = 0; index < bundle.lanes.size(); ++index) {
-    const Lane& lane = *bundle.lanes[index];
-    HEADRACE_INVARIANT(&lane.bundle == &bundle && lane.index == index,
-                       "A lane knows its bundle and its index there.");
-    lane_invariants(lane, !reshaping && index >= bundle.outdated);
+  for (std::size_t index = 0; index < lane_set.lanes.size(); ++index) {
+    const Lane& lane = *lane_set.lanes[index];
+    HEADRACE_INVARIANT(&lane.lane_set == &lane_set && lane.index == index,
+                       "A lane knows its lane set and its index there.");
+    lane_invariants(lane, !reshaping && index >= lane_set.outdated);
     totals.add(lane.unfinished, lane.waiting.size(), lane.running);
     offered += lane.offered;
   }
-  HEADRACE_INVARIANT(totals.match(bundle) && offered == bundle.offered,
-                     "The counts of a bundle are the sums over its lanes.");
-  const auto& first = bundle.ready.first();
-  HEADRACE_INVARIANT((first.lane != nullptr) == (offered > 0) &&
-                         (bundle.heads.first().lane != nullptr) == (totals.waiting > 0),
-                     "A bundle lists a lane exactly if the bundle has offered or waiting jobs.");
+  HEADRACE_INVARIANT(totals.match(lane_set) && offered == lane_set.offered,
+                     "The counts of a lane set are the sums over its lanes.");
+  const auto& first = lane_set.ready.first();
+  HEADRACE_INVARIANT(
+      (first.lane != nullptr) == (offered > 0) &&
+          (lane_set.heads.first().lane != nullptr) == (totals.waiting > 0),
+      "A lane set lists a lane exactly if the lane set has offered or waiting jobs.");
   if (first.lane == nullptr) return;
-  for (const Feed* feed : bundle.feeds) {
-    const auto at = feed->ready.find(first.key);
-    HEADRACE_INVARIANT(at != feed->ready.end() && at->second == first.lane,
-                       "Each feed of a bundle lists the bundle's first ready lane.");
+  for (const ReadySet* ready_set : lane_set.ready_sets) {
+    const auto at = ready_set->ready.find(first.key);
+    HEADRACE_INVARIANT(at != ready_set->ready.end() && at->second == first.lane,
+                       "Each ready set of a lane set lists the lane set's first ready lane.");
   }
 }
 
-void feed_invariants(const Feed& feed) {
+void ready_set_invariants(const ReadySet& ready_set) {
   std::uint64_t offered = 0;
-  for (const auto& [rank, lane] : feed.ready) offered += lane->bundle.offered;
-  HEADRACE_INVARIANT(feed.offered == offered, "A feed offers the jobs that its bundles offer.");
-  HEADRACE_INVARIANT(feed.closed ? feed.sweeps > 0 : feed.queue->feeds.contains(feed.number),
-                     "An open feed is listed in its queue, and a closed feed awaits a sweep.");
+  for (const auto& [rank, lane] : ready_set.ready) offered += lane->lane_set.offered;
+  HEADRACE_INVARIANT(ready_set.offered == offered,
+                     "A ready set offers the jobs that its lane sets offer.");
+  HEADRACE_INVARIANT(
+      ready_set.closed ? ready_set.sweeps > 0
+                       : ready_set.queue->ready_sets.contains(ready_set.number),
+      "An open ready set is listed in its queue, and a closed ready set awaits a sweep.");
 }
 
 // The dispatches in the window of one consumer, recounted.
@@ -113,39 +117,39 @@ void compare_window(const WindowTotals& totals) {
 void Queues::invariants() const {
   struct Recount {
     JobTotals jobs;
-    std::size_t bundles = 0, outdated = 0;
+    std::size_t lane_sets = 0, outdated = 0;
   };
   std::vector<Recount> recounts(queues_.size());
   std::size_t bundled = 0, regrouping = 0;
-  for (const auto& [name, bundle] : bundles_) {
-    HEADRACE_INVARIANT(!bundle.lanes.empty() && bundle.outdated <= bundle.lanes.size(),
-                       "A bundle has lanes, and only its own lanes are outdated.");
+  for (const auto& [name, lane_set] : lane_sets_) {
+    HEADRACE_INVARIANT(!lane_set.lanes.empty() && lane_set.outdated <= lane_set.lanes.size(),
+                       "A lane set has lanes, and only its own lanes are outdated.");
     HEADRACE_INVARIANT(
-        reshaping() || (bundle.shapes == shapes_ && bundle.layout == bundle.queue->layout),
-        "After a sweep, each bundle follows the present table of queues.");
-    bundle_invariants(bundle, reshaping());
-    Recount& recount = recounts[bundle.queue->number];
-    recount.jobs.add(bundle.unfinished, bundle.waiting, bundle.running);
-    ++recount.bundles;
-    recount.outdated += bundle.outdated;
-    bundled += bundle.lanes.size();
-    regrouping += bundle.outdated > 0 ? 1 : 0;
+        reshaping() || (lane_set.shapes == shapes_ && lane_set.layout == lane_set.queue->layout),
+        "After a sweep, each lane set follows the present table of queues.");
+    lane_set_invariants(lane_set, reshaping());
+    Recount& recount = recounts[lane_set.queue->number];
+    recount.jobs.add(lane_set.unfinished, lane_set.waiting, lane_set.running);
+    ++recount.lane_sets;
+    recount.outdated += lane_set.outdated;
+    bundled += lane_set.lanes.size();
+    regrouping += lane_set.outdated > 0 ? 1 : 0;
   }
-  HEADRACE_INVARIANT(bundled == lanes(), "Each lane belongs to one bundle.");
+  HEADRACE_INVARIANT(bundled == lanes(), "Each lane belongs to one lane set.");
   HEADRACE_INVARIANT(regrouping == regrouping_.size(),
-                     "Exactly the bundles with outdated lanes are being regrouped.");
+                     "Exactly the lane sets with outdated lanes are being regrouped.");
   std::uint64_t waiting = 0;
   for (const Queue& queue : queues_) {
     const Recount& recount = recounts[queue.number];
-    HEADRACE_INVARIANT(recount.jobs.match(queue) && recount.bundles == queue.bundles &&
+    HEADRACE_INVARIANT(recount.jobs.match(queue) && recount.lane_sets == queue.lane_sets &&
                            recount.outdated == queue.outdated,
-                       "The counts of a queue are the sums over its bundles.");
+                       "The counts of a queue are the sums over its lane sets.");
     HEADRACE_INVARIANT(queue.borrowers + queue.sharers <= queue.running,
                        "Only running jobs borrow or share a place.");
     waiting += queue.waiting;
   }
   HEADRACE_INVARIANT(waiting_ == waiting, "The count of waiting jobs is the sum over the queues.");
-  for (const auto& [number, feed] : feeds_) feed_invariants(feed);
+  for (const auto& [number, ready_set] : ready_sets_) ready_set_invariants(ready_set);
 }
 
 void Dispatcher::invariants() const {
@@ -160,33 +164,36 @@ void Dispatcher::invariants() const {
         "A window is listed once at its consumer, which knows its kept slots.");
     HEADRACE_INVARIANT(!window.changed || std::ranges::count(changed_, key) > 0,
                        "A changed window is listed for the end of the turn.");
-    HEADRACE_INVARIANT(window.feed != nullptr || !window.free, "A retired window gets no jobs.");
-    if (window.feed == nullptr) continue;
-    HEADRACE_INVARIANT(!window.feed->closed && window.feed->queue == window.queue,
-                       "A window takes jobs from an open feed of its own queue.");
+    HEADRACE_INVARIANT(window.ready_set != nullptr || !window.free,
+                       "A retired window gets no jobs.");
+    if (window.ready_set == nullptr) continue;
+    HEADRACE_INVARIANT(!window.ready_set->closed && window.ready_set->queue == window.queue,
+                       "A window takes jobs from an open ready set of its own queue.");
     ++open;
     free += window.free ? 1 : 0;
   }
   for (const auto& [number, takers] : takers_) {
-    HEADRACE_INVARIANT(!takers.windows.empty(), "A feed is closed with its last window.");
+    HEADRACE_INVARIANT(!takers.windows.empty(), "A ready set is closed with its last window.");
     open -= takers.windows.size();
     free -= takers.free.size();
     for (const auto& [order, window] : takers.free) {
-      HEADRACE_INVARIANT(window->free && window->order == order && window->feed->number == number,
-                         "A window with credit is listed at its feed, under its present order.");
+      HEADRACE_INVARIANT(
+          window->free && window->order == order && window->ready_set->number == number,
+          "A window with credit is listed at its ready set, under its present order.");
     }
   }
-  HEADRACE_INVARIANT(open == 0 && free == 0,
-                     "The feeds list every window that is not retired, and every free window.");
+  HEADRACE_INVARIANT(
+      open == 0 && free == 0,
+      "The ready sets list every window that is not retired, and every free window.");
 }
 
 void DelayedSet::invariants() const {
   HEADRACE_INVARIANT(
       parked_.size() == by_time_.size() && unparked_.size() == unparked_by_time_.size(),
       "The indexes by time are as long as the tables of parked and unparked jobs.");
-  for (const auto& [chapter, parked] : parked_) {
-    HEADRACE_INVARIANT(!parked.jobs.empty() && by_time_.contains({parked.soonest, chapter}),
-                       "A parked chapter has jobs, and is indexed by its earliest time.");
+  for (const auto& [segment, parked] : parked_) {
+    HEADRACE_INVARIANT(!parked.jobs.empty() && by_time_.contains({parked.soonest, segment}),
+                       "A parked segment has jobs, and is indexed by its earliest time.");
   }
   for (const auto& [job, due] : unparked_) {
     HEADRACE_INVARIANT(unparked_by_time_.contains({due, job}),
@@ -229,8 +236,8 @@ void JobOwner::invariants() const {
   dispatcher_.invariants();
   at_hand_.invariants();
   waits_.invariants();
-  unstored_.invariants();
-  journal_.chapters().history().invariants();
+  memory_jobs_.invariants();
+  journal_.segments().history().invariants();
   for (const DelayedSet* set : {&by_wall_, &by_store_clock_, &expiring_}) set->invariants();
   for (const auto& [number, active] : active_) dispatch_invariants(number, active);
   stage_invariants();
@@ -262,14 +269,14 @@ void JobOwner::dispatch_invariants(std::uint64_t number, const Active& active) c
   if (active.stage < Stage::kSent) {
     HEADRACE_INVARIANT(!active.may_run, "A job that was not sent cannot be running.");
   } else {
-    HEADRACE_INVARIANT(active.may_run || job.course->asks(),
+    HEADRACE_INVARIANT(active.may_run || job.extended->asks(),
                        "A job that has left may run, unless it must ask the owner first.");
   }
   HEADRACE_INVARIANT(!active.early || active.stage != Stage::kLeaving,
                      "An early dispatch does not wait for its commit.");
   HEADRACE_INVARIANT(!active.revoked || (detached && active.may_run),
                      "Only a detached job that may be running is revoked.");
-  HEADRACE_INVARIANT(!(active.revoked || job.course->ends_as) || ordered_.contains(number),
+  HEADRACE_INVARIANT(!(active.revoked || job.extended->ends_as) || ordered_.contains(number),
                      "The consumer of a revoked or stopped job is told so repeatedly.");
 }
 
@@ -403,7 +410,7 @@ void JobOwner::unfinished_invariants() const {
     HEADRACE_INVARIANT(!active_.contains(number), "A job that is set aside is not active.");
   }
   for (const auto& [number, job] : lapsed_) {
-    HEADRACE_INVARIANT(!is_terminal(job->state) && job->course->lapsed.token != wire::Token{},
+    HEADRACE_INVARIANT(!is_terminal(job->state) && job->extended->lapsed.token != wire::Token{},
                        "A lapsed dispatch is remembered with its token, for an unfinished job.");
   }
 }

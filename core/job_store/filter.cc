@@ -37,12 +37,12 @@ bool Filter::takes_ended(Kept kind) const {
   return kind == kSucceeded ? (states_ & kSuccess) != 0 : states_ >= 2 * kSuccess;
 }
 
-bool Filter::takes_standing(const Standing& job, const Viewpoint& from) const {
+bool Filter::takes_standing(const Standing& job, const ViewContext& from) const {
   const auto attempt = job.attempts + (job.dispatch ? 1 : 0);
-  if (given_.retried && *given_.retried != job.course->retried_as.has_value()) return false;
+  if (given_.retried && *given_.retried != job.extended->retried_as.has_value()) return false;
   if (!given_.worker.empty() &&
       !takes_worker(given_, query_, job.dispatch ? job.dispatch->consumer : job.consumer,
-                    job.course->worker, job.course->host))
+                    job.extended->worker, job.extended->host))
     return false;
   return job.number > query_.above && job.number < query_.below &&
          (states_ & bit_of(state_of(job, from))) != 0 && attempt >= given_.min_attempts &&
@@ -55,7 +55,7 @@ bool Filter::asks_for_contents() const {
          !given_.id_part.empty() || !query_.queues.empty();
 }
 
-bool Filter::takes_contents(const Job& job, const Viewpoint& from) const {
+bool Filter::takes_contents(const Job& job, const ViewContext& from) const {
   const auto& tags = job.extras->tags;
   if (job.added < given_.since.value_or(WallTime::min()) ||
       job.added >= given_.until.value_or(WallTime::max()))

@@ -18,12 +18,12 @@ class Filter final {
   bool takes_waiting() const;  // QUEUED or DELAYED jobs
   bool takes_ended(Kept kind) const;
 
-  bool takes_standing(const Standing& job, const Viewpoint& from) const;
+  bool takes_standing(const Standing& job, const ViewContext& from) const;
   bool takes_topic(std::string_view topic) const {
     return !topics_ || (!topic.empty() && topics_->matches(topic));
   }
   bool asks_for_contents() const;
-  bool takes_contents(const Job& job, const Viewpoint& from) const;
+  bool takes_contents(const Job& job, const ViewContext& from) const;
 
  private:
   JobFilter given_;

@@ -11,7 +11,7 @@ namespace {
 
 void erase_own_rows(WriteBatch& batch, const Standing& job) {
   if (job.erred) batch.erase(keys::errors(job.number));
-  if (job.course->noted) batch.erase(keys::notes(job.number));
+  if (job.extended->noted) batch.erase(keys::notes(job.number));
   if (job.result_apart()) erase_pieces(batch, keys::result(job.number), job.result_bytes);
   if (job.payload_apart() && job.state != JobState::kSucceeded) {
     erase_pieces(batch, keys::payload(job.number), job.payload_bytes);
@@ -20,7 +20,7 @@ void erase_own_rows(WriteBatch& batch, const Standing& job) {
 
 class Folder final {
  public:
-  Folder(JobReader& reader, const Horizon& horizon) : reader_(reader), horizon_(horizon) {}
+  Folder(JobReader& reader, const RetentionCutoff& horizon) : reader_(reader), horizon_(horizon) {}
 
   void take(const Standing& job, BytesView tail) {
     if (job.purged ? job.stamp > horizon_.ids_gone || has_moved_away(job) : horizon_.shows(job))
@@ -31,16 +31,16 @@ class Folder final {
     if (job.foreign_id || has_moved_away(job)) keep_id(job);
   }
 
-  Result<Folded> finish(const Chapter& chapter) {
-    if (chapter.fault()) return fail(*chapter.fault());
+  Result<CompactedRows> finish(const Segment& segment) {
+    if (segment.fault()) return fail(*segment.fault());
     if (!read_) return fail(read_.error());
-    for (unsigned slot = 0; slot < kChapterJobs; ++slot) {
+    for (unsigned slot = 0; slot < kSegmentJobs; ++slot) {
       if (left_[slot] && !used_[slot])
-        folded_.batch.erase(keys::contents(job_at(chapter.number(), slot)));
+        folded_.batch.erase(keys::contents(job_at(segment.number(), slot)));
     }
-    for (const auto serial : chapter.serials()) {
-      const auto key = keys::standings({chapter.number(), serial});
-      if (!row_.empty() && serial == chapter.serials().front()) {
+    for (const auto serial : segment.serials()) {
+      const auto key = keys::standings({segment.number(), serial});
+      if (!row_.empty() && serial == segment.serials().front()) {
         record::put(folded_.batch, key, kRecordVersion, row_);
       } else {
         folded_.batch.erase(key);
@@ -62,7 +62,7 @@ class Folder final {
   }
 
   void forget_id(const Standing& job, const JobId& id) {
-    if (!job.course->moved) return folded_.batch.erase(keys::job_id(id));
+    if (!job.extended->moved) return folded_.batch.erase(keys::job_id(id));
     if (reader_.number_of(id) == job.number) folded_.moved_ids.push_back(id);
   }
 
@@ -77,20 +77,21 @@ class Folder final {
   }
 
   JobReader& reader_;
-  const Horizon& horizon_;
+  const RetentionCutoff& horizon_;
   Result<void> read_;
-  Folded folded_;
+  CompactedRows folded_;
   Bytes row_, entry_;
-  std::bitset<kChapterJobs> left_, used_;  // rows of contents that a job has left, that one is in
+  std::bitset<kSegmentJobs> left_, used_;  // rows of contents that a job has left, that one is in
 };
 
 }  // namespace
 
-Result<Folded> fold(JobReader& reader, std::uint64_t number, const Horizon& horizon) {
+Result<CompactedRows> fold(JobReader& reader, std::uint64_t number,
+                           const RetentionCutoff& horizon) {
   Folder folder(reader, horizon);
-  Chapter& chapter = reader.chapter(number);
-  chapter.each([&](const Standing& job, BytesView tail) { folder.take(job, tail); });
-  return folder.finish(chapter);
+  Segment& segment = reader.segment(number);
+  segment.each([&](const Standing& job, BytesView tail) { folder.take(job, tail); });
+  return folder.finish(segment);
 }
 
 }  // namespace headrace::job

@@ -8,10 +8,10 @@
 
 namespace headrace::job {
 
-bool Horizon::shows(const Standing& job) const {
+bool RetentionCutoff::shows(const Standing& job) const {
   if (!is_terminal(job.state)) return true;
-  if (job.purged || job.course->removed) return false;
-  const auto at = gone.find(job.course->ended_in);
+  if (job.purged || job.extended->removed) return false;
+  const auto at = gone.find(job.extended->ended_in);
   return at == gone.end() || Ending{job.stamp, job.number} > at->second[kept_as(job.state)];
 }
 
@@ -32,10 +32,10 @@ void History::follow(QueueTablePtr queues) {
 }
 
 void History::add(const Standing& job) {
-  const auto [at, is_new] = shelves_.try_emplace(job.course->ended_in);
+  const auto [at, is_new] = shelves_.try_emplace(job.extended->ended_in);
   if (is_new) {
     set_limits(at->first, at->second);
-    horizon_.gone[at->first].fill(Horizon::kNothing);
+    horizon_.gone[at->first].fill(RetentionCutoff::kNothing);
   }
   Shelf& shelf = at->second[kept_as(job.state)];
   shelf.entries.push_back({job.stamp, job.number & (UINT64_MAX >> 2), false, job.unhandled()});
@@ -54,7 +54,7 @@ void History::opened() {
 }
 
 History::Entry& History::handle(Shelf& shelf, const Standing& job) {
-  const Horizon::Ending ending{job.stamp, job.number};
+  const RetentionCutoff::Ending ending{job.stamp, job.number};
   const auto at = std::partition_point(shelf.entries.begin(), shelf.entries.end(),
                                        [&](const Entry& one) { return one.ending() < ending; });
   HEADRACE_CHECK(at != shelf.entries.end() && at->ending() == ending && !at->removed);
@@ -64,14 +64,14 @@ History::Entry& History::handle(Shelf& shelf, const Standing& job) {
 }
 
 void History::remove(const Standing& job) {
-  Shelf& shelf = shelves_.at(job.course->ended_in)[kept_as(job.state)];
+  Shelf& shelf = shelves_.at(job.extended->ended_in)[kept_as(job.state)];
   handle(shelf, job).removed = true;
   --shelf.kept;
   next_trim_ = StoreTime::min();
 }
 
 void History::retried(const Standing& job) {
-  if (horizon_.shows(job)) handle(shelves_.at(job.course->ended_in)[kept_as(job.state)], job);
+  if (horizon_.shows(job)) handle(shelves_.at(job.extended->ended_in)[kept_as(job.state)], job);
 }
 
 std::uint64_t History::unhandled(const std::string& queue) const {

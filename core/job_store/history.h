@@ -19,7 +19,7 @@ enum Kept : std::uint8_t { kSucceeded, kFailed };
 inline Kept kept_as(JobState state) { return state == JobState::kSucceeded ? kSucceeded : kFailed; }
 
 // What was kept at one moment. A value, for the threads that read.
-struct Horizon {
+struct RetentionCutoff {
   using Ending = std::pair<StoreTime, std::uint64_t>;  // stamp and number
   static constexpr Ending kNothing{StoreTime::min(), 0};
 
@@ -41,14 +41,14 @@ class History final {
   void remove(const Standing& ended);
   // The job has been retried, so it no longer counts as unhandled.
   void retried(const Standing& ended);
-  // The retained jobs that are Standing::unhandled(). `queue` is as in Course::ended_in.
+  // The retained jobs that are Standing::unhandled(). `queue` is as in ExtendedState::ended_in.
   std::uint64_t unhandled(const std::string& queue) const;
   std::uint64_t unhandled() const;  // of all queues
   void invariants() const;          // See core/base/invariant.h.
 
   void trim(StoreTime now, const std::function<void(std::uint64_t job, Kept)>& gone);
   StoreTime next_trim() const { return next_trim_; }
-  const Horizon& horizon() const { return horizon_; }
+  const RetentionCutoff& horizon() const { return horizon_; }
 
  private:
   struct Entry {
@@ -57,7 +57,7 @@ class History final {
     bool removed : 1;
     bool unhandled : 1;
 
-    Horizon::Ending ending() const { return {stamp, std::uint64_t{job}}; }
+    RetentionCutoff::Ending ending() const { return {stamp, std::uint64_t{job}}; }
   };
   struct Shelf {
     std::deque<Entry> entries;
@@ -72,8 +72,8 @@ class History final {
 
   Retention usual_;
   QueueTablePtr queues_;
-  std::map<std::string, Shelves> shelves_;  // by Course::ended_in
-  Horizon horizon_;
+  std::map<std::string, Shelves> shelves_;  // by ExtendedState::ended_in
+  RetentionCutoff horizon_;
   StoreTime next_trim_ = StoreTime::max();
 };
 

@@ -8,16 +8,17 @@
 namespace headrace::job {
 namespace {
 
-void tell_course(JobInfo& info, const Job& job, const Viewpoint& from) {
+void tell_extended(JobInfo& info, const Job& job, const ViewContext& from) {
   info.added_by = adder_of(job, from);
   info.by_client = job.adder.client;
   info.payload_bytes = job.payload_bytes;
-  info.expires = job.course->expires;
-  info.crashes = job.course->crashes;
-  info.stopping = job.course->ends_as.has_value();
+  info.expires = job.extended->expires;
+  info.crashes = job.extended->crashes;
+  info.stopping = job.extended->ends_as.has_value();
   info.retry_of = job.extras->retry_of;
-  info.retried_as = job.course->retried_as;
-  if (!job.course->worker.empty()) info.worker = display_name(job.course->host, job.course->worker);
+  info.retried_as = job.extended->retried_as;
+  if (!job.extended->worker.empty())
+    info.worker = display_name(job.extended->host, job.extended->worker);
 }
 
 void tell_params(JobInfo& info, const Job& job) {
@@ -60,9 +61,9 @@ void tell_deliveries(JobInfo& info, const Job& job) {
 
 }  // namespace
 
-std::string_view queue_of(const Job& job, const Viewpoint& from) {
+std::string_view queue_of(const Job& job, const ViewContext& from) {
   if (!is_terminal(job.state)) return from.queues->of(job.topic, job.extras->queue).name;
-  return job.course->ended_in.empty() ? kDefaultQueue : job.course->ended_in;
+  return job.extended->ended_in.empty() ? kDefaultQueue : job.extended->ended_in;
 }
 
 std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue, const TaskTable& tasks) {
@@ -72,13 +73,13 @@ std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue, const Task
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(queue.max_attempts, kUnlimited));
 }
 
-JobState state_of(const Standing& job, const Viewpoint& from) {
+JobState state_of(const Standing& job, const ViewContext& from) {
   if (is_terminal(job.state)) return job.state;
   if (job.dispatch) return JobState::kActive;
   return job.delayed(from.wall, from.time) ? JobState::kDelayed : JobState::kQueued;
 }
 
-JobInfo to_info(const Job& job, const Viewpoint& from) {
+JobInfo to_info(const Job& job, const ViewContext& from) {
   JobInfo info = to_listed(job, from, JobQuery::Detail::kAll);
   if (!info.params) tell_params(info, job);
   if (const auto& kept = job.notes->kept) info.kept = decode_params(*kept).value_or(ParamSet{});
@@ -90,7 +91,7 @@ JobInfo to_info(const Job& job, const Viewpoint& from) {
   return info;
 }
 
-JobInfo to_listed(const Job& job, const Viewpoint& from, JobQuery::Detail detail) {
+JobInfo to_listed(const Job& job, const ViewContext& from, JobQuery::Detail detail) {
   JobInfo info;
   info.number = job.number;
   info.id = job.id;
@@ -98,7 +99,7 @@ JobInfo to_listed(const Job& job, const Viewpoint& from, JobQuery::Detail detail
   info.queue = queue_of(job, from);
   const QueueSpec& queue = from.queues->of(job.topic, info.queue);
   info.probation =
-      job.course->on_probation() && !is_terminal(job.state) && queue.max_crashes != kNoLimit;
+      job.extended->on_probation() && !is_terminal(job.state) && queue.max_crashes != kNoLimit;
   info.level = job.level;
   info.priority = job.priority;
   info.max_attempts = max_attempts_of(job, queue, from.queues->tasks());
@@ -112,7 +113,7 @@ JobInfo to_listed(const Job& job, const Viewpoint& from, JobQuery::Detail detail
   const bool brief = detail == JobQuery::Detail::kBrief;
   if (!brief) info.error = job.error;
   if (!brief) info.errors = job.errors;
-  if (detail != JobQuery::Detail::kAsReleased) tell_course(info, job, from);
+  if (detail != JobQuery::Detail::kAsReleased) tell_extended(info, job, from);
   if (detail == JobQuery::Detail::kAll) tell_texts(info, job);
   info.state = state_of(job, from);
   if (info.state == JobState::kSucceeded && !brief && job.result_bytes <= limits::kResultInRow) {

@@ -7,23 +7,23 @@
 namespace headrace::job {
 
 // Who looks, and when.
-struct Viewpoint {
+struct ViewContext {
   NodeId owner;
   WallTime wall{};
   StoreTime time{};
   QueueTablePtr queues;
 };
 
-JobState state_of(const Standing& job, const Viewpoint& from);
-std::string_view queue_of(const Job& job, const Viewpoint& from);
-inline NodeId adder_of(const Job& job, const Viewpoint& from) {
+JobState state_of(const Standing& job, const ViewContext& from);
+std::string_view queue_of(const Job& job, const ViewContext& from);
+inline NodeId adder_of(const Job& job, const ViewContext& from) {
   return job.adder.node.is_zero() ? from.owner : job.adder.node;
 }
 // The job's own limit, or else that of its task, or else that of its queue.
 std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue, const TaskTable& tasks);
-JobInfo to_info(const Job& job, const Viewpoint& from);
+JobInfo to_info(const Job& job, const ViewContext& from);
 // As one of many: without what may be long.
-JobInfo to_listed(const Job& job, const Viewpoint& from, JobQuery::Detail detail);
+JobInfo to_listed(const Job& job, const ViewContext& from, JobQuery::Detail detail);
 
 // What that adds to a row of release 0.1. A list is cut at kDetailBytes, and its caller asks on.
 std::size_t detail_bytes(const Job& job, JobQuery::Detail detail);

@@ -61,39 +61,39 @@ Result<void> Journal::open(Turn& turn, const Snapshot& snapshot, const NodeId& n
   if (!*head) flush(turn);
   worker_names_.open(snapshot);
   if (auto read = read_lanes(snapshot, found); !read) return read;
-  return read_chapters(turn, snapshot, found);
+  return read_segments(turn, snapshot, found);
 }
 
-Result<void> Journal::read_chapters(Turn& turn, const Snapshot& snapshot, const Found& found) {
+Result<void> Journal::read_segments(Turn& turn, const Snapshot& snapshot, const Found& found) {
   const auto cursor = snapshot.cursor();
   const auto row = [&] {
     return cursor->valid() ? keys::parse_standings(cursor->key()) : std::nullopt;
   };
   cursor->seek(keys::space(keys::Space::kStandings));
   while (const auto first = row()) {
-    Chapter chapter(*cursor, first->chapter);
+    Segment segment(*cursor, first->segment);
     std::size_t jobs = 0;
-    chapter.each([&](const Standing& job, BytesView) {
+    segment.each([&](const Standing& job, BytesView) {
       ++jobs;
-      chapters_.add(job);
+      segments_.add(job);
       if (!is_terminal(job.state)) found.job(job);
     });
     if (auto status = cursor->status(); !status) return status;
-    if (chapter.fault()) {
+    if (segment.fault()) {
       turn.found_damage();
-      const auto rows = mend_chapter(turn, snapshot, first->chapter);
+      const auto rows = mend_segment(turn, snapshot, first->segment);
       if (!rows) return fail(rows.error());
       turn.note(LogCode::warning("job.records_quarantined"),
-                chapter.fault()->message + ": " + std::to_string(jobs) +
+                segment.fault()->message + ": " + std::to_string(jobs) +
                     " of these jobs were recovered, and " + std::to_string(*rows) +
                     " records were moved to quarantine; `headrace store dump` shows them");
-      if (jobs > 0) chapters_.add_rows(first->chapter, 1);
+      if (jobs > 0) segments_.add_rows(first->segment, 1);
     } else {
-      chapters_.add_rows(first->chapter, chapter.serials().size());
+      segments_.add_rows(first->segment, segment.serials().size());
     }
-    while (row() && row()->chapter == first->chapter) cursor->next();
+    while (row() && row()->segment == first->segment) cursor->next();
   }
-  chapters_.opened();
+  segments_.opened();
   return cursor->status();
 }
 
@@ -124,7 +124,7 @@ Result<void> Journal::sweep(Turn& turn, const Snapshot& snapshot,
 void Journal::add(Turn& turn, Job& job) {
   entry_.clear();
   encode_contents(entry_, job);
-  if (chapter_of(job.number) != chapter_of(first_) ||
+  if (segment_of(job.number) != segment_of(first_) ||
       contents_.size() + entry_.size() > kContentsBytes) {
     put_contents(turn);
   }
@@ -136,7 +136,7 @@ void Journal::add(Turn& turn, Job& job) {
   if (job.payload_apart()) put_pieces(turn, keys::payload(job.number), job.payload);
   put_outcome(turn, job);
   put_standing(turn, job);
-  chapters_.add(job);
+  segments_.add(job);
 }
 
 void Journal::change(Turn& turn, const Job& job) {
@@ -150,34 +150,34 @@ void Journal::failed(Turn& turn, Job& job) {
 }
 
 void Journal::end(Turn& turn, Job& job) {
-  job.stamp = chapters_.next_stamp(time(turn));
+  job.stamp = segments_.next_stamp(time(turn));
   // Nothing runs it again, and its result may be kept for long.
   if (job.state == JobState::kSucceeded && job.payload_apart()) {
     erase_pieces(closing_, keys::payload(job.number), job.payload_bytes);
   }
   put_outcome(turn, job);
-  chapters_.ended(job);
+  segments_.ended(job);
   change(turn, job);
 }
 
 void Journal::remove(Turn& turn, Job& job) {
-  chapters_.remove(job);
-  job.course.edit().removed = true;
+  segments_.remove(job);
+  job.extended.edit().removed = true;
   change(turn, job);
 }
 
 void Journal::add_tombstone(Turn& turn, const Job& moved) {
   Job tombstone = id_standing(moved);
-  tombstone.stamp = chapters_.next_stamp(time(turn));
+  tombstone.stamp = segments_.next_stamp(time(turn));
   if (moved.foreign_id) put_number(closing_, keys::job_id(moved.id), moved.number);
-  chapters_.add(tombstone);
+  segments_.add(tombstone);
   put_id_standing(turn, tombstone);
 }
 
 void Journal::lift_tombstone(Turn& turn, Job& tombstone) {
-  tombstone.course.edit().travel = {};
+  tombstone.extended.edit().travel = {};
   put_id_standing(turn, tombstone);
-  chapters_.tombstone_lifted(tombstone.number);
+  segments_.tombstone_lifted(tombstone.number);
 }
 
 void Journal::put_id_standing(Turn& turn, Job& purged) {
@@ -187,7 +187,7 @@ void Journal::put_id_standing(Turn& turn, Job& purged) {
 }
 
 void Journal::put_notes(Job& job) {
-  job.course.edit().noted = true;
+  job.extended.edit().noted = true;
   record::put(closing_, keys::notes(job.number), kRecordVersion, call::to_bytes(*job.notes));
 }
 
@@ -206,10 +206,10 @@ void Journal::put_errors(Job& job) {
 void Journal::put_standing(Turn& turn, const Job& job) {
   turn.batch(job.level);
   if (job.damaged) turn.found_damage();
-  Bytes& row = standings_[chapter_of(job.number)];
+  Bytes& row = standings_[segment_of(job.number)];
   const auto before = row.size();
   if (row.empty()) {
-    wire::Writer(row).boolean(chapters_.add_rows(chapter_of(job.number), 1));
+    wire::Writer(row).boolean(segments_.add_rows(segment_of(job.number), 1));
     standing_bytes_ += kRowOverhead;
   }
   entry_.clear();
@@ -252,8 +252,8 @@ void Journal::flush(Turn& turn) {
       .time(written_.wall);
   WriteBatch& batch = ahead(turn, standing_bytes_ + closing_.bytes() + entry_.size());
   record::put(batch, head_key(), kRecordVersion, entry_);
-  for (const auto& [chapter, row] : standings_) {
-    record::put(batch, keys::standings({chapter, serial}), kRecordVersion, row);
+  for (const auto& [segment, row] : standings_) {
+    record::put(batch, keys::standings({segment, serial}), kRecordVersion, row);
   }
   batch.append(closing_);
   standings_.clear();
@@ -265,7 +265,7 @@ void Journal::end_turn(Turn& turn) {
   if (std::exchange(touched_, false) || !standings_.empty() || !closing_.empty() ||
       clock_.jumped_since(written_, turn))
     flush(turn);
-  chapters_.fold_some(turn, time(turn));
+  segments_.fold_some(turn, time(turn));
 }
 
 }  // namespace headrace::job

@@ -11,8 +11,8 @@
 #include <functional>
 #include <map>
 
-#include "core/job_store/chapter_index.h"
 #include "core/job_store/numbering.h"
+#include "core/job_store/segment_index.h"
 #include "core/job_store/worker_names.h"
 #include "core/store/keys.h"
 
@@ -20,7 +20,7 @@ namespace headrace::job {
 
 class Journal final {
  public:
-  explicit Journal(Retention retention) : chapters_(retention) {}
+  explicit Journal(Retention retention) : segments_(retention) {}
 
   // Hears what the store holds: all lanes, then the unfinished jobs by their numbers.
   struct Found {
@@ -65,18 +65,18 @@ class Journal final {
   void cut(Turn& turn);
   void flush(Turn& turn);
   void end_turn(Turn& turn);
-  MonoTime next_timer(const Now& now) const { return chapters_.next_timer(now.mono, time(now)); }
+  MonoTime next_timer(const Now& now) const { return segments_.next_timer(now.mono, time(now)); }
 
   StoreTime time(const Now& now) const { return clock_.at(now.mono); }
   Numbering& numbers() { return numbers_; }
   const Numbering& numbers() const { return numbers_; }
-  ChapterIndex& chapters() { return chapters_; }
-  const ChapterIndex& chapters() const { return chapters_; }
+  SegmentIndex& segments() { return segments_; }
+  const SegmentIndex& segments() const { return segments_; }
   WorkerNames& worker_names() { return worker_names_; }
   const WorkerNames& worker_names() const { return worker_names_; }
 
  private:
-  Result<void> read_chapters(Turn& turn, const Snapshot& snapshot, const Found& found);
+  Result<void> read_segments(Turn& turn, const Snapshot& snapshot, const Found& found);
   void put_standing(Turn& turn, const Job& job);
   void put_id_standing(Turn& turn, Job& purged);
   void put_outcome(Turn& turn, Job& job);
@@ -84,7 +84,7 @@ class Journal final {
 
   Numbering numbers_;
   StoreClock clock_;
-  ChapterIndex chapters_;
+  SegmentIndex segments_;
   WorkerNames worker_names_;       // Its changes are written with the next standings.
   std::uint64_t whole_below_ = 0;  // rows of job numbers from here on have no standings yet
   StoreClock::Reading written_;
@@ -93,7 +93,7 @@ class Journal final {
   std::uint64_t first_ = 0;  // job of contents_
   Bytes contents_;
   WriteBatch ids_;                            // of these
-  std::map<std::uint64_t, Bytes> standings_;  // by chapter
+  std::map<std::uint64_t, Bytes> standings_;  // by segment
   std::size_t standing_bytes_ = 0;
   WriteBatch closing_;
   Bytes entry_;

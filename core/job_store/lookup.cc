@@ -18,13 +18,13 @@ Result<JobPtr> read_asked(JobReader& reader, const Lookups::Question& question) 
     return job;
   };
   auto job = read(question.number);
-  if (!job || (*job && !(*job)->course->moved) || !question.id) return job;
+  if (!job || (*job && !(*job)->extended->moved) || !question.id) return job;
   auto other = reader.number_of(*question.id).and_then(read);  // it may be back
   return other && !*other ? job : other;
 }
 
 Result<Lookups::Found> look(JobReader& reader, const Lookups::Question& question,
-                            const Viewpoint& from, std::size_t& bytes) {
+                            const ViewContext& from, std::size_t& bytes) {
   auto job = read_asked(reader, question);
   if (!job) return fail(job.error());
   Lookups::Found found{std::move(*job)};
@@ -44,11 +44,11 @@ Result<Lookups::Found> look(JobReader& reader, const Lookups::Question& question
 }  // namespace
 
 void Lookups::ask(Question question, Done done) {
-  if (!chapters_.has(chapter_of(question.number))) question.number = 0;
+  if (!segments_.has(segment_of(question.number))) question.number = 0;
   asked_.emplace_back(question, std::move(done));
 }
 
-void Lookups::end_turn(Turn& turn, const Viewpoint& from) {
+void Lookups::end_turn(Turn& turn, const ViewContext& from) {
   if (reading_ || asked_.empty() || untold_bytes_ >= 3 * limits::kReadBytes) return;
   reading_ = true;
   const auto sees = settled_ == 0 ? Turn::Sees::kAll : Turn::Sees::kWhatIsThere;

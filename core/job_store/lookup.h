@@ -8,8 +8,8 @@
 #include <functional>
 #include <memory>
 
-#include "core/job_store/chapter_index.h"
 #include "core/job_store/info.h"
+#include "core/job_store/segment_index.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
@@ -30,15 +30,15 @@ class Lookups final {
   // kStore if it failed twice.
   using Done = std::function<void(Turn&, Result<Found>)>;
 
-  explicit Lookups(const ChapterIndex& chapters) : chapters_(chapters) {}
+  explicit Lookups(const SegmentIndex& segments) : segments_(segments) {}
 
   void ask(Question question, Done done);
   std::size_t waiting() const { return asked_.size(); }
   // Once a turn, when its rows are written.
-  void end_turn(Turn& turn, const Viewpoint& from);
+  void end_turn(Turn& turn, const ViewContext& from);
 
  private:
-  const ChapterIndex& chapters_;
+  const SegmentIndex& segments_;
   std::deque<std::pair<Question, Done>> asked_;
   std::size_t settled_ = 0;       // of these, the first ones, for whose commits a read has waited
   std::size_t untold_bytes_ = 0;  // of answers, which may wait for a sync

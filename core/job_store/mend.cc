@@ -12,7 +12,7 @@
 namespace headrace::job {
 namespace {
 
-// The one row that a chapter has afterwards.
+// The one row that a segment has afterwards.
 class OnlyRow final {
  public:
   void add(const Standing& job, BytesView tail) {
@@ -21,19 +21,19 @@ class OnlyRow final {
     encode_standing(entry, job, tail);
     append_entry(row_, job.number, entry);
   }
-  void put(WriteBatch& batch, const Chapter& chapter) const {
+  void put(WriteBatch& batch, const Segment& segment) const {
     if (row_.empty()) return;
-    const auto serial = chapter.serials().empty() ? 0 : chapter.serials().front();
-    record::put(batch, keys::standings({chapter.number(), serial}), kRecordVersion, row_);
+    const auto serial = segment.serials().empty() ? 0 : segment.serials().front();
+    record::put(batch, keys::standings({segment.number(), serial}), kRecordVersion, row_);
   }
 
  private:
   Bytes row_;
 };
 
-// What stays of a chapter, by slots.
+// What stays of a segment, by slots.
 struct Remains {
-  std::bitset<kChapterJobs> jobs, unfinished, contents;
+  std::bitset<kSegmentJobs> jobs, unfinished, contents;
   bool whole = false;  // its oldest row of standings was there
 
   void add(const Standing& job) {
@@ -57,7 +57,7 @@ class CopyMender final {
  public:
   CopyMender(Store& copy, const Snapshot& rows) : copy_(copy), rows_(rows), reader_(rows) {}
 
-  Result<Mended> run() {
+  Result<RepairResult> run() {
     using enum keys::Space;
     // The number of a lane is given again, so an old row or standing could name another topic.
     walk(kLane, [&](BytesView key, BytesView) { batch().erase(key); });
@@ -67,7 +67,7 @@ class CopyMender final {
       walk(space, [&](BytesView key, BytesView sealed) {
         const auto job = keys::KeyReader(key, space).u64();
         highest_ = std::max(highest_, job);
-        if (remains_[chapter_of(job)].needs(space, slot_of(job), sealed)) return;
+        if (remains_[segment_of(job)].needs(space, slot_of(job), sealed)) return;
         quarantine(batch(), key, sealed, kStray);
       });
     }
@@ -97,13 +97,13 @@ class CopyMender final {
     const auto row = keys::parse_standings(key);
     if (!row) return quarantine(batch(), key, sealed, "its key is malformed");
     highest_ = std::max(highest_, row->serial);
-    const auto [at, newest] = remains_.try_emplace(row->chapter);
+    const auto [at, newest] = remains_.try_emplace(row->segment);
     Remains& remains = at->second;
     remains.whole = remains.whole || body_of(sealed).boolean();
-    Chapter& chapter = reader_.chapter(row->chapter);
+    Segment& segment = reader_.segment(row->segment);
     OnlyRow only;
     if (newest) {
-      chapter.each([&](const Standing& standing, BytesView tail) {
+      segment.each([&](const Standing& standing, BytesView tail) {
         Job job;
         static_cast<Standing&>(job) = standing;
         if (!job.purged && !take_job(job)) return;
@@ -112,9 +112,9 @@ class CopyMender final {
         next_job_ = job.number + 1;
       });
     }
-    if (chapter.fault()) quarantine(batch(), key, sealed, chapter.fault()->message);
+    if (segment.fault()) quarantine(batch(), key, sealed, segment.fault()->message);
     batch().erase(key);
-    only.put(batch(), chapter);
+    only.put(batch(), segment);
   }
 
   bool take_job(Job& job) {
@@ -141,7 +141,7 @@ class CopyMender final {
   // In a row that others use, a job without a standing has mostly just left the history.
   void count_lost(BytesView key, BytesView sealed) {
     const auto first = keys::parse_contents(key).value_or(0);
-    const Remains& remains = remains_[chapter_of(first)];
+    const Remains& remains = remains_[segment_of(first)];
     if (remains.whole && remains.contents[slot_of(first)]) return;
     each_entry(body_of(sealed), [&](unsigned slot, BytesView) {
       if (!remains.jobs[slot]) ++counts_.lost;
@@ -167,8 +167,8 @@ class CopyMender final {
   JobReader reader_;
   Turn turn_{Now{}};
   Result<void> good_;
-  Mended counts_;
-  std::map<std::uint64_t, Remains> remains_;  // by chapter
+  RepairResult counts_;
+  std::map<std::uint64_t, Remains> remains_;  // by segment
   std::map<std::tuple<std::string, std::uint8_t, std::string, std::string>, LaneNumber> lanes_;
   std::uint64_t highest_ = 0;  // of the numbers of jobs and rows
   std::uint64_t next_job_ = 0;
@@ -193,12 +193,12 @@ Result<bool> keep_upgrade_due(Store& copy, const Snapshot& rows) {
 
 }  // namespace
 
-Result<std::uint64_t> mend_chapter(Turn& turn, const Snapshot& snapshot, std::uint64_t number) {
+Result<std::uint64_t> mend_segment(Turn& turn, const Snapshot& snapshot, std::uint64_t number) {
   JobReader reader(snapshot);
-  Chapter& chapter = reader.chapter(number);
+  Segment& segment = reader.segment(number);
   OnlyRow only;
   Remains remains;
-  chapter.each([&](const Standing& job, BytesView tail) {
+  segment.each([&](const Standing& job, BytesView tail) {
     only.add(job, tail);
     remains.add(job);
   });
@@ -212,7 +212,7 @@ Result<std::uint64_t> mend_chapter(Turn& turn, const Snapshot& snapshot, std::ui
     quarantine(together, at->key(), at->value(), "a record of the same group of jobs is damaged");
   }
   if (auto status = at->status(); !status) return fail(status.error());
-  only.put(together, chapter);
+  only.put(together, segment);
   for (const auto space : {keys::Space::kContents, keys::Space::kUnique}) {
     const auto end = keys::Key(space).u64(job_at(number + 1, 0));
     for (at->seek(keys::Key(space).u64(job_at(number, 0))); at->valid() && at->key() < end.view();
@@ -229,12 +229,12 @@ Result<std::uint64_t> mend_chapter(Turn& turn, const Snapshot& snapshot, std::ui
   return rows;
 }
 
-Result<Mended> mend_copy(Store& copy) {
+Result<RepairResult> mend_copy(Store& copy) {
   const auto rows = copy.snapshot();
   if (!rows) return fail(rows.error());
   const auto old = keep_upgrade_due(copy, **rows);
   if (!old) return fail(old.error());
-  auto mended = *old ? Mended{} : CopyMender(copy, **rows).run();
+  auto mended = *old ? RepairResult{} : CopyMender(copy, **rows).run();
   if (!mended) return mended;
   if (auto renumbered = renumber_copy(copy); !renumbered) return fail(renumbered.error());
   return mended;

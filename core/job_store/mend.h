@@ -9,11 +9,11 @@
 
 namespace headrace::job {
 
-// At an opening, for a chapter with a damaged row of standings. Its jobs that have a newer one stay.
+// At an opening, for a segment with a damaged row of standings. Its jobs that have a newer one stay.
 // Tells how many rows went to quarantine.
-Result<std::uint64_t> mend_chapter(Turn& turn, const Snapshot& snapshot, std::uint64_t chapter);
+Result<std::uint64_t> mend_segment(Turn& turn, const Snapshot& snapshot, std::uint64_t segment);
 
-struct Mended {
+struct RepairResult {
   std::uint64_t unfinished = 0, ended = 0;  // jobs that are there
   std::uint64_t without_payload = 0;        // of the unfinished: they will end as ERROR
   std::uint64_t without_result = 0;         // of the ended
@@ -23,6 +23,6 @@ struct Mended {
 // For a copy that nobody else uses, whose seals are right, but of whose rows any may be missing,
 // old, or back after an erase. Renumbers it, too. Jobs of format 1 are left to the upgrade, and
 // not counted.
-Result<Mended> mend_copy(Store& copy);
+Result<RepairResult> mend_copy(Store& copy);
 
 }  // namespace headrace::job

@@ -24,7 +24,7 @@ enum Has : unsigned {
   kEnd = 32,
   kErrors = 64,
   kIdOnly = 128,
-  kCourse = 256,
+  kExtended = 256,
 };
 
 unsigned parts_of(const Standing& job) {
@@ -35,7 +35,7 @@ unsigned parts_of(const Standing& job) {
          bit(job.dispatch.has_value(), kDispatch) | bit(past, kPast) |
          bit(job.consumer.has_value(), kConsumer) | bit(is_terminal(job.state), kEnd) |
          bit(job.erred, kErrors) | bit(job.purged, kIdOnly) |
-         bit(static_cast<bool>(job.course), kCourse);
+         bit(static_cast<bool>(job.extended), kExtended);
 }
 
 }  // namespace
@@ -77,7 +77,7 @@ void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
     out.u64(job.payload_bytes).u64(job.result_bytes).bin(tail);
   }
   // Put only reads the fields, and a copy would cost more than the encoding.
-  if (job.course) call::Put::whole(bytes, const_cast<Course&>(*job.course));
+  if (job.extended) call::Put::whole(bytes, const_cast<ExtendedState&>(*job.extended));
 }
 
 Dispatch decode_dispatch(wire::Reader& in) {
@@ -114,7 +114,7 @@ bool decode_standing(BytesView body, Standing& job, BytesView& tail) {
     tail = in.bin(kResultInStanding);
     if (!is_terminal(job.state)) in.fail();
   }
-  if ((has & kCourse) != 0) call::Get::whole(in, job.course.edit());
+  if ((has & kExtended) != 0) call::Get::whole(in, job.extended.edit());
   return in.ok() && (!job.purged || tail.size() == sizeof(JobId));
 }
 

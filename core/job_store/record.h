@@ -1,7 +1,7 @@
 // A job as its owner holds it, and its parts as they are stored. docs/internals/store.md lists the fields.
 //
 // What a job is, its contents, is written once. Where it stands is written whole at each change, so the
-// newest standing says all. Both share their rows with those of other jobs (chapter.h).
+// newest standing says all. Both share their rows with those of other jobs (segment.h).
 #pragma once
 
 #include <cstdint>
@@ -52,7 +52,7 @@ struct Dispatch {
 };
 
 // What a standing says about its job's way between owners.
-struct Travel {
+struct TransferState {
   static constexpr std::uint32_t kHighestRank = 1U << 30;
 
   // These two make a tombstone (tombstones.h).
@@ -64,7 +64,7 @@ struct Travel {
 };
 
 // What few standings have.
-struct Course {
+struct ExtendedState {
   std::optional<WallTime> expires{};
   std::uint32_t silent_ends = 0;  // of dispatches, since the last completion
   std::uint32_t crashes = 0;      // those of them that were lone runs
@@ -88,7 +88,7 @@ struct Course {
   Dispatch lapsed{};
   std::uint32_t hand_backs =
       0;  // by its handlers, or free kills of its process, since its last attempt
-  Travel travel{};
+  TransferState travel{};
   std::vector<std::uint64_t>
       tried{};                   // the workers that cannot run it (core/job/owner/job_reroute.cc)
   std::string worker{}, host{};  // Of a job that failed: the names of its last node and its host.
@@ -118,7 +118,7 @@ struct Course {
   }
 };
 
-struct Adder {
+struct AddedBy {
   NodeId node{};  // zero: the owner
   bool client = false;
 };
@@ -142,17 +142,19 @@ struct Standing {
   std::optional<WallTime> finished;
   std::uint64_t payload_bytes = 0;  // in the standing once it has ended
   std::uint64_t result_bytes = 0;
-  Rare<Course> course;
+  Rare<ExtendedState> extended;
 
   bool payload_apart() const { return payload_bytes > kPayloadInRow; }
   bool result_apart() const { return result_bytes > kResultInStanding; }
   bool expired(WallTime wall) const {
-    return course && course->expires.value_or(WallTime::max()) <= wall;
+    return extended && extended->expires.value_or(WallTime::max()) <= wall;
   }
   // Whether the job has failed for good, and nobody has retried or removed it.
-  bool unhandled() const { return is_failure(state) && !course->retried_as && !course->removed; }
+  bool unhandled() const {
+    return is_failure(state) && !extended->retried_as && !extended->removed;
+  }
   // Whether a delay of this job lies between two runs, so that the job keeps its place in an order.
-  bool pauses() const { return attempts > 0 || course->hand_backs > 0; }
+  bool pauses() const { return attempts > 0 || extended->hand_backs > 0; }
   // Whether its time is still to come.
   bool delayed(WallTime wall, StoreTime time) const {
     return due && (stamp != StoreTime{} ? stamp > time : *due > wall);
@@ -164,7 +166,7 @@ struct Job : Standing {
   std::string topic;
   std::uint8_t priority = 4;
   Level level = Level::kDisk;
-  Adder adder;
+  AddedBy adder;
   bool params_dropped = false;     // from memory, for their size
   bool damaged = false;            // its errors or notes could not be read
   std::uint32_t max_attempts = 0;  // 0: as its queue says

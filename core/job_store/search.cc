@@ -8,12 +8,12 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kPageChapters = 32;
+constexpr std::size_t kPageSegments = 32;
 
 // Belongs to the reading thread while a page is under way.
 class Searching final : public std::enable_shared_from_this<Searching> {
  public:
-  Searching(ChapterIndex& index, const Viewpoint& from, Search search)
+  Searching(SegmentIndex& index, const ViewContext& from, Search search)
       : index_(index),
         from_(from),
         horizon_(index.horizon(from.time)),
@@ -22,10 +22,10 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   void next_page(Turn& turn, Turn::Sees sees) {
     ReadTask task =
         [self = shared_from_this(),
-         chapters = index_.after(last_, search_.filter, kPageChapters, search_.active_chapters)](
+         segments = index_.after(last_, search_.filter, kPageSegments, search_.active_segments)](
             const Snapshot& snapshot) -> Continuation {
-      auto more = self->read_page(snapshot, chapters);
-      if (!more) more = self->read_page(snapshot, chapters);
+      auto more = self->read_page(snapshot, segments);
+      if (!more) more = self->read_page(snapshot, segments);
       return [self, more](Turn& later) { self->go_on(later, more); };
     };
     turn.search(std::move(task), sees);
@@ -46,13 +46,13 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   }
 
   // Whether there may be more.
-  Result<bool> read_page(const Snapshot& snapshot, const std::vector<std::uint64_t>& chapters) {
+  Result<bool> read_page(const Snapshot& snapshot, const std::vector<std::uint64_t>& segments) {
     JobReader reader(snapshot);
     page_bytes_ = 0;
     const bool newest = search_.filter.given().newest;
-    for (const auto chapter : chapters) {
-      for (unsigned i = 0; i < kChapterJobs; ++i) {
-        const auto number = job_at(chapter, newest ? kChapterJobs - 1 - i : i);
+    for (const auto segment : segments) {
+      for (unsigned i = 0; i < kSegmentJobs; ++i) {
+        const auto number = job_at(segment, newest ? kSegmentJobs - 1 - i : i);
         if (seen_ && (newest ? number >= *seen_ : number <= *seen_)) continue;
         if (!search_.filter.counts() && found_.count >= search_.filter.given().limit) return false;
         found_.cut = detail_bytes_ >= kDetailBytes;
@@ -61,9 +61,9 @@ class Searching final : public std::enable_shared_from_this<Searching> {
         if (auto looked = look_at(reader, number); !looked) return fail(looked.error());
         seen_ = number;
       }
-      last_ = chapter;
+      last_ = segment;
     }
-    return chapters.size() == kPageChapters;
+    return segments.size() == kPageSegments;
   }
 
   // What is damaged is passed over, so that the rest can be found.
@@ -71,7 +71,7 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     Standing standing;
     BytesView result;
     const auto there =
-        reader.chapter(chapter_of(number)).standing(slot_of(number), standing, result);
+        reader.segment(segment_of(number)).standing(slot_of(number), standing, result);
     if (!there) return reader.status();
     const Filter& filter = search_.filter;
     if (!*there || !filter.takes_standing(standing, from_) || !horizon_.shows(standing)) return {};
@@ -109,11 +109,11 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     return {};
   }
 
-  const ChapterIndex& index_;
-  const Viewpoint from_;
-  const Horizon horizon_;
+  const SegmentIndex& index_;
+  const ViewContext from_;
+  const RetentionCutoff horizon_;
   const Search search_;
-  std::optional<std::uint64_t> last_;  // chapter that is done
+  std::optional<std::uint64_t> last_;  // segment that is done
   std::optional<std::uint64_t> seen_;  // job
   FoundJobs found_;
   std::size_t told_bytes_ = 0, page_bytes_ = 0, detail_bytes_ = 0;
@@ -121,8 +121,8 @@ class Searching final : public std::enable_shared_from_this<Searching> {
 
 }  // namespace
 
-void search(Turn& turn, ChapterIndex& chapters, const Viewpoint& from, Search search) {
-  std::make_shared<Searching>(chapters, from, std::move(search))->next_page(turn, Turn::Sees::kAll);
+void search(Turn& turn, SegmentIndex& segments, const ViewContext& from, Search search) {
+  std::make_shared<Searching>(segments, from, std::move(search))->next_page(turn, Turn::Sees::kAll);
 }
 
 }  // namespace headrace::job

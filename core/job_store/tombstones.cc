@@ -14,7 +14,7 @@ std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_
 }
 
 std::uint32_t fingerprint(const Job& job) {
-  return job.purged ? job.course->travel.fingerprint
+  return job.purged ? job.extended->travel.fingerprint
                     : fingerprint(job.topic, job.params, job.payload_bytes);
 }
 
@@ -26,18 +26,18 @@ Job id_standing(const Job& finished) {
   kept.state = finished.state;
   kept.stamp = finished.stamp;
   kept.purged = true;
-  if (finished.course->moved) kept.course.edit().moved = true;
+  if (finished.extended->moved) kept.extended.edit().moved = true;
   if (has_moved_away(finished))
-    kept.course.edit().travel = {finished.course->travel.went_to, fingerprint(finished)};
+    kept.extended.edit().travel = {finished.extended->travel.went_to, fingerprint(finished)};
   return kept;
 }
 
 Result<std::vector<Job>> read_moved_away(const Snapshot& store,
-                                         const std::vector<std::uint64_t>& chapters) {
+                                         const std::vector<std::uint64_t>& segments) {
   JobReader reader(store);
   std::vector<Job> jobs;
-  for (const auto chapter : chapters) {
-    reader.chapter(chapter).each([&](const Standing& standing, BytesView tail) {
+  for (const auto segment : segments) {
+    reader.segment(segment).each([&](const Standing& standing, BytesView tail) {
       if (!has_moved_away(standing)) return;
       Job& job = jobs.emplace_back();
       static_cast<Standing&>(job) = standing;
@@ -61,22 +61,22 @@ Result<std::vector<std::size_t>> find_remembered(const Snapshot& store,
     if (!tombstones) {
       const auto job = reader.standing(*number);
       if (!job) return fail(job.error());
-      if (!*job || (*job)->course->moved) continue;
+      if (!*job || (*job)->extended->moved) continue;
     }
     remembered.push_back(i);
   }
   return remembered;
 }
 
-void TombstoneTimes::add(std::uint64_t chapter, StoreTime due) {
-  if (chapters_.insert(chapter).second) by_time_.emplace(due, chapter);
+void TombstoneTimes::add(std::uint64_t segment, StoreTime due) {
+  if (segments_.insert(segment).second) by_time_.emplace(due, segment);
 }
 
 std::vector<std::uint64_t> TombstoneTimes::take_due(StoreTime now, std::size_t most) {
   std::vector<std::uint64_t> due;
   while (due.size() < most && next_due() <= now) {
     due.push_back(by_time_.extract(by_time_.begin()).value().second);
-    chapters_.erase(due.back());
+    segments_.erase(due.back());
   }
   return due;
 }

@@ -4,13 +4,13 @@
 // add that is repeated under the id finds the tombstone and makes no second job. The tombstone
 // stays until the other node has forgotten the id, which core/engine/tombstone_sweeper finds out.
 //
-// The functions are pure and run on any thread. TombstoneTimes belongs to the ChapterIndex.
+// The functions are pure and run on any thread. TombstoneTimes belongs to the SegmentIndex.
 #pragma once
 
 #include <set>
 #include <vector>
 
-#include "core/job_store/chapter.h"
+#include "core/job_store/segment.h"
 
 namespace headrace::job {
 
@@ -20,34 +20,34 @@ std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_
 // `job` has its contents, or is a tombstone already.
 std::uint32_t fingerprint(const Job& job);
 
-inline bool has_moved_away(const Standing& job) { return !job.course->travel.went_to.is_zero(); }
+inline bool has_moved_away(const Standing& job) { return !job.extended->travel.went_to.is_zero(); }
 
 // The standing that keeps the id of a finished job whose other rows are erased. For a job that has
 // moved away, this is its tombstone. `finished` has its contents.
 Job id_standing(const Job& finished);
 
-// The jobs of these chapters that have moved away. A job that is not `purged` yet lacks its id.
+// The jobs of these segments that have moved away. A job that is not `purged` yet lacks its id.
 // Fails with kStore.
 Result<std::vector<Job>> read_moved_away(const Snapshot& store,
-                                         const std::vector<std::uint64_t>& chapters);
+                                         const std::vector<std::uint64_t>& segments);
 
 // The indexes of the `ids` that came here from another owner and are still remembered. With
 // `tombstones`, an id also counts when its job has moved on. Fails with kStore.
 Result<std::vector<std::size_t>> find_remembered(const Snapshot& store,
                                                  const std::vector<JobId>& ids, bool tombstones);
 
-// When each chapter that has tombstones is to be swept next.
+// When each segment that has tombstones is to be swept next.
 class TombstoneTimes final {
  public:
-  // A chapter that already has a time keeps that time.
-  void add(std::uint64_t chapter, StoreTime due);
+  // A segment that already has a time keeps that time.
+  void add(std::uint64_t segment, StoreTime due);
   std::vector<std::uint64_t> take_due(StoreTime now, std::size_t most);
   StoreTime next_due() const {
     return by_time_.empty() ? StoreTime::max() : by_time_.begin()->first;
   }
 
  private:
-  std::set<std::uint64_t> chapters_;
+  std::set<std::uint64_t> segments_;
   std::set<std::pair<StoreTime, std::uint64_t>> by_time_;
 };
 

@@ -1,4 +1,4 @@
-// Brings the jobs of a store of format 1, a row for each, into chapters. Ids, numbers and tokens stay, and
+// Brings the jobs of a store of format 1, a row for each, into segments. Ids, numbers and tokens stay, and
 // so do large payloads and results, where they are.
 //
 // Before the store is used; blocks. Each batch moves whole jobs, so after a crash the next call goes on.

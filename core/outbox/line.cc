@@ -219,7 +219,7 @@ void Line::charge(Turn& turn, std::string_view error, bool for_good) {
 
 // Of the first row.
 const char* Line::why_expired(Turn& turn) {
-  if (present_ || name_.name == kParcels) return nullptr;
+  if (present_ || name_.name == kTransfers) return nullptr;
   const bool heavy =
       lines_.disk_bytes_ > 0 && head_.bytes > lines_.disk_bytes_ / 100 * options_.disk_percent;
   const MonoTime now = turn.mono;
@@ -271,7 +271,7 @@ void Line::shed(Turn& turn) {
 }
 
 void Line::tell(Turn& turn) {
-  if (untold_.empty() || name_.name == kParcels || (shedding_ && reading_)) return;
+  if (untold_.empty() || name_.name == kTransfers || (shedding_ && reading_)) return;
   if (turn.mono < tell_at_) return wake_at(tell_at_);
   tell_at_ = turn.mono + kTellEvery;
   for (const auto& [what, count] : std::exchange(untold_, {})) {

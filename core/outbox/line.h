@@ -48,7 +48,7 @@ class Line {
   void hold_dead(Number last) { held_dead_ = last; }
   Number held_dead() const { return held_dead_; }
   void part_with_dead(Turn& turn, Number number);
-  void adopt_dead(Turn& turn, Shelved row);
+  void adopt_dead(Turn& turn, ArchivedRow row);
   void look(Turn& turn, RowState state, Number after,
             std::function<void(Turn&, Result<Page>)> seen);
 
@@ -111,7 +111,7 @@ class Line {
   void shelve(Turn& turn, RowState as, BytesView row);
   void begin(Turn& turn, Sweep sweep);
   void sweep_on(Turn& turn);
-  bool sweep_one(Turn& turn, Sweep& sweep, Shelved& row);
+  bool sweep_one(Turn& turn, Sweep& sweep, ArchivedRow& row);
   void purge_in_time(Turn& turn);
 
   Lines& lines_;

@@ -181,7 +181,7 @@ Result<Page> read_page(const Snapshot& store, const LineName& line, RowState sta
   std::size_t read = 0;
   const auto take = [&](Number number, BytesView value) {
     if (number > last) return false;
-    Shelved& one = page.rows.emplace_back(Shelved{number});
+    ArchivedRow& one = page.rows.emplace_back(ArchivedRow{number});
     if (!call::from_bytes(unsealed(value), one) || one.row.size() < EventRow::kFixedBytes)
       one = {.number = number, .row = Bytes(value), .damaged = true};
     read += value.size();

@@ -25,7 +25,7 @@ inline constexpr Number kLastNumber = limits::kWindowCount;
 inline constexpr Number kAdoptedRows = 1'000'000'000'000'000;
 
 // Of the stream that takes jobs to a node. No registration can have it, and operators don't see it.
-inline constexpr const char* kParcels = "/jobs";
+inline constexpr const char* kTransfers = "/jobs";
 
 struct LineName {
   enum class Kind : char { kInbox = 'i', kStream = 's', kUnrouted = 'u' };
@@ -69,7 +69,7 @@ struct Head {
   struct OfStream {
     Number acked = 0;        // the receiver has passed it; those from there to `done` were dropped
     bool rejoining = false;  // a divergence is counted
-    // For kParcels: the jobs in all rows that the receiver has taken, and in the row under way.
+    // For kTransfers: the jobs in all rows that the receiver has taken, and in the row under way.
     std::uint64_t jobs = 0, jobs_under_way = 0;
     Number moved_to = 0;  // The rows up to this one that had not left have moved to another store.
     std::uint64_t adopted = 0;  // How many DEAD rows have ever come from other stores.
@@ -117,7 +117,7 @@ Result<std::vector<Chunk>> read_chunks(const Snapshot& store, const LineName& li
                                        Number last, std::size_t bytes);
 
 // A row by itself: DEAD, or SENT and kept.
-struct Shelved {
+struct ArchivedRow {
   Number number = 0;
   Micros stamp{};  // since when
   std::uint64_t attempts = 0;
@@ -134,7 +134,7 @@ inline LineName::Part shelf_of(RowState state) {
   return state == RowState::kDead ? LineName::Part::kDead : LineName::Part::kSent;
 }
 struct Page {
-  std::vector<Shelved> rows{};
+  std::vector<ArchivedRow> rows{};
   Number next = 0;  // more may follow behind it; 0: none
 };
 // Some of those behind `after`, up to `last`.

@@ -6,8 +6,8 @@
 namespace headrace::outbox {
 
 void Line::shelve(Turn& turn, RowState as, BytesView row) {
-  Shelved shelved{head_.done + 1, lines_.time(turn.mono), head_.front.attempts, head_.front.error,
-                  Bytes(row)};
+  ArchivedRow shelved{head_.done + 1, lines_.time(turn.mono), head_.front.attempts,
+                      head_.front.error, Bytes(row)};
   put_row(turn.batch_with_room(Level::kOs, row.size()), name_.key(shelf_of(as), shelved.number),
           shelved);
   ++(as == RowState::kDead ? head_.counts.dead : head_.counts.kept);
@@ -19,7 +19,7 @@ void Line::part_with_dead(Turn& turn, Number number) {
   lines_.closing_.erase(name_.key(LineName::Part::kDead, number));
 }
 
-void Line::adopt_dead(Turn& turn, Shelved row) {
+void Line::adopt_dead(Turn& turn, ArchivedRow row) {
   Head& mine = change(turn, Level::kDisk);
   ++mine.counts.dead;
   row.stamp = lines_.time(turn.mono);
@@ -73,7 +73,7 @@ void Line::sweep_on(Turn& turn) {
   const auto state = sweeps_.front().how == Sweep::How::kPurge ? RowState::kSent : RowState::kDead;
   look(turn, state, sweeps_.front().after, [this](Turn& later, Result<Page> page) {
     Sweep& sweep = sweeps_.front();
-    const auto one = [&](Shelved& row) { return sweep_one(later, sweep, row); };
+    const auto one = [&](ArchivedRow& row) { return sweep_one(later, sweep, row); };
     if (page && std::ranges::all_of(page->rows, one) && page->next != 0) {
       sweep.after = page->next;
       return sweep_on(later);
@@ -86,7 +86,7 @@ void Line::sweep_on(Turn& turn) {
 }
 
 // False: nor any behind it.
-bool Line::sweep_one(Turn& turn, Sweep& sweep, Shelved& row) {
+bool Line::sweep_one(Turn& turn, Sweep& sweep, ArchivedRow& row) {
   const bool purges = sweep.how == Sweep::How::kPurge;
   if (row.number > sweep.last && row.number <= kAdoptedRows) return head_.stream.adopted > 0;
   if (!purges && row.number <= held_dead_) return true;

@@ -72,7 +72,7 @@ struct Rows {
   Epoch epoch = 0;
   std::uint64_t skip = 0;  // so many will not come
   Bytes rows{};            // else: a bin for each
-  std::uint64_t jobs = 0;  // For kParcels: the jobs of the stream so far, including these rows.
+  std::uint64_t jobs = 0;  // For kTransfers: the jobs of the stream so far, including these rows.
   bool moved = false;      // The skipped rows will come from another store.
 
   void fields(auto& f) {

@@ -53,7 +53,7 @@ Stream& Relay::add_stream(const FoundLine& found) {
   stream = std::make_unique<Stream>(lines_, found);
   stream->meet(there_.contains(found.name.node), conditions_.held);
   bound(*stream);
-  if (found.name.name != kParcels) return *stream;
+  if (found.name.name != kTransfers) return *stream;
   stream->set_options("the stream of jobs to node " + found.name.node.hex(), {});
   stream->on_settled([this, to = found.name.node](Turn& turn, const auto& refusal) {
     if (carrier_ != nullptr) carrier_->settled(turn, to, refusal);
@@ -65,7 +65,7 @@ Result<std::map<NodeId, Bytes>> Relay::carry_for(Carrier& carrier, const Snapsho
   carrier_ = &carrier;
   std::map<NodeId, Bytes> rows;
   for (const auto& [to, stream] : streams_) {
-    if (to.second != kParcels || stream->pending() == 0) continue;
+    if (to.second != kTransfers || stream->pending() == 0) continue;
     const Number last = stream->head().tail;
     auto page = read_page(store, stream->name(), RowState::kPending, last - 1, last);
     if (!page) return fail(page.error());
@@ -86,7 +86,7 @@ Inbox& Relay::inbox(const std::string& name) {
 }
 
 void Relay::bound(Line& line) const {
-  if (line.name().name == kParcels) return;
+  if (line.name().name == kTransfers) return;
   if (&line == moving_) return line.set_bound(0, "its events are moving to a replica set");
   const bool stopped = !running_ && line.name().kind == LineName::Kind::kStream;
   line.set_bound(conditions_.held || stopped ? 0 : kLastNumber,
@@ -159,7 +159,7 @@ bool Relay::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reade
   } else if (kind == Rows::kKind) {
     Rows rows;
     if (!read_message(in, rows, &join)) return true;
-    const bool carried = rows.name == kParcels && carrier_ != nullptr;
+    const bool carried = rows.name == kTransfers && carrier_ != nullptr;
     carried ? carrier_->on_rows(turn, from, std::move(rows)) : take_rows(turn, from, rows);
   } else if (kind != Ack::kKind) {
     return false;
@@ -176,8 +176,8 @@ std::string_view Relay::closed(const NodeId& from, const std::string& name,
   const Registered* registration = registrations_.find(config_.self, name);
   if (registration != nullptr && generation != 0 && generation < registration->record.generation)
     return "the registration was removed and created again";
-  // A parcel is refused instead: a closed window would keep its jobs frozen at their sender.
-  if (conditions_.room || name == kParcels) return {};
+  // A transfer batch is refused instead: a closed window would keep its jobs frozen at their sender.
+  if (conditions_.room || name == kTransfers) return {};
   // This node's own rows give their space back only by way of the callback.
   const Inbox* inbox =
       from == config_.self && registration != nullptr ? inboxes_.at(name).get() : nullptr;
@@ -187,7 +187,7 @@ std::string_view Relay::closed(const NodeId& from, const std::string& name,
 }
 
 std::optional<Refusal> Relay::take(Turn& turn, const std::string& name, BytesView row) {
-  if (name == kParcels && carrier_ != nullptr) return carrier_->take_parcel(turn, row);
+  if (name == kTransfers && carrier_ != nullptr) return carrier_->take_transfer(turn, row);
   const auto at = inboxes_.find(name);
   const bool known = at != inboxes_.end();
   if (known && at->second->head().inbox.spent) return {};
@@ -224,7 +224,7 @@ void Relay::skipped(Turn& turn, const NodeId& from, const std::string& name, std
 void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name,
                      const Rejoin& rejoin) {
   const auto lost = rejoin.count;
-  if (name == kParcels) {
+  if (name == kTransfers) {
     const auto jobs = rejoin.lost_jobs > 0 ? std::to_string(rejoin.lost_jobs) + " jobs" : "jobs";
     return turn.note(LogCode::warning("job.transfer_diverged"),
                      lost > 0 ? "this store was restored from an older copy, and lacks " + jobs +

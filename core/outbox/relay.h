@@ -40,13 +40,13 @@ class Relay final : private Marks::Taker {
     bool operator==(const Conditions&) const = default;
   };
 
-  // Who sends and gets jobs, over a stream to each node (kParcels).
+  // Who sends and gets jobs, over a stream to each node (kTransfers).
   class Carrier {
    public:
     virtual ~Carrier() = default;
     // Rows that have arrived. The carrier passes them to take_rows(), now or in a later turn.
     virtual void on_rows(Turn& turn, const NodeId& from, Rows rows) = 0;
-    virtual std::optional<Refusal> take_parcel(Turn& turn, BytesView row) = 0;
+    virtual std::optional<Refusal> take_transfer(Turn& turn, BytesView row) = 0;
     virtual void settled(Turn& turn, const NodeId& to,
                          const std::optional<std::string>& refusal) = 0;
   };
@@ -82,10 +82,10 @@ class Relay final : private Marks::Taker {
   void take_rows(Turn& turn, const NodeId& from, const Rows& rows) {
     marks_.on_rows(turn, from, rows);
   }
-  Stream& parcels_to(const NodeId& node) {
-    return add_stream({{LineName::Kind::kStream, node, kParcels}});
+  Stream& transfers_to(const NodeId& node) {
+    return add_stream({{LineName::Kind::kStream, node, kTransfers}});
   }
-  std::vector<std::uint64_t> receipts() const { return marks_.receipts(kParcels); }
+  std::vector<std::uint64_t> receipts() const { return marks_.receipts(kTransfers); }
 
   // relay_moves.cc
   std::uint64_t events_to_move() const;

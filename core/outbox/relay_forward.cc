@@ -22,7 +22,7 @@ struct Relay::Forward {
         source.namesake == to->name().node ? source.shared_after : kLastNumber;
     Number last_seen = last_gone();
     bool has_gap = false;  // A page leaves out the rows that are missing or damaged.
-    for (Shelved& one : page.rows) {
+    for (ArchivedRow& one : page.rows) {
       if (one.number <= last_gone() || one.number > end) continue;
       has_gap |= one.number != std::exchange(last_seen, one.number) + 1;
       if (one.number > shared_after && !EventRow::is_again(one.row)) continue;

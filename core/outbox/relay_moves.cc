@@ -22,13 +22,13 @@ struct MovedRows {
 };
 
 struct MovedDeadRow {
-  Shelved shelved{};
+  ArchivedRow shelved{};
 
   void fields(auto& f) { f.number(shelved.number, kLastNumber).one(shelved); }
 };
 
-// False if the parcel is malformed.
-bool read_moved_rows(BytesView events, MovedRows& moved, std::vector<Shelved>& rows) {
+// False if the transfer batch is malformed.
+bool read_moved_rows(BytesView events, MovedRows& moved, std::vector<ArchivedRow>& rows) {
   wire::Reader in(events);
   call::Get::whole(in, moved);
   while (in.ok() && !in.at_end()) {
@@ -48,7 +48,7 @@ bool read_moved_rows(BytesView events, MovedRows& moved, std::vector<Shelved>& r
 Bytes encode_dead_rows(const Line& line, Page page) {
   MovedRows moved{line.name().node, line.name().name, line.head().generation, 0, true};
   Bytes rows;
-  for (Shelved& one : page.rows) {
+  for (ArchivedRow& one : page.rows) {
     if (one.damaged || one.number > kAdoptedRows) break;
     if (!rows.empty() && rows.size() + one.row.size() > limits::kParcelBytes) break;
     moved.last = one.number;
@@ -61,7 +61,7 @@ Bytes encode_moved_rows(const Line& line, const Page& page) {
   if (line.head().paused) return {};  // The pause has begun during the read.
   MovedRows moved{line.name().node, line.name().name, line.head().generation};
   Bytes rows;
-  for (const Shelved& one : page.rows) {
+  for (const ArchivedRow& one : page.rows) {
     if (one.number <= line.head().tail - line.pending()) continue;  // It has left meanwhile.
     if (!rows.empty() && rows.size() + one.row.size() > limits::kParcelBytes) break;
     wire::Writer(rows).bin(one.row);
@@ -153,11 +153,11 @@ void Relay::send_events(BytesView events) {
 // DEAD rows stay held, because a sweep may have read them already.
 void Relay::part_with_events(Turn& turn, BytesView events) {
   MovedRows moved;
-  std::vector<Shelved> rows;
+  std::vector<ArchivedRow> rows;
   Stream* stream =
       read_moved_rows(events, moved, rows) ? find_stream(moved.node, moved.name) : nullptr;
   if (stream != nullptr && moved.dead) {
-    for (const Shelved& row : rows) stream->part_with_dead(turn, row.number);
+    for (const ArchivedRow& row : rows) stream->part_with_dead(turn, row.number);
   } else if (stream != nullptr) {
     stream->part_with(turn, moved.last);
   }
@@ -172,13 +172,13 @@ void Relay::keep_events() {
 
 std::string Relay::take_events(Turn& turn, BytesView events) {
   MovedRows moved;
-  std::vector<Shelved> rows;
+  std::vector<ArchivedRow> rows;
   if (!read_moved_rows(events, moved, rows)) return "it cannot read the events";
   const Registered* registration = registrations_.find(moved.node, moved.name);
   if (registration == nullptr || registration->record.generation != moved.generation)
     return "it does not know the durable registration " + moved.name;
   Stream& stream = *registration->stream;
-  for (Shelved& one : rows)
+  for (ArchivedRow& one : rows)
     moved.dead ? stream.adopt_dead(turn, std::move(one)) : stream.append(turn, one.row);
   if (!moved.dead) stream.restart_sharing(turn);
   return {};

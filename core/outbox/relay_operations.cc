@@ -11,7 +11,7 @@ Error no_such_destination(const std::string& destination, const std::string& nod
 
 RowPage to_shown(const Page& page, const call::ViewOutbox& call, const Head& head) {
   RowPage shown{{}, page.next};
-  for (const Shelved& one : page.rows) {
+  for (const ArchivedRow& one : page.rows) {
     const auto event = one.damaged ? std::nullopt : EventRow::read(one.row);
     if (!event || (call.id && event->id != call.id)) continue;
     const bool front = call.state == RowState::kPending && one.number == head.done + 1;
@@ -53,7 +53,7 @@ std::vector<Line*> Relay::named(const std::string& destination) const {
   const auto name = destination.substr(0, destination.find_first_of("@/"));
   std::vector<Line*> lines;
   const auto look_at = [&](Line& line) {
-    if (line.name().name == kParcels) return;
+    if (line.name().name == kTransfers) return;
     if (destination.empty()) return lines.push_back(&line);
     if (line.name().name != name) return;
     const auto info = info_of(line, {});
@@ -121,7 +121,7 @@ void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted don
 void Relay::begin_pass(Line::Counted done) {
   Pass& pass = passes_.emplace_back(Pass{{}, 0, std::move(done)});
   for (const auto& [to, stream] : streams_) {
-    if (stream->pending() == 0 || conditions_.held || to.second == kParcels) continue;
+    if (stream->pending() == 0 || conditions_.held || to.second == kTransfers) continue;
     pass.until.emplace_back(stream.get(), stream->head().tail);
     pass.sent_before += stream->head().counts.sent;
     if (!running_) stream->set_bound(stream->head().tail, "the relay is stopped");
@@ -145,7 +145,7 @@ void Relay::end_passes(Turn& turn) {
 
 void Relay::count_links(call::LinkTotals& links) const {
   for (const auto& [to, stream] : streams_) {
-    if (to.second == kParcels) {
+    if (to.second == kTransfers) {
       links[to.first].jobs_moved = stream->head().stream.jobs;
     } else {
       links[to.first].durable_events_sent += stream->head().counts.sent;
@@ -165,7 +165,7 @@ void Relay::metrics(MetricList& out) const {
     diverged += counts.diverged;
   };
   for (const auto& [to, stream] : streams_) {
-    if (to.second != kParcels) sum(*stream, outgoing, sent);
+    if (to.second != kTransfers) sum(*stream, outgoing, sent);
   }
   for (const auto& [name, inbox] : inboxes_) sum(*inbox, incoming, handled);
   out.gauge("headrace_durable_registrations", registrations_.size(),

@@ -26,7 +26,7 @@ void Stream::append(Turn& turn, BytesView row) {
   }
 }
 
-void Stream::append_parcel(Turn& turn, BytesView row, std::uint64_t jobs) {
+void Stream::append_transfer(Turn& turn, BytesView row, std::uint64_t jobs) {
   append(turn, row);
   change(turn).stream.jobs_under_way = jobs;
 }
@@ -198,12 +198,12 @@ void Stream::rejoin(Turn& turn) {
 }
 
 std::string Stream::describe(const Rejoin& rejoin) const {
-  const std::string what = name().name == kParcels ? "jobs" : "events";
+  const std::string what = name().name == kTransfers ? "jobs" : "events";
   if (rejoin.count == 0) {
     return "this node's store was restored from an older copy, and lacks " + what +
            " that the receiver already has";
   }
-  const auto lost = name().name == kParcels ? rejoin.lost_jobs : rejoin.count;
+  const auto lost = name().name == kTransfers ? rejoin.lost_jobs : rejoin.count;
   return "its store was restored from an older copy, and lacks " +
          (lost > 0 ? std::to_string(lost) + ' ' : "") + what + " that it had been sent";
 }

@@ -14,8 +14,8 @@ class Stream final : public Line {
   Stream(Lines& lines, const FoundLine& found) : Line(lines, found), lives_(found.lives) {}
 
   void append(Turn& turn, BytesView row) override;
-  // For kParcels, which has one row under way at a time.
-  void append_parcel(Turn& turn, BytesView row, std::uint64_t jobs);
+  // For kTransfers, which has one row under way at a time.
+  void append_transfer(Turn& turn, BytesView row, std::uint64_t jobs);
   // From now on, the registration of the same name at `node` is offered every routed row too.
   void share_with(Turn& turn, const NodeId& node);
   // Call it after appending rows that were not routed here, because the namesake may lack those.

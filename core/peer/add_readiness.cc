@@ -29,7 +29,7 @@ std::string refusal_on_the_way(const NodeContext& node, const Greeting& way,
   if (!node.is_live(way.owner)) return "the owner node " + way.owner_name + " is offline";
   if (way.hands_over && store != nullptr) {
     return "the node must first hand its earlier jobs over to " + way.owner_name + ": " +
-           store->porter->why_not_handed_over();
+           store->job_transfer->why_not_handed_over();
   }
   return {};
 }

@@ -158,7 +158,7 @@ void Peer::on_rows_handled(const std::string& name, std::uint64_t count, std::op
 
 void Peer::hear_plain(const Now& now, CallNumber number, const std::string& name, BytesView row) {
   engine_->parts().relay->hear_plain(at(now), name, row);
-  router_.close_call(router_.desk().open({Caller::Kind::kProgram, number}, kNever), Nothing{}, turn_.after(Level::kOs));
+  router_.close_call(router_.pending_calls().open({Caller::Kind::kProgram, number}, kNever), Nothing{}, turn_.after(Level::kOs));
 }
 
 // --- Closing.

@@ -14,11 +14,11 @@ void Peer::ask(const Now& now, CallNumber number, call::Any call, MonoTime deadl
   router_.ask(number, std::move(call), deadline);
 }
 
-void Peer::forget_call(CallNumber number) { router_.desk().close_of_program(number); }
+void Peer::forget_call(CallNumber number) { router_.pending_calls().close_of_program(number); }
 
 void Peer::serve(Ticket ticket, call::Any& call) {
   const auto serve_call = [&]<typename Call>(Call& which) {
-    const Caller& caller = router_.desk().at(ticket).caller;
+    const Caller& caller = router_.pending_calls().at(ticket).caller;
     if constexpr (requires { answer(caller, which); }) {
       router_.close_call(ticket, answer(caller, which));
     } else if constexpr (std::is_same_v<Call, call::Publish>) {

@@ -110,7 +110,7 @@ void ProgressWatch::look_at_queue(job::QueueWait wait) {
 bool ProgressWatch::is_halted_on_request(const job::Queue& queue) const {
   if (queue.running > 0 || queue.halted.ends_with(kRefusedAtMaxLength)) return true;
   if (!queue.spec.cluster) return false;
-  const Whereabouts& where = store_->porter->where();
+  const PlacementTable& where = store_->job_transfer->where();
   const Home home = where.home(queue.spec.name);
   if (home.node == node_.config.id) return home.waits;
   return where.is_there(home.node) && where.is_there(home.next);

@@ -137,7 +137,7 @@ struct TakeOver {
 };
 
 // The receiver is to stop.
-struct Dismissal {
+struct RemovalNotice {
   enum class Why : std::uint8_t { kRemoved, kReplaced, kDissolved, kSuperseded, kDiverged };
   Why why = Why::kRemoved;
 
@@ -180,7 +180,7 @@ struct ProbeReply {
 
 // Append only: the positions are part of the protocol.
 using Body = std::variant<Heartbeat, HeartbeatReply, Append, AppendReply, VoteRequest, VoteReply,
-                          TakeOver, Dismissal, CopyPiece, CopyProgress, Probe, ProbeReply>;
+                          TakeOver, RemovalNotice, CopyPiece, CopyProgress, Probe, ProbeReply>;
 
 struct Message {
   Head head;

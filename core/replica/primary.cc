@@ -32,25 +32,25 @@ Index Primary::append(Entry entry) {
   return self_.log.last();
 }
 
-const Feed* Primary::feed_of(const NodeId& host) const {
-  const auto at = feeds_.find(host);
-  return at != feeds_.end() ? &at->second : nullptr;
+const FollowerProgress* Primary::follower_of(const NodeId& host) const {
+  const auto at = followers_.find(host);
+  return at != followers_.end() ? &at->second : nullptr;
 }
 
 void Primary::on_reply(const NodeId& from, const Head& head, const Body& reply) {
-  const auto at = feeds_.find(from);
-  if (at == feeds_.end()) return;
-  Feed& feed = at->second;
-  const bool is_member = head.from == feed.replica();
+  const auto at = followers_.find(from);
+  if (at == followers_.end()) return;
+  FollowerProgress& follower = at->second;
+  const bool is_member = head.from == follower.replica();
   // Such a member may have any term, and must not depose a primary that has a quorum.
-  if (is_member && finds_divergence(head, reply)) feed.on_divergence();
-  if (is_member && feed.has_diverged()) return;
+  if (is_member && finds_divergence(head, reply)) follower.on_divergence();
+  if (is_member && follower.has_diverged()) return;
   if (is_member && head.term > term_) return self_.enter_term(head.term);
   if (is_member && head.term < term_) return;
-  if (const auto* beat = std::get_if<HeartbeatReply>(&reply)) return feed.on_reply(head, *beat);
+  if (const auto* beat = std::get_if<HeartbeatReply>(&reply)) return follower.on_reply(head, *beat);
   if (!is_member) return;
-  if (const auto* appended = std::get_if<AppendReply>(&reply)) feed.on_reply(*appended);
-  if (const auto* copied = std::get_if<CopyProgress>(&reply)) feed.on_reply(*copied);
+  if (const auto* appended = std::get_if<AppendReply>(&reply)) follower.on_reply(*appended);
+  if (const auto* copied = std::get_if<CopyProgress>(&reply)) follower.on_reply(*copied);
 }
 
 bool Primary::finds_divergence(const Head& head, const Body& reply) const {
@@ -62,7 +62,7 @@ bool Primary::finds_divergence(const Head& head, const Body& reply) const {
 
 void Primary::on_vote_request(const NodeId& from, const Head& head) {
   if (may_change() && self_.config().find(from) == nullptr)
-    self_.send(from, head.from, Dismissal{Dismissal::Why::kRemoved});
+    self_.send(from, head.from, RemovalNotice{RemovalNotice::Why::kRemoved});
 }
 
 // --- Each turn.
@@ -72,18 +72,20 @@ void Primary::end_turn() {
   if (may_change()) tend_members();
   if (may_change()) tend_damage();
   const MonoTime now = self_.turn.mono;
-  if (now >= appended_at_ + limits::kReplicaIdleWrite && !feeds_.empty() && lease()) propose({});
+  if (now >= appended_at_ + limits::kReplicaIdleWrite && !followers_.empty() && lease())
+    propose({});
   if (now >= beat_at_) beat();
   if (disbanded_at_ != kNever) return;
-  for (auto& [host, feed] : feeds_) {
-    feed.pump();
+  for (auto& [host, follower] : followers_) {
+    follower.pump();
     // A learner may not know the set's node yet.
-    const bool probes = feed.sends_probes() && self_.config().is_voter(host, feed.replica());
-    node_reach_.expect(now, host, self_.node_is_open && feed.in_touch() && probes);
+    const bool probes =
+        follower.sends_probes() && self_.config().is_voter(host, follower.replica());
+    node_reach_.expect(now, host, self_.node_is_open && follower.in_touch() && probes);
   }
   if (had_wrong_clock_) static_cast<void>(transfer({}));
   if (!transfer_ || transfer_->told) return;
-  const Feed& heir = feeds_.at(transfer_->to);
+  const FollowerProgress& heir = followers_.at(transfer_->to);
   transfer_->told = heir.match() == self_.log.last();
   if (transfer_->told) self_.send(transfer_->to, heir.replica(), TakeOver{});
 }
@@ -95,7 +97,7 @@ MonoTime Primary::next_timer() const {
 
 void Primary::advance_commit() {
   const auto index = self_.config().reached_by_quorum<Index>([this](const Member& member) {
-    if (!is_self(member)) return feeds_.at(member.host).match();
+    if (!is_self(member)) return followers_.at(member.host).match();
     return self_.synced.term == term_ ? self_.synced.index : 0;
   });
   // An entry of an earlier term could still be overwritten, even if a quorum has that entry.
@@ -106,35 +108,35 @@ void Primary::beat() {
   const MonoTime now = self_.turn.mono;
   beat_at_ = now + limits::kReplicaHeartbeat;
   if (disbanded_at_ != kNever) {
-    for (const auto& [host, feed] : feeds_)
-      self_.send(host, feed.replica(), Dismissal{Dismissal::Why::kDissolved});
+    for (const auto& [host, follower] : followers_)
+      self_.send(host, follower.replica(), RemovalNotice{RemovalNotice::Why::kDissolved});
     if (now >= disbanded_at_) self_.end(Ending::Why::kDissolved, "the set has been dissolved");
     return;
   }
   Log& log = self_.log;
   const Index limit = log.index_keeping(self_.options.log_bytes);
   Index trim = log.applied();
-  for (const auto& [host, feed] : feeds_) trim = std::min(trim, feed.may_trim(limit));
+  for (const auto& [host, follower] : followers_) trim = std::min(trim, follower.may_trim(limit));
   log.trim(self_.turn.batch(Level::kOs), trim);
-  for (auto& [host, feed] : feeds_) {
-    feed.beat(trim);
+  for (auto& [host, follower] : followers_) {
+    follower.beat(trim);
     // A replica ID that has been replaced never becomes a member again.
-    if (const auto& other = feed.stranger(); other && !other->blank && may_change())
-      self_.send(host, other->replica, Dismissal{Dismissal::Why::kReplaced});
+    if (const auto& other = follower.stranger(); other && !other->blank && may_change())
+      self_.send(host, other->replica, RemovalNotice{RemovalNotice::Why::kReplaced});
     // The lease shows that a quorum shares this primary's history.
-    if (feed.has_diverged() && lease())
-      self_.send(host, feed.replica(), Dismissal{Dismissal::Why::kDiverged});
+    if (follower.has_diverged() && lease())
+      self_.send(host, follower.replica(), RemovalNotice{RemovalNotice::Why::kDiverged});
   }
   if (now < tell_former_at_) return;
   tell_former_at_ = now + kTellFormerEvery;
   for (const NodeId& host : self_.config().former)
-    self_.send(host, {}, Dismissal{Dismissal::Why::kSuperseded});
+    self_.send(host, {}, RemovalNotice{RemovalNotice::Why::kSuperseded});
 }
 
 Index Primary::matched_by_all() const {
   Index index = self_.log.last();
-  for (const auto& [host, feed] : feeds_) {
-    if (feed.in_touch()) index = std::min(index, feed.match());
+  for (const auto& [host, follower] : followers_) {
+    if (follower.in_touch()) index = std::min(index, follower.match());
   }
   return index;
 }
@@ -143,7 +145,7 @@ Index Primary::matched_by_all() const {
 
 MonoTime Primary::lease_end() const {
   const auto confirmed = self_.config().reached_by_quorum<MonoTime>([this](const Member& member) {
-    return is_self(member) ? kNever : feeds_.at(member.host).confirmed_at();
+    return is_self(member) ? kNever : followers_.at(member.host).confirmed_at();
   });
   return confirmed == kNever ? kNever : confirmed + limits::kReplicaLease;
 }
@@ -168,7 +170,7 @@ void Primary::check_clock() {
 
 bool Primary::cannot_commit() const {
   const auto since = self_.config().reached_by_quorum<MonoTime>([this](const Member& member) {
-    return is_self(member) ? kNever : feeds_.at(member.host).stalled_since();
+    return is_self(member) ? kNever : followers_.at(member.host).stalled_since();
   });
   return since <= self_.turn.mono - limits::kReplicaDiskHang;
 }
@@ -178,7 +180,7 @@ bool Primary::hides_node() const {
     return node_reach_.misses(self_.turn.mono, member.host, limits::kReplicaNodeUnreached);
   };
   const auto reaches = [&](const Member& member) {
-    return is_self(member) || (feeds_.at(member.host).in_touch() && !is_missed(member));
+    return is_self(member) || (followers_.at(member.host).in_touch() && !is_missed(member));
   };
   return std::ranges::any_of(self_.config().members, is_missed) &&
          !self_.config().has_quorum(reaches);
@@ -200,21 +202,22 @@ std::optional<std::string> Primary::why_over() const {
 bool Primary::quorum_has_room() const {
   return self_.config().has_quorum([this](const Member& member) {
     if (is_self(member)) return self_.room;
-    const Feed& feed = feeds_.at(member.host);
-    return feed.has_room() && feed.in_touch();
+    const FollowerProgress& follower = followers_.at(member.host);
+    return follower.has_room() && follower.in_touch();
   });
 }
 
 NodeId Primary::best_successor(const NodeId& only) const {
-  const auto rank = [](const Feed& one) {
+  const auto rank = [](const FollowerProgress& one) {
     return std::tuple(!one.is_damaged(), one.has_room(), one.match());
   };
   NodeId best;
-  for (const auto& [id, feed] : feeds_) {
-    const bool can_lead = self_.config().is_voter(id, feed.replica()) && feed.has_caught_up() &&
-                          feed.works() && !self_.has_wrong_clock(id);
+  for (const auto& [id, follower] : followers_) {
+    const bool can_lead = self_.config().is_voter(id, follower.replica()) &&
+                          follower.has_caught_up() && follower.works() &&
+                          !self_.has_wrong_clock(id);
     if (!can_lead || (!only.is_zero() && id != only)) continue;
-    if (best.is_zero() || rank(feed) > rank(feeds_.at(best))) best = id;
+    if (best.is_zero() || rank(follower) > rank(followers_.at(best))) best = id;
   }
   return best;
 }
@@ -223,7 +226,7 @@ Result<void> Primary::transfer(const NodeId& host) {
   if (host == self_.options.host && !transfer_) return {};
   if (transfer_ && (host.is_zero() || host == transfer_->to)) return {};
   if (transfer_) return fail(Code::kFull, "the primary is already handing over to another host");
-  if (const Feed* named = feed_of(host); named != nullptr && named->is_damaged()) {
+  if (const FollowerProgress* named = follower_of(host); named != nullptr && named->is_damaged()) {
     return fail(Code::kUnreachable, "the replica of node " + self_.config().find(host)->name +
                                         " is damaged, and has not been rebuilt yet");
   }
@@ -266,18 +269,18 @@ void Primary::change(Config config) {
 
 void Primary::follow_config() {
   const Config& config = self_.config();
-  std::erase_if(feeds_, [&](const auto& one) {
+  std::erase_if(followers_, [&](const auto& one) {
     const Member* member = config.find(one.first);
     return member == nullptr || member->replica != one.second.replica();
   });
   for (const Member& member : config.members) {
-    if (!is_self(member)) feeds_.try_emplace(member.host, self_, member);
+    if (!is_self(member)) followers_.try_emplace(member.host, self_, member);
   }
 }
 
 void Primary::tend_members() {
   if (const auto gone = std::exchange(removed_, std::nullopt))
-    self_.send(gone->host, gone->replica, Dismissal{Dismissal::Why::kRemoved});
+    self_.send(gone->host, gone->replica, RemovalNotice{RemovalNotice::Why::kRemoved});
   if (!self_.room && quorum_has_room() && transfer({})) {
     return self_.note(LogCode::warning("replica.primary_full"),
                       "the disk of this host is full, so another host becomes the primary");
@@ -285,11 +288,11 @@ void Primary::tend_members() {
   const Config& now = self_.config();
   for (std::size_t i = 0; i < now.members.size(); ++i) {
     const Member& member = now.members[i];
-    const Feed* feed = feed_of(member.host);
-    if (feed == nullptr) continue;
-    const auto& other = feed->stranger();
+    const FollowerProgress* follower = follower_of(member.host);
+    if (follower == nullptr) continue;
+    const auto& other = follower->stranger();
     const bool is_new = other && other->blank;
-    if (!is_new && (member.voter || !feed->has_caught_up())) continue;
+    if (!is_new && (member.voter || !follower->has_caught_up())) continue;
     if (is_new && member.voter) {
       self_.note(LogCode::warning("replica.replaced"),
                  "node " + member.name + " has lost its replica, which will be rebuilt");
@@ -346,8 +349,8 @@ bool Primary::quorum_works(const Config& config, const Demand& demand) const {
   return config.has_quorum([&](const Member& member) {
     if (member.host == demand.without) return false;
     if (is_self(member)) return meets(self_.synced.index, self_.room, self_.damaged);
-    const Feed& feed = feeds_.at(member.host);
-    return feed.works() && meets(feed.match(), feed.has_room(), feed.is_damaged());
+    const FollowerProgress& follower = followers_.at(member.host);
+    return follower.works() && meets(follower.match(), follower.has_room(), follower.is_damaged());
   });
 }
 
@@ -383,13 +386,13 @@ Result<void> Primary::set_phase(Phase phase, const NodeId& heir) {
 }
 
 call::ReplicaView::Host Primary::describe(const Member& member) const {
-  const Feed* feed = feed_of(member.host);
-  auto host = feed != nullptr ? feed->describe() : self_.describe();
+  const FollowerProgress* follower = follower_of(member.host);
+  auto host = follower != nullptr ? follower->describe() : self_.describe();
   host.misses_node =
       node_reach_.misses(self_.turn.mono, member.host, limits::kReplicaNodeUnreached);
   // A host of release 0.3 answers no probes.
   std::erase_if(host.unreached, [this](const NodeId& other) {
-    return feed_of(other) != nullptr && !feed_of(other)->sends_probes();
+    return follower_of(other) != nullptr && !follower_of(other)->sends_probes();
   });
   return host;
 }

@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "core/replica/context.h"
-#include "core/replica/feed.h"
+#include "core/replica/follower_progress.h"
 #include "core/replica/node_reach.h"
 
 namespace headrace::replica {
@@ -88,14 +88,14 @@ class Primary final {
   bool finds_divergence(const Head& head, const Body& reply) const;
   MonoTime lease_end() const;
   bool quorum_has_room() const;
-  const Feed* feed_of(const NodeId& host) const;
+  const FollowerProgress* follower_of(const NodeId& host) const;
   bool is_self(const Member& member) const { return member.host == self_.options.host; }
 
   Context& self_;
   const Term term_;
   const MonoTime elected_at_;
   Index first_ = 0;  // The first entry of this term.
-  std::map<NodeId, Feed> feeds_;
+  std::map<NodeId, FollowerProgress> followers_;
   NodeReach node_reach_;
   MonoTime beat_at_, tell_former_at_;
   MonoTime appended_at_{};

@@ -18,10 +18,10 @@ void Primary::tend_damage() {
     return;
   }
   if (self_.turn.mono < beat_at_) return;
-  for (auto& [host, feed] : feeds_) {
+  for (auto& [host, follower] : followers_) {
     // A copy that meets damage in the primary's files would end a second replica.
     const bool can_copy =
-        feed.damaged_since() <= self_.intact_at && feed.in_touch() && feed.has_room();
+        follower.damaged_since() <= self_.intact_at && follower.in_touch() && follower.has_room();
     if (!can_copy || !quorum_works(self_.config(), {.without = host})) {
       rebuilds_.erase(host);
       continue;
@@ -29,20 +29,20 @@ void Primary::tend_damage() {
     const Index entry = renew(rebuilds_[host], limits::kReplicaLateAfter);
     if (!quorum_works(self_.config(), {.without = host, .stored = entry})) continue;
     rebuilds_.erase(host);
-    feed.dismiss();
-    self_.send(host, feed.replica(), Dismissal{Dismissal::Why::kReplaced});
+    follower.dismiss();
+    self_.send(host, follower.replica(), RemovalNotice{RemovalNotice::Why::kReplaced});
   }
 }
 
 bool Primary::wants_verification() const {
-  return !self_.damaged && std::ranges::any_of(feeds_, [this](const auto& one) {
+  return !self_.damaged && std::ranges::any_of(followers_, [this](const auto& one) {
     return one.second.is_damaged() && one.second.damaged_since() > self_.intact_at;
   });
 }
 
 // A primary of release 0.3 starts no rebuild, so it takes over only if the vote is needed.
 bool Primary::may_keep_vote() const {
-  const Feed* successor = feed_of(intact_successor());
+  const FollowerProgress* successor = follower_of(intact_successor());
   return successor != nullptr && (successor->sends_probes() ||
                                   !quorum_works(self_.config(), {.without = self_.options.host}));
 }
@@ -50,8 +50,8 @@ bool Primary::may_keep_vote() const {
 // A full host would hand the office back.
 NodeId Primary::intact_successor() const {
   const NodeId best = best_successor({});
-  const Feed* feed = feed_of(best);
-  return feed != nullptr && feed->has_room() && !feed->is_damaged() ? best : NodeId{};
+  const FollowerProgress* follower = follower_of(best);
+  return follower != nullptr && follower->has_room() && !follower->is_damaged() ? best : NodeId{};
 }
 
 }  // namespace headrace::replica

@@ -71,8 +71,8 @@ bool Replica::is_of_this_set(const NodeId& from, const Message& message) {
   if (is_newer) {
     self_.end(Ending::Why::kSuperseded, "the set has been recovered at another host");
   } else if (head.set == own.set) {
-    if (!std::holds_alternative<Dismissal>(message.body))
-      self_.send(from, head.from, Dismissal{Dismissal::Why::kSuperseded});
+    if (!std::holds_alternative<RemovalNotice>(message.body))
+      self_.send(from, head.from, RemovalNotice{RemovalNotice::Why::kSuperseded});
   } else if (heartbeat != nullptr) {
     const Head back{head.set, head.generation, head.term, self_.ballot.id, head.from};
     const HeartbeatReply refusal{.addressed = head.to, .other_set = own.name};
@@ -91,7 +91,7 @@ void Replica::take(const NodeId& from, Message& message) {
     if (self_.is_blank()) self_.heard_at = self_.turn.mono;
     return backup_.answer(from, head, *heartbeat);
   }
-  if (const auto* dismissal = std::get_if<Dismissal>(&body))
+  if (const auto* dismissal = std::get_if<RemovalNotice>(&body))
     return on_dismissal(head, dismissal->why);
   if (const auto* probe = std::get_if<Probe>(&body)) {
     if (probe->way == Probe::Way::kToHost) return probes_.on_probe(from, head, *probe);
@@ -130,8 +130,8 @@ bool Replica::follows(const NodeId& from, const Head& head) {
   return true;
 }
 
-void Replica::on_dismissal(const Head& head, Dismissal::Why why) {
-  using enum Dismissal::Why;
+void Replica::on_dismissal(const Head& head, RemovalNotice::Why why) {
+  using enum RemovalNotice::Why;
   if (why == kDissolved) return self_.end(Ending::Why::kDissolved, "the set has been dissolved");
   if (head.to != self_.ballot.id) return;
   if (why == kRemoved) self_.end(Ending::Why::kRemoved, "this host has been removed from the set");

@@ -117,7 +117,7 @@ class Replica final {
   bool is_of_this_set(const NodeId& from, const Message& message);
   void take(const NodeId& from, Message& message);
   bool follows(const NodeId& from, const Head& head);
-  void on_dismissal(const Head& head, Dismissal::Why why);
+  void on_dismissal(const Head& head, RemovalNotice::Why why);
   void review_office();
   void review_service();
   void give_way(LogCode code, const std::string& why, bool may_transfer);

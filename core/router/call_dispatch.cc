@@ -47,12 +47,12 @@ call::Server server_of(const call::ChangeOutbox& call) {
 // --- prepare() checks and completes a call at each node that the call passes.
 
 template <typename Call>
-Result<void> CallRouter::prepare(Desk::Entry&, Call&) {
+Result<void> CallRouter::prepare(PendingCalls::Entry&, Call&) {
   return {};
 }
 
 template <>
-Result<void> CallRouter::prepare(Desk::Entry& open, call::AddJobs& call) {
+Result<void> CallRouter::prepare(PendingCalls::Entry& open, call::AddJobs& call) {
   // split_if_refused() has checked a joined add.
   if (open.caller.kind != Caller::Kind::kProgram && !call.joined) {
     if (auto good = check_new(call.jobs); !good) return good;
@@ -73,31 +73,31 @@ Result<void> CallRouter::prepare(Desk::Entry& open, call::AddJobs& call) {
 }
 
 template <>
-Result<void> CallRouter::prepare(Desk::Entry& open, call::GetJob& call) {
+Result<void> CallRouter::prepare(PendingCalls::Entry& open, call::GetJob& call) {
   open.caller.result_bytes = call.result_bytes;
   return {};
 }
 
 template <>
-Result<void> CallRouter::prepare(Desk::Entry& open, call::WaitJob& call) {
+Result<void> CallRouter::prepare(PendingCalls::Entry& open, call::WaitJob& call) {
   open.caller.result_bytes = call.result_bytes;
   return {};
 }
 
 template <>
-Result<void> CallRouter::prepare(Desk::Entry&, call::FindJobs& call) {
+Result<void> CallRouter::prepare(PendingCalls::Entry&, call::FindJobs& call) {
   call.filter.limit = std::min(call.filter.limit, limits::kFindLimit);
   return {};
 }
 
 template <>
-Result<void> CallRouter::prepare(Desk::Entry&, call::ChangeQueue& call) {
+Result<void> CallRouter::prepare(PendingCalls::Entry&, call::ChangeQueue& call) {
   if (call.change.is_zero()) call.change = random_id<wire::ChangeId>(node_.random);
   return {};
 }
 
 template <>
-Result<void> CallRouter::prepare(Desk::Entry&, call::ChangeSetting& call) {
+Result<void> CallRouter::prepare(PendingCalls::Entry&, call::ChangeSetting& call) {
   if (auto good = check_setting_name(call.name); !good) return good;
   if (call.value) {
     if (auto good = decode_value(*call.value); !good) return fail(good.error());
@@ -107,7 +107,7 @@ Result<void> CallRouter::prepare(Desk::Entry&, call::ChangeSetting& call) {
 }
 
 template <>
-Result<void> CallRouter::prepare(Desk::Entry& open, call::ChangeSchedule& call) {
+Result<void> CallRouter::prepare(PendingCalls::Entry& open, call::ChangeSchedule& call) {
   const auto from = open.caller.kind;
   if (from != Caller::Kind::kNode)
     std::tie(call.by.node, call.by.node_name) = std::tie(node_.config.id, node_.config.name);
@@ -127,7 +127,7 @@ void CallRouter::pass_on(Ticket ticket, Call& call, const NodeId& to) {
 
 template <>
 void CallRouter::pass_on(Ticket ticket, call::AddJobs& call, const NodeId&) {
-  Desk::Entry& open = desk_.at(ticket);
+  PendingCalls::Entry& open = pending_calls_.at(ticket);
   if (needs_parts(call, is_limited(open.caller.identity) ? kIdentityBytes : 0)) open.part = 0;
   call.hears = node_.hears_jobs;
   forward(ticket, std::move(call));
@@ -145,7 +145,7 @@ void CallRouter::pass_on(Ticket ticket, call::GetJob& call, const NodeId&) {
 
 template <>
 void CallRouter::pass_on(Ticket ticket, call::WaitJob& call, const NodeId&) {
-  desk_.wait_for(ticket, call.id);
+  pending_calls_.wait_for(ticket, call.id);
   seek(ticket, call::WaitJob{call.id});
 }
 
@@ -169,8 +169,8 @@ void CallRouter::pass_on(Ticket ticket, call::HandOver&, const NodeId&) {
 }
 
 void CallRouter::greet(const NodeId& member, std::function<void(const Greeting&)> then) {
-  const Ticket hello = desk_.open({}, turn_.mono + kHelloWait);
-  desk_.at(hello).then = [then = std::move(then)](const Answer& answer) {
+  const Ticket hello = pending_calls_.open({}, turn_.mono + kHelloWait);
+  pending_calls_.at(hello).then = [then = std::move(then)](const Answer& answer) {
     then(std::get<Greeting>(answer));
   };
   forward(hello, call::Hello{}, member);
@@ -190,17 +190,18 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
   auto* joined = call::joined_add(call);
   if (joined != nullptr && split_if_partly_stored(ticket, *joined)) return;
   const auto route = [&](auto& which) {
-    if (auto good = prepare(desk_.at(ticket), which); !good)
+    if (auto good = prepare(pending_calls_.at(ticket), which); !good)
       return close_call(ticket, fail(good.error()));
     const auto server = server_of(which);
     const NodeId to = addressee_of(which);
     const bool here = to.is_zero() || to == node_.config.id;
     if (here && server == call::Server::kNode) return server_.serve(ticket, call);
     if (here && store_ != nullptr) {
-      const Desk::Entry& open = desk_.at(ticket);
+      const PendingCalls::Entry& open = pending_calls_.at(ticket);
       if (!to.is_zero() || !goes_to_owner(open.caller, call)) return store_->serve(ticket, call);
       const bool waits = std::holds_alternative<call::WaitJob>(call);
-      if (open.deadline == kNever && !waits) desk_.set_deadline(ticket, turn_.mono + kOwnerAnswers);
+      if (open.deadline == kNever && !waits)
+        pending_calls_.set_deadline(ticket, turn_.mono + kOwnerAnswers);
       return pass_on(ticket, which, to);
     }
     const NodeId next = to.is_zero() && server == call::Server::kAnyStore ? any_owner(call) : to;

@@ -46,27 +46,27 @@ NodeId CallRouter::any_owner(const call::Any& call) {
 
 // A node asks one that has a store, which passes the call on only to its own owner.
 void CallRouter::forward(Ticket ticket, call::Any question, const NodeId& to) {
-  Desk::Entry& call = desk_.at(ticket);
+  PendingCalls::Entry& call = pending_calls_.at(ticket);
   if (call.caller.kind == Caller::Kind::kNode && (store_ == nullptr || !to.is_zero()))
     return close_call(ticket, fail(has_no_store()));
   if (to.is_zero() && !owner_choice_.choose() && !owner_choice_.may_find_owner()) {
     return close_call(ticket, fail(why_not_asked(call)));
   }
   if (call.caller.kind != Caller::Kind::kProgram && call::adds(question))
-    desk_.count_forwarded(ticket, call::bytes_of(question));
+    pending_calls_.count_forwarded(ticket, call::bytes_of(question));
   call.question = std::make_unique<call::Any>(std::move(question));
-  call.state = Desk::State::kToAsk;
+  call.state = PendingCalls::State::kToAsk;
   call.to = to;
   call.asked = 0;
   call.seeks_anew = false;
   if (to.is_zero() && !call.part && call::follows_of(*call.question) != nullptr) {
-    desk_.adds().open(ticket, *call.question);
+    pending_calls_.adds().open(ticket, *call.question);
     return send_adds();
   }
   ask_owner(ticket);
 }
 
-Error CallRouter::why_not_asked(const Desk::Entry& call) const {
+Error CallRouter::why_not_asked(const PendingCalls::Entry& call) const {
   if (const auto trouble = owner_trouble(call); !trouble.empty()) {
     return {Code::kUnreachable,
             fit_text("the call was not sent, because " + trouble, limits::kErrorBytes)};
@@ -92,17 +92,17 @@ Error CallRouter::why_not_asked(const Desk::Entry& call) const {
 
 // The node that a call names.
 void CallRouter::is_away(Ticket ticket) {
-  const Desk::Entry& call = desk_.at(ticket);
+  const PendingCalls::Entry& call = pending_calls_.at(ticket);
   if (waits_for_set(call)) return;
   const auto* member = node_.membership.find(call.to);
   const auto why =
       "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is offline";
-  if (call.waits && call.state == Desk::State::kAsked && !node_.jobs_travel)
+  if (call.waits && call.state == PendingCalls::State::kAsked && !node_.jobs_travel)
     return;  // it has not denied the job, and may come back
   if (call.searched)
     return seek_on(ticket,
                    {Code::kNotFound, "no reachable owner has job " + job_of(*call.question).hex()});
-  close_call(ticket, fail(call.changes && call.state == Desk::State::kAsked
+  close_call(ticket, fail(call.changes && call.state == PendingCalls::State::kAsked
                               ? unknown_change(why)
                               : Error{Code::kUnreachable, why}));
 }
@@ -110,8 +110,8 @@ void CallRouter::is_away(Ticket ticket) {
 void CallRouter::send_adds() {
   const auto& owner = owner_choice_.chosen();
   if (!owner || !node_.is_live(*owner) || awaits_hand_over()) return;
-  while (const auto next = desk_.adds().next(turn_.mono)) {
-    Desk::Entry& add = desk_.at(next->number);
+  while (const auto next = pending_calls_.adds().next(turn_.mono)) {
+    PendingCalls::Entry& add = pending_calls_.at(next->number);
     if (add.joined && !takes_joined_.contains(*owner)) {
       split_for_released_owner(next->number);
       continue;
@@ -150,47 +150,48 @@ void CallRouter::end_turn(bool members_changed) {
     on_reachable(owner_of_new_jobs());
   const bool may_choose = more_is_known && store_ == nullptr && !owner_choice_.chosen();
   if (may_choose || !newly_reachable_.empty()) resume_calls();
-  if (!desk_.adds().empty()) send_adds();
+  if (!pending_calls_.adds().empty()) send_adds();
 }
 
 void CallRouter::resume_calls() {
   auto reachable = std::exchange(newly_reachable_, {});
-  const auto tickets = desk_.forwarded();
+  const auto tickets = pending_calls_.forwarded();
   if (tickets.empty()) return;
   const auto& owner = owner_choice_.chosen();
   if (store_ == nullptr && !owner && owner_choice_.choose()) reachable.insert(*owner);
-  if (owner && reachable.contains(*owner)) desk_.adds().start_over();
+  if (owner && reachable.contains(*owner)) pending_calls_.adds().start_over();
   for (const auto ticket : tickets) {
-    const Desk::Entry* call = desk_.find(ticket);
+    const PendingCalls::Entry* call = pending_calls_.find(ticket);
     if (call == nullptr || call->seeks_anew) continue;
     const NodeId to = call->to.is_zero() ? owner.value_or(NodeId{}) : call->to;
     if (to.is_zero() && !owner_choice_.may_find_owner()) {
       close_call(ticket, fail(why_not_asked(*call)));
-    } else if (reachable.contains(to) && node_.is_live(to) && !desk_.adds().has(ticket)) {
+    } else if (reachable.contains(to) && node_.is_live(to) && !pending_calls_.adds().has(ticket)) {
       ask_owner(ticket);
     }
   }
 }
 
 void CallRouter::ask_owner(Ticket ticket) {
-  desk_.ask_at(ticket, turn_.mono + kAskAgain);
+  pending_calls_.ask_at(ticket, turn_.mono + kAskAgain);
   send_call(ticket);
 }
 
 // Such a call leaves when the owner is reported as reachable again.
-bool CallRouter::is_held_back(const Desk::Entry& call) const {
-  if (!call.to.is_zero() || !call.changes || call.state != Desk::State::kToAsk) return false;
+bool CallRouter::is_held_back(const PendingCalls::Entry& call) const {
+  if (!call.to.is_zero() || !call.changes || call.state != PendingCalls::State::kToAsk)
+    return false;
   return owner_choice_.is_changing() || (call::adds(*call.question) && awaits_hand_over());
 }
 
 void CallRouter::send_call(Ticket ticket) {
-  Desk::Entry& call = desk_.at(ticket);
+  PendingCalls::Entry& call = pending_calls_.at(ticket);
   if (is_held_back(call)) return;
   const auto owner = call.to.is_zero() ? owner_choice_.choose() : call.to;
   // Its own is not met, or away: asked again until the deadline.
   if (!owner || !node_.is_live(*owner)) return call.to.is_zero() ? void() : is_away(ticket);
   if (std::exchange(call.asked_of, *owner) != *owner && call.changes &&
-      call.state == Desk::State::kAsked) {
+      call.state == PendingCalls::State::kAsked) {
     return overdue(ticket);  // the one that has retired may have done it
   }
   if (call::needs_queues(*call.question) &&
@@ -214,7 +215,7 @@ void CallRouter::send_call(Ticket ticket) {
     part = std::move(next);
   }
   Bytes message;
-  encode(message, ticket, part ? *part : *call.question, call.state == Desk::State::kAsked,
+  encode(message, ticket, part ? *part : *call.question, call.state == PendingCalls::State::kAsked,
          [&](BytesView large) {
            const auto blob = turn_.next_blob();
            wire::cut_blob(blob, large, limits::kChunkBytes, [&](Bytes piece) {
@@ -228,14 +229,14 @@ void CallRouter::send_call(Ticket ticket) {
     encode(message, CallOnBehalf{*call.caller.identity, inner});
   }
   turn_.send(*owner, lane, std::move(message));
-  call.repeated = call.state == Desk::State::kAsked;
-  call.state = Desk::State::kAsked;
+  call.repeated = call.state == PendingCalls::State::kAsked;
+  call.state = PendingCalls::State::kAsked;
 }
 
 // No answer came for a while. A large one may be on its way: asked again, the owner would send it again, and push it out
 // of a slow link.
 void CallRouter::ask_again(Ticket ticket) {
-  Desk::Entry& call = desk_.at(ticket);
+  PendingCalls::Entry& call = pending_calls_.at(ticket);
   if (call.seeks_anew ||
       (node_.jobs_travel && call.waits && call.searched)) {  // what owners have said is old by now
     call.searched->clear();
@@ -246,7 +247,7 @@ void CallRouter::ask_again(Ticket ticket) {
     return seek_on(ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
   }
   if (store_ != nullptr && call.to.is_zero() && !owner_is_alive() &&
-      (!call.changes || call.state == Desk::State::kToAsk) &&
+      (!call.changes || call.state == PendingCalls::State::kToAsk) &&
       !(call.searched && call.searched->contains(node_.config.id)) &&
       route_of(call.caller, *call.question) == Route::kOwnerIfAlive)
     return serve_here(ticket);
@@ -262,11 +263,11 @@ void CallRouter::ask_again(Ticket ticket) {
                                          "; node " + call.to.hex() + " does not answer"});
   }
   if (!comes || call.put_off++ >= kPutOff) return ask_owner(ticket);
-  desk_.ask_at(ticket, turn_.mono + kAskAgain);
+  pending_calls_.ask_at(ticket, turn_.mono + kAskAgain);
 }
 
 void CallRouter::part_arrived(Ticket ticket, BytesView body) {
-  Desk::Entry& call = desk_.at(ticket);
+  PendingCalls::Entry& call = pending_calls_.at(ticket);
   const auto& jobs = std::get<call::AddJobs>(*call.question).jobs;
   wire::Reader in(body);
   const auto there = in.u64(jobs.size());
@@ -281,7 +282,7 @@ void CallRouter::part_arrived(Ticket ticket, BytesView body) {
 void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   wire::AnswerMessage reply;
   if (!decode(in, reply)) return;
-  Desk::Entry* call = desk_.find(reply.call);
+  PendingCalls::Entry* call = pending_calls_.find(reply.call);
   if (call == nullptr || call->question == nullptr) return;
   const NodeId from = NodeId::from_raw(source);
   if (from != (call->to.is_zero() ? owner_choice_.chosen() : call->to))
@@ -295,12 +296,12 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
       reply.message == retired_error(node_.owners.name_of(from)).message) {
     if (call->repeated && !is_known_when_repeated(*call->question)) return overdue(reply.call);
     // The set has been dissolved and has not done the call, which waits for the successor.
-    call->state = Desk::State::kToAsk;
+    call->state = PendingCalls::State::kToAsk;
     if (call->part) call->part = 0;
     return owner_choice_.await_successor();
   }
   if (reply.code != 0) {
-    desk_.adds().answered(turn_.mono, reply.call);
+    pending_calls_.adds().answered(turn_.mono, reply.call);
     return close_call(reply.call, fail(static_cast<Code>(reply.code), std::string(reply.message)));
   }
   const auto body = payloads_.take(source, reply.body);
@@ -329,7 +330,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
             return forward(reply.call, call::WaitJob{answer.id}, answer.owner);
           }
         }
-        desk_.adds().answered(turn_.mono, reply.call);
+        pending_calls_.adds().answered(turn_.mono, reply.call);
         close_call(reply.call, std::move(answer));
       },
       *call->question);

@@ -74,8 +74,8 @@ void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline) {
 }
 
 void CallRouter::ask_own(call::Any call, std::function<void(const Answer&)> then) {
-  const auto ticket = desk_.open({}, turn_.mono + kRemoteWait);
-  desk_.at(ticket).then = std::move(then);
+  const auto ticket = pending_calls_.open({}, turn_.mono + kRemoteWait);
+  pending_calls_.at(ticket).then = std::move(then);
   dispatch(ticket, call);
 }
 
@@ -123,10 +123,10 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
   if (!call::is_call(kind)) return false;
   caller.call = in.u64();
   if (!in.ok()) return true;
-  const auto asked = desk_.repeated(caller);
-  if (asked) tell_wait_cause(desk_.first_part(*asked));
+  const auto asked = pending_calls_.repeated(caller);
+  if (asked) tell_wait_cause(pending_calls_.first_part(*asked));
   if (asked && kind != call::WaitJob::kKind) return true;
-  if (const Error* why = desk_.refused(caller)) {
+  if (const Error* why = pending_calls_.refused(caller)) {
     reply(caller, fail(*why));
     return true;
   }
@@ -138,10 +138,10 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
   if (!in.ok()) reply(caller, fail(Code::kProtocol, "the call is malformed, or beyond a limit"));
   if (!call) return true;  // or a piece was lost on the way, and the caller repeats the whole
   if (call::adds(*call) && !has_room_for_adds())
-    return true;                                       // it waits with its caller, who repeats it
-  if (!desk_.is_in_order(caller, *call)) return true;  // likewise
+    return true;  // it waits with its caller, who repeats it
+  if (!pending_calls_.is_in_order(caller, *call)) return true;  // likewise
   if (!asked) {
-    if (auto room = desk_.has_room(caller); !room) {
+    if (auto room = pending_calls_.has_room(caller); !room) {
       reply(caller, fail(room.error()));
       return true;
     }
@@ -150,7 +150,7 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
   if (const auto* wait = std::get_if<call::WaitJob>(&*call)) {
     deadline = turn_.mono + std::clamp<Millis>(wait->patience, Millis{0}, kRemoteWait);
     if (asked) {  // whoever waits for a job asks again while it does
-      if (desk_.at(*asked).waits) desk_.set_deadline(*asked, deadline);
+      if (pending_calls_.at(*asked).waits) pending_calls_.set_deadline(*asked, deadline);
       return true;
     }
   }
@@ -162,15 +162,15 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
 }
 
 bool CallRouter::has_room_for_adds() const {
-  return desk_.forwarded_bytes() < limits::kUnwrittenBytes &&
+  return pending_calls_.forwarded_bytes() < limits::kUnwrittenBytes &&
          (store_ == nullptr || store_->has_room_for_adds());
 }
 
 void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
   const auto* joined = call::joined_add(call);
   const std::size_t parts = joined != nullptr ? joined->jobs.size() : 0;
-  const auto ticket = desk_.open(std::move(caller), deadline, parts);
-  auto& open = desk_.at(ticket);
+  const auto ticket = pending_calls_.open(std::move(caller), deadline, parts);
+  auto& open = pending_calls_.at(ticket);
   open.changes = call::changes(call);
   open.joined = joined != nullptr;
   if (open.joined &&
@@ -192,7 +192,7 @@ Result<void> CallRouter::may_call(const Caller& caller, const call::Any& call) c
 }
 
 void CallRouter::admit(Ticket ticket, call::Any& call) {
-  const auto& open = desk_.at(ticket);
+  const auto& open = pending_calls_.at(ticket);
   auto allowed = may_call(open.caller, call);
   if (!allowed) ++calls_refused_;
   if (is_limited(open.caller.identity)) demand_id_lookup(call);
@@ -202,13 +202,13 @@ void CallRouter::admit(Ticket ticket, call::Any& call) {
   // A client with a short timeout gives up before its first repeat could learn the cause.
   const auto& owner = owner_choice_.chosen();
   if (!owner || owner_is_alive() || !node_.owners.is_set(*owner)) return;
-  const Desk::Entry* waiting = desk_.find(ticket);
+  const PendingCalls::Entry* waiting = pending_calls_.find(ticket);
   if (waiting != nullptr && waiting->caller.kind == Caller::Kind::kClient)
     tell_wait_cause(*waiting);
 }
 
 void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& after) {
-  const auto call = desk_.close(ticket);
+  const auto call = pending_calls_.close(ticket);
   if (!call) return;
   if (call->part_of != 0) {
     if (after.met({})) return collect(call->part_of, ticket, answer);
@@ -236,11 +236,11 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
   if (caller.kind == Caller::Kind::kProgram)
     return turn_.act(box(AnswerCall{caller.call, std::move(answer), call->changes}), after);
   if (!answer && (call->changes || call->joined) && answer.error().code != Code::kInvalid)
-    desk_.refuse(caller, answer.error());
+    pending_calls_.refuse(caller, answer.error());
   if (!answer) return reply(caller, fail(answer.error()), after);
   if (call->joined) {
     for (const auto& [index, why] : std::get<Added>(*answer).refused) {
-      if (why.code != Code::kInvalid) desk_.refuse(caller, why, index + 1);
+      if (why.code != Code::kInvalid) pending_calls_.refuse(caller, why, index + 1);
     }
   }
   reply(caller, call::to_body(*answer, {caller.result_bytes, turn_.wall}), after);
@@ -289,7 +289,7 @@ void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const Af
 }
 
 void CallRouter::pass_on_warning(Ticket ticket, BytesView answer) {
-  const auto* open = desk_.find(ticket);
+  const auto* open = pending_calls_.find(ticket);
   ScheduleAnswer told;
   if (open != nullptr && open->caller.kind == Caller::Kind::kProgram &&
       call::from_body(answer, told) && !told.warning.empty())
@@ -297,18 +297,19 @@ void CallRouter::pass_on_warning(Ticket ticket, BytesView answer) {
 }
 
 void CallRouter::tick() {
-  for (const auto ticket : desk_.take_overdue(turn_.mono)) overdue(ticket);
-  for (const auto ticket : desk_.take_to_ask(turn_.mono)) ask_again(ticket);
-  if (desk_.adds().repeat_at() <= turn_.mono) desk_.adds().time_out();
+  for (const auto ticket : pending_calls_.take_overdue(turn_.mono)) overdue(ticket);
+  for (const auto ticket : pending_calls_.take_to_ask(turn_.mono)) ask_again(ticket);
+  if (pending_calls_.adds().repeat_at() <= turn_.mono) pending_calls_.adds().time_out();
   subscriptions_.drop_silent_clients();
 }
 
 MonoTime CallRouter::next_timer() const {
-  return std::min({desk_.next_timer(), subscriptions_.next_timer(), owner_choice_.next_timer()});
+  return std::min(
+      {pending_calls_.next_timer(), subscriptions_.next_timer(), owner_choice_.next_timer()});
 }
 
 void CallRouter::metrics(MetricList& out) const {
-  out.gauge("headrace_calls_pending", desk_.size(),
+  out.gauge("headrace_calls_pending", pending_calls_.size(),
             "Calls that wait for an answer, including the call for these metrics.");
   out.counter("headrace_calls_refused_total", calls_refused_,
               "Calls that authorization refused at this node.");
@@ -317,9 +318,10 @@ void CallRouter::metrics(MetricList& out) const {
 }
 
 void CallRouter::overdue(Ticket ticket) {
-  const Desk::Entry& call = desk_.at(ticket);
-  const bool asked = call.state == Desk::State::kAsked;
-  if (call.state == Desk::State::kToAsk) return close_call(ticket, fail(why_not_asked(call)));
+  const PendingCalls::Entry& call = pending_calls_.at(ticket);
+  const bool asked = call.state == PendingCalls::State::kAsked;
+  if (call.state == PendingCalls::State::kToAsk)
+    return close_call(ticket, fail(why_not_asked(call)));
   if (call.joined && call.ids.size() > 1)
     return close_call(ticket, unknown_outcomes(call.ids, no_answer(call)));
   if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, no_answer(call))));
@@ -337,9 +339,9 @@ void CallRouter::overdue(Ticket ticket) {
     return close_call(ticket,
                       fail(Code::kTimeout, "job " + job.hex() + " has not finished in time"));
   }
-  desk_.wait_no_longer(ticket);  // it is told how the job stands
-  desk_.set_deadline(ticket, turn_.mono + kLastLook);
-  if (call.state == Desk::State::kHere) {
+  pending_calls_.wait_no_longer(ticket);  // it is told how the job stands
+  pending_calls_.set_deadline(ticket, turn_.mono + kLastLook);
+  if (call.state == PendingCalls::State::kHere) {
     store_->look_at(ticket, job);
   } else {
     ask_owner(ticket);
@@ -347,14 +349,14 @@ void CallRouter::overdue(Ticket ticket) {
 }
 
 void CallRouter::abandon(const Error& why, std::vector<AnswerCall>& answers) {
-  for (const auto& call : desk_.close_all()) {
+  for (const auto& call : pending_calls_.close_all()) {
     if (call.caller.kind != Caller::Kind::kProgram || call.then || call.part_of != 0) continue;
-    if (call.joined && (call.split || call.state == Desk::State::kAsked)) {
+    if (call.joined && (call.split || call.state == PendingCalls::State::kAsked)) {
       answers.push_back(
           {call.caller.call, fail(unknown_outcome(call.ids, why.message)), true, call.ids});
       continue;
     }
-    const bool may_be_done = call.state == Desk::State::kAsked && call.changes;
+    const bool may_be_done = call.state == PendingCalls::State::kAsked && call.changes;
     answers.push_back({call.caller.call, fail(!may_be_done ? why
                                               : call.adds  ? unknown_outcome(call.ids, why.message)
                                                            : unknown_change(why.message))});
@@ -366,8 +368,8 @@ void CallRouter::abandon(const Error& why, std::vector<AnswerCall>& answers) {
 // A caller elsewhere gives up by its own clock. It repeats its call each second, and each repeat is
 // answered with the cause.
 
-std::string CallRouter::wait_cause(const Desk::Entry& call) const {
-  if (call.state != Desk::State::kHere) {
+std::string CallRouter::wait_cause(const PendingCalls::Entry& call) const {
+  if (call.state != PendingCalls::State::kHere) {
     const auto trouble = owner_trouble(call);
     return trouble.empty() ? call.wait_cause : fit_text(trouble, limits::kErrorBytes / 2);
   }
@@ -377,12 +379,12 @@ std::string CallRouter::wait_cause(const Desk::Entry& call) const {
   return fit_text("node " + node_.config.name + " is not ready: " + why, limits::kErrorBytes / 2);
 }
 
-std::string CallRouter::no_answer(const Desk::Entry& call) const {
+std::string CallRouter::no_answer(const PendingCalls::Entry& call) const {
   const auto cause = wait_cause(call);
   return cause.empty() ? "no answer in time" : "no answer in time: " + cause;
 }
 
-void CallRouter::tell_wait_cause(const Desk::Entry& call) {
+void CallRouter::tell_wait_cause(const PendingCalls::Entry& call) {
   if (call.deadline == kNever) return;  // it is being carried out
   const auto cause = wait_cause(call);
   if (cause.empty()) return;
@@ -398,7 +400,7 @@ void CallRouter::tell_wait_cause(const Desk::Entry& call) {
 void CallRouter::on_wait_cause(const NodeId& from, wire::Reader& in) {
   wire::WaitCause cause;
   if (!decode(in, cause)) return;
-  Desk::Entry* call = desk_.find(cause.call);
+  PendingCalls::Entry* call = pending_calls_.find(cause.call);
   if (call != nullptr && call->asked_of == from)
     call->wait_cause = fit_text(std::string(cause.text), limits::kErrorBytes / 2);
 }

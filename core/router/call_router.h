@@ -16,9 +16,9 @@
 #include "core/router/call_actions.h"
 #include "core/router/change_log.h"
 #include "core/router/client_subscriptions.h"
-#include "core/router/desk.h"
 #include "core/router/large_payloads.h"
 #include "core/router/owner_choice.h"
+#include "core/router/pending_calls.h"
 #include "core/router/ports.h"
 
 namespace headrace {
@@ -72,8 +72,8 @@ class CallRouter final {
   void describe_owner(const NodeId& set, Greeting& greeting);
   UsedSet& used_set() { return owner_choice_.used_set(); }
 
-  Desk& desk() { return desk_; }
-  const Desk& desk() const { return desk_; }
+  PendingCalls& pending_calls() { return pending_calls_; }
+  const PendingCalls& pending_calls() const { return pending_calls_; }
   LargePayloads& payloads() { return payloads_; }
   ClientSubscriptions& subscriptions() { return subscriptions_; }
 
@@ -106,9 +106,9 @@ class CallRouter final {
   bool has_room_for_adds() const;
   void reply(const Caller& caller, const Result<Bytes>& body, const After& after = {});
   void overdue(Ticket ticket);
-  std::string wait_cause(const Desk::Entry& call) const;
-  std::string no_answer(const Desk::Entry& call) const;
-  void tell_wait_cause(const Desk::Entry& call);
+  std::string wait_cause(const PendingCalls::Entry& call) const;
+  std::string no_answer(const PendingCalls::Entry& call) const;
+  void tell_wait_cause(const PendingCalls::Entry& call);
   void on_wait_cause(const NodeId& from, wire::Reader& in);
 
   // split_adds.cc
@@ -121,7 +121,7 @@ class CallRouter final {
 
   // call_dispatch.cc
   template <typename Call>
-  Result<void> prepare(Desk::Entry& open, Call& call);
+  Result<void> prepare(PendingCalls::Entry& open, Call& call);
   template <typename Call>
   void pass_on(Ticket ticket, Call& call, const NodeId& to);
   void refuse_if_unsupported(Ticket ticket, const NodeId& to, const call::Need& need);
@@ -130,11 +130,11 @@ class CallRouter final {
   // call_forwarding.cc
   void forward(Ticket ticket, call::Any question, const NodeId& to = {});
   NodeId any_owner(const call::Any& call);
-  Error why_not_asked(const Desk::Entry& call) const;
+  Error why_not_asked(const PendingCalls::Entry& call) const;
   void send_adds();
   void resume_calls();
   void ask_owner(Ticket ticket);
-  bool is_held_back(const Desk::Entry& call) const;
+  bool is_held_back(const PendingCalls::Entry& call) const;
   void send_call(Ticket ticket);
   void is_away(Ticket ticket);
   void ask_again(Ticket ticket);
@@ -153,17 +153,17 @@ class CallRouter final {
   void change_owner();
   void serve_forwarded_calls_here();
   void serve_here(Ticket ticket);
-  bool waits_for_set(const Desk::Entry& call) const;
+  bool waits_for_set(const PendingCalls::Entry& call) const;
   bool is_undissolved_set(const NodeId& node) const;
-  std::string owner_trouble(const Desk::Entry& call) const;
+  std::string owner_trouble(const PendingCalls::Entry& call) const;
 
   // job_lookup.cc
   static const JobId& job_of(const call::Any& question);
   static bool has_made(const NodeId& owner, const JobId& job);
   void seek(Ticket ticket, call::Any question);
-  void take_hint(Desk::Entry& call, BytesView body);
+  void take_hint(PendingCalls::Entry& call, BytesView body);
   void note_that_jobs_travel();
-  std::vector<OwnerInfo> owners_to_search(const Desk::Entry& call) const;
+  std::vector<OwnerInfo> owners_to_search(const PendingCalls::Entry& call) const;
   void seek_on(Ticket ticket, const Error& not_found);
 
   static constexpr Millis kAskAgain{1000};
@@ -173,7 +173,7 @@ class CallRouter final {
   NodePort& server_;
   StorePort* store_ = nullptr;
 
-  Desk desk_;
+  PendingCalls pending_calls_;
   ChangeLog changes_{node_};
   LargePayloads payloads_;
   ClientSubscriptions subscriptions_{turn_, payloads_};

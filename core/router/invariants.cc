@@ -3,7 +3,7 @@
 
 namespace headrace {
 
-void Desk::invariants() const {
+void PendingCalls::invariants() const {
   std::size_t remote = 0, indexed = 0, bytes = 0;
   for (const auto& [ticket, call] : calls_) {
     HEADRACE_INVARIANT(ticket <= last_, "A ticket is never given twice.");
@@ -53,7 +53,7 @@ void ClientSubscriptions::invariants() const {
 }
 
 void CallRouter::invariants() const {
-  desk_.invariants();
+  pending_calls_.invariants();
   subscriptions_.invariants();
   HEADRACE_INVARIANT(!node_.config.is_replica_set || !forwards_adds(),
                      "A replica set uses no other node as its owner.");

@@ -51,7 +51,7 @@ std::vector<OwnerInfo> CallRouter::owners() const {
 // For a node without a store.
 void CallRouter::seek(Ticket ticket, call::Any question) {
   const JobId job = job_of(question);
-  desk_.at(ticket).searched.emplace();
+  pending_calls_.at(ticket).searched.emplace();
   const auto& members = node_.membership.members();
   const auto maker = std::find_if(members.begin(), members.end(),
                                   [&](const auto& one) { return has_made(one.id(), job); });
@@ -62,19 +62,19 @@ void CallRouter::seek(Ticket ticket, call::Any question) {
 }
 
 void CallRouter::seek_elsewhere(Ticket ticket, call::Any question, const Error& not_found) {
-  Desk::Entry& call = desk_.at(ticket);
+  PendingCalls::Entry& call = pending_calls_.at(ticket);
   call.question = std::make_unique<call::Any>(std::move(question));
   call.searched.emplace().insert(node_.config.id);
   seek_on(ticket, not_found);
 }
 
 void CallRouter::follow_job(Ticket ticket, const JobId& job, const NodeId& owner) {
-  desk_.at(ticket).searched.emplace();
+  pending_calls_.at(ticket).searched.emplace();
   forward(ticket, call::WaitJob{job}, owner);
 }
 
 // Releases 0.1 and 0.2 send no hint.
-void CallRouter::take_hint(Desk::Entry& call, BytesView body) {
+void CallRouter::take_hint(PendingCalls::Entry& call, BytesView body) {
   LookupHint hint;
   if (!call::from_bytes(body, hint)) return;
   if (hint.jobs_travel) note_that_jobs_travel();
@@ -90,7 +90,7 @@ void CallRouter::note_that_jobs_travel() {
 }
 
 // The owner that made the job's ID comes first.
-std::vector<OwnerInfo> CallRouter::owners_to_search(const Desk::Entry& call) const {
+std::vector<OwnerInfo> CallRouter::owners_to_search(const PendingCalls::Entry& call) const {
   const JobId job = job_of(*call.question);
   auto left = owners();
   const auto add_if_unknown = [&](const NodeId& owner) {
@@ -112,7 +112,7 @@ std::vector<OwnerInfo> CallRouter::owners_to_search(const Desk::Entry& call) con
 
 // Asks the next owner, or waits for one, or ends the call.
 void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
-  Desk::Entry& call = desk_.at(ticket);
+  PendingCalls::Entry& call = pending_calls_.at(ticket);
   const JobId job = job_of(*call.question);
   const auto left = owners_to_search(call);
   // A set, or the owner of a node with a store, has most jobs and is asked first. If it is away,
@@ -151,7 +151,7 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
                 (may_be_met || (store_ == nullptr && !node_.membership.ready()));
   if (meets_soon || (may_be_met && call.waits)) {
     call.seeks_anew = true;
-    return desk_.ask_at(ticket, turn_.mono + (meets_soon ? kMeetsAll / 40 : kAskAgain));
+    return pending_calls_.ask_at(ticket, turn_.mono + (meets_soon ? kMeetsAll / 40 : kAskAgain));
   }
   if (likely == nullptr)
     return close_call(

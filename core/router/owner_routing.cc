@@ -117,22 +117,22 @@ void CallRouter::review_owner() {
 void CallRouter::change_owner() {
   const NodeId old = *owner_choice_.chosen();
   const auto is_open_there = [&](Ticket ticket) {
-    const Desk::Entry& call = desk_.at(ticket);
-    return call.to.is_zero() && call.changes && call.state == Desk::State::kAsked;
+    const PendingCalls::Entry& call = pending_calls_.at(ticket);
+    return call.to.is_zero() && call.changes && call.state == PendingCalls::State::kAsked;
   };
   const bool may_answer =
       node_.is_live(old) && (node_.owners.is_set(old) || !owner_choice_.successor_of(old));
-  if (may_answer && std::ranges::any_of(desk_.forwarded(), is_open_there)) return;
+  if (may_answer && std::ranges::any_of(pending_calls_.forwarded(), is_open_there)) return;
   owner_choice_.end_change();
   if (const auto& owner = owner_choice_.chosen()) return on_reachable(*owner);
   serve_forwarded_calls_here();
 }
 
 void CallRouter::serve_forwarded_calls_here() {
-  for (const auto ticket : desk_.forwarded()) {
-    const Desk::Entry* call = desk_.find(ticket);
+  for (const auto ticket : pending_calls_.forwarded()) {
+    const PendingCalls::Entry* call = pending_calls_.find(ticket);
     if (call == nullptr || !call->to.is_zero() || call->seeks_anew) continue;
-    if (call->changes && call->state == Desk::State::kAsked) {
+    if (call->changes && call->state == PendingCalls::State::kAsked) {
       overdue(ticket);  // The previous owner may have done it.
     } else {
       serve_here(ticket);
@@ -141,13 +141,13 @@ void CallRouter::serve_forwarded_calls_here() {
 }
 
 void CallRouter::serve_here(Ticket ticket) {
-  Desk::Entry& call = desk_.at(ticket);
+  PendingCalls::Entry& call = pending_calls_.at(ticket);
   const auto question = std::move(call.question);
-  desk_.adds().give_up(ticket);
-  desk_.count_forwarded(ticket, 0);
-  desk_.wait_no_longer(ticket);
-  desk_.ask_at(ticket, kNever);
-  call.state = Desk::State::kHere;
+  pending_calls_.adds().give_up(ticket);
+  pending_calls_.count_forwarded(ticket, 0);
+  pending_calls_.wait_no_longer(ticket);
+  pending_calls_.ask_at(ticket, kNever);
+  call.state = PendingCalls::State::kHere;
   call.part.reset();
   call.searched.reset();
   if (auto may = store_->accepts(*question); !may) return close_call(ticket, fail(may.error()));
@@ -155,7 +155,7 @@ void CallRouter::serve_here(Ticket ticket) {
 }
 
 // A set's node comes back at another host, so a call that only the set can answer waits for it.
-bool CallRouter::waits_for_set(const Desk::Entry& call) const {
+bool CallRouter::waits_for_set(const PendingCalls::Entry& call) const {
   const bool needs_it =
       call.searched || call.changes || std::holds_alternative<call::FindJobs>(*call.question);
   return needs_it && is_undissolved_set(call.to);
@@ -166,8 +166,8 @@ bool CallRouter::is_undissolved_set(const NodeId& node) const {
 }
 
 // Empty if the call waits for no set, or if the set seems to be in order.
-std::string CallRouter::owner_trouble(const Desk::Entry& call) const {
-  if (call.state == Desk::State::kHere) return {};
+std::string CallRouter::owner_trouble(const PendingCalls::Entry& call) const {
+  if (call.state == PendingCalls::State::kHere) return {};
   const NodeId to = call.to.is_zero() ? owner_choice_.chosen().value_or(NodeId{}) : call.to;
   auto trouble = node_.owners.trouble_of(to);
   const auto& used = owner_choice_.used_set().get();

@@ -12,10 +12,10 @@ namespace headrace {
 
 void CallRouter::split(Ticket ticket, call::AddJobs add, const TakeSingle& take) {
   const std::size_t count = add.jobs.size();
-  Desk::Entry& joined = desk_.at(ticket);
+  PendingCalls::Entry& joined = pending_calls_.at(ticket);
   joined.ids.clear();
   for (const NewJob& job : add.jobs) joined.ids.push_back(job.id.value_or(JobId{}));
-  desk_.split(ticket);
+  pending_calls_.split(ticket);
   for (std::size_t i = 0; i < count; ++i) {
     call::Any single = call::single_add(add, i);
     take(ticket + 1 + i, single);
@@ -25,12 +25,12 @@ void CallRouter::split(Ticket ticket, call::AddJobs add, const TakeSingle& take)
 // Returns false if the call can go on as it is.
 bool CallRouter::split_if_refused(Ticket ticket, call::Any& call) {
   call::AddJobs& add = std::get<call::AddJobs>(call);
-  const Caller& caller = desk_.at(ticket).caller;
+  const Caller& caller = pending_calls_.at(ticket).caller;
   if (caller.kind == Caller::Kind::kProgram) return false;
-  if (!desk_.has_refused_part(caller) && check_new(add.jobs) && may_call(caller, call))
+  if (!pending_calls_.has_refused_part(caller) && check_new(add.jobs) && may_call(caller, call))
     return false;
   split(ticket, std::move(add), [this, ticket](Ticket part, call::Any& single) {
-    const Error* why = desk_.refused(desk_.at(part).caller, part - ticket);
+    const Error* why = pending_calls_.refused(pending_calls_.at(part).caller, part - ticket);
     why != nullptr ? close_call(part, fail(*why)) : admit(part, single);
   });
   return true;
@@ -49,23 +49,23 @@ bool CallRouter::split_if_partly_stored(Ticket ticket, call::AddJobs& add) {
 
 // The caller sends the single adds.
 void CallRouter::split_for_released_owner(Ticket ticket) {
-  Desk::Entry& joined = desk_.at(ticket);
+  PendingCalls::Entry& joined = pending_calls_.at(ticket);
   const auto state = joined.state;
   const NodeId asked_of = joined.asked_of;
   split(ticket, std::get<call::AddJobs>(std::move(*joined.question)),
         [&](Ticket part, call::Any& single) {
-          Desk::Entry& entry = desk_.at(part);
+          PendingCalls::Entry& entry = pending_calls_.at(part);
           entry.state = state;
           entry.asked_of = asked_of;
           entry.adds = true;
           entry.ids = {joined.ids[part - ticket - 1]};
           entry.question = std::make_unique<call::Any>(std::move(single));
-          desk_.adds().open(part, *entry.question, state == Desk::State::kAsked);
+          pending_calls_.adds().open(part, *entry.question, state == PendingCalls::State::kAsked);
         });
 }
 
 void CallRouter::collect(Ticket ticket, Ticket part, const Result<Answer>& answer) {
-  Desk::Entry* joined = desk_.find(ticket);
+  PendingCalls::Entry* joined = pending_calls_.find(ticket);
   if (joined == nullptr) return;
   Added& all = joined->split->answer;
   const std::size_t index = part - ticket - 1;

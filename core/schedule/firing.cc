@@ -13,7 +13,7 @@ std::uint64_t mixed(std::uint64_t x) {
   return x ^ x >> 31;
 }
 
-Result<Bytes> with_occasion(BytesView params, const Occasion& occasion) {
+Result<Bytes> with_occasion(BytesView params, const FiringContext& occasion) {
   return (params.empty() ? ParamSet{} : decode_params(params))
       .and_then([&](ParamSet all) -> Result<Bytes> {
         if (all.contains("$due") || all.contains("$schedule"))
@@ -25,7 +25,7 @@ Result<Bytes> with_occasion(BytesView params, const Occasion& occasion) {
 
 // The overlap rule is kept by what any job may have: a key puts it in line, and a unique key lets
 // it give way. So it holds through crashes, among the jobs of one owner or of a cluster's queue.
-void set_overlap(JobExtras& extras, const ScheduleDefinition& of, const Occasion& occasion,
+void set_overlap(JobExtras& extras, const ScheduleDefinition& of, const FiringContext& occasion,
                  const std::string& tag) {
   if (of.overlap == Overlap::kAllow) return;
   const bool skips = of.overlap == Overlap::kSkip, all = of.catch_up == CatchUp::kAll;
@@ -34,7 +34,8 @@ void set_overlap(JobExtras& extras, const ScheduleDefinition& of, const Occasion
   if (skips && !(all && occasion.caught_up) && extras.unique.empty()) extras.unique = tag;
 }
 
-Result<Made> make_job(NewJob job, const ScheduleDefinition& of, const Occasion& occasion) {
+Result<FiringOutput> make_job(NewJob job, const ScheduleDefinition& of,
+                              const FiringContext& occasion) {
   JobExtras& extras = job.extras.edit();
   if (job.not_before || extras.expires)
     return fail(Code::kInvalid,
@@ -56,16 +57,16 @@ Result<Made> make_job(NewJob job, const ScheduleDefinition& of, const Occasion& 
   job.id = occasion.id;
   job.params = std::move(*params);
   set_overlap(extras, of, occasion, extras.tags.emplace_back(std::string(kTag) + occasion.name));
-  return Made{std::move(job)};
+  return FiringOutput{std::move(job)};
 }
 
-Result<Made> make_event(EventRow event, const Occasion& occasion) {
+Result<FiringOutput> make_event(EventRow event, const FiringContext& occasion) {
   if (event.has(EventRow::kLocal))
     return fail(Code::kInvalid, "the event of a schedule can't be `local`: any node may fire it");
   return with_occasion(event.params, occasion).map([&](const Bytes& params) {
     event.id = EventId::from_raw(occasion.id.raw());
     event.params = params;
-    return Made{{}, event.bytes()};
+    return FiringOutput{{}, event.bytes()};
   });
 }
 
@@ -79,7 +80,7 @@ JobId firing_id(std::string_view name, WallTime due) {
   return JobId::from_halves(mixed(of_name ^ low), low);
 }
 
-Result<Made> make(const ScheduleDefinition& definition, const Occasion& occasion) {
+Result<FiringOutput> make(const ScheduleDefinition& definition, const FiringContext& occasion) {
   auto items = read_items(definition.item, 1);
   if (!items) return fail(items.error());
   if (!items->jobs.empty()) return make_job(std::move(items->jobs.front()), definition, occasion);

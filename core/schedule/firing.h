@@ -12,7 +12,7 @@ inline constexpr std::string_view kTag = "schedule:";  // and its name: of each 
 std::uint64_t name_hash(std::string_view name);
 JobId firing_id(std::string_view name, WallTime due);
 
-struct Occasion {
+struct FiringContext {
   std::string name;
   WallTime due{};
   JobId id{};
@@ -22,12 +22,12 @@ struct Occasion {
   std::optional<WallTime> expires{};  // for a job that has no expiry of its own; its delay is added
 };
 
-struct Made {
+struct FiringOutput {
   std::optional<NewJob> job{};
   Bytes event{};  // else: an EventRow
 };
 
 // kInvalid: the definition is none that can fire, whatever the occasion.
-Result<Made> make(const ScheduleDefinition& definition, const Occasion& occasion);
+Result<FiringOutput> make(const ScheduleDefinition& definition, const FiringContext& occasion);
 
 }  // namespace headrace::schedule

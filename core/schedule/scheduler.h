@@ -31,7 +31,7 @@ struct Port {
   using Done = std::function<void(Turn& turn, const Result<Run>& run)>;
 
   // `look_up`: a job may have that id already, and is then the one.
-  std::function<void(Turn& turn, Made made, bool look_up, Beside beside, Done done)> make;
+  std::function<void(Turn& turn, FiringOutput made, bool look_up, Beside beside, Done done)> make;
   std::function<void(Turn& turn, const WriteBatch& rows)> write;  // behind those of Beside
   std::function<void(const JobId& job)> stop;                     // wherever it is
   // If this node has made it and it has not begun.
@@ -138,8 +138,8 @@ class Scheduler final {
   void arm(Entry& entry, WallTime not_before = {});
   std::uint64_t step(Turn& turn, Entry& entry);
   std::optional<WallTime> expiry_of(const Now& now, const Entry& entry, WallTime due) const;
-  void fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::Done done);
-  void fired(Turn& turn, Entry& entry, const Occasion& occasion, const Result<Port::Run>& run);
+  void fire(Turn& turn, Entry& entry, const FiringContext& occasion, Port::Done done);
+  void fired(Turn& turn, Entry& entry, const FiringContext& occasion, const Result<Port::Run>& run);
   void warn(Turn& turn, Entry& entry);
 
   // scheduler_calls.cc

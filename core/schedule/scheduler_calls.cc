@@ -333,10 +333,10 @@ void Scheduler::run(Turn& turn, const call::ChangeSchedule& call, const Answered
   if (at == entries_.end() || at->second.record.ended)
     return answered(fail(not_found(call.name)), {});
   Entry& entry = at->second;
-  const Occasion occasion{.name = call.name,
-                          .due = call.time,
-                          .id = JobId::from_raw(call.change.raw()),
-                          .by_hand = true};
+  const FiringContext occasion{.name = call.name,
+                               .due = call.time,
+                               .id = JobId::from_raw(call.change.raw()),
+                               .by_hand = true};
   if (entry.mark->last && entry.mark->last->id == occasion.id) {
     const bool event = to_spec(entry.record.definition).event.has_value();
     return answered(ScheduleAnswer{.run = {occasion.id, event}}, turn.after(Level::kDisk));

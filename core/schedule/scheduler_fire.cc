@@ -110,7 +110,7 @@ void Scheduler::warn(Turn& turn, Entry& entry) {
 }
 
 // The job may have to be looked up first, and anything may happen meanwhile.
-void Scheduler::fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::Done done) {
+void Scheduler::fire(Turn& turn, Entry& entry, const FiringContext& occasion, Port::Done done) {
   const auto born = entry.record.born;
   const auto beside = [this, occasion, born, doubts = doubts_](Turn& now) -> Result<WriteBatch> {
     Entry* still = find(occasion.name, born);
@@ -136,7 +136,7 @@ void Scheduler::fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::D
              beside, std::move(finish));
 }
 
-void Scheduler::fired(Turn& turn, Entry& entry, const Occasion& occasion,
+void Scheduler::fired(Turn& turn, Entry& entry, const FiringContext& occasion,
                       const Result<Port::Run>& run) {
   Mark& mark = *entry.mark;
   if (!occasion.by_hand) entry.firing = false;

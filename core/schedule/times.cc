@@ -48,7 +48,7 @@ Result<Times> Times::make(std::string_view name, const ScheduleDefinition& defin
   };
   return check_bounds(definition)
       .and_then([&] { return schedule::make(definition, {std::string(name)}); })
-      .and_then([&](const Made&) { return zone_of(definition.tz, find_zone); })
+      .and_then([&](const FiringOutput&) { return zone_of(definition.tz, find_zone); })
       .and_then([&](const calendar::ZonePtr& zone) {
         return calendar::Calendar::parse(definition.when, zone,
                                          definition.first.value_or(WallTime{}))

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "core/store/directory.h"
-#include "core/store/file_formats/catalogue.h"
 #include "core/store/file_formats/log_records.h"
+#include "core/store/file_formats/manifest.h"
 #include "core/store/files.h"
 #include "core/store/leveldb_store.h"
 
@@ -83,16 +83,16 @@ Result<bool> take(const fs::path& database, Moment& moment) {
   if (!manifest) return false;
   const auto end = read_log(*manifest, [](BytesView) {});
   manifest->resize(end.whole);
-  const auto catalogue = read_catalogue(*manifest);
-  if (!catalogue) return false;
+  const auto listed = read_manifest(*manifest);
+  if (!listed) return false;
   moment.manifest_name = *name;
   moment.sizes.clear();
-  auto names = logs_from(database, catalogue->log);
-  if (catalogue->log != 0 &&
-      std::find(names.begin(), names.end(), file_name(catalogue->log, ".log")) == names.end()) {
+  auto names = logs_from(database, listed->log);
+  if (listed->log != 0 &&
+      std::find(names.begin(), names.end(), file_name(listed->log, ".log")) == names.end()) {
     return false;
   }
-  for (const auto& [number, size] : catalogue->tables) names.push_back(file_name(number, ".ldb"));
+  for (const auto& [number, size] : listed->tables) names.push_back(file_name(number, ".ldb"));
   for (const auto& file : names) {
     const auto at = moment.files.try_emplace(file, database / file).first;
     if (at->second.fd() < 0) {

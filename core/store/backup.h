@@ -1,7 +1,7 @@
 // A copy of a data directory, right also while a node uses it.
 //
-// LevelDB never changes a table, appends to its logs and catalogue only, and deletes a file only
-// once the catalogue has a record without it. So whoever has all files open that the catalogue
+// LevelDB never changes a table, appends to its logs and manifest only, and deletes a file only
+// once the manifest has a record without it. So whoever has all files open that the manifest
 // names, and finds it unchanged then, has one moment of the store, whatever happens to the files
 // later: what the process would have left if it had been killed then, with all that it had
 // acknowledged. The process is not asked, and not held up.

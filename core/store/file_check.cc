@@ -10,9 +10,9 @@
 #include <memory>
 #include <vector>
 
-#include "core/store/file_formats/catalogue.h"
 #include "core/store/file_formats/coding.h"
 #include "core/store/file_formats/log_records.h"
+#include "core/store/file_formats/manifest.h"
 #include "core/store/files.h"
 
 namespace headrace {
@@ -66,8 +66,8 @@ Result<void> cut_lost_tail(const File& file, const Log& note) {
 // before them, which are in tables.
 class Rows final {
  public:
-  Rows(const Files& files, const Catalogue& catalogue) : tables_end_(catalogue.sequence + 1) {
-    for (auto at = files.logs.lower_bound(catalogue.log); at != files.logs.end(); ++at) {
+  Rows(const Files& files, const Manifest& manifest) : tables_end_(manifest.sequence + 1) {
+    for (auto at = files.logs.lower_bound(manifest.log); at != files.logs.end(); ++at) {
       const auto bytes = read_file(at->second.path);
       if (!bytes) continue;
       std::uint64_t first = 0, end = 0;
@@ -78,7 +78,7 @@ class Rows final {
         end = number + coding::little_endian(batch.substr(8, 4));
       });
       if (end == 0) continue;
-      if (at->first == catalogue.log) tables_end_ = first;
+      if (at->first == manifest.log) tables_end_ = first;
       logs_.emplace_back(first, end);
     }
   }
@@ -125,10 +125,10 @@ Result<void> check_length(const File& file) {
 
 }  // namespace
 
-std::vector<std::string> misfits_of(const Files& files, const Catalogue& catalogue,
+std::vector<std::string> misfits_of(const Files& files, const Manifest& manifest,
                                     leveldb::Env& env) {
   std::vector<std::string> found;
-  for (const auto& [number, size] : catalogue.tables) {
+  for (const auto& [number, size] : manifest.tables) {
     const auto at = files.tables.find(number);
     if (at == files.tables.end()) {
       found.push_back("table " + std::to_string(number) + " is missing in db");
@@ -137,13 +137,13 @@ std::vector<std::string> misfits_of(const Files& files, const Catalogue& catalog
                       " of its " + std::to_string(size) + " bytes");
     }
   }
-  if (catalogue.log != 0 && !files.logs.contains(catalogue.log)) {
-    found.push_back("log " + std::to_string(catalogue.log) + " is missing in db");
+  if (manifest.log != 0 && !files.logs.contains(manifest.log)) {
+    found.push_back("log " + std::to_string(manifest.log) + " is missing in db");
   }
   std::unique_ptr<Rows> rows;
   for (const auto& [number, file] : files.tables) {
-    if (catalogue.tables.contains(number)) continue;
-    if (!rows) rows = std::make_unique<Rows>(files, catalogue);
+    if (manifest.tables.contains(number)) continue;
+    if (!rows) rows = std::make_unique<Rows>(files, manifest);
     if (has_more(file, env, *rows)) {
       found.push_back(shown(file.path) + " has data that the MANIFEST file in db does not list");
     }
@@ -154,12 +154,12 @@ std::vector<std::string> misfits_of(const Files& files, const Catalogue& catalog
 void remove_leftovers(const fs::path& database) {
   const auto name = manifest_name(database);
   const auto bytes = name ? read_file(database / *name) : std::nullopt;
-  const auto catalogue = bytes ? read_catalogue(*bytes) : std::nullopt;
+  const auto manifest = bytes ? read_manifest(*bytes) : std::nullopt;
   // Its last record may have given up tables, and never been synced.
-  if (!catalogue || !sync_path(database) || !sync_path(database / *name)) return;
+  if (!manifest || !sync_path(database) || !sync_path(database / *name)) return;
   std::error_code ignored;
   for (const auto& [number, file] : list_files(database).tables) {
-    if (!catalogue->tables.contains(number)) fs::remove(file.path, ignored);
+    if (!manifest->tables.contains(number)) fs::remove(file.path, ignored);
   }
 }
 
@@ -176,12 +176,11 @@ Result<void> check_files(const fs::path& database, leveldb::Env& env, const Log&
   if (auto right = check_length(manifest); !right) return right;
   if (auto cut = cut_lost_tail(manifest, note); !cut) return cut;
   const auto bytes = read_file(manifest.path);
-  const auto catalogue = bytes ? read_catalogue(*bytes) : std::nullopt;
+  const auto listed = bytes ? read_manifest(*bytes) : std::nullopt;
   if (!bytes) return {};  // LevelDB says why
-  if (!catalogue)
-    return fail(Code::kStore, shown(manifest.path) + " cannot be read" + kAfterDamage);
-  if (const auto wrong = misfits_of(files, *catalogue, env); !wrong.empty()) return lost(wrong[0]);
-  for (auto log = files.logs.lower_bound(catalogue->log); log != files.logs.end(); ++log) {
+  if (!listed) return fail(Code::kStore, shown(manifest.path) + " cannot be read" + kAfterDamage);
+  if (const auto wrong = misfits_of(files, *listed, env); !wrong.empty()) return lost(wrong[0]);
+  for (auto log = files.logs.lower_bound(listed->log); log != files.logs.end(); ++log) {
     if (auto right = check_length(log->second); !right) return right;
   }
   // Only the newest log was being written.

@@ -1,7 +1,7 @@
 // What is to be seen to before LevelDB opens a database.
 //
-// It deletes each table that its catalogue does not name, as what an unfinished compaction has left,
-// and it takes a log that is missing for an empty one. So if the catalogue is older than the other
+// It deletes each table that its manifest does not name, as what an unfinished compaction has left,
+// and it takes a log that is missing for an empty one. So if the manifest is older than the other
 // files (a copy made while a program wrote, a file that was lost), acknowledged rows would go
 // without a word. And a power loss may leave zeros where it finds damage.
 #pragma once
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/base/log.h"
-#include "core/store/file_formats/catalogue.h"
+#include "core/store/file_formats/manifest.h"
 #include "core/store/files.h"
 #include "headrace/error.h"
 
@@ -32,8 +32,8 @@ Result<void> check_files(const std::filesystem::path& database, leveldb::Env& en
 // when it has opened, for which it may need their space.
 void remove_leftovers(const std::filesystem::path& database);
 
-// Each file that is missing, too short, or has rows that the catalogue knows nothing of. Only reads.
-std::vector<std::string> misfits_of(const DatabaseFiles& files, const Catalogue& catalogue,
+// Each file that is missing, too short, or has rows that the manifest knows nothing of. Only reads.
+std::vector<std::string> misfits_of(const DatabaseFiles& files, const Manifest& manifest,
                                     leveldb::Env& env);
 
 // The end of each message that tells of damage.

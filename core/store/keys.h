@@ -25,7 +25,7 @@ enum class Space : char {
   // These two lie among what an opening needs in any case: a walk reads the block behind its last row, too.
   kEventIds = 'P',    // the first of a run
   kMark = 'Q',        // see core/outbox/marks.cc
-  kStandings = 'S',   // chapter, serial number downwards
+  kStandings = 'S',   // segment, serial number downwards
   kFired = 'T',       // name of a schedule
   kUnique = 'U',      // job number
   kView = 'V',        // view
@@ -102,11 +102,11 @@ Bytes setting(std::string_view name);
 std::optional<std::string_view> parse_setting(BytesView key);  // looks into `key`
 
 struct Standings {
-  std::uint64_t chapter = 0;
+  std::uint64_t segment = 0;
   std::uint64_t serial = 0;  // the highest comes first
   bool operator==(const Standings&) const = default;
 };
-inline Key standings(const Standings& at) { return Key(Space::kStandings).u64(at.chapter).u64(~at.serial); }
+inline Key standings(const Standings& at) { return Key(Space::kStandings).u64(at.segment).u64(~at.serial); }
 
 std::optional<std::uint64_t> parse_view(BytesView key);
 std::optional<std::uint32_t> parse_lane(BytesView key);

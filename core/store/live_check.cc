@@ -9,9 +9,9 @@
 #include <system_error>
 #include <utility>
 
-#include "core/store/file_formats/catalogue.h"
 #include "core/store/file_formats/coding.h"
 #include "core/store/file_formats/log_records.h"
+#include "core/store/file_formats/manifest.h"
 #include "core/store/file_formats/table_file.h"
 #include "core/store/files.h"
 #include "core/store/record.h"
@@ -53,8 +53,8 @@ class LiveCheck final {
       : database_(std::move(database)), pace_(pace) {}
 
   Result<std::string> run() && {
-    if (!load_catalogue()) return std::move(outcome_);
-    const Catalogue listed = catalogue_;
+    if (!load_manifest()) return std::move(outcome_);
+    const Manifest listed = manifest_;
     auto logs = list_files(database_).logs;
     logs.erase(logs.begin(), logs.lower_bound(listed.log));
     if (listed.log != 0) logs.try_emplace(listed.log);
@@ -111,27 +111,27 @@ class LiveCheck final {
     return true;
   }
 
-  bool load_catalogue() {
+  bool load_manifest() {
     if (!read("CURRENT")) return false;
     if (!bytes_.starts_with("MANIFEST-") || !bytes_.ends_with('\n') ||
         bytes_.find_first_not_of("0123456789", 9) != bytes_.size() - 1)
       return found("CURRENT", "is damaged");
     const std::string name = bytes_.substr(0, bytes_.size() - 1);
     if (!read(name)) return false;
-    auto catalogue = read_catalogue(bytes_);
-    if (!catalogue || has_wrong_length(bytes_)) return found(name, "is damaged");
-    catalogue_ = std::move(*catalogue);
+    auto manifest = read_manifest(bytes_);
+    if (!manifest || has_wrong_length(bytes_)) return found(name, "is damaged");
+    manifest_ = std::move(*manifest);
     return true;
   }
 
   bool check_log(std::uint64_t number) {
-    if (number < catalogue_.log) return true;
+    if (number < manifest_.log) return true;
     const auto name = numbered_file(number, ".log");
     return read(name) && (is_intact_log(bytes_) || found(name, "is damaged"));
   }
 
   bool check_table(std::uint64_t number, std::uint64_t size) {
-    if (!catalogue_.tables.contains(number)) return true;
+    if (!manifest_.tables.contains(number)) return true;
     const auto name = numbered_file(number, ".ldb");
     if (!read(name)) return false;
     if (bytes_.size() < size) return found(name, "is too short");
@@ -141,15 +141,15 @@ class LiveCheck final {
   // Withdraws the finding if the database no longer needs the file. LevelDB deletes a file only
   // after the MANIFEST has given that file up.
   bool was_retired(std::uint64_t number, bool is_table) {
-    if (!outcome_ || !load_catalogue()) return false;
-    if (is_table ? catalogue_.tables.contains(number) : number >= catalogue_.log) return false;
+    if (!outcome_ || !load_manifest()) return false;
+    if (is_table ? manifest_.tables.contains(number) : number >= manifest_.log) return false;
     outcome_ = std::string();
     return true;
   }
 
   const std::filesystem::path database_;
   const PaceReads& pace_;
-  Catalogue catalogue_;
+  Manifest manifest_;
   Bytes bytes_;  // Of the file that was read last.
   Result<std::string> outcome_;
 };

@@ -7,9 +7,9 @@
 
 #include "core/store/env.h"
 #include "core/store/file_check.h"
-#include "core/store/file_formats/catalogue.h"
 #include "core/store/file_formats/coding.h"
 #include "core/store/file_formats/log_records.h"
+#include "core/store/file_formats/manifest.h"
 #include "core/store/file_formats/table_file.h"
 #include "headrace/ids.h"
 
@@ -69,30 +69,30 @@ class Salvage final {
     found_.lost = true;
   }
 
-  // Those of the catalogue; all, if that can't be trusted.
+  // Those of the manifest; all, if that can't be trusted.
   Result<void> choose_files() {
     const auto name = manifest_name(database_);
     if (std::error_code ignored; !name || !std::filesystem::exists(database_ / *name, ignored)) {
-      return without_catalogue("db/CURRENT is missing or damaged, or names no MANIFEST");
+      return without_manifest("db/CURRENT is missing or damaged, or names no MANIFEST");
     }
     auto manifest = read_whole(database_ / *name);
     if (!manifest) return fail(manifest.error());
     manifest->resize(lost_tail(*manifest).value_or(manifest->size()));
-    const auto catalogue = read_catalogue(*manifest);
-    if (!catalogue || has_wrong_length(*manifest)) {
-      return without_catalogue(in_db(*name) + " is damaged");
+    const auto listed = read_manifest(*manifest);
+    if (!listed || has_wrong_length(*manifest)) {
+      return without_manifest(in_db(*name) + " is damaged");
     }
-    files_.logs.erase(files_.logs.begin(), files_.logs.lower_bound(catalogue->log));
+    files_.logs.erase(files_.logs.begin(), files_.logs.lower_bound(listed->log));
     PreadEnv env;
-    auto misfits = misfits_of(files_, *catalogue, env);
+    auto misfits = misfits_of(files_, *listed, env);
     for (auto& what : misfits) lose(std::move(what));
     if (misfits.empty()) {
-      std::erase_if(files_.tables, [&](auto& one) { return !catalogue->tables.count(one.first); });
+      std::erase_if(files_.tables, [&](auto& one) { return !listed->tables.count(one.first); });
     }
     return {};
   }
 
-  Result<void> without_catalogue(const std::string& why) {
+  Result<void> without_manifest(const std::string& why) {
     found_.damage.push_back(
         why + ": all table and log files are read, but a missing file cannot be detected");
     return {};

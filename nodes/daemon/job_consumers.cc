@@ -210,7 +210,7 @@ JobOutcome run_action(ActionPool& pool, const Node& node, const std::stop_token&
   if (done) return JobOutcome::ok();
   if (stop.stop_requested()) return JobOutcome::hand_back();
   const auto why = without_secrets(done.error().message);
-  return may_pass(done.error().code) ? JobOutcome::fail(why) : JobOutcome::give_up(why);
+  return daemon::may_pass(done.error().code) ? JobOutcome::fail(why) : JobOutcome::give_up(why);
 }
 
 bool is_same_consumer(const Declared& one, const Declared& other) {

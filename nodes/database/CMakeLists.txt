@@ -3,7 +3,7 @@
 find_package(nlohmann_json REQUIRED)
 
 add_library(headrace_database STATIC connection.cc delivery.cc file_watch.cc item.cc json_parse.cc lease.cc
-            marker.cc reader.cc relay.cc row_sql.cc schema.cc secret_file.cc survey.cc typed_json.cc url.cc
+            row_updater.cc reader.cc relay.cc row_sql.cc schema.cc secret_file.cc survey.cc typed_json.cc url.cc
             watchdog.cc)
 headrace_groups(headrace_database)
 target_link_libraries(headrace_database

@@ -36,7 +36,7 @@ bool Delivery::needs_destination(const Row& row) const {
          event->require == 0 && !event->retain;
 }
 
-Result<void> Delivery::deliver(std::span<const Row> rows, Verdicts& verdicts) {
+Result<void> Delivery::deliver(std::span<const Row> rows, RowOutcomes& verdicts) {
   // A queue or a registration may be unknown only because the node has just started.
   auto done = store_patiently(rows, began_ + kToMeetOthers);
   if (is_not_found(done) && options_.create_queues && rows.size() == 1)
@@ -108,7 +108,7 @@ Result<Committed> Delivery::store(std::span<const Row> rows) {
   });
 }
 
-void Delivery::judge(std::span<const Row> rows, const Committed& committed, Verdicts& verdicts) {
+void Delivery::judge(std::span<const Row> rows, const Committed& committed, RowOutcomes& verdicts) {
   const auto count = [](Tally& tally, const DurableEvent& event) {
     if (tally.events++ == 0) tally.first_topic = event.topic;
   };

@@ -17,7 +17,7 @@ class Delivery final {
   Delivery(Node& node, const RelayOptions& options, Watchdog& watchdog, std::stop_token stop);
 
   // Adds to `verdicts`, up to the first row that must wait. The error says why that row waits.
-  Result<void> deliver(std::span<const Row> rows, Verdicts& verdicts);
+  Result<void> deliver(std::span<const Row> rows, RowOutcomes& verdicts);
   // Logs how many events were erased without being stored. Unless `finally`, once a minute at most.
   void report(bool finally);
 
@@ -32,7 +32,7 @@ class Delivery final {
   Result<Committed> store_in_new_queue(const Row& row, const Error& refusal);
   Result<Committed> store_patiently(std::span<const Row> rows, MonoTime until);
   Result<Committed> store(std::span<const Row> rows);
-  void judge(std::span<const Row> rows, const Committed& committed, Verdicts& verdicts);
+  void judge(std::span<const Row> rows, const Committed& committed, RowOutcomes& verdicts);
 
   Node& node_;
   const RelayOptions& options_;

@@ -8,12 +8,12 @@
 #include "core/base/words.h"
 #include "nodes/database/delivery.h"
 #include "nodes/database/lease.h"
-#include "nodes/database/marker.h"
-#include "nodes/database/pace.h"
+#include "nodes/database/poll_backoff.h"
 #include "nodes/database/reader.h"
+#include "nodes/database/row_updater.h"
 #include "nodes/database/survey.h"
 #include "nodes/database/trouble.h"
-#include "nodes/runtime/pulse.h"
+#include "nodes/runtime/relay_heartbeat.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/system/thread.h"
@@ -40,7 +40,7 @@ Millis timeout_of(const RelayOptions& options) {
 }
 
 // Adds to the metrics of the node, which outlives its relays.
-void add_to_metrics(const Node& node, const Verdicts& marked, std::uint64_t failures) {
+void add_to_metrics(const Node& node, const RowOutcomes& marked, std::uint64_t failures) {
   MetricList out;
   out.counter("headrace_relay_rows_sent_total", marked.sent.size(),
               "Rows of outbox tables that were relayed.");
@@ -71,7 +71,7 @@ class Relay final {
         stop_(stop),
         watchdog_(
             [this](const std::string& text) {
-              pulse_->explain(text);
+              heartbeat_->explain(text);
               options_.note(LogCode::warning("relay.blocked"), text);
             },
             timeout_of(options) + Millis{1'000}, stop),
@@ -98,12 +98,12 @@ class Relay final {
   Result<void> rest(const Pass& pass);
   bool gives_way();
   void report_trouble(const std::string& cause, MonoTime now) {
-    pulse_->explain(cause);
+    heartbeat_->explain(cause);
     trouble_.report(cause, now);
   }
 
   Reader reader(std::vector<RowKey> but) { return {*connection_, options_.table, std::move(but)}; }
-  Marker marker() { return {*connection_, options_.table}; }
+  RowUpdater marker() { return {*connection_, options_.table}; }
   bool over() const {
     const auto ready = node_.wait_ready(Millis{0});
     return stop_.stop_requested() || (!ready && ready.error().code == Code::kClosed);
@@ -128,18 +128,18 @@ class Relay final {
   const Connect& connect_;
   const RelayOptions& options_;
   const std::stop_token stop_;
-  const std::shared_ptr<runtime::Pulse> pulse_ =
-      std::make_shared<runtime::Pulse>(options_.table.text());
+  const std::shared_ptr<runtime::RelayHeartbeat> heartbeat_ =
+      std::make_shared<runtime::RelayHeartbeat>(options_.table.text());
   Watchdog watchdog_;
   FileWatch files_;
   Survey survey_;
   Lease lease_;
   Delivery delivery_;
   Trouble trouble_;
-  Pace pace_;
+  PollBackoff pace_;
   std::optional<Connection> connection_;
   std::optional<Batch> ahead_;  // follows one that was marked whole
-  Verdicts unmarked_;           // of one batch of rows at most
+  RowOutcomes unmarked_;        // of one batch of rows at most
   bool flowing_ = false;        // the last pass has relayed rows, so the next one expects more
   std::uint64_t sent_ = 0;
   std::string stands_behind_;              // the node that was last noted to have the table
@@ -149,7 +149,7 @@ class Relay final {
 };
 
 void Relay::run() {
-  runtime::watch(node_, pulse_);
+  runtime::watch(node_, heartbeat_);
   for (Millis retry = kFirstRetry; !over();) {
     const auto went = pass().and_then([&](const Pass& done) { return rest(done); });
     delivery_.report(false);
@@ -317,9 +317,9 @@ Result<void> Relay::mark() {
   const auto done = std::exchange(unmarked_, {});
   sent_ += done.sent.size() + done.duplicates.size();
   add_to_metrics(node_, done, 0);
-  pulse_->beat();
+  heartbeat_->beat();
   const auto logged = std::min(done.dead.size(), kDeadRowsLogged);
-  for (const Remark& row : std::span(done.dead).first(logged))
+  for (const RowError& row : std::span(done.dead).first(logged))
     options_.note(LogCode::warning("relay.row_dead"),
                   "row " + std::to_string(row.key.seq) + " is DEAD: " + row.text);
   if (logged < done.dead.size()) {
@@ -360,7 +360,7 @@ Result<void> Relay::rest(const Pass& pass) {
   // The node that has the lease reports its own stall.
   const bool holder_works =
       pass.left == Left::kToAnother && now >= trusts_holder_from_ && !lease_.holder_is_stuck(now);
-  if (pass.left == Left::kEmpty || holder_works) pulse_->beat();
+  if (pass.left == Left::kEmpty || holder_works) heartbeat_->beat();
   if (pass.left == Left::kToAnother) {
     pause(kLook);
   } else if (pass.rows == 0 && pass.left != Left::kMore) {

@@ -22,22 +22,22 @@ struct Row {
 };
 
 // A row that stays in the table, with the text for its column `error`.
-struct Remark {
+struct RowError {
   RowKey key;
   std::string text;
 };
 
 // Rows that the relay is done with, and that are still PENDING in the table.
-struct Verdicts {
+struct RowOutcomes {
   std::vector<RowKey> sent{};
-  std::vector<Remark> dead{};        // with the reason
-  std::vector<Remark> duplicates{};  // with the id of the job that holds the unique key
+  std::vector<RowError> dead{};        // with the reason
+  std::vector<RowError> duplicates{};  // with the id of the job that holds the unique key
 
   std::size_t size() const { return sent.size() + dead.size() + duplicates.size(); }
   std::vector<RowKey> keys() const {
     auto all = sent;
-    for (const Remark& one : dead) all.push_back(one.key);
-    for (const Remark& one : duplicates) all.push_back(one.key);
+    for (const RowError& one : dead) all.push_back(one.key);
+    for (const RowError& one : duplicates) all.push_back(one.key);
     return all;
   }
 };

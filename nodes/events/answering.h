@@ -21,9 +21,9 @@ namespace headrace::runtime {
 class EventPlane;
 
 // From an answer back to the plane, which may be gone by then.
-class WayBack final {
+class ReplyPath final {
  public:
-  explicit WayBack(EventPlane& plane) : plane_(&plane) {}
+  explicit ReplyPath(EventPlane& plane) : plane_(&plane) {}
   void close();  // waits for answers that are on it; they must end by then
 
   // kInvalid: nothing was sent, and another answer may be.
@@ -44,7 +44,7 @@ class WayBack final {
 
 class Answering final : public Replier, public Handling {
  public:
-  Answering(std::shared_ptr<WayBack> back, std::shared_ptr<Asked> asked)
+  Answering(std::shared_ptr<ReplyPath> back, std::shared_ptr<Asked> asked)
       : back_(std::move(back)), asked_(std::move(asked)) {}
   ~Answering() override;
   Answering(const Answering&) = delete;
@@ -64,7 +64,7 @@ class Answering final : public Replier, public Handling {
  private:
   Result<void> send(BytesView params, BytesView payload, bool failed) HEADRACE_REQUIRES(mutex_);
 
-  const std::shared_ptr<WayBack> back_;
+  const std::shared_ptr<ReplyPath> back_;
   transport::Mutex mutex_;
   std::shared_ptr<Asked> asked_ HEADRACE_GUARDED_BY(mutex_);  // null: it is over
   std::atomic<bool> kept_{false};

@@ -3,7 +3,7 @@
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/events.h"
-#include "nodes/events/told_already.h"
+#include "nodes/events/already_reported.h"
 #include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
@@ -38,7 +38,7 @@ Evaluators::Offered Evaluators::find(const std::string& name) const {
   return at == offered_.end() ? nullptr : at->second;
 }
 
-void Evaluators::complain(const Question& question, const std::string& trouble) {
+void Evaluators::complain(const NamedFilter& question, const std::string& trouble) {
   const auto why = "evaluator " + question.name() + ' ' + trouble;
   const auto now = mono_now();
   transport::MutexLock lock(mutex_);
@@ -47,10 +47,10 @@ void Evaluators::complain(const Question& question, const std::string& trouble) 
   if (tells) quiet_until = now + kComplainEvery;
   lock.unlock();
   if (tells) note_(LogCode::warning("event.evaluator_failed"), why);
-  throw ToldAlready(why);
+  throw AlreadyReported(why);
 }
 
-bool Evaluators::ask(const EvaluatorCode& code, const Question& question, const Event& event) {
+bool Evaluators::ask(const EvaluatorCode& code, const NamedFilter& question, const Event& event) {
   std::string why = "an exception that is not a std::exception";
   try {
     return code(event, question.params());
@@ -75,14 +75,14 @@ Bytes Evaluators::verdicts(const Route& route, const NodeId& self, const Selecto
     if (++asked > limits::kVerdicts) break;
     try {
       question->add_verdict(verdicts, ask(*code, *question, whole));
-    } catch (const ToldAlready&) {
+    } catch (const AlreadyReported&) {
       continue;
     }
   }
   return verdicts;
 }
 
-std::function<bool(const Event&)> Evaluators::for_registration(Question::Shared question,
+std::function<bool(const Event&)> Evaluators::for_registration(NamedFilter::Shared question,
                                                                bool phase) {
   return [this, question = std::move(question), phase,
           known_at = mono_now() + kBecomesKnown](const Event& event) {

@@ -29,14 +29,14 @@ class Evaluators final {
   Bytes verdicts(const Route& route, const NodeId& self, const SelectorInput& event,
                  BytesView payload);
   // The `evaluate` of a registration with that question, which must end before this.
-  std::function<bool(const Event&)> for_registration(Question::Shared question, bool phase);
+  std::function<bool(const Event&)> for_registration(NamedFilter::Shared question, bool phase);
 
  private:
   using Offered = std::shared_ptr<const EvaluatorCode>;
 
   Offered find(const std::string& name) const;
-  bool ask(const EvaluatorCode& code, const Question& question, const Event& event);
-  [[noreturn]] void complain(const Question& question, const std::string& trouble);
+  bool ask(const EvaluatorCode& code, const NamedFilter& question, const Event& event);
+  [[noreturn]] void complain(const NamedFilter& question, const std::string& trouble);
 
   const Log note_;
   mutable transport::Mutex mutex_;

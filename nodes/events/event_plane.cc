@@ -32,7 +32,7 @@ EventPlane::EventPlane(EventPlaneConfig config, EventPlaneHooks hooks)
                 : nullptr),
       machine_({config.self, config.incarnation, config.cluster},
                [this](RegistrationId id) HEADRACE_REQUIRES(mutex_) { return progress(id); }),
-      back_(std::make_shared<WayBack>(*this)) {
+      back_(std::make_shared<ReplyPath>(*this)) {
   machine_.use_shared_memory(pool_.get());
 }
 

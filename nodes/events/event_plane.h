@@ -82,7 +82,7 @@ struct EventOptions {
 };
 
 class NodePool;
-class WayBack;
+class ReplyPath;
 
 class EventPlane final : public EventPort {
  public:
@@ -210,14 +210,14 @@ class EventPlane final : public EventPort {
  private:
   // A registration's callback.
   struct Runner {
-    Runner(Callback function, Evaluate evaluator, Question::Shared asks, bool wanted_phase,
+    Runner(Callback function, Evaluate evaluator, NamedFilter::Shared asks, bool wanted_phase,
            std::shared_ptr<EventQueue> filled)
         : callback(std::move(function)), evaluate(std::move(evaluator)), question(std::move(asks)), phase(wanted_phase),
           buffer(std::move(filled)) {}
 
     const Callback callback;
     const Evaluate evaluate;  // may be empty
-    const Question::Shared question;  // whose verdict, if an event brings one, stands for `evaluate`
+    const NamedFilter::Shared question;  // whose verdict, if an event brings one, stands for `evaluate`
     const bool phase;
     const std::shared_ptr<EventQueue> buffer;  // may be null
     std::atomic<std::uint64_t> ended{0};     // events that are done with
@@ -235,7 +235,7 @@ class EventPlane final : public EventPort {
     std::string why;
     bool told = false;  // it needs no note
   };
-  friend WayBack;
+  friend ReplyPath;
   using Lock = transport::MutexLock;
   using Copy = EventMachine::Copy;
   using Offered = EventMachine::Offered;
@@ -298,7 +298,7 @@ class EventPlane final : public EventPort {
   std::vector<Runner*> busy_ HEADRACE_GUARDED_BY(mutex_);  // whose callbacks run
   EventMachine machine_ HEADRACE_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> last_request_{0};
-  const std::shared_ptr<WayBack> back_;  // of answers to the requests of others
+  const std::shared_ptr<ReplyPath> back_;  // of answers to the requests of others
   std::optional<RegistrationId> lone_;  // the loop's own
   bool asleep_ HEADRACE_GUARDED_BY(mutex_) = false;
   // Of the loop, or who sends in its place.

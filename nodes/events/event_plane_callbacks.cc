@@ -9,7 +9,7 @@
 #include "headrace/limits/shared_memory.h"
 #include "nodes/events/answering.h"
 #include "nodes/events/event_plane.h"
-#include "nodes/events/told_already.h"
+#include "nodes/events/already_reported.h"
 #include "nodes/events/waits.h"
 #include "nodes/threads/host_lock.h"
 #include "nodes/threads/interrupt.h"
@@ -41,10 +41,10 @@ EventIntake::Progress EventPlane::progress(RegistrationId id) const {
 Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callback callback,
                                                     Evaluate evaluate, NamedEvaluator named,
                                                     std::shared_ptr<EventQueue> buffer) {
-  Question::Shared question;
+  NamedFilter::Shared question;
   if (!named.name.empty() || !named.params.empty()) {
     if (evaluate) return fail(Code::kInvalid, "give either `evaluate` or a named evaluator, not both");
-    auto made = Question::make(std::move(named.name), std::move(named.params));
+    auto made = NamedFilter::make(std::move(named.name), std::move(named.params));
     if (!made) return fail(made.error());
     question = std::move(*made);
     evaluate = evaluators_.for_registration(question, wanted.phase);
@@ -342,7 +342,7 @@ std::optional<EventPlane::Failure> EventPlane::invoke(Runner& runner, const Even
 EventPlane::Failure EventPlane::Failure::caught() {
   try {
     throw;
-  } catch (const ToldAlready& error) {
+  } catch (const AlreadyReported& error) {
     return {error.what(), true};
   } catch (const std::exception& error) {
     return {error.what()};

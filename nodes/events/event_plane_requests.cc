@@ -20,13 +20,13 @@ constexpr Millis kAnswerPatience{30'000};
 
 // --- Answering
 
-void WayBack::close() {
+void ReplyPath::close() {
   const transport::WriteLock lock(mutex_);
   plane_ = nullptr;
 }
 
-Result<void> WayBack::answer(Asked& asked, BytesView params, BytesView payload, bool failed,
-                             bool may_block) {
+Result<void> ReplyPath::answer(Asked& asked, BytesView params, BytesView payload, bool failed,
+                               bool may_block) {
   if (!leads_home())
     return fail(Code::kClosed, "cannot reply after a fork: the node belongs to the parent process");
   const transport::ReadLock lock(mutex_);
@@ -34,7 +34,7 @@ Result<void> WayBack::answer(Asked& asked, BytesView params, BytesView payload, 
   return plane_->answer(asked, params, payload, failed, may_block);
 }
 
-void WayBack::let_go(std::shared_ptr<Asked> asked) {
+void ReplyPath::let_go(std::shared_ptr<Asked> asked) {
   if (!leads_home()) {
     new std::shared_ptr<Asked>(std::move(asked));  // never freed, as all of a node in a child
     return;

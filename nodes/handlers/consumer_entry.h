@@ -10,7 +10,7 @@
 #include "core/base/log.h"
 #include "core/job/consumer/job_intake.h"
 #include "headrace/node.h"
-#include "nodes/handlers/run_desk.h"
+#include "nodes/handlers/run_updates.h"
 #include "nodes/handlers/start_check.h"
 #include "nodes/threads/workers.h"
 
@@ -38,7 +38,7 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   job::RunId run = 0;
   std::atomic<bool> stopping{false};
   std::atomic<StopReason> stop_reason{StopReason::kNone};
-  bool lent = false;  // A deferred run has lent its slot. Guarded by RunDesk::while_open().
+  bool lent = false;  // A deferred run has lent its slot. Guarded by RunUpdates::while_open().
   // Only the handler's thread writes these two.
   bool has_waited = false;
   std::atomic<bool> wait_cancelled{false};  // By its consumer's stop, so a failure does not count.
@@ -47,13 +47,13 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   StartCheck start_check{};
   MonoTime began{};
   std::atomic<bool> disowned{false}, over{false};
-  std::atomic<RunDesk*> desk{nullptr};  // its own, once it is needed
+  std::atomic<RunUpdates*> updates{nullptr};  // its own, once it is needed
   // Of the handler's latest wait for another job. Only the loop's thread uses these two.
   JobId awaited{};
   CallNumber waiting_call = 0;
 
-  ~RunningJobState() { delete desk.load(); }
-  RunDesk& open_desk();
+  ~RunningJobState() { delete updates.load(); }
+  RunUpdates& open_updates();
   void stop(StopReason reason);  // Keeps a later reason that is already set.
   void disown();  // nobody waits for its end
 };

@@ -7,21 +7,21 @@
 
 namespace headrace::runtime {
 
-DeferredRun::DeferredRun() : state_(Absence::run()) { HEADRACE_CHECK(state_ != nullptr); }
+DeferredRun::DeferredRun() : state_(HandlerWait::run()) { HEADRACE_CHECK(state_ != nullptr); }
 
 void DeferredRun::watch(std::function<void()> watcher) const {
-  // RunDesk::watch() calls the watcher at once, which is news only if the run is already stopping.
-  state_->open_desk().watch(
+  // RunUpdates::watch() calls the watcher at once, which is news only if the run is already stopping.
+  state_->open_updates().watch(
       [state = state_.get(), watcher = std::move(watcher), first = true]() mutable {
         if (!std::exchange(first, false) || state->stopping) watcher();
       });
 }
 
-RunNews DeferredRun::news() const { return state_->open_desk().news(); }
+OwnerReplies DeferredRun::news() const { return state_->open_updates().news(); }
 
 Result<void> DeferredRun::begin_wait(const JobId& awaited) const {
   Result<void> lent;
-  state_->open_desk().while_open([&] {
+  state_->open_updates().while_open([&] {
     Slots& slots = *state_->consumer->slots;
     slots.lending_.awaits(*state_, awaited);
     if (!state_->lent) lent = slots.lend(*state_);
@@ -31,7 +31,7 @@ Result<void> DeferredRun::begin_wait(const JobId& awaited) const {
 }
 
 void DeferredRun::end_wait() const {
-  state_->open_desk().while_open([&] {
+  state_->open_updates().while_open([&] {
     Slots& slots = *state_->consumer->slots;
     slots.lending_.awaits(*state_, JobId{});
     if (state_->lent) slots.take_back_now(*state_);
@@ -40,7 +40,8 @@ void DeferredRun::end_wait() const {
 
 bool DeferredRun::blocks(const JobInfo& job) const {
   bool blocks = false;
-  state_->open_desk().while_open([&] { blocks = state_->consumer->slots->blocks(*state_, job); });
+  state_->open_updates().while_open(
+      [&] { blocks = state_->consumer->slots->blocks(*state_, job); });
   return blocks;
 }
 

@@ -18,7 +18,7 @@ namespace headrace::runtime {
 struct RunningJobState;
 
 // What the owner node has answered so far.
-struct RunNews {
+struct OwnerReplies {
   // The latest checkpoint is stored when `confirmed` has reached `checkpoint`.
   std::uint64_t checkpoint = 0;
   std::uint64_t confirmed = 0;
@@ -36,7 +36,7 @@ class DeferredRun final {
   // Calls `watcher` whenever the stop reason or news() may have changed. The node's loop may be the
   // caller, so `watcher` must not block, run user code or use this object.
   void watch(std::function<void()> watcher) const;
-  RunNews news() const;
+  OwnerReplies news() const;
 
   // Tells the owner node which job the run waits for, and lets another job use the run's slot. Call
   // it again if the awaited job changes. kFull: too many handlers wait, so the run keeps its slot.

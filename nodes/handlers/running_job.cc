@@ -93,7 +93,7 @@ void RunningJob::on_stop(std::function<void(StopReason)> callback) {
   if (!callback) return;
   auto shared = std::make_shared<StopCallback>();
   shared->callback = std::move(callback);
-  state_.open_desk().watch([state = &state_, shared, seen = StopReason::kNone]() mutable {
+  state_.open_updates().watch([state = &state_, shared, seen = StopReason::kNone]() mutable {
     const auto reason = state->stop_reason.load();
     if (std::exchange(seen, reason) == reason) return;
     state->consumer->call_back([shared, reason] { shared->call(reason); });
@@ -109,37 +109,37 @@ const ParamSet& RunningJob::params() const {
   return *state_.params;
 }
 
-void RunningJob::progress(std::uint64_t done, std::uint64_t total) { state_.open_desk().progress(done, total); }
-void RunningJob::log(std::string_view line) { state_.open_desk().log(line); }
-ParamSet RunningJob::kept() const { return state_.open_desk().kept(); }
-Result<JobId> RunningJob::add(JobSpec spec) { return state_.open_desk().add(std::move(spec)); }
+void RunningJob::progress(std::uint64_t done, std::uint64_t total) { state_.open_updates().progress(done, total); }
+void RunningJob::log(std::string_view line) { state_.open_updates().log(line); }
+ParamSet RunningJob::kept() const { return state_.open_updates().kept(); }
+Result<JobId> RunningJob::add(JobSpec spec) { return state_.open_updates().add(std::move(spec)); }
 Result<std::vector<JobId>> RunningJob::add_many(std::vector<JobSpec> specs) {
-  return state_.open_desk().add_many(std::move(specs));
+  return state_.open_updates().add_many(std::move(specs));
 }
-Result<EventId> RunningJob::publish(const DurableEvent& event) { return state_.open_desk().publish(event); }
+Result<EventId> RunningJob::publish(const DurableEvent& event) { return state_.open_updates().publish(event); }
 
 Result<void> RunningJob::keep(std::string name, Value value, Millis timeout) {
   const auto state = state_.shared_from_this();  // the handler may return meanwhile, on another thread
-  return state->open_desk().keep(std::move(name), std::move(value), timeout);
+  return state->open_updates().keep(std::move(name), std::move(value), timeout);
 }
 
 DeferredJob RunningJob::defer() {
   params();  // so that any thread may ask
-  state_.open_desk().defer();
+  state_.open_updates().defer();
   return DeferredJob({&state_, [held = state_.shared_from_this()](runtime::RunningJobState* state) {
-                        state->open_desk().finish(unintended_end(JobEnd::Kind::kFail,
+                        state->open_updates().finish(unintended_end(JobEnd::Kind::kFail,
                             "the job was deferred, but its DeferredJob was destroyed without finish()"));
                       }});
 }
 
-void DeferredJob::finish(const JobOutcome& outcome) const { state_->open_desk().finish(outcome.end()); }
+void DeferredJob::finish(const JobOutcome& outcome) const { state_->open_updates().finish(outcome.end()); }
 
 namespace runtime {
 
-RunDesk& RunningJobState::open_desk() {
-  if (RunDesk* open = desk.load()) return *open;
-  auto made = std::make_unique<RunDesk>(job, began, [this] { consumer->has_notes(era, run); });
-  if (RunDesk* other = nullptr; !desk.compare_exchange_strong(other, made.get())) return *other;
+RunUpdates& RunningJobState::open_updates() {
+  if (RunUpdates* open = updates.load()) return *open;
+  auto made = std::make_unique<RunUpdates>(job, began, [this] { consumer->has_notes(era, run); });
+  if (RunUpdates* other = nullptr; !updates.compare_exchange_strong(other, made.get())) return *other;
   if (disowned) made->disown();
   return *made.release();
 }
@@ -148,7 +148,7 @@ void RunningJobState::stop(StopReason reason) {
   auto before = stop_reason.load();
   while (before < reason && !stop_reason.compare_exchange_weak(before, reason)) continue;
   stopping = true;
-  if (RunDesk* open = desk.load(); open != nullptr && before < reason) open->tell_watchers();
+  if (RunUpdates* open = updates.load(); open != nullptr && before < reason) open->tell_watchers();
 }
 
 Error wait_refused(const JobId& awaited) {
@@ -162,7 +162,7 @@ Error wait_refused(const JobId& awaited) {
 void RunningJobState::disown() {
   stop(StopReason::kLost);
   disowned = true;
-  if (RunDesk* open = desk.load()) open->disown();
+  if (RunUpdates* open = updates.load()) open->disown();
 }
 
 std::optional<JobEnd> run_handler(RunningJobState& state) {

@@ -106,12 +106,12 @@ void Runs::withdraw(const Now& now, Peer& peer, job::ConsumerNumber consumer) {
 void Runs::take_notes(const Now& now, Peer& peer, std::uint64_t era, job::RunId run) {
   const auto found = runs_.find(run);
   if (era != era_ || found == runs_.end()) return;
-  auto [notes, serial] = found->second->open_desk().take_notes();
+  auto [notes, serial] = found->second->open_updates().take_notes();
   peer.on_job_notes(now, run, std::move(notes), serial);
 }
 
 void Runs::noted(const JobNoted& noted) {
-  if (const auto found = runs_.find(noted.run); found != runs_.end()) found->second->open_desk().noted(noted.serial);
+  if (const auto found = runs_.find(noted.run); found != runs_.end()) found->second->open_updates().noted(noted.serial);
 }
 
 void Runs::stop_all(StopReason reason) {
@@ -139,7 +139,7 @@ CallNumber Runs::waiting_call(job::RunId run, const JobId& awaited) const {
 void Runs::refuse_wait(const WaitRefused& refused) {
   const auto found = runs_.find(refused.run);
   if (found == runs_.end()) return;
-  if (RunDesk* desk = found->second->desk.load()) desk->refuse_wait(refused.awaited);
+  if (RunUpdates* updates = found->second->updates.load()) updates->refuse_wait(refused.awaited);
 }
 
 void Runs::ended(const Now& now, Peer& peer, JobEnded ended) {

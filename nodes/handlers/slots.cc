@@ -93,8 +93,8 @@ void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) 
     run.consumer->warn(LogCode::warning("job.attempt_failed"),
                        "job " + run.job->id.hex() + " at " + run.job->topic + fate + end.error);
   }
-  if (RunDesk* desk = run.desk.load()) {
-    if (auto outputs = desk->close(); end.kind == JobEnd::Kind::kOk)
+  if (RunUpdates* updates = run.updates.load()) {
+    if (auto outputs = updates->close(); end.kind == JobEnd::Kind::kOk)
       end.outputs = std::move(outputs);
     if (run.lent) take_back_now(run);
     run.stopping = true;
@@ -106,10 +106,10 @@ void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) 
 
 // Its end, if that has come already.
 std::optional<JobEnd> Slots::put_off(const Run& run) {
-  RunDesk& desk = run->open_desk();
-  auto end = desk.await(
+  RunUpdates& updates = run->open_updates();
+  auto end = updates.await(
       [self = shared_from_this(), run](JobEnd later) { self->resume(run, std::move(later)); });
-  if (abandoned_) desk.abandon([&] { run->stop(StopReason::kLost); });
+  if (abandoned_) updates.abandon([&] { run->stop(StopReason::kLost); });
   return end;
 }
 
@@ -139,7 +139,7 @@ void Slots::work() {
     const bool urgent = last || now - reported >= kTogether;
     if (urgent) reported = now;
     report(*run, std::move(*end), now, urgent);
-    if (RunDesk* desk = run->desk.load()) desk->take_watchers();
+    if (RunUpdates* updates = run->updates.load()) updates->take_watchers();
     if (!workers_.by_program()) continue;
     {
       const transport::MutexLock lock(mutex_);
@@ -175,9 +175,9 @@ std::vector<std::string> Slots::abandon() {
   }
   std::vector<std::string> jobs;
   for (const auto& run : runs) {
-    RunDesk* desk = run->desk.load();
-    if (desk == nullptr) continue;
-    desk->abandon([&] {
+    RunUpdates* updates = run->updates.load();
+    if (updates == nullptr) continue;
+    updates->abandon([&] {
       run->stop(StopReason::kLost);
       jobs.push_back(name_of_run(*run));
     });
@@ -268,9 +268,9 @@ void Slots::take_back_now(RunningJobState& run) {
   lending_.report(run, false);
 }
 
-bool Absence::possible() const { return thread_run.slots != nullptr && !begun_; }
+bool HandlerWait::possible() const { return thread_run.slots != nullptr && !begun_; }
 
-Result<void> Absence::begin() {
+Result<void> HandlerWait::begin() {
   if (thread_run.slots->workers_.by_program()) {
     return fail(Code::kInvalid,
                 "this handler cannot wait for a job that its own thread would have to run; when "
@@ -289,27 +289,29 @@ Result<void> Absence::begin() {
   return {};
 }
 
-std::shared_ptr<RunningJobState> Absence::run() {
+std::shared_ptr<RunningJobState> HandlerWait::run() {
   return thread_run.run != nullptr ? thread_run.run->shared_from_this() : nullptr;
 }
 
-void Absence::announce(const JobId& awaited) {
+void HandlerWait::announce(const JobId& awaited) {
   thread_run.run->has_waited = true;
   if (!std::exchange(announced_, true)) thread_run.slots->lending_.awaits(*thread_run.run, awaited);
 }
 
-Absence::~Absence() {
+HandlerWait::~HandlerWait() {
   if (announced_) thread_run.slots->lending_.awaits(*thread_run.run, JobId{});
   if (begun_) thread_run.slots->take_back(*thread_run.run);
 }
 
-Result<void> Absence::check_interrupt() {
+Result<void> HandlerWait::check_interrupt() {
   if (!thread_run.slots->interrupted_) return {};
   thread_run.run->wait_cancelled = true;
   return fail(Code::kClosed, "the wait was cancelled, because this handler's consumer is stopping");
 }
 
-bool Absence::blocks(const JobInfo& job) { return thread_run.slots->blocks(*thread_run.run, job); }
+bool HandlerWait::blocks(const JobInfo& job) {
+  return thread_run.slots->blocks(*thread_run.run, job);
+}
 
 bool Slots::blocks(const RunningJobState& run, const JobInfo& job) const {
   if (is_terminal(job.state) || !run.consumer->config.topics.matches(job.topic)) return false;

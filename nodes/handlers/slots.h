@@ -6,7 +6,7 @@
 // loop then gets them together, and its mail goes out in one frame. An end that waits behind a long
 // run is found at the loop's next period.
 //
-// A handler that waits for another job lends its slot (Absence): that job may need it. Before it
+// A handler that waits for another job lends its slot (HandlerWait): that job may need it. Before it
 // goes on it has a slot again, so never more than `parallel` run, apart from handlers that are past
 // their time limit. The loop decides which run begins in a lent slot.
 //
@@ -75,7 +75,7 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   std::vector<std::string> running() const;
 
  private:
-  friend class Absence;
+  friend class HandlerWait;
   friend class DeferredRun;
 
   using Run = std::shared_ptr<RunningJobState>;
@@ -113,12 +113,12 @@ class Slots final : public std::enable_shared_from_this<Slots> {
 };
 
 // The wait of a handler for another job, on the handler's thread. On other threads it is nothing.
-class Absence final {
+class HandlerWait final {
  public:
-  Absence() = default;
-  ~Absence();  // waits for a slot, if one was lent
-  Absence(const Absence&) = delete;
-  Absence& operator=(const Absence&) = delete;
+  HandlerWait() = default;
+  ~HandlerWait();  // waits for a slot, if one was lent
+  HandlerWait(const HandlerWait&) = delete;
+  HandlerWait& operator=(const HandlerWait&) = delete;
 
   bool possible() const;  // a handler runs here, and has not lent its slot
   // The run whose handler the calling thread is in; null on other threads.

@@ -35,7 +35,7 @@ StartCheck::StartCheck(std::shared_ptr<const Pauses> pauses, MonoTime arrived, M
       harmful_pause_(std::clamp(lease / 4, Pauses::kAlwaysHarmless, Pauses::kNeverHarmless)) {}
 
 StartCheck StartCheck::of_this_thread() {
-  const auto run = Absence::run();
+  const auto run = HandlerWait::run();
   return run ? run->start_check : StartCheck{};
 }
 

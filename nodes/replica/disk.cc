@@ -159,7 +159,7 @@ Result<std::string> Disk::recover(const replica::Member& host,
     return done.map([] { return std::string(); });
   }
   // The entries of the log were made for the rows as they were, so the mending comes last.
-  job::Mended jobs;
+  job::RepairResult jobs;
   const auto repaired = repair(directory_.replica(), directory_.staging(), false, [&](Store& copy) {
     WriteBatch gaps;
     allow_gaps(gaps);

@@ -8,7 +8,7 @@ constexpr Millis kLastWriteEndsWithin{200};
 
 }  // namespace
 
-Freshness::~Freshness() { errands_.close(kLastWriteEndsWithin); }
+Freshness::~Freshness() { task_thread_.close(kLastWriteEndsWithin); }
 
 // A link that returns first delivers old heartbeats, whose commit points are older than they seem.
 // So reaching a point proves only that the replica was fresh at the time of the previous point.
@@ -36,12 +36,12 @@ void Freshness::reset() {
 // After a failure the recorded time stays older than the truth, which is safe.
 void Freshness::write(WallTime time) {
   if (!writing_->exchange(true)) {
-    errands_.add([directory = directory_, time, writing = writing_] {
+    task_thread_.add([directory = directory_, time, writing = writing_] {
       directory.note_fresh_at(time);
       *writing = false;
     });
   }
-  static_cast<void>(errands_.start());
+  static_cast<void>(task_thread_.start());
 }
 
 }  // namespace headrace::hosting

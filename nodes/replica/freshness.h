@@ -12,7 +12,7 @@
 
 #include "core/replica/replica.h"
 #include "nodes/replica/directory.h"
-#include "nodes/replica/errands.h"
+#include "nodes/replica/task_thread.h"
 
 namespace headrace::hosting {
 
@@ -32,7 +32,7 @@ class Freshness final {
   void write(WallTime time);
 
   const Directory directory_;
-  Errands errands_{"hr-freshness"};
+  TaskThread task_thread_{"hr-freshness"};
   const std::shared_ptr<std::atomic<bool>> writing_ = std::make_shared<std::atomic<bool>>(false);
   std::optional<replica::CommitPoint> awaited_;  // The replica has not applied this point yet.
   MonoTime previous_at_ = MonoTime::min();       // The time of the point before.

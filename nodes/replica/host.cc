@@ -46,7 +46,7 @@ Host::Output Host::end_turn(MonoTime loop_time) {
     look_at_ = now.mono + kLookAtViewEvery;
     output.events = news_.look(now.mono, keeper_.view());
   }
-  const auto started = shared_.errands.start();
+  const auto started = shared_.task_thread.start();
   if (!std::exchange(lacks_thread_, !started) && !started)
     shared_.note(LogCode::warning("replica.no_thread"), started.error().message + "; trying again");
   const MonoTime next =
@@ -88,7 +88,7 @@ bool Host::has_resigned() const {
 void Host::close() {
   if (std::exchange(closed_, true)) return;
   keeper_.close();
-  if (!shared_.errands.close(kCloseReplicaWithin)) {
+  if (!shared_.task_thread.close(kCloseReplicaWithin)) {
     shared_.note(
         LogCode::warning("replica.close_timeout"),
         "the replica is still busy or its disk does not answer, so the node closes without "

@@ -72,7 +72,7 @@ std::vector<Send> Keeper::end_turn(const Now& now) {
   if (now.mono >= reopen_at_) reopen(meanwhile_, owed_);
   if (now.mono >= discard_copy_at_) {
     discard_copy_at_ = kNever;
-    shared_.errands.add([disk = disk_] { disk->discard_copy(); });
+    shared_.task_thread.add([disk = disk_] { disk->discard_copy(); });
   }
   const auto machine = open_.replica;
   if (!machine) return {};
@@ -108,8 +108,8 @@ void Keeper::write_copy(const Now& now, replica::CopyWrite write) {
   const bool last = write.last;
   unwritten_copy_bytes_ += write.batch.bytes();
   discard_copy_at_ = now.mono + 3 * limits::kReplicaCopyStall;
-  shared_.errands.add([this, epoch = epoch_, disk = disk_, mailbox = shared_.mailbox,
-                       write = std::move(write)] {
+  shared_.task_thread.add([this, epoch = epoch_, disk = disk_, mailbox = shared_.mailbox,
+                           write = std::move(write)] {
     mailbox->post([this, epoch, bytes = write.batch.bytes(), written = disk->write_copy(write)] {
       if (epoch != epoch_) return;
       unwritten_copy_bytes_ -= bytes;
@@ -178,7 +178,7 @@ void Keeper::on_damaged_row(const std::string& why) {
   if (!open_.replica || !open_.replica->may_keep_vote()) return mark_damaged(why);
   open_.damaged_row = why;
   // If the disk takes no marker, the set's node must meet the damage again after a restart.
-  shared_.errands.add(
+  shared_.task_thread.add(
       [disk = disk_, why] { static_cast<void>(disk->directory().mark_damaged_row(why)); });
   shared_.mailbox->wake();
 }
@@ -267,7 +267,7 @@ void Keeper::stop() {
   told_damage_ = false;
   unwritten_copy_bytes_ = 0;
   reopen_at_ = discard_copy_at_ = kNever;
-  shared_.errands.add([disk = disk_] { disk->close(); });
+  shared_.task_thread.add([disk = disk_] { disk->close(); });
 }
 
 void Keeper::reopen(State meanwhile, Step step) {
@@ -275,8 +275,8 @@ void Keeper::reopen(State meanwhile, Step step) {
   busy_ = true;
   meanwhile_ = meanwhile;
   owed_ = step.failure.empty() ? step : Step{};
-  shared_.errands.add([this, epoch = epoch_, disk = disk_, mailbox = shared_.mailbox,
-                       step = std::move(step), reports = reports()] {
+  shared_.task_thread.add([this, epoch = epoch_, disk = disk_, mailbox = shared_.mailbox,
+                           step = std::move(step), reports = reports()] {
     const auto done = step.run ? step.run(*disk) : Result<void>{};
     const bool is_owed = !done && step.failure.empty();
     auto opened = is_owed ? Result<Disk::Opened>(fail(done.error())) : disk->open(reports);

@@ -37,7 +37,8 @@ void Memory::follow(MonoTime now, const replica::Config* config) {
   }
   if (!config_ || now < save_at_) return;
   save_at_ = kNever;
-  shared_.errands.add([this, directory = directory_, saved = *config_, mailbox = shared_.mailbox] {
+  shared_.task_thread.add([this, directory = directory_, saved = *config_,
+                           mailbox = shared_.mailbox] {
     mailbox->post([this, done = directory.remember(saved)] {
       const bool failed_before = std::exchange(has_failed_, !done);
       if (done) return;

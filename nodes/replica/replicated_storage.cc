@@ -12,21 +12,21 @@
 namespace headrace::hosting {
 namespace {
 
-void report_failed_read(Tenure& tenure, const Error& error) {
+void report_failed_read(LeadershipPeriod& leadership, const Error& error) {
   // A lack of descriptors says nothing about the files, so the set's node only starts again.
   if (error.message.find(std::generic_category().message(EMFILE)) != std::string::npos)
-    return tenure.end();
-  tenure.found_damage(damage_in(error).value_or(error.message));
+    return leadership.end();
+  leadership.found_damage(damage_in(error).value_or(error.message));
 }
 
-void check_seal(Tenure& tenure, BytesView value) {
-  if (!record::open(value)) tenure.found_damage("a stored record has a wrong checksum");
+void check_seal(LeadershipPeriod& leadership, BytesView value) {
+  if (!record::open(value)) leadership.found_damage("a stored record has a wrong checksum");
 }
 
 class WatchedCursor final : public Cursor {
  public:
-  WatchedCursor(Tenure& tenure, std::unique_ptr<Cursor> rows)
-      : tenure_(tenure), rows_(std::move(rows)) {}
+  WatchedCursor(LeadershipPeriod& leadership, std::unique_ptr<Cursor> rows)
+      : leadership_(leadership), rows_(std::move(rows)) {}
   // Not every reader asks why its walk has ended.
   ~WatchedCursor() override { static_cast<void>(status()); }
 
@@ -37,82 +37,84 @@ class WatchedCursor final : public Cursor {
   void previous() override { rows_->previous(); }
   BytesView key() const override { return rows_->key(); }
   BytesView value() const override {
-    check_seal(tenure_, rows_->value());
+    check_seal(leadership_, rows_->value());
     return rows_->value();
   }
   Result<void> status() const override {
     auto status = rows_->status();
-    if (!status) report_failed_read(tenure_, status.error());
+    if (!status) report_failed_read(leadership_, status.error());
     return status;
   }
 
  private:
-  Tenure& tenure_;
+  LeadershipPeriod& leadership_;
   const std::unique_ptr<Cursor> rows_;
 };
 
 class WatchedSnapshot final : public Snapshot {
  public:
-  WatchedSnapshot(Tenure& tenure, std::unique_ptr<Snapshot> rows)
-      : tenure_(tenure), rows_(std::move(rows)) {}
+  WatchedSnapshot(LeadershipPeriod& leadership, std::unique_ptr<Snapshot> rows)
+      : leadership_(leadership), rows_(std::move(rows)) {}
 
   Result<std::optional<Bytes>> get(BytesView key) const override {
     auto value = rows_->get(key);
     if (!value) {
-      report_failed_read(tenure_, value.error());
+      report_failed_read(leadership_, value.error());
     } else if (const auto& found = *value) {
-      check_seal(tenure_, *found);
+      check_seal(leadership_, *found);
     }
     return value;
   }
   std::unique_ptr<Cursor> cursor() const override {
-    return std::make_unique<WatchedCursor>(tenure_, rows_->cursor());
+    return std::make_unique<WatchedCursor>(leadership_, rows_->cursor());
   }
 
  private:
-  Tenure& tenure_;
+  LeadershipPeriod& leadership_;
   const std::unique_ptr<Snapshot> rows_;
 };
 
 class ReplicatedStore final : public Store {
  public:
-  ReplicatedStore(Tenure& tenure, Store& replica) : tenure_(tenure), replica_(replica) {}
+  ReplicatedStore(LeadershipPeriod& leadership, Store& replica)
+      : leadership_(leadership), replica_(replica) {}
 
   Result<void> write(const WriteBatch& batch, bool /*sync*/) override {
-    return tenure_.write(batch);
+    return leadership_.write(batch);
   }
   Result<std::unique_ptr<Snapshot>> snapshot() override {
-    auto rows = tenure_.await_applied().and_then([this] { return replica_.snapshot(); });
+    auto rows = leadership_.await_applied().and_then([this] { return replica_.snapshot(); });
     if (!rows) return rows;
-    return std::make_unique<WatchedSnapshot>(tenure_, std::move(*rows));
+    return std::make_unique<WatchedSnapshot>(leadership_, std::move(*rows));
   }
   Result<StoreStats> stats() override { return replica_.stats(); }
-  bool room() const override { return tenure_.has_room(); }
+  bool room() const override { return leadership_.has_room(); }
 
  private:
-  Tenure& tenure_;
+  LeadershipPeriod& leadership_;
   Store& replica_;
 };
 
 class ReplicatedStorage final : public runtime::Storage {
  public:
-  ReplicatedStorage(Tenure& tenure, Store& replica) : tenure_(tenure), store_(tenure, replica) {}
-  ~ReplicatedStorage() override { tenure_.report_to({}); }
+  ReplicatedStorage(LeadershipPeriod& leadership, Store& replica)
+      : leadership_(leadership), store_(leadership, replica) {}
+  ~ReplicatedStorage() override { leadership_.report_to({}); }
 
   Result<void> start(Reports reports) override {
-    tenure_.report_to(std::move(reports.committed));
+    leadership_.report_to(std::move(reports.committed));
     reads_ = std::make_unique<runtime::ReadThread>(store_, reports.read, reports.failed);
     searches_ = std::make_unique<runtime::ReadThread>(store_, reports.read, reports.failed);
     return reads_->start("hr-read").and_then([this] { return searches_->start("hr-find"); });
   }
   Store& store() override { return store_; }
   void metrics(MetricList& /*out*/) const override {}  // The hosts describe their replicas.
-  void submit(std::vector<Commit> commits) override { tenure_.submit(std::move(commits)); }
+  void submit(std::vector<Commit> commits) override { leadership_.submit(std::move(commits)); }
   runtime::ReadThread& reads() override { return *reads_; }
   runtime::ReadThread& searches() override { return *searches_; }
 
  private:
-  Tenure& tenure_;
+  LeadershipPeriod& leadership_;
   ReplicatedStore store_;
   std::unique_ptr<runtime::ReadThread> reads_;
   std::unique_ptr<runtime::ReadThread> searches_;
@@ -120,8 +122,9 @@ class ReplicatedStorage final : public runtime::Storage {
 
 }  // namespace
 
-std::unique_ptr<runtime::Storage> make_replicated_storage(Tenure& tenure, Store& replica) {
-  return std::make_unique<ReplicatedStorage>(tenure, replica);
+std::unique_ptr<runtime::Storage> make_replicated_storage(LeadershipPeriod& leadership,
+                                                          Store& replica) {
+  return std::make_unique<ReplicatedStorage>(leadership, replica);
 }
 
 }  // namespace headrace::hosting

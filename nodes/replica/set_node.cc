@@ -21,8 +21,8 @@ bool store_has_retired(Store& store) {
 void SetNode::before_turn(const Now& now, replica::Replica& replica) {
   replica.set_node_open(is_open());
   probes_->pass_to(now, replica);
-  if (!tenure_) return;
-  tenure_->propose(now, replica);
+  if (!leadership_) return;
+  leadership_->propose(now, replica);
   if (stage_ == Stage::kOpenFailed) {
     end();
     replica.step_down(now, "the set's node does not open");
@@ -33,29 +33,29 @@ void SetNode::before_turn(const Now& now, replica::Replica& replica) {
 
 std::optional<std::string> SetNode::after_turn(const replica::Replica& replica, Store& store,
                                                bool may_open) {
-  if (tenure_ && !tenure_->follow(replica)) {
-    auto damage = tenure_->damage();
+  if (leadership_ && !leadership_->follow(replica)) {
+    auto damage = leadership_->damage();
     end();
     if (damage) return damage;
   }
   const auto lease = replica.lease();
   const replica::Config* config = replica.config();
-  if (tenure_ || !may_open || !lease || config == nullptr) return {};
+  if (leadership_ || !may_open || !lease || config == nullptr) return {};
   if (config->phase == replica::Phase::kForming) return {};
-  // An earlier tenure of this term may have reported commits that the store still lacks.
+  // An earlier leadership period of this term may have reported commits that the store still lacks.
   if (replica.applied() < replica.committed()) return {};
-  tenure_ = std::make_shared<Tenure>(lease->term, store, shared_.mailbox);
-  tenure_->follow(replica);
+  leadership_ = std::make_shared<LeadershipPeriod>(lease->term, store, shared_.mailbox);
+  leadership_->follow(replica);
   open(*config, store);
   return {};
 }
 
 void SetNode::end() {
-  if (!tenure_) return;
-  std::exchange(tenure_, nullptr)->end();
+  if (!leadership_) return;
+  std::exchange(leadership_, nullptr)->end();
   stage_ = Stage::kClosed;
   dissolution_ = {};
-  shared_.errands.add([slot = std::exchange(slot_, nullptr)] { slot->reset(); });
+  shared_.task_thread.add([slot = std::exchange(slot_, nullptr)] { slot->reset(); });
 }
 
 void SetNode::open(const replica::Config& config, Store& store) {
@@ -80,15 +80,15 @@ void SetNode::hand_over(const NodeId& heir) {
   });
 }
 
-// Whatever fails after the tenure's end fails for that reason, and is no news.
+// Whatever fails after the leadership period's end fails for that reason, and is no news.
 void SetNode::run(std::function<Outcome(Slot&)> task) {
-  shared_.errands.add(
-      [this, task = std::move(task), slot = slot_, tenure = tenure_, mailbox = shared_.mailbox] {
-        if (!tenure->holds()) return;
-        mailbox->post([this, tenure, outcome = task(*slot)] {
-          if (tenure == tenure_ && tenure->holds()) on_outcome(outcome);
-        });
-      });
+  shared_.task_thread.add([this, task = std::move(task), slot = slot_, leadership = leadership_,
+                           mailbox = shared_.mailbox] {
+    if (!leadership->holds()) return;
+    mailbox->post([this, leadership, outcome = task(*slot)] {
+      if (leadership == leadership_ && leadership->holds()) on_outcome(outcome);
+    });
+  });
 }
 
 void SetNode::on_outcome(const Outcome& outcome) {
@@ -135,7 +135,7 @@ runtime::InternalOptions SetNode::internal_options_for(const replica::Config& co
   runtime::SetNodeOptions set{.id = config.set,
                               .place = "generation " + std::to_string(config.generation),
                               .protection = host.protection,
-                              .access = tenure_,
+                              .access = leadership_,
                               .probes = probes_};
   set.protection.warnings.clear();
   if (auto& revocations = set.protection.revocations) {

@@ -9,9 +9,9 @@
 
 #include "core/replica/dissolution.h"
 #include "headrace/node.h"
+#include "nodes/replica/leadership_period.h"
 #include "nodes/replica/node_probes.h"
 #include "nodes/replica/shared.h"
-#include "nodes/replica/tenure.h"
 
 namespace headrace::hosting {
 
@@ -47,7 +47,7 @@ class SetNode final {
 
   Shared& shared_;
   const std::shared_ptr<NodeProbes> probes_ = std::make_shared<NodeProbes>();
-  std::shared_ptr<Tenure> tenure_;
+  std::shared_ptr<LeadershipPeriod> leadership_;
   std::shared_ptr<Slot> slot_;  // Only hr-replica looks inside.
   Stage stage_ = Stage::kClosed;
   replica::Dissolution dissolution_;

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "nodes/replica/boot_clock.h"
-#include "nodes/replica/errands.h"
 #include "nodes/replica/mailbox.h"
+#include "nodes/replica/task_thread.h"
 #include "nodes/runtime/hosting.h"
 
 namespace headrace::hosting {
@@ -31,7 +31,7 @@ struct Shared {
   const runtime::Setup& setup;
   const runtime::Board& board;
   const std::shared_ptr<Mailbox> mailbox;
-  Errands errands;
+  TaskThread task_thread;
   std::string set_name;  // Empty while the host knows no set.
   std::string failure;
   MonoTime failure_shown_until{};

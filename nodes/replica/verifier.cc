@@ -46,7 +46,7 @@ struct Verifier::Check {
 
 Verifier::~Verifier() {
   reset();
-  errands_.close(kCheckEndsWithin);
+  task_thread_.close(kCheckEndsWithin);
 }
 
 void Verifier::turn(MonoTime now, bool hurry) {
@@ -55,13 +55,13 @@ void Verifier::turn(MonoTime now, bool hurry) {
   } else if (now >= due_ || (hurry && !has_failed_)) {
     began_ = now;
     running_ = std::make_shared<Check>();
-    errands_.add([check = running_, database = database_, mailbox = mailbox_] {
+    task_thread_.add([check = running_, database = database_, mailbox = mailbox_] {
       check->run(database);
       mailbox->wake();
     });
   }
   // Without a thread, the check waits for a later turn.
-  if (running_) static_cast<void>(errands_.start());
+  if (running_) static_cast<void>(task_thread_.start());
 }
 
 void Verifier::finish(MonoTime now, const Result<std::string>& outcome) {

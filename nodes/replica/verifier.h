@@ -10,8 +10,8 @@
 #include <memory>
 #include <string>
 
-#include "nodes/replica/errands.h"
 #include "nodes/replica/mailbox.h"
+#include "nodes/replica/task_thread.h"
 
 namespace headrace::hosting {
 
@@ -46,7 +46,7 @@ class Verifier final {
 
   const std::filesystem::path database_;
   const std::shared_ptr<Mailbox> mailbox_;
-  Errands errands_{"hr-verify"};
+  TaskThread task_thread_{"hr-verify"};
   std::shared_ptr<Check> running_;
   MonoTime began_{};
   MonoTime due_ = MonoTime::min();

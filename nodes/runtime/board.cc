@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "nodes/runtime/pulse.h"
+#include "nodes/runtime/relay_heartbeat.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::runtime {
@@ -65,23 +65,23 @@ void Board::metrics(MetricList& out) const {
   out.add(counted_);
 }
 
-void Board::watch(std::weak_ptr<Pulse> pulse) {
+void Board::watch(std::weak_ptr<RelayHeartbeat> heartbeat) {
   const std::lock_guard lock(mutex_);
-  std::erase_if(pulses_, [](const auto& one) { return one.expired(); });
-  pulses_.push_back(std::move(pulse));
+  std::erase_if(heartbeats_, [](const auto& one) { return one.expired(); });
+  heartbeats_.push_back(std::move(heartbeat));
 }
 
 void Board::held_up(Nanos duration) {
   const std::lock_guard lock(mutex_);
-  for (const auto& one : pulses_) {
-    if (const auto pulse = one.lock()) pulse->held_up(duration);
+  for (const auto& one : heartbeats_) {
+    if (const auto heartbeat = one.lock()) heartbeat->held_up(duration);
   }
 }
 
 void Board::report_progress(call::ProgressReport& report) const {
   const std::lock_guard lock(mutex_);
-  for (const auto& one : pulses_) {
-    if (const auto pulse = one.lock()) report.waits.push_back(pulse->wait());
+  for (const auto& one : heartbeats_) {
+    if (const auto heartbeat = one.lock()) report.waits.push_back(heartbeat->wait());
   }
 }
 

@@ -18,7 +18,7 @@ struct ProgressReport;
 
 namespace headrace::runtime {
 
-class Pulse;
+class RelayHeartbeat;
 
 class Board final {
  public:
@@ -32,7 +32,7 @@ class Board final {
   // Adds to counters that the node keeps for code on other threads, such as a database relay.
   void count(const MetricList& increments);
   void metrics(MetricList& out) const;
-  void watch(std::weak_ptr<Pulse> pulse);
+  void watch(std::weak_ptr<RelayHeartbeat> heartbeat);
   void held_up(Nanos duration);
   void report_progress(call::ProgressReport& report) const;
 
@@ -47,7 +47,7 @@ class Board final {
   std::shared_ptr<const std::vector<Member>> members_ =
       std::make_shared<const std::vector<Member>>();  // all guarded by mutex_
   MetricList counted_;
-  std::vector<std::weak_ptr<Pulse>> pulses_;
+  std::vector<std::weak_ptr<RelayHeartbeat>> heartbeats_;
   bool ready_ = false;
   bool closed_ = false;
 };

@@ -16,7 +16,7 @@ namespace {
 
 // A dial that is over soon keeps no old greetings for somebody who comes up later.
 constexpr std::chrono::seconds kDialKept{5};
-constexpr std::size_t kDialFrames = 8;  // the newest wait while the dial is at the door
+constexpr std::size_t kDialFrames = 8;  // the newest wait while the dial is at the certificate server
 constexpr Millis kUnanswered{400};      // a dial that is used after this time has had no answer
 // Longer than it takes until each of a few hundred members was pinged: otherwise each ping is a
 // dial.
@@ -197,7 +197,7 @@ void Links::append_dial(const std::string& key, const Result<transport::Endpoint
     found = dials_.emplace(key, std::move(dial)).first;
   }
   if (now >= found->second.look_at) {
-    transport_.look_for_door(found->second.id);
+    transport_.look_for_certificate_server(found->second.id);
     found->second.look_at = now + kIdleKept;
   }
   found->second.used = now;

@@ -25,7 +25,7 @@
 #include "core/base/metric_list.h"
 #include "core/turn/actions.h"
 #include "core/wire/frame.h"
-#include "transport/dialling/names.h"
+#include "transport/dialling/resolver.h"
 #include "transport/transport.h"
 
 namespace headrace::runtime {
@@ -98,8 +98,8 @@ class Links final {
     transport::LinkId id{};
     wire::FrameBuilder frames;
     MonoTime used{};
-    MonoTime look_at = kNever;  // for a door, if the dial is still in use then
-    std::vector<Bytes> waiting{};  // Frames that wait for the visit at the door, the oldest first.
+    MonoTime look_at = kNever;  // for a certificate server, if the dial is still in use then
+    std::vector<Bytes> waiting{};  // Frames that wait for the certificate exchange, the oldest first.
   };
 
   wire::FrameHead head(const NodeId& to, Incarnation incarnation) const;
@@ -132,7 +132,7 @@ class Links final {
   std::set<std::string> missing_;
   std::vector<Note> notes_;
   std::atomic<bool> named_{false};
-  transport::Names names_{[this] {
+  transport::Resolver names_{[this] {
     named_ = true;
     transport_.wake();
   }};

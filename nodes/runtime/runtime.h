@@ -114,7 +114,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   // Returns the number of the request. `done` runs on any thread.
   Result<std::uint64_t> begin_request(const OutgoingEvent& event, bool all, OpenRequests::Done done);
   void hear_plain(const std::string& name, const Event& event);
-  Result<void> step_aside(Absence& absence, const JobId& id, bool first);
+  Result<void> step_aside(HandlerWait& absence, const JobId& id, bool first);
   struct OpenResult;
   bool wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin);
 

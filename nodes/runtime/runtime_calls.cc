@@ -120,11 +120,11 @@ Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer
 
 Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
   const auto deadline = timeout ? deadline_after(mono_now(), *timeout) : kNever;
-  Absence absence;
+  HandlerWait absence;
   const bool in_handler = absence.possible();
   // A handler of another node in this process has a run too, but this node knows nothing of that run.
-  const auto own_run = jobs_.on_worker() ? Absence::run() : nullptr;
-  const Millis before_lending = in_handler && Absence::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
+  const auto own_run = jobs_.on_worker() ? HandlerWait::run() : nullptr;
+  const Millis before_lending = in_handler && HandlerWait::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
   for (Millis patience = in_handler ? before_lending : kRound;;) {
     const auto round = std::min(deadline, mono_now() + patience);
     auto info = to_info(ask_until(call::WaitJob{id}, round, own_run));
@@ -149,14 +149,14 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
 
 // The handler that waits lets another run have its slot. Where that can't be, a job that needs the slot
 // is left to other nodes for one round.
-Result<void> Runtime::step_aside(Absence& absence, const JobId& id, bool first) {
-  if (auto goes_on = Absence::check_interrupt(); !goes_on) return goes_on;
+Result<void> Runtime::step_aside(HandlerWait& absence, const JobId& id, bool first) {
+  if (auto goes_on = HandlerWait::check_interrupt(); !goes_on) return goes_on;
   absence.announce(id);
   if (!absence.possible()) return {};
   auto begun = absence.begin();
   if (begun || first) return {};
   const auto job = headrace::ask(*this, call::GetJob{id}, kHandlerRound);
-  return job && Absence::blocks(*job) ? begun : Result<void>{};
+  return job && HandlerWait::blocks(*job) ? begun : Result<void>{};
 }
 
 Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig config,

@@ -12,7 +12,7 @@
 #include "core/event/registration_advert.h"
 #include "core/event/route.h"
 #include "core/job/messages.h"
-#include "core/job_store/parcel.h"
+#include "core/job_store/transfer_batch.h"
 #include "core/peer/revocation_exchange.h"
 #include "core/router/caller_identity.h"
 #include "core/router/lookup_hint.h"
@@ -166,21 +166,21 @@ void question(BytesView where) {
   const auto once = Condition::parse(where, true).question;
   if (!once) return;
   std::string_view text = once->text();
-  const auto again = Question::take(text);
+  const auto again = NamedFilter::take(text);
   HEADRACE_CHECK(again && text.empty() && again->text() == once->text());
   static_cast<void>(once->verdict_in(where));
 }
 
 std::optional<Bytes> repacked(BytesView row) {
-  auto parcel = job::read_parcel(row);
-  if (!parcel) return {};
+  auto transfer = job::read_transfer(row);
+  if (!transfer) return {};
   std::vector<job::PackedJob> jobs;
-  for (auto& one : parcel->jobs)
+  for (auto& one : transfer->jobs)
     jobs.push_back(job::pack_job(std::make_shared<job::Job>(std::move(one)), {}));
-  return job::parcel_row(parcel->label, jobs);
+  return job::transfer_row(transfer->label, jobs);
 }
 
-void parcel(const Bytes& body) {
+void transfer(const Bytes& body) {
   if (const auto once = repacked(Bytes(EventRow::kFixedBytes, '\0') + body))
     HEADRACE_CHECK(repacked(*once) == once);
 }
@@ -291,7 +291,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   of_run<job::News>(input);
   of_run<job::Fence>(input);
   question(input);
-  parcel(input);
+  transfer(input);
   if (Headway headway; call::from_bytes(input, headway))
     HEADRACE_CHECK(call::from_bytes(call::to_bytes(headway), headway));
   if (call::FindIds::Found found; call::from_bytes(input, found))

@@ -9,13 +9,13 @@
 namespace headrace::job {
 namespace {
 
-std::vector<Bytes> read_first_chapter(Store& store) {
+std::vector<Bytes> read_first_segment(Store& store) {
   const auto snapshot = store.snapshot().value();
   JobReader reader(*snapshot);
-  static const Viewpoint from{{}, {}, {}, std::make_shared<QueueTable>()};
+  static const ViewContext from{{}, {}, {}, std::make_shared<QueueTable>()};
   std::vector<Bytes> standings;
-  reader.chapter(0).each([&](const Standing& standing, BytesView tail) {
-    if (standing.course->removed) return;
+  reader.segment(0).each([&](const Standing& standing, BytesView tail) {
+    if (standing.extended->removed) return;
     encode_standing(standings.emplace_back(), standing, tail);
     if (const auto job = reader.job(standing.number); job && *job) to_info(**job, from);
   });
@@ -39,14 +39,14 @@ void try_rows(BytesView bytes) {
   }
   HEADRACE_CHECK(store.write(batch, true));
   HEADRACE_CHECK(upgrade(store, {}, {}, [](LogCode, const auto&) {}));
-  const auto before = read_first_chapter(store);
+  const auto before = read_first_segment(store);
   const auto snapshot = store.snapshot().value();
   JobReader reader(*snapshot);
-  const Horizon::Ending last{StoreTime::max(), UINT64_MAX};
+  const RetentionCutoff::Ending last{StoreTime::max(), UINT64_MAX};
   static_cast<void>(fold(reader, 0, {{{"", {last, last}}}, StoreTime::max()}));
   if (const auto folded = fold(reader, 0, {})) {
     HEADRACE_CHECK(store.write(folded->batch, true));
-    HEADRACE_CHECK(read_first_chapter(store) == before);
+    HEADRACE_CHECK(read_first_segment(store) == before);
   }
 }
 

@@ -1,4 +1,4 @@
-// The parsers of the door, certificates, revocations, credentials, the authority's files and pairing. The first byte of the input selects the parser. Accepted input must read back the same, and no error may quote the
+// The parsers of the certificate server, certificates, revocations, credentials, the authority's files and pairing. The first byte of the input selects the parser. Accepted input must read back the same, and no error may quote the
 // secret key.
 //
 // A fuzzer cannot forge a signature, so this program also signs fuzzed contents with a fixed
@@ -20,7 +20,7 @@
 #include "tools/cli/security/authority_text.h"
 #include "tools/cli/security/pairing_code.h"
 #include "tools/cli/security/pairing_message.h"
-#include "transport/certificates/door_protocol.h"
+#include "transport/certificates/certificate_exchange.h"
 
 namespace {
 
@@ -71,10 +71,10 @@ void fuzz_signed_certificate(BytesView input) {
     HEADRACE_CHECK(authority().certify(*certificate) == Bytes(input));
 }
 
-void fuzz_door_contents(BytesView contents) {
-  const Bytes item = door_item(contents);
-  const DoorItem read = read_door_item(item);
-  HEADRACE_CHECK(read.state == DoorItem::State::kComplete && read.contents == contents);
+void fuzz_certificate_server_contents(BytesView contents) {
+  const Bytes item = exchange_item(contents);
+  const ExchangeItem read = read_exchange_item(item);
+  HEADRACE_CHECK(read.state == ExchangeItem::State::kComplete && read.contents == contents);
 
   fuzz_signed_certificate(contents);
   if (const auto verdict = decode_verdict(contents))
@@ -83,7 +83,7 @@ void fuzz_door_contents(BytesView contents) {
   if (!offer) return;
   fuzz_signed_certificate(offer->certificate);
   const Bytes encoded = encode_offer(*offer);
-  HEADRACE_CHECK(encoded.size() <= kDoorContentBytes);
+  HEADRACE_CHECK(encoded.size() <= kExchangeContentBytes);
   const auto again = decode_offer(encoded);
   HEADRACE_CHECK(again && again->certificate == offer->certificate);
   HEADRACE_CHECK(again->control_port == offer->control_port);
@@ -91,17 +91,17 @@ void fuzz_door_contents(BytesView contents) {
 }
 
 // TCP may cut the bytes anywhere. Once the reader has decided, further bytes are an error.
-void fuzz_door_stream(BytesView input) {
+void fuzz_certificate_server_stream(BytesView input) {
   bool decided = false;
   for (std::size_t size = 0; size <= input.size(); ++size) {
     const auto received = input.substr(0, size);
-    const DoorItem item = read_door_item(received);
-    HEADRACE_CHECK(!decided || item.state == DoorItem::State::kMalformed);
-    decided = item.state != DoorItem::State::kIncomplete;
-    HEADRACE_CHECK(decided || size < kDoorItemBytes);
-    if (item.state != DoorItem::State::kComplete) continue;
-    HEADRACE_CHECK(door_item(item.contents) == received);
-    fuzz_door_contents(item.contents);
+    const ExchangeItem item = read_exchange_item(received);
+    HEADRACE_CHECK(!decided || item.state == ExchangeItem::State::kMalformed);
+    decided = item.state != ExchangeItem::State::kIncomplete;
+    HEADRACE_CHECK(decided || size < kExchangeItemBytes);
+    if (item.state != ExchangeItem::State::kComplete) continue;
+    HEADRACE_CHECK(exchange_item(item.contents) == received);
+    fuzz_certificate_server_contents(item.contents);
   }
 }
 
@@ -251,8 +251,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size == 0) return 0;
   const BytesView input(reinterpret_cast<const char*>(data) + 1, size - 1);
   switch (data[0]) {
-    case 'd': fuzz_door_stream(input); break;
-    case 'o': fuzz_door_contents(input.substr(0, kDoorContentBytes)); break;
+    case 'd': fuzz_certificate_server_stream(input); break;
+    case 'o': fuzz_certificate_server_contents(input.substr(0, kExchangeContentBytes)); break;
     case 'c': fuzz_certificate(input); break;
     case 'r': fuzz_revocation(input); break;
     case 't': fuzz_credential(input); break;

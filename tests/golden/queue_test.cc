@@ -1,8 +1,8 @@
 // The bytes of what is said of runs and queues.
-#include "core/engine/whereabouts.h"
-#include "core/event/question.h"
+#include "core/engine/placement_table.h"
+#include "core/event/named_filter.h"
 #include "core/job/messages.h"
-#include "core/job_store/parcel.h"
+#include "core/job_store/transfer_batch.h"
 #include "core/wire/event_extras.h"
 #include "tests/golden/golden.h"
 #include "tests/unit/call_bytes.h"
@@ -92,16 +92,16 @@ TEST_CASE("Failures and paused workers have the bytes of the specification") {
 
 TEST_CASE("A parcel has the bytes of the specification") {
   const auto row = Bytes(49, '\0') + golden("parcel_body");
-  auto parcel = job::read_parcel(row).value();
-  CHECK(parcel.label.from == kOne);
-  CHECK(parcel.label.purpose == job::ParcelLabel::Purpose::kMove);
-  CHECK(parcel.label.keys.at(0).left == Millis{9});
-  const auto job = std::make_shared<job::Job>(parcel.jobs.at(0));
+  auto transfer = job::read_transfer(row).value();
+  CHECK(transfer.label.from == kOne);
+  CHECK(transfer.label.purpose == job::TransferLabel::Purpose::kMove);
+  CHECK(transfer.label.keys.at(0).left == Millis{9});
+  const auto job = std::make_shared<job::Job>(transfer.jobs.at(0));
   CHECK(std::tie(job->number, job->id, job->topic, job->payload) ==
         std::tuple(30U, kJob, "a.b", "x"));
-  CHECK(to_hex(job::parcel_row(parcel.label, {job::pack_job(job, {})})) == to_hex(row));
-  const job::ParcelLabel ahead{
-      .from = kOne, .purpose = job::ParcelLabel::Purpose::kBequest, .queue = "q", .ahead = true};
+  CHECK(to_hex(job::transfer_row(transfer.label, {job::pack_job(job, {})})) == to_hex(row));
+  const job::TransferLabel ahead{
+      .from = kOne, .purpose = job::TransferLabel::Purpose::kBequest, .queue = "q", .ahead = true};
   CHECK(to_hex(call::to_bytes(ahead)) == to_hex(golden("parcel_label_ahead_body")));
 }
 
@@ -113,7 +113,7 @@ TEST_CASE("A hold and a wait have the bytes of the specification") {
 }
 
 TEST_CASE("Questions and verdicts have the bytes of the specification") {
-  const auto question = Question::make("near", {{"k", 1}}).value();
+  const auto question = NamedFilter::make("near", {{"k", 1}}).value();
   CHECK(question->text() == "@near 81a16b01 ");
   Bytes verdicts;
   question->add_verdict(verdicts, true);

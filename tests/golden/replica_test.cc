@@ -59,7 +59,7 @@ TEST_CASE("The messages and entries of replicas have the bytes of the specificat
   check_replica_message("replica_vote_request", VoteRequest{VoteRequest::Why::kTransfer, 6, 1});
   check_replica_message("replica_vote_reply", VoteReply{false, 2, true, kTwo});
   check_replica_message("replica_take_over", TakeOver{});
-  check_replica_message("replica_dismissal", Dismissal{Dismissal::Why::kSuperseded});
+  check_replica_message("replica_dismissal", RemovalNotice{RemovalNotice::Why::kSuperseded});
   check_replica_message("replica_copy_piece", CopyPiece{7, 4, Entry(2, config).sealed(), false, 5});
   check_replica_message("replica_copy_progress", CopyProgress{7, 4, 3});
   check_replica_body("replica_ballot_body", BallotRow{kReplicaA, kOne, "p", 2, kReplicaB});

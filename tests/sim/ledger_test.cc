@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "core/job_store/chapter.h"
+#include "core/job_store/segment.h"
 #include "core/store/keys.h"
 #include "core/store/record.h"
 

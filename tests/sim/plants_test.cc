@@ -68,11 +68,11 @@ TEST_CASE("a consumer that holds more than its mark is caught") {
 }
 
 TEST_CASE("a count that disagrees with its table is caught, with the node and the invariant") {
-  const auto report = World(*find_scenario("steady"), 1, Plant::kMiscountsBundles, nullptr).run();
+  const auto report = World(*find_scenario("steady"), 1, Plant::kMiscountsLaneSets, nullptr).run();
   const auto& broken = report.broken[static_cast<std::size_t>(Check::kInvariants)];
   REQUIRE_FALSE(broken.empty());
   CHECK_THAT(broken.front(), Catch::Matches("m[0-9]+, turn 1: The counts of a queue are the sums "
-                                            "over its bundles.*invariants.cc:[0-9]+.*"));
+                                            "over its lane sets.*invariants.cc:[0-9]+.*"));
 }
 
 TEST_CASE("a job that is handed out without end is caught") {

@@ -77,7 +77,7 @@ Result<void> put_batches(const std::string& path, Millis time, unsigned batch, T
 }
 
 Result<void> append_synced(const std::string& path, Millis time, Tally& tally) {
-  int file = open(path.c_str(), O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC, 0600);
+  int file = ::open(path.c_str(), O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC, 0600);
   if (file < 0) return fail(Code::kStore, path + ": " + std::strerror(errno));
   std::string block(kAppendBytes, 'x');
   Result<void> result = repeat(tally, time, 1, [&]() -> Result<void> {

@@ -1,6 +1,6 @@
 #include "tools/sim/describe.h"
 
-#include "core/job_store/parcel.h"
+#include "core/job_store/transfer_batch.h"
 #include "core/outbox/line_rows.h"
 #include "core/outbox/messages.h"
 #include "core/wire/job.h"
@@ -60,10 +60,10 @@ std::string ack(wire::Reader& in) {
   return line;
 }
 
-std::string parcel(wire::Reader& in) {
+std::string transfer(wire::Reader& in) {
   outbox::Rows rows;
-  if (!outbox::read_message(in, rows) || rows.name != outbox::kParcels) return {};
-  const auto said = job::read_parcel(wire::Reader(rows.rows).bin(SIZE_MAX));
+  if (!outbox::read_message(in, rows) || rows.name != outbox::kTransfers) return {};
+  const auto said = job::read_transfer(wire::Reader(rows.rows).bin(SIZE_MAX));
   if (!said) return "skips a parcel";
   auto line = "parcel of " + said->label.queue + ", purpose " + text(static_cast<unsigned>(said->label.purpose)) + ":";
   for (const auto& one : said->jobs) line += " " + text(tag_of(one.params));
@@ -113,7 +113,7 @@ std::string describe(BytesView message) {
     case Kind::kJobOrder: return "orders of number " + text(in.u64());
     case Kind::kJobRecall: return "recalls from consumer " + text(in.u64());
     case Kind::kJobFence: return "knows a home of version " + text(in.u64());
-    case Kind::kStreamRows: return parcel(in);
+    case Kind::kStreamRows: return transfer(in);
     case Kind::kLaneState: {
       wire::LaneState said;
       decode(in, said);

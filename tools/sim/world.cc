@@ -53,7 +53,7 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
     machines_.push_back(std::make_unique<Machine>(around, plan_machine(i)));
   }
   gone_.resize(machines_.size());
-  standstills_ = std::make_unique<Standstills>(around, scenario_, machines_);
+  standstills_ = std::make_unique<StallFaults>(around, scenario_, machines_);
   if (scenario_.has_set()) {
     set_ = std::make_unique<ReplicaSet>(around, scenario_, machines_,
                                         [this](MachineNumber at, bool power) { end(at, power); });

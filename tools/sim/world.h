@@ -10,7 +10,7 @@
 #include "tools/sim/machine/machine.h"
 #include "tools/sim/scenario.h"
 #include "tools/sim/workloads/shared_records.h"
-#include "tools/sim/workloads/standstills.h"
+#include "tools/sim/workloads/stall_faults.h"
 
 namespace headrace::sim {
 
@@ -128,7 +128,7 @@ class World final {
   std::unique_ptr<DurablePrograms> durable_;  // if the scenario has any
   std::unique_ptr<SchedulePrograms> schedules_;  // likewise
   std::unique_ptr<ReplicaSet> set_;              // likewise
-  std::unique_ptr<Standstills> standstills_;
+  std::unique_ptr<StallFaults> standstills_;
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;
   unsigned lookups_to_repeat_ = 0;

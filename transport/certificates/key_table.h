@@ -1,4 +1,4 @@
-// KeyTable: the keys that may connect to a secure node. The door adds the key of each valid
+// KeyTable: the keys that may connect to a secure node. The certificate server adds the key of each valid
 // certificate, so only the authority can make the table grow.
 //
 // Any thread. Nothing blocks.

@@ -108,7 +108,7 @@ void Dealers::drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linge
 }
 
 // False if there is none. A DEALER stays until it has taken a frame. Otherwise two lanes could end each
-// other's visits for ever, and neither would send. A UnixSender cannot linger, so it stays while frames wait.
+// other's certificate exchanges for ever, and neither would send. A UnixSender cannot linger, so it stays while frames wait.
 bool Dealers::evict_oldest(Lane lane) {
   std::optional<Dealer>* oldest = nullptr;
   for (auto& [id, link] : links_) {
@@ -143,7 +143,7 @@ Dealers::Dealer* Dealers::dealer_of(const LaneOf& lane) {
   return dealer ? &*dealer : nullptr;
 }
 
-// Both lanes of a secure peer begin at its door.
+// Both lanes of a secure peer begin at its certificate server.
 Endpoint Dealers::address_for(const Link& link, Lane lane) const {
   const auto first = options_.security.credential ? Lane::kControl : lane;
   return zones_.here(link.endpoints[index(first)].value_or(Endpoint{}));
@@ -160,7 +160,7 @@ Dealers::Dealer* Dealers::open_dealer(Link& link, Lane lane) {
   } else if (options_.security.credential) {
     // now_ is old if another thread sends while the Transport's thread waits.
     now_ = steady_now();
-    dealer.visit = begin_visit(dealer.at);
+    dealer.exchange = begin_exchange(dealer.at);
   } else if (!connect(dealer, lane, dealer.at)) {
     return nullptr;
   }
@@ -174,7 +174,7 @@ Result<void> Dealers::connect(Dealer& dealer, Lane lane, const Endpoint& to) {
                             Threads::kOneForEachLane);
   if (!socket) return fail(socket.error());
   if (const auto& credential = options_.security.credential)
-    prepare_after_visit(*socket, *credential, dealer.key);
+    prepare_after_exchange(*socket, *credential, dealer.key);
   auto watch = RedialWatch::dial(context_, *socket, lane, to);
   if (!watch) return fail(watch.error());
   dealer.socket = std::move(*socket);
@@ -184,17 +184,17 @@ Result<void> Dealers::connect(Dealer& dealer, Lane lane, const Endpoint& to) {
   return {};
 }
 
-Visit Dealers::begin_visit(const Endpoint& at) {
+CertificateClient Dealers::begin_exchange(const Endpoint& at) {
   return {at, options_.security, [this](const trust::Key& key) { return keys_.is_revoked(key); },
           now_};
 }
 
-void Dealers::go_on_visiting(const LaneOf& lane, Dealer& dealer) {
-  if (!dealer.visit && now_ < dealer.backoff.retry_at()) return;
-  if (!dealer.visit) dealer.visit = begin_visit(dealer.at);
-  const auto outcome = dealer.visit->step(now_);
+void Dealers::continue_exchange(const LaneOf& lane, Dealer& dealer) {
+  if (!dealer.exchange && now_ < dealer.backoff.retry_at()) return;
+  if (!dealer.exchange) dealer.exchange = begin_exchange(dealer.at);
+  const auto outcome = dealer.exchange->step(now_);
   if (!outcome) return;
-  dealer.visit.reset();
+  dealer.exchange.reset();
   dealer.backoff.failed(now_);  // Of no effect once the DEALER has a socket.
   if (!*outcome) {
     if (outcome->error().code == Code::kForbidden)
@@ -202,26 +202,26 @@ void Dealers::go_on_visiting(const LaneOf& lane, Dealer& dealer) {
     return;
   }
   const Listener& listener = **outcome;
-  if (listener.key && keys_.is_revoked(*listener.key)) return;  // During the visit.
+  if (listener.key && keys_.is_revoked(*listener.key)) return;  // During the certificate exchange.
   auto to = listener.control;
   if (lane.lane == Lane::kData) {
     const auto& told = links_.at(lane.link).endpoints[index(Lane::kData)];
     to.port = listener.key || !told ? listener.data_port : told->port;
   }
   dealer.key = listener.key;
-  keep_limit(lane.lane, 0);  // Visits may have exceeded the limit.
+  keep_limit(lane.lane, 0);  // Certificate exchanges may have exceeded the limit.
   static_cast<void>(connect(dealer, lane.lane, to));
 }
 
-void Dealers::look_for_door(LinkId id) {
+void Dealers::look_for_certificate_server(LinkId id) {
   const auto found = links_.find(id);
   if (found == links_.end() || options_.security.credential || looks_.size() >= kLooksAtOnce)
     return;
-  looks_.push_back(begin_visit(address_for(found->second, Lane::kControl)));
+  looks_.push_back(begin_exchange(address_for(found->second, Lane::kControl)));
 }
 
 void Dealers::go_on_looking() {
-  std::erase_if(looks_, [this](Visit& look) {
+  std::erase_if(looks_, [this](CertificateClient& look) {
     const auto outcome = look.step(now_);
     if (outcome && !*outcome && outcome->error().code == Code::kForbidden) {
       news_.note_once(LogCode::warning("security.dial_refused"),
@@ -324,9 +324,9 @@ Nanos Dealers::prepare_wait(std::vector<pollfd>& items) {
   if (full_.empty() && looks_.empty() && backlogs_.empty()) return Nanos::max();
   const auto now = steady_now();
   MonoTime until = now + kRedialAfterError;
-  const auto wait_for = [&](const Visit& visit) {
-    items.push_back({visit.fd(), POLLIN, 0});
-    until = std::min(until, visit.deadline());
+  const auto wait_for = [&](const CertificateClient& exchange) {
+    items.push_back({exchange.fd(), POLLIN, 0});
+    until = std::min(until, exchange.deadline());
   };
   for (const auto& look : looks_) wait_for(look);
   for (const auto id : backlogs_) {
@@ -341,8 +341,8 @@ Nanos Dealers::prepare_wait(std::vector<pollfd>& items) {
       until = now;  // If the DEALER was closed meanwhile, the next one has room.
     } else if (dealer->socket) {
       items.push_back({dealer->socket.get(zmq::sockopt::fd), POLLIN, 0});
-    } else if (dealer->visit) {
-      wait_for(*dealer->visit);
+    } else if (dealer->exchange) {
+      wait_for(*dealer->exchange);
     } else if (!dealer->sender) {
       until = std::min(until, dealer->backoff.retry_at());
     }
@@ -360,7 +360,7 @@ void Dealers::tell_room(TransportEvents& events) {
     auto* dealer = dealer_of(lane);
     if (dealer == nullptr || dealer->sender) continue;
     if (!dealer->socket) {
-      go_on_visiting(lane, *dealer);
+      continue_exchange(lane, *dealer);
     } else if (dealer->watch.has_given_up(dealer->socket, now_ - dealer->opened)) {
       give_up(links_.at(lane.link).dealers[index(lane.lane)], lane.lane);
     }

@@ -1,9 +1,9 @@
 // Dealers: the dialling side of a Transport. Transport's header describes links and their limits.
 //
 // Without a credential, libzmq dials and redials each DEALER. With a credential, each DEALER begins
-// with a Visit at the peer's address, and its lane counts as full meanwhile. Such a DEALER is never
+// with a CertificateClient at the peer's address, and its lane counts as full meanwhile. Such a DEALER is never
 // redialled, because a restarted peer has forgotten the dialler's key. When its connection ends, the
-// DEALER looks full, RedialWatch notices that, and the next DEALER begins with another visit.
+// DEALER looks full, RedialWatch notices that, and the next DEALER begins with another certificate exchange.
 //
 // A plain data lane begins with a UnixSender, if the peer listens for one. If that sender fails, a
 // DEALER takes its place and its waiting frames.
@@ -19,8 +19,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "transport/certificates/certificate_client.h"
 #include "transport/certificates/key_table.h"
-#include "transport/certificates/visit.h"
 #include "transport/dialling/redial_watch.h"
 #include "transport/dialling/zones.h"
 #include "transport/news.h"
@@ -49,7 +49,7 @@ class Dealers final {
   void close_link(LinkId id);
   void close_idle(Nanos idle);
   void lost_addresses(const std::vector<std::string>& hosts) const;
-  void look_for_door(LinkId id);
+  void look_for_certificate_server(LinkId id);
   Sent send(LinkId id, Lane lane, Bytes& frame);
   std::vector<Bytes> take_spare() { return spare_->take(); }
   void close(Millis flush);
@@ -65,20 +65,20 @@ class Dealers final {
   Nanos prepare_wait(std::vector<pollfd>& items);
   // After a wait. Ages are measured by this time.
   void set_time(MonoTime now) { now_ = now; }
-  // Goes on with the backlogs and the visits, and reports the full lanes that have room again.
+  // Goes on with the backlogs and the certificate exchanges, and reports the full lanes that have room again.
   void tell_room(TransportEvents& events);
 
  private:
   struct Dealer {
-    Endpoint at;  // The peer's address for this lane, or its door.
+    Endpoint at;  // The peer's address for this lane, or its certificate server.
     RedialWatch watch;
     MonoTime used{};
     MonoTime opened{};
     bool full = false;
-    zmq::socket_t socket{};  // None until a visit has succeeded.
+    zmq::socket_t socket{};  // None until a certificate exchange has succeeded.
     Endpoint connected_to{};
     std::optional<trust::Key> key{};  // Of a secure peer.
-    std::optional<Visit> visit{};
+    std::optional<CertificateClient> exchange{};
     Backoff backoff{};
     std::unique_ptr<UnixSender> sender{};  // In place of `socket`.
 
@@ -100,8 +100,8 @@ class Dealers final {
   Put put(LinkId id, Dealer& dealer, Bytes& frame);
   void go_on_sending();
   void fall_back(std::optional<Dealer>& dealer);
-  Visit begin_visit(const Endpoint& at);
-  void go_on_visiting(const LaneOf& lane, Dealer& dealer);
+  CertificateClient begin_exchange(const Endpoint& at);
+  void continue_exchange(const LaneOf& lane, Dealer& dealer);
   void go_on_looking();
   void give_up(std::optional<Dealer>& dealer, Lane lane);
   void drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linger);
@@ -124,9 +124,9 @@ class Dealers final {
   // Numbers the DEALERs. Not from 0: a node restarted, or its twin, must not meet the names of the
   // other.
   std::uint32_t dealers_made_ = std::random_device{}();
-  std::vector<LaneOf> full_;      // Lanes whose owner waits for on_room().
-  std::vector<LinkId> backlogs_;  // Links whose UnixSender may have frames that wait.
-  std::vector<Visit> looks_;      // Of look_for_door().
+  std::vector<LaneOf> full_;              // Lanes whose owner waits for on_room().
+  std::vector<LinkId> backlogs_;          // Links whose UnixSender may have frames that wait.
+  std::vector<CertificateClient> looks_;  // Of look_for_certificate_server().
   MonoTime now_ = steady_now();
 };
 

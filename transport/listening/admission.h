@@ -7,7 +7,7 @@
 //   connections that wait for an answer, each by its descriptor and with its user. A frame names its
 //   descriptor. Looking the user up at the first frame would fail, because descriptors are reused.
 //
-// user_id() runs on the gate's thread, and origin_of() on the Transport's. Nothing blocks.
+// user_id() runs on the acceptor's thread, and origin_of() on the Transport's. Nothing blocks.
 #pragma once
 
 #include <optional>

@@ -11,7 +11,7 @@ namespace headrace::transport {
 namespace {
 
 constexpr Millis kUnixAcceptAgain{100};
-constexpr int kUnixAcceptsAtOnce = 32;  // The gate's other work gets its turn in between.
+constexpr int kUnixAcceptsAtOnce = 32;  // The acceptor's other work gets its turn in between.
 
 }  // namespace
 

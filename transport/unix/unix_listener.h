@@ -2,7 +2,7 @@
 // to the Transport's thread through the News. It closes the connections of other users, and those
 // beyond limits::kUnixConnections. Their diallers then use TCP, where the usual checks apply.
 //
-// Owned by the Gate and used by its thread. Nothing blocks.
+// Owned by the Acceptor and used by its thread. Nothing blocks.
 #pragma once
 
 #include <memory>

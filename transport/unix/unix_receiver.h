@@ -1,7 +1,7 @@
 // UnixReceiver: the listening end of one Unix socket (see unix_socket.h). It cuts the stream into
 // frames. Small frames pass through a buffer, and large frames are read into their own memory.
 //
-// Made by the gate's thread, and then used by the Transport's thread. Nothing blocks.
+// Made by the acceptor's thread, and then used by the Transport's thread. Nothing blocks.
 #pragma once
 
 #include <array>

@@ -39,7 +39,7 @@ class JobArrivals final {
  public:
   struct Batch {
     std::vector<InboxJob> jobs;
-    std::vector<InboxTicket> news;  // The attempts whose stop reason or RunNews has changed.
+    std::vector<InboxTicket> news;  // The attempts whose stop reason or OwnerReplies has changed.
     std::vector<int> ended;         // The tags of the consumers that have stopped and have no jobs.
   };
 
@@ -153,7 +153,7 @@ class JobInbox final {
 
   py::tuple news(InboxTicket ticket) const {
     const InboxJob* one = find(ticket);
-    const auto news = one != nullptr ? one->run.news() : runtime::RunNews{.over = true};
+    const auto news = one != nullptr ? one->run.news() : runtime::OwnerReplies{.over = true};
     py::object refused = py::none();
     if (!news.refused_wait.is_zero()) {
       refused = py::make_tuple(news.refused_wait.hex(),

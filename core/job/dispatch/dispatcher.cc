@@ -56,7 +56,7 @@ std::uint64_t Window::credit() const {
 void Dispatcher::open(Window window, const TopicSet& topics) {
   const auto key = window.key;
   Window& opened = windows_.emplace(key, std::move(window)).first->second;
-  opened.feed = &queues_.open_feed(*opened.queue, topics);
+  opened.ready_set = &queues_.open_ready_set(*opened.queue, topics);
   opened.share = &share(key.node, *opened.queue);
   opened.share->windows.push_back(&opened);
   const ConsumerKey consumer{key.node, key.consumer};
@@ -64,21 +64,21 @@ void Dispatcher::open(Window window, const TopicSet& topics) {
   opened.consumer->windows.push_back(&opened);
   if (const auto at = kept_.find(consumer); at != kept_.end()) opened.consumer->kept = at->second;
   opened.order.served = ++servings_;
-  takers_[opened.feed->number].windows.emplace(key, &opened);
+  takers_[opened.ready_set->number].windows.emplace(key, &opened);
   changed(opened);
 }
 
 void Dispatcher::retire(Window& window) {
-  if (window.feed == nullptr) return;
+  if (window.ready_set == nullptr) return;
   unlist(window);
-  Feed& feed = *std::exchange(window.feed, nullptr);
+  ReadySet& ready_set = *std::exchange(window.ready_set, nullptr);
   changed(window);
-  Takers& takers = takers_.at(feed.number);
+  Takers& takers = takers_.at(ready_set.number);
   takers.idle.erase(window.key);
   takers.windows.erase(window.key);
   if (!takers.windows.empty()) return;
-  takers_.erase(feed.number);
-  queues_.close_feed(feed);
+  takers_.erase(ready_set.number);
+  queues_.close_ready_set(ready_set);
 }
 
 void Dispatcher::erase(Window& window) {
@@ -133,16 +133,16 @@ Window* Dispatcher::idle_at(const NodeId& node, const Lane& lane) {
   for (Window* window : at->second.windows) {
     const bool idle = window->credit() > 0 && window->held() < window->slots &&
                       window->crowded_until == MonoTime{};
-    if (idle && window->feed->topics.matches(lane.topic)) return window;
+    if (idle && window->ready_set->topics.matches(lane.topic)) return window;
   }
   return nullptr;
 }
 
-Dispatcher::Are Dispatcher::takers(const Bundle& bundle, Are enough) const {
+Dispatcher::Are Dispatcher::takers(const LaneSet& lane_set, Are enough) const {
   Are best = Are::kNone;
-  for (const Feed* feed : bundle.feeds) {
-    if (feed->closed) continue;
-    for (const auto& [key, window] : takers_.at(feed->number).windows) {
+  for (const ReadySet* ready_set : lane_set.ready_sets) {
+    if (ready_set->closed) continue;
+    for (const auto& [key, window] : takers_.at(ready_set->number).windows) {
       if (!window->open()) continue;
       best = std::max(best, window->share->most == 0       ? Are::kBarred
                             : window->room_in_queue() == 0 ? Are::kAtLimit
@@ -153,11 +153,11 @@ Dispatcher::Are Dispatcher::takers(const Bundle& bundle, Are enough) const {
   return best;
 }
 
-std::vector<const Window*> Dispatcher::windows_for(const Bundle& bundle) const {
+std::vector<const Window*> Dispatcher::windows_for(const LaneSet& lane_set) const {
   std::vector<const Window*> found;
-  for (const Feed* feed : bundle.feeds) {
-    if (feed->closed) continue;
-    for (const auto& [key, window] : takers_.at(feed->number).windows) found.push_back(window);
+  for (const ReadySet* ready_set : lane_set.ready_sets) {
+    if (ready_set->closed) continue;
+    for (const auto& [key, window] : takers_.at(ready_set->number).windows) found.push_back(window);
   }
   return found;
 }
@@ -177,7 +177,8 @@ std::vector<Window*> Dispatcher::of(const NodeId& node) {
 }
 
 void Dispatcher::unlist(Window& window) {
-  if (std::exchange(window.free, false)) takers_.at(window.feed->number).free.erase(window.order);
+  if (std::exchange(window.free, false))
+    takers_.at(window.ready_set->number).free.erase(window.order);
 }
 
 // Puts it where its credit says.
@@ -197,7 +198,7 @@ void Dispatcher::list(Window& window) {
       static_cast<double>(window.held()) / static_cast<double>(credit + window.held());
   if (window.crowded_until != MonoTime{}) window.order.taken += 1;
   window.free = true;
-  takers_.at(window.feed->number).free.emplace(window.order, &window);
+  takers_.at(window.ready_set->number).free.emplace(window.order, &window);
 }
 
 void Dispatcher::changed(Window& window) {
@@ -209,7 +210,8 @@ void Dispatcher::changed(Window& window) {
 }
 
 std::uint64_t Dispatcher::offered(const Window& window) const {
-  return window.feed != nullptr ? std::min(queues_.offered(*window.feed), window.room()) : 0;
+  return window.ready_set != nullptr ? std::min(queues_.offered(*window.ready_set), window.room())
+                                     : 0;
 }
 
 // Under a limit or a rate, few jobs are offered at a time. If the consumer's spare credit lies with
@@ -218,7 +220,7 @@ std::uint64_t Dispatcher::wanted(const Window& window) const {
   const Queue& queue = *window.queue;
   const bool held_back = is_limited(queue) || queue.spec.interval != Nanos{};
   const bool runs_short = window.sender.credit() <= window.leaving + window.held() + 1;
-  if (!held_back || !runs_short || !window.is_quick() || window.feed == nullptr ||
+  if (!held_back || !runs_short || !window.is_quick() || window.ready_set == nullptr ||
       window.share->held == 0)
     return offered(window);
   return std::max(offered(window),
@@ -246,9 +248,9 @@ std::set<QueueNumber> Dispatcher::list_changed() {
 
 Window* Dispatcher::best(const Lane& lane) {
   Window* best = nullptr;
-  for (const Feed* feed : lane.bundle.feeds) {
-    if (feed->closed) continue;
-    const auto& free = takers_.at(feed->number).free;
+  for (const ReadySet* ready_set : lane.lane_set.ready_sets) {
+    if (ready_set->closed) continue;
+    const auto& free = takers_.at(ready_set->number).free;
     if (!free.empty() && (best == nullptr || free.begin()->first < best->order))
       best = free.begin()->second;
   }
@@ -265,8 +267,8 @@ void Dispatcher::ask_idle(Takers& takers) {
 }
 
 bool Dispatcher::has_credit_to_spare(const Lane& lane) {
-  for (const Feed* feed : lane.bundle.feeds) {
-    if (!feed->closed) ask_idle(takers_.at(feed->number));
+  for (const ReadySet* ready_set : lane.lane_set.ready_sets) {
+    if (!ready_set->closed) ask_idle(takers_.at(ready_set->number));
   }
   return lane.offered == 0 && best(lane) != nullptr;
 }
@@ -285,47 +287,50 @@ void Dispatcher::served(Window& window) {
   for (Window* other : window.share->windows) unlist(*other);
 }
 
-void Dispatcher::serve(const std::function<Window*(Feed&, Lane&, Window&)>& give) {
+void Dispatcher::serve(const std::function<Window*(ReadySet&, Lane&, Window&)>& give) {
   const auto grown = queues_.take_grown();
-  for (const auto feed : grown) {
-    const auto at = takers_.find(feed);
-    if (at != takers_.end() && queues_.offered(*queues_.feed(feed)) > 0) ask_idle(at->second);
-    due_.insert(feed);
+  for (const auto ready_set : grown) {
+    const auto at = takers_.find(ready_set);
+    if (at != takers_.end() && queues_.offered(*queues_.ready_set(ready_set)) > 0)
+      ask_idle(at->second);
+    due_.insert(ready_set);
   }
   for (const auto& key : changed_) {
     Window* window = find(key);
     if (window != nullptr) list(*window);
-    if (window != nullptr && window->free) due_.insert(window->feed->number);
+    if (window != nullptr && window->free) due_.insert(window->ready_set->number);
   }
-  using Head = std::pair<Rank, FeedNumber>;
+  using Head = std::pair<Rank, ReadySetNumber>;
   std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
-  const auto can_serve = [&](const Feed* feed) {
-    return feed != nullptr && queues_.offered(*feed) > 0 && !takers_.at(feed->number).free.empty();
+  const auto can_serve = [&](const ReadySet* ready_set) {
+    return ready_set != nullptr && queues_.offered(*ready_set) > 0 &&
+           !takers_.at(ready_set->number).free.empty();
   };
-  const auto line_up = [&](const Feed* feed) {
-    if (can_serve(feed)) heads.emplace(feed->ready.begin()->first, feed->number);
+  const auto line_up = [&](const ReadySet* ready_set) {
+    if (can_serve(ready_set)) heads.emplace(ready_set->ready.begin()->first, ready_set->number);
   };
-  for (const auto feed : std::exchange(due_, {})) line_up(queues_.feed(feed));
+  for (const auto ready_set : std::exchange(due_, {})) line_up(queues_.ready_set(ready_set));
   for (std::size_t given = 0; !heads.empty() && given < kServedAtOnce;) {
     const auto [rank, number] = heads.top();
     heads.pop();
-    Feed* feed = queues_.feed(number);
-    if (can_serve(feed) && feed->ready.begin()->first == rank) {  // else it went by another feed
-      Lane& lane = Queues::next(*feed);
-      Window* window = give(*feed, lane, *best(lane));
+    ReadySet* ready_set = queues_.ready_set(number);
+    if (can_serve(ready_set) &&
+        ready_set->ready.begin()->first == rank) {  // else it went by another ready set
+      Lane& lane = Queues::next(*ready_set);
+      Window* window = give(*ready_set, lane, *best(lane));
       if (window == nullptr) {
         stalled_.insert(number);
         continue;
       }
       ++given;
-      ++feed->starts;
+      ++ready_set->starts;
       served(*window);
     }
-    line_up(feed);
+    line_up(ready_set);
   }
   for (; !heads.empty(); heads.pop()) due_.insert(heads.top().second);
   for (const auto number : grown) {
-    if (const Feed* feed = queues_.feed(number)) notice_urgent(*feed);
+    if (const ReadySet* ready_set = queues_.ready_set(number)) notice_urgent(*ready_set);
   }
 }
 
@@ -335,12 +340,12 @@ void Dispatcher::speak(Turn& turn, Window& window) {
   const bool passed_over =
       std::exchange(window.passed_over, false) && window.credit() == 0 && window.room() > 0;
   const bool borrows = std::exchange(window.borrows, false) ||
-                       (window.sought && window.feed != nullptr && window.room() > 0);
+                       (window.sought && window.ready_set != nullptr && window.room() > 0);
   window.sender.set_want(std::max<std::uint64_t>(
       (moves ? wanted(window) : 0) + window.recorded.size(), (passed_over || borrows) && moves));
   // Credit that this owner cannot use would be missing for other owners.
   if (window.reach.data_blocked())
-    window.sender.set_want(window.feed != nullptr && window.reach.needs_probe() ? 1 : 0);
+    window.sender.set_want(window.ready_set != nullptr && window.reach.needs_probe() ? 1 : 0);
   const auto credit = window.sender.credit();
   const auto outgoing = window.sender.collect(moves ? window.leaving : 0);
   if (outgoing.announce) {
@@ -357,8 +362,8 @@ void Dispatcher::end_turn(Turn& turn) {
   for (const auto& key : changed_) {
     Window* window = find(key);
     if (window == nullptr || !std::exchange(window->changed, false)) continue;
-    if (window->feed == nullptr && window->held() == 0 && turn.mono - window->heard >= kGoneAfter &&
-        window->sender.period_needed()) {
+    if (window->ready_set == nullptr && window->held() == 0 &&
+        turn.mono - window->heard >= kGoneAfter && window->sender.period_needed()) {
       erase(*window);
       continue;
     }
@@ -368,8 +373,8 @@ void Dispatcher::end_turn(Turn& turn) {
     surplus_ |= sender.flights() > window->slots;
     if (window->needs_period()) next_period_ = std::min(next_period_, turn.mono + kWindowPeriod);
     if (sender.credit() > 0) continue;  // a retired one would be asked for it for ever
-    if (window->feed != nullptr) {
-      if (sender.want() == 0) takers_.at(window->feed->number).idle.insert(key);
+    if (window->ready_set != nullptr) {
+      if (sender.want() == 0) takers_.at(window->ready_set->number).idle.insert(key);
     } else if (window->leaving == 0 && sender.flights() == 0 && !sender.period_needed()) {
       erase(*window);
     }

@@ -1,8 +1,8 @@
 // Dispatcher: the owner's end of the windows, one for each consumer and queue, and who gets the next job.
 //
-// Windows of one pattern share a feed (queues.h). Those with credit are kept in the order in which they are
+// Windows of one pattern share a ready set (queues.h). Those with credit are kept in the order in which they are
 // served: the largest free part of its window first, so that a newcomer, whose window is still small, is not
-// passed over for one that has grown; among equals who was served longest ago. A turn sees only to the feeds
+// passed over for one that has grown; among equals who was served longest ago. A turn sees only to the ready sets
 // and windows that have changed in it: whoever changes a window says changed(). One thread.
 #pragma once
 
@@ -59,7 +59,8 @@ struct Window {
       false;  // Its items state the owner's protocol level, and it takes Order::stalled.
   Share* share = nullptr;
   ConsumerWindows* consumer = nullptr;
-  Feed* feed = nullptr;  // null: gone from the advert; it ends what it has, and gets nothing more
+  ReadySet* ready_set =
+      nullptr;  // null: gone from the advert; it ends what it has, and gets nothing more
   MonoTime heard{};
   MonoTime refused = MonoTime::min();  // a connection to its node was
   Millis lease{};                      // the longest of what it holds
@@ -104,7 +105,7 @@ struct Window {
   MonoTime tell_again_at{};
   unsigned repeats = 0;  // periods for which that is said again: it may be lost
 
-  bool present() const { return feed != nullptr && !silent && !sender.away(); }
+  bool present() const { return ready_set != nullptr && !silent && !sender.away(); }
   bool open() const { return present() && !reach.data_blocked(); }
   // Whether the consumer will receive jobs when it has room.
   bool in_service() const {
@@ -150,15 +151,15 @@ class Dispatcher final {
   void forget_shares();
   void keep_slots(KeptSlotsByConsumer kept);
 
-  // Calls give(feed, lane, window) for the best lane that somebody has credit for, again and again. That says
-  // which window got the job; if none, the feed is left alone until resume().
-  void serve(const std::function<Window*(Feed&, Lane&, Window&)>& give);
+  // Calls give(ready set, lane, window) for the best lane that somebody has credit for, again and again. That says
+  // which window got the job; if none, the ready set is left alone until resume().
+  void serve(const std::function<Window*(ReadySet&, Lane&, Window&)>& give);
   void served(Window& window);  // Call it after each job that did not come through serve().
   Window* idle_at(const NodeId& node, const Lane& lane);  // with a free slot for it
-  // The best that can be said of one of those who consume a bundle, or as much as is `enough`.
+  // The best that can be said of one of those who consume a lane set, or as much as is `enough`.
   enum class Are : std::uint8_t { kNone, kBarred, kAtLimit, kThere };
-  Are takers(const Bundle& bundle, Are enough = Are::kThere) const;
-  std::vector<const Window*> windows_for(const Bundle& bundle) const;  // open or not
+  Are takers(const LaneSet& lane_set, Are enough = Are::kThere) const;
+  std::vector<const Window*> windows_for(const LaneSet& lane_set) const;  // open or not
   std::uint64_t offered(
       const Window& window) const;  // jobs that it could get now, if it gave credit
   // The jobs for which the window asks its consumer for credit.
@@ -185,7 +186,7 @@ class Dispatcher final {
  private:
   struct Takers {
     std::map<WindowKey, Window*> windows;
-    int priority = -1;  // of the feed's next job, as last seen; -1: none
+    int priority = -1;  // of the ready set's next job, as last seen; -1: none
     std::map<Window::Order, Window*> free;
     std::set<WindowKey> idle;  // without credit, and not asking for any
   };
@@ -197,16 +198,16 @@ class Dispatcher final {
   void ask_idle(Takers& takers);
   void speak(Turn& turn, Window& window);
   static void recall_again(Turn& turn, Window& from);
-  void notice_urgent(const Feed& feed);
+  void notice_urgent(const ReadySet& ready_set);
   void tell_urgent(Turn& turn, Window& window);
   void balance(Turn& turn);
   void recall_for(Turn& turn, Window& idle, Window& from);
 
   Queues& queues_;
   std::map<WindowKey, Window> windows_;
-  std::unordered_map<FeedNumber, Takers> takers_;
+  std::unordered_map<ReadySetNumber, Takers> takers_;
   std::vector<WindowKey> changed_;
-  std::set<FeedNumber> due_, stalled_;
+  std::set<ReadySetNumber> due_, stalled_;
   std::uint64_t servings_ = 0;
   MonoTime next_period_ = kNever;
   std::map<std::pair<NodeId, QueueNumber>, Share> shares_;

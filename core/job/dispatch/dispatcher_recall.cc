@@ -16,12 +16,12 @@ constexpr std::size_t kPartnersTried = 16;
 constexpr unsigned kRepeatFor = 300, kRepeatEvery = 5;  // periods
 constexpr Millis kTellUrgentAgain{500};                 // the message may be lost
 
-int next_priority(const Feed& feed) {
-  return feed.ready.empty() ? -1 : feed.ready.begin()->second->priority;
+int next_priority(const ReadySet& ready_set) {
+  return ready_set.ready.empty() ? -1 : ready_set.ready.begin()->second->priority;
 }
 
 bool is_idle(const Window& window, MonoTime now) {
-  return window.open() && window.feed->offered == 0 && window.held() < window.slots &&
+  return window.open() && window.ready_set->offered == 0 && window.held() < window.slots &&
          window.room() > 0 && window.crowded_until <= now && window.no_recalls_until <= now;
 }
 
@@ -60,9 +60,9 @@ void Dispatcher::handed_back(Window& window, MonoTime now) {
   window.recall_at = now;
 }
 
-void Dispatcher::notice_urgent(const Feed& feed) {
-  Takers& takers = takers_.at(feed.number);
-  const auto priority = next_priority(feed);
+void Dispatcher::notice_urgent(const ReadySet& ready_set) {
+  Takers& takers = takers_.at(ready_set.number);
+  const auto priority = next_priority(ready_set);
   if (priority <= std::exchange(takers.priority, priority)) return;
   for (const auto& [key, window] : takers.windows) {
     if (window->held() > 0 || offered(*window) > 0) changed(*window);
@@ -71,8 +71,8 @@ void Dispatcher::notice_urgent(const Feed& feed) {
 
 void Dispatcher::tell_urgent(Turn& turn, Window& window) {
   if (!window.open() || !window.takes_orders) return;
-  const auto priority = next_priority(*window.feed);
-  int& seen = takers_.at(window.feed->number).priority;
+  const auto priority = next_priority(*window.ready_set);
+  int& seen = takers_.at(window.ready_set->number).priority;
   seen = std::min(seen, priority);
   window.told_priority = std::min(window.told_priority, priority);
   const bool lacks_credit = window.credit() == 0 && offered(window) > 0;
@@ -92,7 +92,7 @@ void Dispatcher::recall_for(Turn& turn, Window& idle, Window& from) {
   }
   from.recall_at = turn.mono + (from.sender.flights() > from.slots ? kRecallAgain : kMayWaitAgain);
   const auto pace = static_cast<std::uint64_t>(idle.mean_run.count()) / idle.slots;
-  auto topics = idle.feed->topics.common_pattern(from.feed->topics, from.partner);
+  auto topics = idle.ready_set->topics.common_pattern(from.ready_set->topics, from.partner);
   send_recall(turn, from, {.topics = std::move(topics), .pace = pace, .most = idle.credit()});
 }
 
@@ -112,7 +112,8 @@ void Dispatcher::balance(Turn& turn) {
     auto& partners = idle[from->key.queue];
     for (auto tries = std::min(partners.size(), kPartnersTried); tries > 0; --tries) {
       Window*& partner = partners[++from->partner % partners.size()];
-      if (partner == from || !partner->feed->topics.overlaps(from->feed->topics)) continue;
+      if (partner == from || !partner->ready_set->topics.overlaps(from->ready_set->topics))
+        continue;
       recall_for(turn, *partner, *from);
       partner = partners.back();
       partners.pop_back();

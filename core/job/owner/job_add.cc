@@ -2,7 +2,7 @@
 //
 //   made here, in this view       its number; the store tells whether it is meant the same
 //   made here before              the store: its add may have been lost, and then it counts as a caller's
-//   a caller's, of level memory   Unstored
+//   a caller's, of level memory   MemoryJobs
 //   a caller's otherwise          the store, if the add may be a repeat (CallerIds) and the id may be old (IdSeries)
 //
 // A job that has moved to another owner is in the store as a tombstone (core/job_store/tombstones.h).
@@ -78,7 +78,7 @@ void set_times(Job& job, WallTime now, StoreTime time) {
     job.stamp = time + extras.delay;
   }
   if (extras.expires || extras.expires_in != Millis{})
-    job.course.edit().expires = extras.expires.value_or(now + extras.expires_in);
+    job.extended.edit().expires = extras.expires.value_or(now + extras.expires_in);
 }
 
 }  // namespace
@@ -188,14 +188,14 @@ Result<void> JobOwner::sort_out(Add& add) const {
     const NewJob& job = add.jobs[i];
     if (job.id) {
       const NewJob* first = ascend ? &job : before.emplace(*job.id, &job).first->second;
-      const auto here = find_unstored(*job.id);
+      const auto here = find_memory_job(*job.id);
       auto same = here || first != &job ? check_same(job, here ? meant(*here) : meant(*first)) : Result<void>{};
       // The first job with the id may yet be refused, so the second one cannot count as its repeat.
       if (add.joined && first != &job) same = fail(Code::kInvalid, "a joined add has the id " + job.id->hex() + " twice");
       if (!same) same = add.refuse(i, same.error());
       if (!same) return same;
       const auto& numbers = journal_.numbers();
-      if (first != &job || unstored_.number_of(*job.id) != 0 || numbers.of_this_view(numbers.number_in(*job.id))) {
+      if (first != &job || memory_jobs_.number_of(*job.id) != 0 || numbers.of_this_view(numbers.number_in(*job.id))) {
         add.known.insert(i);
       }
     }
@@ -225,7 +225,7 @@ Result<void> JobOwner::check_room(const Now& now, Add& add) {
   std::set<std::string> keys;
   std::map<const QueueSpec*, std::uint64_t> more;
   const auto has_room = [this](const Demand& all) {
-    return unique_.has_room(all.key_bytes).and_then([&] { return unstored_.has_room(all.unstored, all.bytes); });
+    return unique_.has_room(all.key_bytes).and_then([&] { return memory_jobs_.has_room(all.unstored, all.bytes); });
   };
   // Counts the job only if it is accepted.
   const auto count = [&](NewJob& job) -> Result<void> {
@@ -315,7 +315,7 @@ void JobOwner::answer_add(Turn& turn, Adding& add) {
   add.added(std::move(added));
 }
 
-JobId JobOwner::make_job(Turn& turn, NewJob spec, Adder by) {
+JobId JobOwner::make_job(Turn& turn, NewJob spec, AddedBy by) {
   Job job;
   job.number = journal_.numbers().take(turn, Numbering::kJobs);
   job.foreign_id = spec.id.has_value();
@@ -347,12 +347,12 @@ void JobOwner::enter(Turn& turn, Job&& job, Lane& lane) {
   job.lane = lane.number;
   if (job.due) {
     delay(turn, job, job.stored());
-  } else if (job.course && job.course->ahead) {
+  } else if (job.extended && job.extended->ahead) {
     queues_.push_ahead(lane, place_ahead(job));
   } else {
     line_up(turn, job, lane);
   }
-  if (!job.stored()) return unstored_.add(std::make_shared<Job>(std::move(job)));
+  if (!job.stored()) return memory_jobs_.add(std::make_shared<Job>(std::move(job)));
   if (!std::exchange(lane.stored, true)) Journal::put_lane(turn, lane.number, lane.name());
   added_in_order_ |= lane.in != nullptr;
   if (job.foreign_id) ids_.added(job.id);

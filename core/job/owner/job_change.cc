@@ -23,7 +23,7 @@ NewJob new_life_of(const Job& job) {
 
 // While it is being read the job goes on: then what memory has of it counts.
 void JobOwner::seize(Turn& turn, std::uint64_t number, bool payload, Seized use) {
-  if (const auto job = unstored_.find(number)) return use(turn, job);
+  if (const auto job = memory_jobs_.find(number)) return use(turn, job);
   ++sought_[number].seekers;
   Lookups::Done done = [this, number, use = std::move(use)](Turn& later,
                                                             const Result<Lookups::Found>& found) {
@@ -54,7 +54,7 @@ void JobOwner::tell_seekers(const JobPtr& changed) {
     at.value().newest = changed;
 }
 
-void JobOwner::change(Turn& turn, const call::ChangeJobs& call, Adder by, Changed done) {
+void JobOwner::change(Turn& turn, const call::ChangeJobs& call, AddedBy by, Changed done) {
   struct Change {
     ChangedJobs result;
     std::size_t open;
@@ -68,7 +68,7 @@ void JobOwner::change(Turn& turn, const call::ChangeJobs& call, Adder by, Change
     ChangedJobs& result = all->result;
     if (changed) {
       result.count += *changed ? 1U : 0U;
-      if (const auto& id = (*job)->course->retried_as; id && how == How::kRetry)
+      if (const auto& id = (*job)->extended->retried_as; id && how == How::kRetry)
         result.ids.push_back(*id);
     } else if (!job && job.error().code == Code::kNotFound && how != How::kRetry) {
       result.count += how == How::kErase ? 1U : 0U;
@@ -88,7 +88,7 @@ void JobOwner::give_way(const JobId& id, std::function<void()> done) {
     if (job && (*job)->adder.node.is_zero() && waits(**job)) {
       end_waiting(turn, *job, JobState::kDropped, kGaveWay);
     } else if (job && (*job)->adder.node.is_zero() && (*job)->dispatch) {
-      (*job)->course.edit().gives_way = true;
+      (*job)->extended.edit().gives_way = true;
       record(turn, **job);
     }
     done();
@@ -101,7 +101,7 @@ void JobOwner::give_way(const JobId& id, std::function<void()> done) {
 }
 
 // Whether it is as was asked, then.
-Result<bool> JobOwner::change_one(Turn& turn, const JobPtr& job, How how, Adder by) {
+Result<bool> JobOwner::change_one(Turn& turn, const JobPtr& job, How how, AddedBy by) {
   if (sent_failures_.contains(job->number))
     return fail(Code::kUnreachable, "job " + job->id.hex() + " can't be changed now: " + kIsSent);
   if (how == How::kRetry) return retry(turn, job, by).map([] { return true; });
@@ -139,18 +139,18 @@ void JobOwner::end_waiting(Turn& turn, const JobPtr& job, JobState state, std::s
   at_hand_.forget(job->number);
   if (!undelay(*job)) queues_.remove(queues_.lane(job->lane), job->number);
   cancel(turn, job, state, std::move(why));
-  dispatcher_.resume();  // it may have been what a feed waited for
+  dispatcher_.resume();  // it may have been what a ready set waited for
 }
 
 void JobOwner::erase(Turn& turn, const JobPtr& job) {
   if (!job->extras->unique.empty()) unique_.release(*job);
-  job->stored() ? journal_.remove(turn, *job) : unstored_.remove(*job);
+  job->stored() ? journal_.remove(turn, *job) : memory_jobs_.remove(*job);
   tell_seekers(job);
   notify(turn, News::kRemoved, *job);
 }
 
-Result<void> JobOwner::retry(Turn& turn, const JobPtr& job, Adder by) {
-  if (job->course->retried_as) return {};
+Result<void> JobOwner::retry(Turn& turn, const JobPtr& job, AddedBy by) {
+  if (job->extended->retried_as) return {};
   if (!is_terminal(job->state))
     return fail(Code::kInvalid, "cannot retry job " + job->id.hex() +
                                     ": it has not finished; wait for it, or stop it first");
@@ -170,8 +170,8 @@ Result<void> JobOwner::retry(Turn& turn, const JobPtr& job, Adder by) {
     again.front().extras.edit().queue.clear();
   const auto added = check_new(again).and_then([&] { return admit(turn, {std::move(again), by}); });
   if (!added) return fail(added.error());
-  job->stored() ? journal_.chapters().retried(*job) : unstored_.handle(*job);
-  job->course.edit().retried_as = added->ids.front();
+  job->stored() ? journal_.segments().retried(*job) : memory_jobs_.handle(*job);
+  job->extended.edit().retried_as = added->ids.front();
   record(turn, *job);
   tell_seekers(job);
   return {};

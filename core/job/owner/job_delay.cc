@@ -76,7 +76,7 @@ bool JobOwner::undelay(const Standing& job) {
 }
 
 void JobOwner::watch_expiry(const Now& now, const Standing& job, bool stored) {
-  if (const auto& expires = job.course->expires)
+  if (const auto& expires = job.extended->expires)
     expiring_.add({expires->time_since_epoch(), job.number}, stored, time_of(expiring_, now));
 }
 

@@ -27,7 +27,7 @@ void JobOwner::log_delivery(const Now& now, Job& job, DeliveryOutcome outcome,
 // Logs a delivery that ends without a result or an error. The job's standing must be written next.
 void JobOwner::log_interrupted(const Now& now, Job& job, DeliveryOutcome outcome,
                                std::string_view why) {
-  if (outcome == DeliveryOutcome::kReturned && job.course->ends_as) {
+  if (outcome == DeliveryOutcome::kReturned && job.extended->ends_as) {
     outcome = DeliveryOutcome::kStopped;
     why = {};
   }

@@ -28,14 +28,14 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
     soft_time_limit = either(task->soft_time_limit, soft_time_limit);
   }
   const bool timed = time_limit + soft_time_limit != Millis{};
-  if (!job.course && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !is_limited(lane) &&
+  if (!job.extended && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !is_limited(lane) &&
       !queue.cluster && place == 0) {
     return {};
   }
-  Terms terms{.fenced = job.course->fenced,
-              .alone = job.course->alone,
+  Terms terms{.fenced = job.extended->fenced,
+              .alone = job.extended->alone,
               .in_order = is_limited(lane),
-              .lease = job.course->lease,
+              .lease = job.extended->lease,
               .time_limit = either(job.extras->time_limit, time_limit),
               .soft_time_limit = either(job.extras->soft_time_limit, soft_time_limit),
               .weight = queue.weight,
@@ -45,7 +45,7 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
               .home = lane.queue->version,
               .granted = granted,
               .place = place};
-  if (const auto& expires = job.course->expires) {
+  if (const auto& expires = job.extended->expires) {
     terms.start_within = std::chrono::ceil<Millis>(std::max(*expires, now + Micros{1}) - now);
   }
   Bytes encoded;
@@ -57,7 +57,7 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
 }  // namespace
 
 // With `shared_place`, the job joins that place instead of taking a free one.
-Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best, std::uint64_t shared_place) {
+Window* JobOwner::dispatch(Turn& turn, ReadySet& ready_set, Lane& lane, Window& best, std::uint64_t shared_place) {
   if (leaving_bytes_ >= limits::kLeavingBytes) return nullptr;
   const auto number = lane.rank.place.job;
   if (!sent_.empty() && sent_.contains(number)) {
@@ -66,7 +66,7 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best, std
     return &best;
   }
   if (!rerouted_.empty() && blocks_lane(turn, lane, best)) return nullptr;
-  auto at_hand = at_hand_.take(feed, number);
+  auto at_hand = at_hand_.take(ready_set, number);
   if (!at_hand) return nullptr;
   JobPtr& job = *at_hand;
   if (job == nullptr) {
@@ -76,7 +76,7 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best, std
     end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
   } else if (!job->extras || !end_if_outranked(turn, job)) {
     Window* near = lane.queue->spec.prefer_adder ? dispatcher_.idle_at(adder_of(*job, viewpoint(turn)), lane) : nullptr;
-    if (!job->course->tried.empty()) {
+    if (!job->extended->tried.empty()) {
       near = window_for_rerouted(turn, lane, *job, best);
       if (near == nullptr) {
         await_untried(*job, lane);
@@ -84,7 +84,7 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best, std
       }
     }
     Window& window = near != nullptr ? *near : best;
-    const auto urgency = feed.ready.begin()->second->priority;
+    const auto urgency = ready_set.ready.begin()->second->priority;
     if (shared_place != 0) places_.join(shared_place);
     give(turn, std::move(job), queues_.start(lane), lane, window, urgency,
          shared_place != 0 ? std::optional(shared_place) : std::nullopt);
@@ -93,17 +93,17 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best, std
   return &best;
 }
 
-void JobOwner::set_course(Turn& turn, Job& job, const Lane& lane, const Window& window) {
+void JobOwner::set_extended(Turn& turn, Job& job, const Lane& lane, const Window& window) {
   const QueueSpec& queue = lane.queue->spec;
   const bool frees_key = job.extras->unique_until == UniqueUntil::kStarted;  // so its start must be heard of
   const bool paced = queue.interval != Nanos{};  // so its start must be allowed
   const bool fenced = window.takes_orders && (frees_key || paced || (is_limited(lane) && window.key.node != config_.self));
-  if (fenced || job.course || queue.lease != kLease) {
-    Course& course = job.course.edit();
-    course.fenced = fenced;
-    course.alone = window.takes_orders && course.on_probation() && queue.max_crashes != kNoLimit;
-    course.granted = false;
-    course.lease = window.takes_orders ? queue.lease : std::max<Millis>(queue.lease, kLease);
+  if (fenced || job.extended || queue.lease != kLease) {
+    ExtendedState& extended = job.extended.edit();
+    extended.fenced = fenced;
+    extended.alone = window.takes_orders && extended.on_probation() && queue.max_crashes != kNoLimit;
+    extended.granted = false;
+    extended.lease = window.takes_orders ? queue.lease : std::max<Millis>(queue.lease, kLease);
   }
   if (job.notes && job.notes->progress) {
     job.notes.edit().progress.reset();
@@ -134,7 +134,7 @@ void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& la
   job.dispatch = {token, window.key.node, window.life, window.key.consumer, job.deliveries + 1, turn.wall};
   const auto ready = std::exchange(job.due, {}).value_or(job.added);
   job.stamp = {};
-  set_course(turn, job, lane, window);
+  set_extended(turn, job, lane, window);
   notify(turn, News::kStarted, job);
   ++counts_.dispatched;
   ++window.share->held;
@@ -257,12 +257,12 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   Window& window = *active.window;
   Job& job = *active.job;
   const auto granted = may_grant(turn, job, window) ? window.report_sent : 0;
-  active.may_run = !job.course->asks() || granted != 0;
+  active.may_run = !job.extended->asks() || granted != 0;
   if (window.sender.flights() == 0) {  // a lease begins with its job
     window.heard = turn.mono;
     window.lease = {};
   }
-  window.lease = std::max(window.lease, job.course->lease);
+  window.lease = std::max(window.lease, job.extended->lease);
   window.sender.set_want(dispatcher_.wanted(window) + window.recorded.size() + 1);
   wire::JobItem item;
   item.window = window.id;

@@ -17,11 +17,11 @@ void JobOwner::on_done(Turn& turn, const NodeId& from, Incarnation, const wire::
     measure(turn, *active, done);
     active->job->deliveries = active->job->dispatch->deliveries;
     active->job->started = active->job->dispatch->started;
-    const bool has_failed = active->job->attempts > 0 || !active->job->course->tried.empty();
+    const bool has_failed = active->job->attempts > 0 || !active->job->extended->tried.empty();
     const auto failed_at = has_failed ? active->job->consumer : std::nullopt;
     active->job->consumer = from;
     if (done.cannot_run) mark_tried(*active->job);
-    Window* window = active->job->course->ends_as ? nullptr : active->window;  // a stop is not the worker's fault
+    Window* window = active->job->extended->ends_as ? nullptr : active->window;  // a stop is not the worker's fault
     const JobPtr job = end_dispatch(done.job_number, Next::kElsewhere);
     accept(turn, job, done);
     if (window != nullptr) count_outcome(turn, *window, *job, done, failed_at);
@@ -29,7 +29,7 @@ void JobOwner::on_done(Turn& turn, const NodeId& from, Incarnation, const wire::
   }
   on_repeated_result(from);
   // Only the last one that was accepted gets its answer again.
-  if (const auto job = unstored_.find(done.job_number)) return answer(from, done.token, job->answered == done.token, {});
+  if (const auto job = memory_jobs_.find(done.job_number)) return answer(from, done.token, job->answered == done.token, {});
   if (lookups_.waiting() >= limits::kPendingCalls) return;  // it comes again; so it does if the read fails
   lookups_.ask({.number = done.job_number},
                [this, from, token = done.token](Turn&, const Result<Lookups::Found>& found) {
@@ -43,7 +43,7 @@ JobPtr JobOwner::end_dispatch(std::uint64_t number, Next next) {
   active_.erase(number);
   end_stage(active);
   active.job->dispatch.reset();
-  if (active.job->course) active.job->course.edit().lapsed = {};
+  if (active.job->extended) active.job->extended.edit().lapsed = {};
   dispatcher_.release(*active.share);
   if (active.shared_place != 0) {
     if (next == Next::kItsPlace) places_.close(active.shared_place);
@@ -89,12 +89,12 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
     return handed_back(turn, job, done.retry_after);
   }
   if (done.cannot_run && kind != JobEnd::Kind::kOk && reroute(turn, job, done.error)) return;
-  if (job->course) {
-    Course& course = job->course.edit();
-    course.silent_ends = course.crashes = course.hand_backs = 0;
-    if (course.ends_as) {
+  if (job->extended) {
+    ExtendedState& extended = job->extended.edit();
+    extended.silent_ends = extended.crashes = extended.hand_backs = 0;
+    if (extended.ends_as) {
       log_delivery(turn, *job, DeliveryOutcome::kStopped);
-      return cancel(turn, job, *course.ends_as, why_ended(*course.ends_as));
+      return cancel(turn, job, *extended.ends_as, why_ended(*extended.ends_as));
     }
   }
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
@@ -175,11 +175,11 @@ void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
   job.finished = turn.wall;
   job.due.reset();
   job.dispatch.reset();
-  if (job.course) {
-    job.course.edit().ends_as.reset();
-    if (const auto& expires = job.course->expires) expiring_.remove(job.number, expires->time_since_epoch());
+  if (job.extended) {
+    job.extended.edit().ends_as.reset();
+    if (const auto& expires = job.extended->expires) expiring_.remove(job.number, expires->time_since_epoch());
   }
-  if (lane.queue->spec.name != kDefaultQueue) job.course.edit().ended_in = lane.queue->spec.name;
+  if (lane.queue->spec.name != kDefaultQueue) job.extended.edit().ended_in = lane.queue->spec.name;
   if (job.extras && !job.extras->unique.empty() && job.extras->unique_for == Millis{}) unique_.release(job);
   const bool well = state == JobState::kSucceeded;
   JobFigures& figures = Queues::figures_of(lane);
@@ -188,8 +188,8 @@ void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
   if (const auto node = is_failure(state) && job.consumer ? nodes_.find(*job.consumer) : nodes_.end();
       node != nodes_.end()) {
     const NodeFacts& facts = node->second.facts;
-    job.course.edit().worker = facts.name;
-    job.course.edit().host = host_of(facts.name, facts.tags);
+    job.extended.edit().worker = facts.name;
+    job.extended.edit().host = host_of(facts.name, facts.tags);
   }
   ++(well ? counts_.succeeded : counts_.unsuccessful);
   if (is_failure(state)) ++counts_.failed;
@@ -197,7 +197,7 @@ void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
   ++(well ? totals.succeeded : is_failure(state) ? totals.failed : totals.stopped);
   if (well) lane.queue->recent_successes.add(turn.mono);
   queues_.finish(lane);
-  job.stored() ? journal_.end(turn, job) : unstored_.end(job, turn.mono);
+  job.stored() ? journal_.end(turn, job) : memory_jobs_.end(job, turn.mono);
   tell_seekers(ended);
   notify(turn, well ? News::kFinished : News::kCancelled, job);
   ended_(turn, job);

@@ -1,4 +1,4 @@
-// How the queues stand, and why their jobs wait. A census, and a lookup for each age that is told.
+// How the queues stand, and why their jobs wait. A scan, and a lookup for each age that is told.
 #include <algorithm>
 
 #include "core/base/words.h"
@@ -10,16 +10,16 @@ namespace {
 
 bool takes_part(const Window& window, const QueueTable& table) {
   if (!window.present()) return false;
-  if (window.held() + window.feed->offered + window.runs.count > 0) return true;
+  if (window.held() + window.ready_set->offered + window.runs.count > 0) return true;
   const QueueSpec& queue = window.queue->spec;
   if (queue.name == kDefaultQueue) {
-    return std::ranges::any_of(window.feed->topics.patterns(), [&](const auto& consumed) {
+    return std::ranges::any_of(window.ready_set->topics.patterns(), [&](const auto& consumed) {
       return table.of(consumed.text(), {}).name == kDefaultQueue;
     });
   }
   const auto& topics = queue.shape.topics;
   return topics.empty() || std::ranges::any_of(topics, [&](const auto& one) {
-           return window.feed->topics.overlaps(one);
+           return window.ready_set->topics.overlaps(one);
          });
 }
 
@@ -32,16 +32,16 @@ std::string JobOwner::why_waits(const Lane& lane) {
   if (spec.suspended) return queue + " is suspended";
   if (queues_.reshaping() || lane.queue->outdated > 0)
     return "the options of the queues have changed, and the waiting jobs are being sorted again";
-  const auto unreached = unreached_consumers(lane.bundle);
+  const auto unreached = unreached_consumers(lane.lane_set);
   if (unreached.all) return unreached.why;
-  const auto takers = dispatcher_.takers(lane.bundle);
+  const auto takers = dispatcher_.takers(lane.lane_set);
   if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;
   if (takers == Dispatcher::Are::kBarred)
     return "the nodes that consume " + lane.topic +
            " are suspended, are on a drained host, serve only other queues, or are excluded by the "
            "`nodes` option of " +
            queue;
-  if (auto paused = why_all_paused(lane.bundle); !paused.empty()) return paused;
+  if (auto paused = why_all_paused(lane.lane_set); !paused.empty()) return paused;
   if (const Group* group = lane.in ? lane.in->group : nullptr;
       group != nullptr && group->next != &lane) {
     const std::string behind =
@@ -71,7 +71,7 @@ std::string JobOwner::why_waits(const Lane& lane) {
   if (!unreached.why.empty()) return unreached.why + "; the other consumers have no room";
   if (takers == Dispatcher::Are::kAtLimit)
     return "each node that consumes " + lane.topic + " holds as many jobs as " + queue + " allows";
-  for (const Window* window : dispatcher_.windows_for(lane.bundle)) {
+  for (const Window* window : dispatcher_.windows_for(lane.lane_set)) {
     if (!window->in_service() || !window->slowdown.active()) continue;
     return "worker " + worker_name(window->key.node) + " is slowed down, because it failed " +
            std::to_string(window->health.failures_in_a_row()) +
@@ -80,7 +80,7 @@ std::string JobOwner::why_waits(const Lane& lane) {
   const auto keeps_slots = [](const Window* window) {
     return window->open() && window->consumer->kept && window->consumer->kept->waiting > 0;
   };
-  if (std::ranges::any_of(dispatcher_.windows_for(lane.bundle), keeps_slots)) {
+  if (std::ranges::any_of(dispatcher_.windows_for(lane.lane_set), keeps_slots)) {
     return "the consumers of " + lane.topic +
            " are busy, and handlers that wait for other jobs keep their slots for those jobs";
   }
@@ -90,7 +90,7 @@ std::string JobOwner::why_waits(const Lane& lane) {
 QueueConsumer JobOwner::consumer_row(const Now& now, const Window& window) const {
   const WorkerHealth& health = window.health;
   QueueConsumer row{window.key.node,     nodes_.at(window.key.node).facts.name,
-                    window.key.consumer, window.feed->topics.text(),
+                    window.key.consumer, window.ready_set->topics.text(),
                     window.slots,        window.share->most == 0,
                     window.runs};
   row.succeeded = health.succeeded();
@@ -118,8 +118,8 @@ void JobOwner::list_consumers(const Now& now, const std::map<const Queue*, Queue
 
 std::uint64_t JobOwner::unhandled(const Now& now, const std::string& queue) {
   const std::string ended_in = queue == kDefaultQueue ? "" : queue;
-  journal_.chapters().horizon(journal_.time(now));  // Drops the jobs that are past their retention.
-  return journal_.chapters().history().unhandled(ended_in) + unstored_.unhandled(ended_in);
+  journal_.segments().horizon(journal_.time(now));  // Drops the jobs that are past their retention.
+  return journal_.segments().history().unhandled(ended_in) + memory_jobs_.unhandled(ended_in);
 }
 
 struct JobOwner::Viewing {
@@ -133,7 +133,7 @@ struct JobOwner::Viewing {
 };
 
 void JobOwner::find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing,
-                        const std::optional<QueueCensus::Oldest>& oldest,
+                        const std::optional<QueueScan::Oldest>& oldest,
                         std::optional<Micros>& age) {
   if (!oldest) return;
   ++viewing->open;
@@ -150,27 +150,26 @@ void JobOwner::view(Turn& turn, const std::string& only, Viewed done) {
     queues_.use(queues_.of(*table.find(only)));  // so that its consumers are known
     open_new_windows(turn);
   }
-  const auto joinable = std::ranges::find_if(censuses_, [&](const auto& one) {
-    return !one.first.begun() && one.first.detailed() == only;
-  });
-  if (joinable != censuses_.end()) return joinable->second.push_back(std::move(done));
-  censuses_.emplace_back(QueueCensus(only), std::vector{std::move(done)});
-  if (censuses_.size() == 1 && queues_.settled()) continue_census(turn);
+  const auto joinable = std::ranges::find_if(
+      scans_, [&](const auto& one) { return !one.first.begun() && one.first.detailed() == only; });
+  if (joinable != scans_.end()) return joinable->second.push_back(std::move(done));
+  scans_.emplace_back(QueueScan(only), std::vector{std::move(done)});
+  if (scans_.size() == 1 && queues_.settled()) continue_scan(turn);
 }
 
-void JobOwner::continue_census(Turn& turn) {
-  if (queues_.reshaping() || !censuses_.front().first.count_some(queues_, dispatcher_)) return;
-  auto [census, callers] = std::move(censuses_.front());
-  censuses_.pop_front();
-  for (Viewed& done : callers) report(turn, census, std::move(done));
+void JobOwner::continue_scan(Turn& turn) {
+  if (queues_.reshaping() || !scans_.front().first.count_some(queues_, dispatcher_)) return;
+  auto [scan, callers] = std::move(scans_.front());
+  scans_.pop_front();
+  for (Viewed& done : callers) report(turn, scan, std::move(done));
 }
 
-void JobOwner::report(Turn& turn, const QueueCensus& census, Viewed done) {
+void JobOwner::report(Turn& turn, const QueueScan& scan, Viewed done) {
   const QueueTable& table = *queues_.table();
-  const std::string& only = census.detailed();
+  const std::string& only = scan.detailed();
   if (!only.empty() && table.find(only) == nullptr) return done(fail(no_such_queue(only)));
   const auto viewing = std::make_shared<Viewing>(Viewing{{}, std::move(done)});
-  const auto tell = [&](JobFigures& figures, const QueueCensus::Sum& sum) {
+  const auto tell = [&](JobFigures& figures, const QueueScan::Sum& sum) {
     figures = sum.figures;
     find_age(turn, viewing, sum.first, figures.oldest);
     find_age(turn, viewing, sum.first_unconsumed, figures.oldest_unconsumed);
@@ -182,9 +181,9 @@ void JobOwner::report(Turn& turn, const QueueCensus& census, Viewed done) {
   for (const auto& [name, spec] : table.all()) {
     if (!only.empty() && name != only) continue;
     const Queue& queue = queues_.of(spec);
-    auto sum = census.of(queue);
-    std::map<std::string, QueueCensus::Sum, std::less<>> topics;
-    if (name == only) topics = census.topics_of(queue);
+    auto sum = scan.of(queue);
+    std::map<std::string, QueueScan::Sum, std::less<>> topics;
+    if (name == only) topics = scan.topics_of(queue);
     count_rerouted(queue, sum, &topics);
     QueueInfo& info = viewing->view.queues.emplace_back(
         QueueInfo{name, std::string(type_name(spec.shape.type)), spec.given});

@@ -22,20 +22,20 @@ Millis pause_after(std::uint32_t hand_backs, const QueueSpec& queue) {
 
 void JobOwner::handed_back(Turn& turn, const JobPtr& job, std::optional<Millis> after) {
   Lane& lane = queues_.lane(job->lane);
-  Course& course = job->course.edit();
+  ExtendedState& extended = job->extended.edit();
   --job->deliveries;
   ++counts_.taken_back;
-  if (course.gives_way) return cancel(turn, job, JobState::kDropped, kGaveWay);
-  if (course.ends_as || job->expired(turn.wall)) {
-    const auto state = course.ends_as.value_or(JobState::kExpired);
+  if (extended.gives_way) return cancel(turn, job, JobState::kDropped, kGaveWay);
+  if (extended.ends_as || job->expired(turn.wall)) {
+    const auto state = extended.ends_as.value_or(JobState::kExpired);
     return cancel(turn, job, state, why_ended(state));
   }
-  if (course.hand_backs < UINT32_MAX) ++course.hand_backs;
+  if (extended.hand_backs < UINT32_MAX) ++extended.hand_backs;
   Queue& queue = *lane.queue;
-  const auto pause = after.value_or(pause_after(course.hand_backs, queue.spec));
+  const auto pause = after.value_or(pause_after(extended.hand_backs, queue.spec));
   if (after) {
     ++queue.postponed;
-  } else if (course.hand_backs > 1) {
+  } else if (extended.hand_backs > 1) {
     const auto ran = std::max(turn.wall - job->started.value_or(turn.wall), Micros{0});
     queue.hand_back_loop = {job->id, turn.mono + pause + ran + kReturnsWithin, queue.outcomes()};
   }

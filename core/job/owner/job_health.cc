@@ -39,7 +39,7 @@ bool covers(const TopicSet& wide, const TopicSet& narrow) {
 bool works_beside(const Window& failing, const Window& other, MonoTime now) {
   return other.queue == failing.queue && other.in_service() && !other.slowdown.fails_quickly() &&
          (other.held() > 0 || other.last_outcome + Slowdown::kReviewEvery > now) &&
-         failing.feed != nullptr && covers(other.feed->topics, failing.feed->topics);
+         failing.ready_set != nullptr && covers(other.ready_set->topics, failing.ready_set->topics);
 }
 
 void review_slowdown(Dispatcher& dispatcher, Window& window, MonoTime now) {
@@ -93,7 +93,7 @@ void JobOwner::count_outcome(Turn& turn, Window& window, const Job& job, const w
     return other->in_service() && other->health.succeeded() > 0 &&
            other->health.failures_in_a_row() == 0;
   };
-  if (std::ranges::any_of(dispatcher_.windows_for(queues_.lane(job.lane).bundle), is_well)) {
+  if (std::ranges::any_of(dispatcher_.windows_for(queues_.lane(job.lane).lane_set), is_well)) {
     pause_worker(turn, window);
   }
 }
@@ -103,26 +103,26 @@ void JobOwner::witness_success(Turn& turn, const Window& well, const Job& job, s
                                const std::optional<NodeId>& failed_at) {
   for (auto at = failing_.begin(); at != failing_.end();) {
     Window* other = dispatcher_.find(*at);
-    if (other == nullptr || other->feed == nullptr || other->health.failures_in_a_row() == 0) {
+    if (other == nullptr || other->ready_set == nullptr || other->health.failures_in_a_row() == 0) {
       at = failing_.erase(at);
       continue;
     }
     ++at;
     if (other->queue != well.queue || !well.in_service() ||
-        !other->feed->topics.matches(job.topic) ||
-        !well.feed->topics.matches(other->health.last_topic())) {
+        !other->ready_set->topics.matches(job.topic) ||
+        !well.ready_set->topics.matches(other->health.last_topic())) {
       continue;
     }
     other->health.on_success_elsewhere(run, failed_at == other->key.node);
     other->slowdown.on_success_elsewhere();
-    if (other->health.is_suspect() && has_tried(job.course->tried, *other)) {
+    if (other->health.is_suspect() && has_tried(job.extended->tried, *other)) {
       pause_worker(turn, *other);
     }
   }
 }
 
 void JobOwner::pause_worker(Turn& turn, Window& window) {
-  if (window.feed == nullptr) return;
+  if (window.ready_set == nullptr) return;
   const Millis pause = window.health.pause(turn.mono);
   next_resume_ = std::min(next_resume_, window.health.paused_until());
   turn.note(LogCode::warning("job.worker_paused"), why_paused(window) + "; the pause ends in " +
@@ -135,9 +135,9 @@ void JobOwner::slow_worker(Turn& turn, Window& window, const Job& job, const wir
   Slowdown& slowdown = window.slowdown;
   if (!done.took || *done.took >= Slowdown::kQuick) return slowdown.reset();
   slowdown.on_quick_failure();
-  if (!slowdown.fails_quickly() || window.feed == nullptr) return;
+  if (!slowdown.fails_quickly() || window.ready_set == nullptr) return;
   const auto works = [&](const Window* other) { return works_beside(window, *other, turn.mono); };
-  if (std::ranges::none_of(dispatcher_.windows_for(queues_.lane(job.lane).bundle), works)) {
+  if (std::ranges::none_of(dispatcher_.windows_for(queues_.lane(job.lane).lane_set), works)) {
     return slowdown.lift();
   }
   if (!slowdown.has_rested()) {
@@ -214,8 +214,8 @@ std::string JobOwner::how_to_resume(const Window& window) const {
          shell_word(host_of(facts.name, facts.tags)) + "`";
 }
 
-std::string JobOwner::why_all_paused(const Bundle& bundle) const {
-  const auto windows = dispatcher_.windows_for(bundle);
+std::string JobOwner::why_all_paused(const LaneSet& lane_set) const {
+  const auto windows = dispatcher_.windows_for(lane_set);
   if (std::ranges::any_of(windows, &Window::in_service)) return {};
   const auto paused = std::ranges::find_if(
       windows, [](const Window* window) { return window->open() && window->health.paused(); });

@@ -6,10 +6,10 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kSweptChapters = limits::kIdsInQuestion / kChapterJobs;
+constexpr std::size_t kSweptSegments = limits::kIdsInQuestion / kSegmentJobs;
 
 bool is_same_job(const Job& arriving, const Job& here) {
-  if (here.course->moved) return false;  // the job is coming back
+  if (here.extended->moved) return false;  // the job is coming back
   return here.purged || std::tie(arriving.topic, arriving.params, arriving.payload_bytes) ==
                             std::tie(here.topic, here.params, here.payload_bytes);
 }
@@ -19,24 +19,24 @@ bool is_same_job(const Job& arriving, const Job& here) {
 // --- Tombstones.
 
 MonoTime JobOwner::next_tombstones(const Now& now) const {
-  const auto due = journal_.chapters().tombstones().next_due();
+  const auto due = journal_.segments().tombstones().next_due();
   return due == StoreTime::max() ? kNever : wake_time(now.mono, time(now), due);
 }
 
 void JobOwner::read_tombstones(Turn& turn, std::function<void(Turn&, std::vector<Job>)> done) {
-  ChapterIndex& index = journal_.chapters();
-  auto chapters = index.tombstones().take_due(time(turn), kSweptChapters);
-  std::erase_if(chapters, [&](std::uint64_t chapter) { return !index.has(chapter); });
-  turn.search([this, chapters, done = std::move(done)](const Snapshot& store) -> Continuation {
-    auto read = std::make_shared<Result<std::vector<Job>>>(read_moved_away(store, chapters));
-    return [this, chapters, done, read](Turn& later) {
-      TombstoneTimes& times = journal_.chapters().tombstones();
+  SegmentIndex& index = journal_.segments();
+  auto segments = index.tombstones().take_due(time(turn), kSweptSegments);
+  std::erase_if(segments, [&](std::uint64_t segment) { return !index.has(segment); });
+  turn.search([this, segments, done = std::move(done)](const Snapshot& store) -> Continuation {
+    auto read = std::make_shared<Result<std::vector<Job>>>(read_moved_away(store, segments));
+    return [this, segments, done, read](Turn& later) {
+      TombstoneTimes& times = journal_.segments().tombstones();
       const auto again = time(later) + kIdKept;
       if (!*read) {
-        for (const auto chapter : chapters) times.add(chapter, again);
+        for (const auto segment : segments) times.add(segment, again);
         return done(later, {});
       }
-      for (const Job& job : **read) times.add(chapter_of(job.number), again);
+      for (const Job& job : **read) times.add(segment_of(job.number), again);
       std::erase_if(**read, [](const Job& job) { return !job.purged; });
       done(later, std::move(**read));
     };
@@ -50,7 +50,7 @@ void JobOwner::erase_tombstones(Turn& turn, std::vector<Job> tombstones) {
 // --- Arriving jobs.
 
 struct JobOwner::Screening {
-  Parcel parcel;
+  TransferBatch transfer;
   MayMerge may_merge;
   Screened done;
   std::uint64_t began = 0;  // by CallerIds
@@ -60,16 +60,17 @@ struct JobOwner::Screening {
   std::set<JobId> duplicates{};
 };
 
-void JobOwner::drop_duplicates(Turn& turn, Parcel parcel, MayMerge may_merge, Screened done) {
-  if (parcel.jobs.empty()) return done(turn, std::move(parcel));
-  screen(std::make_shared<Screening>(Screening{std::move(parcel), may_merge, std::move(done)}));
+void JobOwner::drop_duplicates(Turn& turn, TransferBatch transfer, MayMerge may_merge,
+                               Screened done) {
+  if (transfer.jobs.empty()) return done(turn, std::move(transfer));
+  screen(std::make_shared<Screening>(Screening{std::move(transfer), may_merge, std::move(done)}));
 }
 
 void JobOwner::screen(const std::shared_ptr<Screening>& screening) {
   screening->began = ids_.now();
   screening->sent.clear();
   for (const auto& [number, left_lane] : sent_) screening->sent.insert(number);
-  for (const Job& job : screening->parcel.jobs) {
+  for (const Job& job : screening->transfer.jobs) {
     ids_.begin_lookup(job.id);
     // A job whose lookup fails is taken: a second run is better than none.
     lookups_.ask({Lookups::Depth::kContents, journal_.numbers().number_in(job.id), job.id},
@@ -77,23 +78,23 @@ void JobOwner::screen(const std::shared_ptr<Screening>& screening) {
                    if (found && found->job && is_same_job(job, *found->job) &&
                        !screening->sent.contains(found->job->number))
                      screening->duplicates.insert(job.id);
-                   if (&job == &screening->parcel.jobs.back()) screened(turn, screening);
+                   if (&job == &screening->transfer.jobs.back()) screened(turn, screening);
                  });
   }
 }
 
 void JobOwner::screened(Turn& turn, const std::shared_ptr<Screening>& screening) {
-  auto& jobs = screening->parcel.jobs;
+  auto& jobs = screening->transfer.jobs;
   bool added_meanwhile = false;
   for (const Job& job : jobs) added_meanwhile |= ids_.end_lookup(job.id, screening->began);
   if (added_meanwhile) return screen(screening);
   std::erase_if(jobs, [&](const Job& job) {
-    const auto unstored = find_unstored(job.id);
+    const auto unstored = find_memory_job(job.id);
     const bool in_memory =
         unstored && is_same_job(job, *unstored) && !screening->sent.contains(unstored->number);
     return (in_memory || screening->duplicates.contains(job.id)) && screening->may_merge(job);
   });
-  screening->done(turn, std::move(screening->parcel));
+  screening->done(turn, std::move(screening->transfer));
 }
 
 }  // namespace headrace::job

@@ -11,14 +11,14 @@
 namespace headrace::job {
 
 void JobOwner::remember_lapsed(Turn& turn, const JobPtr& job, const Dispatch& dispatch) {
-  job->course.edit().lapsed = dispatch;
+  job->extended.edit().lapsed = dispatch;
   record(turn, *job);
   lapsed_[job->number] = job;
 }
 
 void JobOwner::forget_lapsed(const NodeId& node, Incarnation below) {
   for (auto at = lapsed_.begin(); at != lapsed_.end();) {
-    const Dispatch& lapsed = at->second->course->lapsed;
+    const Dispatch& lapsed = at->second->extended->lapsed;
     const bool over = lapsed.consumer == node && lapsed.consumer_incarnation < below;
     at = over ? lapsed_.erase(at) : std::next(at);
   }
@@ -27,7 +27,8 @@ void JobOwner::forget_lapsed(const NodeId& node, Incarnation below) {
 void JobOwner::resume_lapsed(Turn& turn, const NodeId& node) {
   std::vector<wire::JobClaim> claims;
   for (const auto& [number, job] : lapsed_) {
-    if (job->course->lapsed.consumer == node) claims.push_back({number, job->course->lapsed.token});
+    if (job->extended->lapsed.consumer == node)
+      claims.push_back({number, job->extended->lapsed.token});
   }
   for (const auto& claim : claims) resume_lapsed(turn, node, claim);
 }
@@ -37,7 +38,7 @@ void JobOwner::resume_lapsed(Turn& turn, const NodeId& node, const wire::JobClai
   const auto at = lapsed_.find(number);
   if (at == lapsed_.end()) return;
   const JobPtr job = at->second;
-  const Dispatch lapsed = job->course->lapsed;
+  const Dispatch lapsed = job->extended->lapsed;
   if (lapsed.token != claim.token || lapsed.consumer != node) return;
   lapsed_.erase(at);
   Lane& lane = queues_.lane(job->lane);
@@ -49,7 +50,7 @@ void JobOwner::resume_lapsed(Turn& turn, const NodeId& node, const wire::JobClai
   return_to_lane(number);
   queues_.remove(lane, number);
   queues_.start_out_of_turn(lane);
-  dispatcher_.resume();  // a feed may have been waiting for this job to be read
+  dispatcher_.resume();  // a ready set may have been waiting for this job to be read
   job->dispatch = lapsed;
   job->dispatch->deliveries = job->deliveries;
   if (lapsed.started == WallTime{}) job->dispatch->started = turn.wall;  // it is not stored
@@ -63,7 +64,7 @@ void JobOwner::resume_lapsed(Turn& turn, const NodeId& node, const wire::JobClai
   active.ready = job->added;
   active.may_run = active.early = true;
   active.heard = turn.mono;
-  detach(turn, active, turn.mono + job->course->lease);
+  detach(turn, active, turn.mono + job->extended->lease);
   keep_ordering(turn, *job);
 }
 

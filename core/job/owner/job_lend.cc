@@ -64,11 +64,11 @@ bool has_credit(const Window& window) {
 // Whether only the slots that waiting runs keep stand between the window and its next job.
 bool is_held_back_by_waits(const Window& window, const Queues& queues) {
   return window.open() && has_lent_slot_free(window) && window.room() == 0 &&
-         window.room_in_queue() > 0 && queues.offered(*window.feed) > 0;
+         window.room_in_queue() > 0 && queues.offered(*window.ready_set) > 0;
 }
 
-Lane* first_lane_without(const Feed& feed, const std::set<std::string_view>& topics) {
-  for (const auto& [rank, lane] : feed.ready) {
+Lane* first_lane_without(const ReadySet& ready_set, const std::set<std::string_view>& topics) {
+  for (const auto& [rank, lane] : ready_set.ready) {
     if (!topics.contains(lane->topic)) return lane;
   }
   return nullptr;
@@ -92,7 +92,7 @@ void JobOwner::look_for_awaited(Turn& turn, std::uint64_t run) {
   if (wait.looking || wait.runner != 0 || waits_.borrowers().contains(run)) return;
   const JobId id = wait.awaited;
   const Seized use = while_waiting(run, &JobOwner::found_awaited);
-  if (const auto job = find_unstored(id)) return use(turn, job);
+  if (const auto job = find_memory_job(id)) return use(turn, job);
   lookups_.ask({Lookups::Depth::kContents, journal_.numbers().number_in(id), id},
                [this, use](Turn& later, const Result<Lookups::Found>& found) {
                  if (found && found->job) return seize(later, found->job->number, false, use);
@@ -129,7 +129,7 @@ void JobOwner::found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job) {
     return turn.send(dispatch.consumer, wire::Lane::kControl,
                      to_message(Order{.number = run, .token = dispatch.token, .behind = job->id}));
   }
-  const bool has_run = job->attempts > 0 || job->course->hand_backs > 0;
+  const bool has_run = job->attempts > 0 || job->extended->hand_backs > 0;
   if (has_run && waits(*job) && job->delayed(turn.wall, journal_.time(turn))) {
     lending_due_ = true;
     return waits_.set_borrower(run, job);
@@ -192,7 +192,7 @@ void JobOwner::lend_places(Turn& turn) {
     at_hand_.keep(job);
   };
   const auto start_other_job = [&](Window& window) {
-    Lane* lane = first_lane_without(*window.feed, parents);
+    Lane* lane = first_lane_without(*window.ready_set, parents);
     if (lane == nullptr) return false;
     if (!has_credit(window)) {
       window.borrows = true;
@@ -200,12 +200,12 @@ void JobOwner::lend_places(Turn& turn) {
       return false;
     }
     const auto number = lane->rank.place.job;
-    if (at_hand_.peek(number) == nullptr) {  // Only the next jobs of a feed are read ahead.
+    if (at_hand_.peek(number) == nullptr) {  // Only the next jobs of a ready set are read ahead.
       if (sought_.contains(number)) return false;
       seize(turn, number, false, keep_at_hand);
       return false;
     }
-    Window* served = dispatch(turn, *window.feed, *lane, window);
+    Window* served = dispatch(turn, *window.ready_set, *lane, window);
     if (served != nullptr) dispatcher_.served(*served);
     return served != nullptr;
   };
@@ -270,7 +270,7 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
     if (is_stopped || !is_next_in_order(lane, job->number)) return;
     // Another job would get the next free place, so this job asks for its credit now, and is tried
     // again in every turn.
-    window_for(lane, lenders, job->course->tried);
+    window_for(lane, lenders, job->extended->tried);
     lending_due_ = true;
     return waits_.set_borrower(run, job);
   }
@@ -278,7 +278,7 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   if (job->expired(turn.wall))
     return end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
   if (job->extras && end_if_outranked(turn, job)) return;
-  Window* window = window_for(lane, lenders, job->course->tried);
+  Window* window = window_for(lane, lenders, job->extended->tried);
   if (window == nullptr) return waits_.set_borrower(run, job);
 
   at_hand_.forget(job->number);
@@ -286,7 +286,7 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   if (!undelay(*job)) queues_.remove(lane, job->number);
   queues_.borrow(lane);
   if (lenders.empty()) queues_.repay(lane);
-  dispatcher_.resume();  // a feed may have been waiting for this job to be read
+  dispatcher_.resume();  // a ready set may have been waiting for this job to be read
   give(turn, job, place, lane, *window, kAwaitedUrgency, 0);
   waits_.set_runner(run, job->number);
   auto& wait = *waits_.find(run);
@@ -304,7 +304,7 @@ Window* JobOwner::window_for(const Lane& lane, const Lenders& lenders, const Tri
   std::vector<Window*> without_credit;
   for (auto& [key, window] : dispatcher_.all()) {
     if (window.queue != lane.queue || !window.open() || window.share->most == 0 ||
-        !window.feed->topics.matches(lane.topic) || (reroutes && has_tried(tried, window))) {
+        !window.ready_set->topics.matches(lane.topic) || (reroutes && has_tried(tried, window))) {
       continue;
     }
     const bool at_node = std::ranges::count(lenders, window.share, &Lenders::value_type::first) > 0;

@@ -1,7 +1,7 @@
 // The metrics of each queue, at a cost that does not grow with the number of jobs or topics.
 //
-// Two gauges need a census: the unconsumed jobs, and the oldest wait. Each call counts one small
-// slice of bundles, and the queues keep the results of the last complete census.
+// Two gauges need a scan: the unconsumed jobs, and the oldest wait. Each call counts one small
+// slice of lane sets, and the queues keep the results of the last complete scan.
 #include <algorithm>
 #include <utility>
 
@@ -18,12 +18,12 @@ struct JobOwner::Scrape {
 void JobOwner::measure_queues(Turn& turn, QueuesMeasured done) {
   const auto scrape = std::make_shared<Scrape>(Scrape{std::move(done)});
   if (!queues_.reshaping() &&
-      scrape_census_.count_some(queues_, dispatcher_, limits::kMetricSubqueues)) {
-    const auto census = std::exchange(scrape_census_, QueueCensus(""));
+      scrape_scan_.count_some(queues_, dispatcher_, limits::kMetricSubqueues)) {
+    const auto scan = std::exchange(scrape_scan_, QueueScan(""));
     for (const auto& [name, spec] : queues().all()) {
       Queue& queue = queues_.of(spec);
-      const QueueCensus::Sum* counted = census.counted(queue);
-      auto sum = counted != nullptr ? *counted : QueueCensus::Sum{};
+      const QueueScan::Sum* counted = scan.counted(queue);
+      auto sum = counted != nullptr ? *counted : QueueScan::Sum{};
       count_rerouted(queue, sum);
       queue.unconsumed = sum.figures.unconsumed;
       if (sum.first) {

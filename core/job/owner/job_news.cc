@@ -33,7 +33,7 @@ const auto& news_fields() {
 
 }  // namespace
 
-Bytes news_of(const Job& job, const Viewpoint& from) {
+Bytes news_of(const Job& job, const ViewContext& from) {
   JobInfo info = to_listed(job, from, JobQuery::Detail::kBrief);
   if (job.state == JobState::kSucceeded) ++info.attempt;
   info.error = fit_text(job.error, limits::kErrorBytes);

@@ -6,6 +6,6 @@
 namespace headrace::job {
 
 // An encoded ParamSet.
-Bytes news_of(const Job& job, const Viewpoint& from);
+Bytes news_of(const Job& job, const ViewContext& from);
 
 }  // namespace headrace::job

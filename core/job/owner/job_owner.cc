@@ -35,11 +35,11 @@ JobOwner::JobOwner(Random& random, OwnerConfig config, Ended ended)
       ended_(std::move(ended)),
       journal_(config_.options.retention),
       queues_(config_.queues),
-      at_hand_(queues_, unstored_, config_.options.bytes_at_hand, [this] { dispatcher_.resume(); }),
+      at_hand_(queues_, memory_jobs_, config_.options.bytes_at_hand, [this] { dispatcher_.resume(); }),
       by_wall_(config_.options.timers),
       by_store_clock_(config_.options.timers),
       expiring_(config_.options.timers) {
-  journal_.chapters().follow(config_.queues);
+  journal_.segments().follow(config_.queues);
 }
 
 Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
@@ -74,7 +74,7 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
 void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
   Lane* lane = queues_.find(job.lane);
   JobPtr whole;
-  const bool lapsed = !job.dispatch && job.course->lapsed.token != wire::Token{};
+  const bool lapsed = !job.dispatch && job.extended->lapsed.token != wire::Token{};
   if (lane == nullptr || job.dispatch || lapsed) {
     auto read = reader.job(job.number);
     // One that cannot be read must not stop the others.
@@ -88,7 +88,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     lane = &queues_.restore(job.lane, whole ? whole->lane_name() : LaneName{});
     if (whole) Journal::put_lane(turn, lane->number, lane->name());
   }
-  if (job.course) watch_expiry(turn, job, true);
+  if (job.extended) watch_expiry(turn, job, true);
   if (lapsed && whole) {
     whole->drop_bulk();
     lapsed_[job.number] = whole;
@@ -97,18 +97,18 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     ++lane->unfinished;
     ++lane->running;
     whole->drop_bulk();
-    Active& active = active_[job.number] = {whole, job.course->ahead ? place_ahead(job).place : job.number, Stage::kDetached};
+    Active& active = active_[job.number] = {whole, job.extended->ahead ? place_ahead(job).place : job.number, Stage::kDetached};
     active.share = &dispatcher_.share(job.dispatch->consumer, *lane->queue);
     ++active.share->held;
     active.ready = whole->added;
-    active.may_run = !job.course->alone || job.course->granted;
+    active.may_run = !job.extended->alone || job.extended->granted;
     active.heard = turn.mono;
-    detach(turn, active, turn.mono + std::min<Millis>(kMetWithin, job.course->lease));
+    detach(turn, active, turn.mono + std::min<Millis>(kMetWithin, job.extended->lease));
   } else if (job.due && job.delayed(turn.wall, journal_.time(turn))) {
     ++lane->unfinished;
     if (job.pauses()) ++lane->pausing;
     delay(turn, job, true);
-  } else if (job.course && job.course->ahead) {
+  } else if (job.extended && job.extended->ahead) {
     ++lane->unfinished;
     lane->waiting.put_back(place_ahead(job));
   } else {
@@ -125,11 +125,11 @@ void JobOwner::end_turn(Turn& turn) {
   open_new_windows(turn);
   if (!waits_.empty()) lend_places(turn);
   if (!rerouted_.empty()) review_rerouted();
-  dispatcher_.serve([&](Feed& feed, Lane& lane, Window& window) { return dispatch(turn, feed, lane, window); });
+  dispatcher_.serve([&](ReadySet& ready_set, Lane& lane, Window& window) { return dispatch(turn, ready_set, lane, window); });
   fill_places(turn);
   let_leave(turn);
   shorten_queues(turn);
-  if (!censuses_.empty()) continue_census(turn);
+  if (!scans_.empty()) continue_scan(turn);
   send_orders(turn);
   dispatcher_.end_turn(turn);
   flush_answers(turn);
@@ -138,7 +138,7 @@ void JobOwner::end_turn(Turn& turn) {
   queues_.forget_idle([&](const Lane& lane) {
     if (lane.stored) Journal::erase_lane(turn, lane.number);
   });
-  unstored_.forget_ids(turn.mono);
+  memory_jobs_.forget_ids(turn.mono);
   at_hand_.end_turn(turn);
   if (lookups_.waiting() > 0) lookups_.end_turn(turn, viewpoint(turn));
 }
@@ -152,15 +152,15 @@ void JobOwner::tick(Turn& turn) {
 }
 
 MonoTime JobOwner::next_timer(const Now& now) const {
-  if (!censuses_.empty() || !reviews_due_.empty()) return now.mono;
+  if (!scans_.empty() || !reviews_due_.empty()) return now.mono;
   return std::min({next_lease_, next_resume_, dispatcher_.next_timer(now.mono), journal_.next_timer(now), at_hand_.next_timer(),
                    queues_.next_timer(), orders_at_, next_wake(by_wall_, now), next_wake(by_store_clock_, now),
                    next_wake(expiring_, now)});
 }
 
-JobPtr JobOwner::find_unstored(const JobId& id) const {
-  const auto number = unstored_.number_of(id);
-  auto job = unstored_.find(number != 0 ? number : journal_.numbers().number_in(id));
+JobPtr JobOwner::find_memory_job(const JobId& id) const {
+  const auto number = memory_jobs_.number_of(id);
+  auto job = memory_jobs_.find(number != 0 ? number : journal_.numbers().number_in(id));
   return job && job->id == id ? job : nullptr;
 }
 
@@ -170,7 +170,7 @@ bool JobOwner::surely_runs(const JobId& id) const {
 }
 
 bool JobOwner::is_shown(const Now& now, const Standing& stored) {
-  return journal_.chapters().horizon(journal_.time(now)).shows(stored);
+  return journal_.segments().horizon(journal_.time(now)).shows(stored);
 }
 
 void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
@@ -184,11 +184,11 @@ void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
     name_workers(info);
     return info;
   };
-  if (const auto job = find_unstored(id)) return seen(completed(to_info(*job, viewpoint(turn)), *job));
+  if (const auto job = find_memory_job(id)) return seen(completed(to_info(*job, viewpoint(turn)), *job));
   lookups_.ask({Lookups::Depth::kInfo, journal_.numbers().number_in(id), id, payload},
                [this, id, how, completed, seen = std::move(seen)](Turn& later, Result<Lookups::Found> found) {
                  if (!found) return seen(fail(found.error()));
-                 if (found->info && (how == Look::kAwaited ? !found->job->course->removed : is_shown(later, *found->job))) {
+                 if (found->info && (how == Look::kAwaited ? !found->job->extended->removed : is_shown(later, *found->job))) {
                    return seen(completed(std::move(*found->info), *found->job));
                  }
                  seen(fail(Code::kNotFound, "there is no job " + id.hex() +
@@ -211,7 +211,7 @@ void JobOwner::find(Turn& turn, Search search) {
   search.done = [this, filter = search.filter, end = as_released ? 0 : journal_.numbers().next(Numbering::kJobs),
                  done = std::move(search.done)](Turn& later, Result<FoundJobs> found) {
     if (found) {
-      merge_found(*found, unstored_.list(filter, viewpoint(later), active_for(filter)), filter);
+      merge_found(*found, memory_jobs_.list(filter, viewpoint(later), active_for(filter)), filter);
       found->end = end;
       found->refined = is_refined(filter.given(), filter.query());
       if (filter.query().detail == JobQuery::Detail::kAll) {
@@ -221,13 +221,13 @@ void JobOwner::find(Turn& turn, Search search) {
     }
     done(later, std::move(found));
   };
-  for (const auto number : active_for(search.filter)) search.active_chapters.insert(chapter_of(number));
-  job::search(turn, journal_.chapters(), viewpoint(turn), std::move(search));
+  for (const auto number : active_for(search.filter)) search.active_segments.insert(segment_of(number));
+  job::search(turn, journal_.segments(), viewpoint(turn), std::move(search));
 }
 
 std::vector<JobInfo> JobOwner::find_in_memory(const Now& now, const JobFilter& filter) const {
   const auto made = Filter::make(filter, {});
-  return made ? unstored_.list(*made, viewpoint(now), active_for(*made)).jobs : std::vector<JobInfo>{};
+  return made ? memory_jobs_.list(*made, viewpoint(now), active_for(*made)).jobs : std::vector<JobInfo>{};
 }
 
 JobOwner::Counts JobOwner::counts() const {

@@ -29,7 +29,7 @@
 #include "core/job/consumer/job_intake.h"
 #include "core/job/limited.h"
 #include "core/job/owner/owner_options.h"
-#include "core/job/queues/queue_census.h"
+#include "core/job/queues/queue_scan.h"
 #include "core/job/queues/pack_order.h"
 #include "core/job/queues/read_ahead.h"
 #include "core/job/queues/room_claims.h"
@@ -37,7 +37,7 @@
 #include "core/job/owner/waits.h"
 #include "core/job_store/journal.h"
 #include "core/job_store/lookup.h"
-#include "core/job_store/parcel.h"
+#include "core/job_store/transfer_batch.h"
 #include "core/job_store/search.h"
 #include "core/job_store/unique_keys.h"
 #include "core/turn/turn.h"
@@ -67,7 +67,7 @@ struct NodeFacts {
 
 // Where an add comes from.
 struct Origin {
-  Adder adder{};
+  AddedBy adder{};
   std::uint64_t line = 0;  // Adds with the same number are stored in the order of their arrival.
 };
 
@@ -97,7 +97,7 @@ class JobOwner final {
   void publish_by(Publish publish) { publish_ = std::move(publish); }
   // Like add(), but accepts or refuses each job by itself. The IDs must differ.
   void add_joined(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Origin from);
-  void change(Turn& turn, const call::ChangeJobs& call, Adder by, Changed done);
+  void change(Turn& turn, const call::ChangeJobs& call, AddedBy by, Changed done);
   // Rows of others that must be written in order with those of a Beside.
   void write(Turn& turn, const WriteBatch& rows) {
     journal_.attach(rows);
@@ -113,7 +113,7 @@ class JobOwner final {
   void hold_dispatches(bool held) { queues_.hold(held); }
 
   // Jobs that travel: job_travel.cc.
-  using Packed = std::function<void(Turn& turn, Result<Packing> packing)>;
+  using Packed = std::function<void(Turn& turn, Result<TransferSelection> packing)>;
   const Queue& queue(const QueueSpec& spec) { return queues_.of(spec); }
   std::uint64_t next_number() const { return journal_.numbers().next(Numbering::kJobs); }
   // With a `why` nothing of it starts, and what has not begun is recalled.
@@ -126,8 +126,8 @@ class JobOwner final {
     return order.advance(queues_, queue, next_number(), std::min(end, next_number()));
   }
   // Of a queue that is halted and has nothing running. One at a time, after end_turn().
-  void pack(Turn& turn, Packing wanted, Packed done);
-  std::vector<TravellingKey> pack_keys(const Now& now, const std::string& queue, const std::string& after,
+  void pack(Turn& turn, TransferSelection wanted, Packed done);
+  std::vector<TransferredKey> pack_keys(const Now& now, const std::string& queue, const std::string& after,
                                        std::uint64_t below) const;
   // Whether the job has a unique key and does not hold it, or took it too late: see Home::first_late.
   bool lacks_key(const Now& now, const Job& job, std::uint64_t first_late) const;
@@ -135,9 +135,9 @@ class JobOwner final {
   void send(const Standing& packed);
   void keep(Turn& turn, const std::vector<JobPtr>& sent);
   void part_with(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to);
-  // Below the max_length of the parcel's queue, which must exist. If not, room is reserved for it.
-  bool has_room_for(const Now& now, const Parcel& parcel);
-  void receive(Turn& turn, Parcel parcel, const WriteBatch& beside);
+  // Below the max_length of the transfer batch's queue, which must exist. If not, room is reserved for it.
+  bool has_room_for(const Now& now, const TransferBatch& transfer);
+  void receive(Turn& turn, TransferBatch transfer, const WriteBatch& beside);
 
   // A store that moves as a whole: job_relocation.cc.
   std::vector<RunningJob> running_jobs(const Queue& queue);  // by ascending number
@@ -146,9 +146,9 @@ class JobOwner final {
     queues_.set_elsewhere(queues_.of(spec), places);
   }
   // The next unique keys with a window, by queue, except those of cluster queues. Advances `after`.
-  std::map<std::string, std::vector<TravellingKey>> pack_next_keys(const Now& now, std::string& after) const;
+  std::map<std::string, std::vector<TransferredKey>> pack_next_keys(const Now& now, std::string& after) const;
   std::uint64_t keys_with_window() const { return unique_.with_window(); }
-  void forget_keys(Turn& turn, const std::vector<TravellingKey>& keys);
+  void forget_keys(Turn& turn, const std::vector<TransferredKey>& keys);
   struct Failures {
     std::uint64_t kept = 0, so_far = 0;  // stored and unhandled; since the start
   };
@@ -158,10 +158,10 @@ class JobOwner final {
   void settle_failures(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& taker);
 
   // One id is one job, wherever the job is: job_ids.cc.
-  using Screened = std::function<void(Turn& turn, Parcel parcel)>;
+  using Screened = std::function<void(Turn& turn, TransferBatch transfer)>;
   using MayMerge = bool (*)(const Job& arriving);
-  // Gives the parcel back without the jobs that are here already, now or in a later turn.
-  void drop_duplicates(Turn& turn, Parcel parcel, MayMerge may_merge, Screened done);
+  // Gives the transfer batch back without the jobs that are here already, now or in a later turn.
+  void drop_duplicates(Turn& turn, TransferBatch transfer, MayMerge may_merge, Screened done);
   MonoTime next_tombstones(const Now& now) const;
   // Reads some of those that are due. They are due again ten minutes later, unless they are erased.
   void read_tombstones(Turn& turn, std::function<void(Turn&, std::vector<Job>)> done);
@@ -214,7 +214,7 @@ class JobOwner final {
   bool has_added_lately(const JobId& id) const { return ids_.may_be_recent(id); }
   std::vector<JobInfo> find_in_memory(const Now& now, const JobFilter& filter) const;
   StoreTime time(const Now& now) const { return journal_.time(now); }
-  Viewpoint viewpoint(const Now& now) const {
+  ViewContext viewpoint(const Now& now) const {
     return {config_.self, now.wall, journal_.time(now), queues_.table()};
   }
 
@@ -267,7 +267,7 @@ class JobOwner final {
   using Seized = std::function<void(Turn&, const Result<JobPtr>&)>;
   struct Add {
     std::vector<NewJob> jobs;
-    Adder by{};
+    AddedBy by{};
     std::uint64_t parent = 0;       // which adds them with its success: work that was taken is to be finished
     Beside beside{};
     std::set<std::size_t> known{};  // which of them are there already
@@ -287,7 +287,7 @@ class JobOwner final {
     unsigned seekers = 0;
     JobPtr newest;  // if it has changed since
   };
-  using Tried = std::vector<std::uint64_t>;  // as in Course
+  using Tried = std::vector<std::uint64_t>;  // as in ExtendedState
   // A job that waits outside its lane for a worker that has not tried it.
   struct Rerouted {
     LaneNumber lane = 0;
@@ -302,7 +302,7 @@ class JobOwner final {
 
   // job_owner.cc
   void restore(Turn& turn, JobReader& reader, const Standing& job);
-  JobPtr find_unstored(const JobId& id) const;
+  JobPtr find_memory_job(const JobId& id) const;
   bool is_shown(const Now& now, const Standing& stored);
   bool waits(const Standing& job) const {
     return !is_terminal(job.state) && !active_.contains(job.number) && !sent_.contains(job.number);
@@ -327,17 +327,17 @@ class JobOwner final {
   const UniqueKeys::Holder* holder_of(const Now& now, const NewJob& job, const Add& add) const;
   Result<void> check_room(const Now& now, Add& add);
   Result<Added> admit(Turn& turn, Add add);
-  JobId make_job(Turn& turn, NewJob spec, Adder by);
+  JobId make_job(Turn& turn, NewJob spec, AddedBy by);
   void enter(Turn& turn, Job&& job, Lane& lane);
   bool may_have_started(const UniqueKeys::Holder& holder, const JobExtras& next) const;
 
   // job_travel.cc
   void end_damaged(Turn& turn, std::uint64_t number);
-  std::vector<std::uint64_t> begin_range(Packing& packing, const Viewpoint& view);
-  void begin_listed(Packing& packing, const Viewpoint& view);
+  std::vector<std::uint64_t> begin_range(TransferSelection& packing, const ViewContext& view);
+  void begin_listed(TransferSelection& packing, const ViewContext& view);
   bool end_sending(const Standing& job);
   std::uint64_t excess_of(const Queue& queue);  // jobs that drop_oldest is to drop
-  void take_in(Turn& turn, Job job, const Parcel& parcel);
+  void take_in(Turn& turn, Job job, const TransferBatch& transfer);
   void take_in_failure(Turn& turn, Job& job);
   bool take_key(Turn& turn, Job& job, bool held_at_home);
   bool end_if_outranked(Turn& turn, const JobPtr& job);
@@ -362,10 +362,10 @@ class JobOwner final {
   MonoTime next_wake(const DelayedSet& set, const Now& now) const;
 
   // job_dispatch.cc
-  Window* dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best, std::uint64_t shared_place = 0);
+  Window* dispatch(Turn& turn, ReadySet& ready_set, Lane& lane, Window& best, std::uint64_t shared_place = 0);
   void give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window, std::uint8_t urgency,
             std::optional<std::uint64_t> shared_place);
-  void set_course(Turn& turn, Job& job, const Lane& lane, const Window& window);
+  void set_extended(Turn& turn, Job& job, const Lane& lane, const Window& window);
   bool may_leave_early(const Job& job, const Lane& lane, const Window& window) const;
   void let_leave(Turn& turn);
   void warm(std::uint64_t number) const;
@@ -438,7 +438,7 @@ class JobOwner final {
   void lose_undelivered(Turn& turn, const Window& window);
   std::string why_unreached(const Window& window) const;
   std::string why_undelivered(std::uint64_t number) const;
-  Unreached unreached_consumers(const Bundle& bundle) const;
+  Unreached unreached_consumers(const LaneSet& lane_set) const;
 
   // job_reroute.cc
   static bool has_tried(const Tried& tried, const Window& window);
@@ -456,8 +456,8 @@ class JobOwner final {
   void review_rerouted(QueueNumber queue);
   std::string why_rerouted(const Rerouted& job);
   std::string why_rerouted(const Queue& queue) const;
-  void count_rerouted(const Queue& queue, QueueCensus::Sum& sum,
-                      std::map<std::string, QueueCensus::Sum, std::less<>>* topics = nullptr);
+  void count_rerouted(const Queue& queue, QueueScan::Sum& sum,
+                      std::map<std::string, QueueScan::Sum, std::less<>>* topics = nullptr);
 
   // job_health.cc
   std::string worker_name(const NodeId& node) const;
@@ -472,7 +472,7 @@ class JobOwner final {
   void end_pauses(Turn& turn);
   std::string why_paused(const Window& window) const;
   std::string how_to_resume(const Window& window) const;
-  std::string why_all_paused(const Bundle& bundle) const;  // empty unless that is so
+  std::string why_all_paused(const LaneSet& lane_set) const;  // empty unless that is so
 
   // job_lapse.cc
   void remember_lapsed(Turn& turn, const JobPtr& job, const Dispatch& dispatch);
@@ -500,11 +500,11 @@ class JobOwner final {
   // `use` gets the job as it stands then, now or in a later turn, and may change it. kNotFound, kStore.
   void seize(Turn& turn, std::uint64_t number, bool payload, Seized use);
   void tell_seekers(const JobPtr& changed);
-  Result<bool> change_one(Turn& turn, const JobPtr& job, call::ChangeJobs::How how, Adder by);
+  Result<bool> change_one(Turn& turn, const JobPtr& job, call::ChangeJobs::How how, AddedBy by);
   bool drop_unless_begun(Turn& turn, Active& active);
   void end_waiting(Turn& turn, const JobPtr& job, JobState state, std::string why);
   void erase(Turn& turn, const JobPtr& job);
-  Result<void> retry(Turn& turn, const JobPtr& job, Adder by);
+  Result<void> retry(Turn& turn, const JobPtr& job, AddedBy by);
 
   // job_news.cc
   void notify(Turn& turn, News::What what, const Job& job, const NodeId& runner = {}) {
@@ -518,9 +518,9 @@ class JobOwner final {
   QueueConsumer consumer_row(const Now& now, const Window& window) const;
   void list_consumers(const Now& now, const std::map<const Queue*, QueueInfo*>& infos, bool all);
   void find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing,
-                const std::optional<QueueCensus::Oldest>& oldest, std::optional<Micros>& age);
-  void continue_census(Turn& turn);
-  void report(Turn& turn, const QueueCensus& census, Viewed done);
+                const std::optional<QueueScan::Oldest>& oldest, std::optional<Micros>& age);
+  void continue_scan(Turn& turn);
+  void report(Turn& turn, const QueueScan& scan, Viewed done);
 
   // job_metrics.cc
   void measure_oldest(Turn& turn, const std::shared_ptr<Scrape>& scrape, Queue& queue, std::uint64_t number);
@@ -539,8 +539,8 @@ class JobOwner final {
   Publish publish_;
   FindContact find_contact_;
   Journal journal_;
-  Lookups lookups_{journal_.chapters()};
-  Unstored unstored_;
+  Lookups lookups_{journal_.segments()};
+  MemoryJobs memory_jobs_;
   CallerIds ids_;
   std::unordered_map<std::uint64_t, std::list<std::shared_ptr<Adding>>> add_lines_;  // by Origin::line; none is empty
   UniqueKeys unique_{journal_};
@@ -549,8 +549,8 @@ class JobOwner final {
   ReadAhead at_hand_;
   DelayedSet by_wall_, by_store_clock_, expiring_;
   std::map<std::uint64_t, DelayedSet::Entry> aside_;  // timers of which their jobs' records know nothing
-  std::deque<std::pair<QueueCensus, std::vector<Viewed>>> censuses_;  // each with its callers
-  QueueCensus scrape_census_{""};
+  std::deque<std::pair<QueueScan, std::vector<Viewed>>> scans_;  // each with its callers
+  QueueScan scrape_scan_{""};
   ByNumber<Sought> sought_;
   ByNumber<bool> sent_;  // to other owners, who have not answered; true: it has left its lane
   std::map<LaneNumber, std::uint64_t> sent_by_lane_;  // how many of them

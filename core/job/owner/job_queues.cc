@@ -79,7 +79,7 @@ void JobOwner::set_queues(Turn& turn, const QueueTablePtr& table) {
   places_.dissolve();
   return_all_to_lanes();
   const auto before = queues_.table();
-  journal_.chapters().follow(table);
+  journal_.segments().follow(table);
   const bool reshaped = queues_.follow(table);
   for (auto at = active_.begin(); reshaped && at != active_.end(); ++at) {
     Active& active = at.value();

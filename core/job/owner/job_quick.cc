@@ -24,15 +24,15 @@ bool is_quick_and_busy(const Window& window, MonoTime now) {
 
 // Whether the owner need not hear of the job's start, and any consumer may run the job.
 bool is_ordinary(const Job& job) {
-  return !job.course->on_probation() && job.course->tried.empty() &&
+  return !job.extended->on_probation() && job.extended->tried.empty() &&
          job.extras->unique_until != UniqueUntil::kStarted;
 }
 
 }  // namespace
 
 bool JobOwner::may_grant(const Now& now, const Job& job, const Window& window) const {
-  return job.course->fenced && is_quick_and_busy(window, now.mono) && is_ordinary(job) &&
-         window.report_sent != 0 && now.mono - job.course->lease / 8 < window.report_heard &&
+  return job.extended->fenced && is_quick_and_busy(window, now.mono) && is_ordinary(job) &&
+         window.report_sent != 0 && now.mono - job.extended->lease / 8 < window.report_heard &&
          window.queue->spec.interval == Nanos{};
 }
 
@@ -62,15 +62,15 @@ bool JobOwner::add_to_place(Turn& turn, std::uint64_t id, const SharedPlaces::Pl
   if (place.open_until <= turn.mono || place.jobs >= kJobsInPlace) return false;
   Window* window = dispatcher_.find(place.window);
   if (window == nullptr || window->credit() == 0 || !may_share_places(turn, *window) ||
-      window->mean_run * place.jobs >= kWorkInPlace || !queues_.may_share(*window->feed)) {
+      window->mean_run * place.jobs >= kWorkInPlace || !queues_.may_share(*window->ready_set)) {
     return false;
   }
-  Feed& feed = *window->feed;
-  Lane& lane = Queues::next(feed);
+  ReadySet& ready_set = *window->ready_set;
+  Lane& lane = Queues::next(ready_set);
   const JobPtr next = at_hand_.peek(lane.rank.place.job);
   if (next != nullptr && !is_ordinary(*next)) return false;
-  if (dispatch(turn, feed, lane, *window, id) == nullptr) return false;
-  ++feed.starts;
+  if (dispatch(turn, ready_set, lane, *window, id) == nullptr) return false;
+  ++ready_set.starts;
   dispatcher_.served(*window);
   return true;
 }

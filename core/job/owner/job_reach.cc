@@ -40,7 +40,7 @@ void JobOwner::check_reachability(Turn& turn) {
     if (key.node == config_.self) continue;
     if (window.needs_period()) check_reachability(turn, window);
     const auto status = window.reach.status();
-    if (window.feed == nullptr || status < ReachStatus::kDataBlocked) continue;
+    if (window.ready_set == nullptr || status < ReachStatus::kDataBlocked) continue;
     if (!unreachable.insert(key.node).second || unreachable_.contains(key.node)) continue;
     turn.note(LogCode::warning("job.consumer_unreachable"),
               explain(status, contact(config_.self), contact(key.node)));
@@ -88,10 +88,10 @@ std::string JobOwner::why_undelivered(std::uint64_t number) const {
   return why_unreached(*active.window);
 }
 
-JobOwner::Unreached JobOwner::unreached_consumers(const Bundle& bundle) const {
+JobOwner::Unreached JobOwner::unreached_consumers(const LaneSet& lane_set) const {
   const Window* worst = nullptr;
   bool all = true;
-  for (const Window* window : dispatcher_.windows_for(bundle)) {
+  for (const Window* window : dispatcher_.windows_for(lane_set)) {
     const NodeId& node = window->key.node;
     if (window->share->most == 0 || nodes_.at(node).away) continue;
     const auto status = node == config_.self ? ReachStatus::kGood : reach_status(*window);

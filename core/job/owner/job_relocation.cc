@@ -44,9 +44,9 @@ bool JobOwner::has_grouped_jobs_below(const Queue& queue, std::uint64_t number) 
   });
 }
 
-std::map<std::string, std::vector<TravellingKey>> JobOwner::pack_next_keys(
+std::map<std::string, std::vector<TransferredKey>> JobOwner::pack_next_keys(
     const Now& now, std::string& after) const {
-  std::map<std::string, std::vector<TravellingKey>> keys;
+  std::map<std::string, std::vector<TransferredKey>> keys;
   const auto& all = unique_.all();
   auto at = all.upper_bound(after);
   for (std::size_t count = 0; at != all.end() && count < limits::kParcelJobs; ++at) {
@@ -62,14 +62,14 @@ std::map<std::string, std::vector<TravellingKey>> JobOwner::pack_next_keys(
   return keys;
 }
 
-void JobOwner::forget_keys(Turn& turn, const std::vector<TravellingKey>& keys) {
-  for (const TravellingKey& key : keys) unique_.forget(key.name, key.holder);
+void JobOwner::forget_keys(Turn& turn, const std::vector<TransferredKey>& keys) {
+  for (const TransferredKey& key : keys) unique_.forget(key.name, key.holder);
   journal_.flush(turn);
 }
 
 JobOwner::Failures JobOwner::failures(const Now& now) {
-  journal_.chapters().horizon(journal_.time(now));  // Drops the jobs that are past their retention.
-  return {journal_.chapters().history().unhandled(), counts_.failed};
+  journal_.segments().horizon(journal_.time(now));  // Drops the jobs that are past their retention.
+  return {journal_.segments().history().unhandled(), counts_.failed};
 }
 
 void JobOwner::settle_failures(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& taker) {
@@ -77,10 +77,10 @@ void JobOwner::settle_failures(Turn& turn, const std::vector<JobPtr>& sent, cons
   if (taker.is_zero()) return;
   for (const JobPtr& job : sent) {
     if (!is_shown(turn, *job)) continue;
-    job->course.edit().moved = true;
-    job->course.edit().travel = {taker};
+    job->extended.edit().moved = true;
+    job->extended.edit().travel = {taker};
     journal_.remove(turn, *job);
-    journal_.chapters().tombstones().add(chapter_of(job->number), time(turn) + kIdKept);
+    journal_.segments().tombstones().add(segment_of(job->number), time(turn) + kIdKept);
     tell_seekers(job);
   }
   journal_.flush(turn);
@@ -88,7 +88,7 @@ void JobOwner::settle_failures(Turn& turn, const std::vector<JobPtr>& sent, cons
 
 // The job's first owner has reported the failure, so this owner tells nobody.
 void JobOwner::take_in_failure(Turn& turn, Job& job) {
-  job.stamp = journal_.chapters().next_stamp(time(turn));
+  job.stamp = journal_.segments().next_stamp(time(turn));
   job.result_bytes = 0;
   ids_.added(job.id);
   journal_.add(turn, job);

@@ -40,7 +40,7 @@ void JobOwner::mark_tried(Job& job) {
   const Dispatch& dispatch = *job.dispatch;
   const auto id =
       worker_id(dispatch.consumer, dispatch.consumer_incarnation, dispatch.consumer_number);
-  Tried& tried = job.course.edit().tried;
+  Tried& tried = job.extended.edit().tried;
   if (tried.size() < limits::kTriedWorkers && std::ranges::count(tried, id) == 0) {
     tried.push_back(id);
   }
@@ -51,7 +51,7 @@ std::vector<Window*> JobOwner::untried(const Lane& lane, const Tried& tried,
                                        std::uint64_t refused) {
   std::vector<Window*> found;
   if (tried.size() >= limits::kTriedWorkers) return found;
-  for (const Window* window : dispatcher_.windows_for(lane.bundle)) {
+  for (const Window* window : dispatcher_.windows_for(lane.lane_set)) {
     if (window->in_service() && (refused < window->repaired_at || !has_tried(tried, *window))) {
       found.push_back(dispatcher_.find(window->key));
     }
@@ -63,7 +63,7 @@ std::vector<Window*> JobOwner::untried(const Lane& lane, const Tried& tried,
 bool JobOwner::reroute(Turn& turn, const JobPtr& job, BytesView error) {
   Lane& lane = queues_.lane(job->lane);
   queues_.settle(lane);
-  const Tried& tried = job->course->tried;
+  const Tried& tried = job->extended->tried;
   // Two handlers whose awaited jobs need each other's places would wait for ever.
   std::set<std::uint64_t> lenders;
   for (const auto& [run, waiting] : waits_.all()) {
@@ -97,11 +97,11 @@ bool JobOwner::reroute(Turn& turn, const JobPtr& job, BytesView error) {
 // The window for a job that some workers have tried. Null: the job must wait for a busy worker.
 Window* JobOwner::window_for_rerouted(const Now& now, const Lane& lane, const Job& job,
                                       Window& best) {
-  const Tried& tried = job.course->tried;
+  const Tried& tried = job.extended->tried;
   const auto windows = untried(lane, tried, job.answered.number);
   if (windows.empty()) return &best;
   // A recall for an idle worker that cannot run this job would bring the job back again and again.
-  for (const Window* window : dispatcher_.windows_for(lane.bundle)) {
+  for (const Window* window : dispatcher_.windows_for(lane.lane_set)) {
     if (has_tried(tried, *window)) {
       dispatcher_.find(window->key)->no_recalls_until = now.mono + kNoRecallsFor;
     }
@@ -124,16 +124,16 @@ bool JobOwner::is_reroute_limit_reached(const Queue& queue) const {
 bool JobOwner::blocks_lane(const Now& now, const Lane& lane, Window& best) {
   if (!is_reroute_limit_reached(*lane.queue)) return false;
   const JobPtr job = at_hand_.peek(lane.head.job);
-  return job && !job->course->tried.empty() &&
+  return job && !job->extended->tried.empty() &&
          window_for_rerouted(now, lane, *job, best) == nullptr;
 }
 
 void JobOwner::await_untried(const Job& job, Lane& lane) {
-  rerouted_[lane.queue->number][job.number] = {lane.number, lane.head, job.course->tried,
+  rerouted_[lane.queue->number][job.number] = {lane.number, lane.head, job.extended->tried,
                                                job.answered.number};
   queues_.pause(lane);
   queues_.remove(lane, job.number);
-  for (Window* window : untried(lane, job.course->tried, job.answered.number)) {
+  for (Window* window : untried(lane, job.extended->tried, job.answered.number)) {
     dispatcher_.seek(*window, true);
   }
 }
@@ -173,7 +173,7 @@ void JobOwner::review_rerouted() {
   }
   reviews_due_.clear();
   if (queues_.settled()) return;
-  // The feed of a new worker may not have reached the lanes yet.
+  // The ready set of a new worker may not have reached the lanes yet.
   for (const auto& [queue, jobs] : rerouted_) reviews_due_.insert(queue);
 }
 
@@ -186,7 +186,7 @@ void JobOwner::review_rerouted(QueueNumber queue) {
   for (const auto& [number, job] : jobs) {
     const Lane& lane = queues_.lane(job.lane);
     if (waiting != nullptr && waiting->tried == job.tried && waiting->refused <= job.refused &&
-        &queues_.lane(waiting->lane).bundle == &lane.bundle) {
+        &queues_.lane(waiting->lane).lane_set == &lane.lane_set) {
       continue;
     }
     const auto windows = untried(lane, job.tried, job.refused);
@@ -221,14 +221,14 @@ std::string JobOwner::why_rerouted(const Queue& queue) const {
          " for a busy worker, because other workers cannot run " + (jobs == 1 ? "it" : "them");
 }
 
-// A census takes these jobs for delayed jobs, because they are outside their lanes. They are QUEUED.
-void JobOwner::count_rerouted(const Queue& queue, QueueCensus::Sum& sum,
-                              std::map<std::string, QueueCensus::Sum, std::less<>>* topics) {
+// A scan takes these jobs for delayed jobs, because they are outside their lanes. They are QUEUED.
+void JobOwner::count_rerouted(const Queue& queue, QueueScan::Sum& sum,
+                              std::map<std::string, QueueScan::Sum, std::less<>>* topics) {
   const auto at = rerouted_.find(queue.number);
   if (at == rerouted_.end()) return;
-  const auto recount = [](QueueCensus::Sum& part, const Rerouted& job) {
+  const auto recount = [](QueueScan::Sum& part, const Rerouted& job) {
     if (!part.first || job.place < part.first->place) part.first = {job.place, job.lane};
-    if (part.figures.delayed == 0) return;  // The census was taken before the job left its lane.
+    if (part.figures.delayed == 0) return;  // The scan was taken before the job left its lane.
     --part.figures.delayed;
     ++part.figures.queued;
   };

@@ -19,14 +19,14 @@ constexpr std::chrono::seconds kDoubt{60};  // for which a lone run may be out o
 
 // Whether the job's dispatch had lapsed and was resumed. It was then counted as a delivery, and its entry has left
 // the log. If the worker does not have a run after all, the entry must return.
-bool was_resumed(const Job& job) { return job.course->lapsed.token == job.dispatch->token; }
+bool was_resumed(const Job& job) { return job.extended->lapsed.token == job.dispatch->token; }
 
 std::string why_lost_too_often(const Job& job, const Waits::Wait* wait) {
-  if (!job.course->alone) {
+  if (!job.extended->alone) {
     return "it was delivered " + std::to_string(job.deliveries) +
            " times, and its workers were lost before they reported an outcome";
   }
-  const auto ended = "process ended " + std::to_string(job.course->crashes) + " times";
+  const auto ended = "process ended " + std::to_string(job.extended->crashes) + " times";
   if (wait == nullptr) return "it crashes its worker: the " + ended + " while it ran this job and no other";
   return "its worker's " + ended + ", the last time while it waited for job " + wait->awaited.hex() +
          "; the awaited job may be the cause";
@@ -40,10 +40,10 @@ void JobOwner::take_back(Turn& turn, std::uint64_t number) {
   const JobPtr job = at->second.job;
   const NodeId runner = job->dispatch->consumer;
   ++counts_.taken_back;
-  if (turn.mono < at->second.purged_until && !job->course->ends_as) job->course.edit().ends_as = JobState::kDropped;
-  if (job->course->gives_way) return cancel(turn, end_dispatch(number, Next::kElsewhere), JobState::kDropped, kGaveWay);
-  if (job->course->ends_as || job->expired(turn.wall)) {
-    const auto state = job->course->ends_as.value_or(JobState::kExpired);
+  if (turn.mono < at->second.purged_until && !job->extended->ends_as) job->extended.edit().ends_as = JobState::kDropped;
+  if (job->extended->gives_way) return cancel(turn, end_dispatch(number, Next::kElsewhere), JobState::kDropped, kGaveWay);
+  if (job->extended->ends_as || job->expired(turn.wall)) {
+    const auto state = job->extended->ends_as.value_or(JobState::kExpired);
     return cancel(turn, end_dispatch(number, Next::kElsewhere), state, why_ended(state));
   }
   record(turn, *end_dispatch(number, Next::kItsPlace));
@@ -60,14 +60,14 @@ void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
   const JobPtr job = active.job;
   active.purged_until = {};
   if (active.window != nullptr) active.heard = active.window->heard;
-  if (proof == Proof::kReopened) job->course.edit().alone = false;
+  if (proof == Proof::kReopened) job->extended.edit().alone = false;
   const bool may_still_run = proof < Proof::kRestarted;  // a refusal may be a firewall's
   const bool limited = is_limited(queues_.lane(job->lane));
   auto until = turn.mono;
   if (may_still_run && limited) {
-    until = active.heard + place_is_kept_for(job->course->lease);
-  } else if (job->course->alone && proof == Proof::kNone) {
-    until = active.heard + std::max<Millis>(kDoubt, job->course->lease);
+    until = active.heard + place_is_kept_for(job->extended->lease);
+  } else if (job->extended->alone && proof == Proof::kNone) {
+    until = active.heard + std::max<Millis>(kDoubt, job->extended->lease);
   }
   if (until > turn.mono) return detach(turn, active, until);
   if (active.exceeded_limit != Millis{}) return fail_killed(turn, job, active.exceeded_limit);
@@ -75,11 +75,11 @@ void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
   const bool reports = active.window == nullptr || active.window->takes_orders;  // release 0.1 does not
   // A run that has waited for other jobs may have added the job that causes the kill.
   const bool is_spared = active.will_be_killed && !waits_.waiters().contains(number) &&
-                         job->course->hand_backs < kFreeKills;
-  if (is_spared) ++job->course.edit().hand_backs;
+                         job->extended->hand_backs < kFreeKills;
+  if (is_spared) ++job->extended.edit().hand_backs;
   // A dispatch that has lapsed before was counted then.
   const bool is_free = is_spared || was_resumed(*job);
-  log_lost(turn, active, proof, !is_free && job->course->alone && waits_.find(number) == nullptr);
+  log_lost(turn, active, proof, !is_free && job->extended->alone && waits_.find(number) == nullptr);
   is_free ? take_back(turn, number) : charge(turn, job);
   if (may_still_run && !limited && reports && waits(*job)) remember_lapsed(turn, job, dispatch);
 }
@@ -98,16 +98,16 @@ void JobOwner::fail_killed(Turn& turn, const JobPtr& job, Millis exceeded_limit)
 }
 
 void JobOwner::charge(Turn& turn, const JobPtr& job) {
-  Course& course = job->course.edit();
+  ExtendedState& extended = job->extended.edit();
   job->deliveries = job->dispatch->deliveries;
-  ++course.silent_ends;
-  if (course.alone) ++course.crashes;
+  ++extended.silent_ends;
+  if (extended.alone) ++extended.crashes;
   const auto most = queues_.lane(job->lane).queue->spec.max_crashes;
   // Consumers of release 0.1 run nothing alone.
-  const bool too_often = course.alone
-                             ? course.crashes >= most
-                             : most != kNoLimit && course.silent_ends >= limits::kDeliveries;
-  if (!too_often || course.ends_as) return take_back(turn, job->number);
+  const bool too_often = extended.alone
+                             ? extended.crashes >= most
+                             : most != kNoLimit && extended.silent_ends >= limits::kDeliveries;
+  if (!too_often || extended.ends_as) return take_back(turn, job->number);
   ++counts_.taken_back;
   job->consumer = job->dispatch->consumer;
   job->started = job->dispatch->started;
@@ -122,13 +122,13 @@ void JobOwner::detach(const Now& now, Active& active, MonoTime until) {
   const Job& job = *active.job;
   detached_[{job.dispatch->consumer, job.number}] = until;
   next_lease_ = std::min(next_lease_, until);
-  if (job.course->asks() || job.course->ends_as) keep_ordering(now, job);
+  if (job.extended->asks() || job.extended->ends_as) keep_ordering(now, job);
 }
 
 void JobOwner::renew(const Now& now, Active& detached) {
   const Job& job = *detached.job;
   detached.heard = now.mono;
-  const auto until = now.mono + job.course->lease;
+  const auto until = now.mono + job.extended->lease;
   detached_[{job.dispatch->consumer, job.number}] = until;
   next_lease_ = std::min(next_lease_, until);
 }
@@ -251,7 +251,7 @@ void JobOwner::on_alive(Turn& turn, const NodeId& node) {
   for (const auto number : detached_of(node)) {
     const Active& active = active_.at(number);
     auto& until = detached_.at({node, number});
-    until = std::max(until, active.heard + active.job->course->lease);
+    until = std::max(until, active.heard + active.job->extended->lease);
   }
 }
 

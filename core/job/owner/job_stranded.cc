@@ -17,10 +17,11 @@ std::uint64_t JobOwner::unfinished_for_others() {
   }
   if (patterns.empty()) return 0;
   std::uint64_t jobs = 0;
-  for (const auto& [name, bundle] : queues_.bundles()) {
+  for (const auto& [name, lane_set] : queues_.lane_sets()) {
     const std::string& topic = name.topic;
     const auto takes = [&](const auto& pattern) { return pattern.second.matches(topic); };
-    if (bundle.unfinished > 0 && std::ranges::any_of(patterns, takes)) jobs += bundle.unfinished;
+    if (lane_set.unfinished > 0 && std::ranges::any_of(patterns, takes))
+      jobs += lane_set.unfinished;
   }
   return jobs;
 }

@@ -10,7 +10,7 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kParcelChapters = limits::kParcelJobs / kChapterJobs + 1;
+constexpr std::size_t kTransferSegments = limits::kParcelJobs / kSegmentJobs + 1;
 
 // For how long the job holds its unique key, if it holds the key now. max(): until it is released.
 Millis key_is_held_for(const Job& job, WallTime now) {
@@ -28,20 +28,21 @@ std::string held_by(const JobId& holder) {
 }
 
 // Whether a job that arrives with its queue goes before the jobs that wait here.
-bool goes_ahead(const Job& job, const Lane& lane, const Parcel& parcel) {
-  if (parcel.label.purpose != ParcelLabel::Purpose::kMove && !parcel.label.ahead) return false;
+bool goes_ahead(const Job& job, const Lane& lane, const TransferBatch& transfer) {
+  if (transfer.label.purpose != TransferLabel::Purpose::kMove && !transfer.label.ahead)
+    return false;
   if (job.due && !(job.pauses() && lane.strict())) return false;  // it will join the end
   // An undone move also brings the jobs that were added at its target, and those were never ahead.
-  if (parcel.undo_rank != 0 && !parcel.label.ahead) return !lane.in || job.course->ahead;
+  if (transfer.undo_rank != 0 && !transfer.label.ahead) return !lane.in || job.extended->ahead;
   return lane.in != nullptr;
 }
 
 // Whether a job that arrives with its queue has been at a home of that queue.
-bool was_at_home(const Job& job, const Parcel& parcel) {
-  if (parcel.label.purpose != ParcelLabel::Purpose::kMove) return false;
+bool was_at_home(const Job& job, const TransferBatch& transfer) {
+  if (transfer.label.purpose != TransferLabel::Purpose::kMove) return false;
   // An undone move also brings the jobs that were added at its target. Those have never started,
   // and must not take a key from a job of the old home.
-  return parcel.undo_rank == 0 || job.course->ahead || job.deliveries > 0;
+  return transfer.undo_rank == 0 || job.extended->ahead || job.deliveries > 0;
 }
 
 }  // namespace
@@ -84,27 +85,27 @@ void JobOwner::revoke_runs(Turn& turn) {
     }
     active.revoked = true;
     if (active.window != nullptr) active.heard = active.window->heard;
-    detach(turn, active, active.heard + place_is_kept_for(job.course->lease));
+    detach(turn, active, active.heard + place_is_kept_for(job.extended->lease));
     keep_ordering(turn, job);
   }
 }
 
 // --- Leaving.
 
-void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
+void JobOwner::pack(Turn& turn, TransferSelection wanted, Packed done) {
   HEADRACE_CHECK(!changed_while_packing_);
   changed_while_packing_.emplace();
-  const auto packing = std::make_shared<Packing>(std::move(wanted));
+  const auto packing = std::make_shared<TransferSelection>(std::move(wanted));
   const auto view = viewpoint(turn);
-  std::vector<std::uint64_t> chapters;
+  std::vector<std::uint64_t> segments;
   if (packing->listed.empty()) {
-    chapters = begin_range(*packing, view);
+    segments = begin_range(*packing, view);
   } else {
     begin_listed(*packing, view);
   }
-  turn.read([this, packing, view, chapters = std::move(chapters),
+  turn.read([this, packing, view, segments = std::move(segments),
              done = std::move(done)](const Snapshot& store) -> Continuation {
-    return [this, packing, done, read = packing->read(store, chapters, view)](Turn& later) {
+    return [this, packing, done, read = packing->read(store, segments, view)](Turn& later) {
       const auto changed = *std::exchange(changed_while_packing_, {});
       if (!read) later.found_damage();
       if (!read) return done(later, fail(read.error()));
@@ -126,32 +127,33 @@ void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
   });
 }
 
-// Packs the jobs of level memory, and returns the chapters that have the other jobs.
-std::vector<std::uint64_t> JobOwner::begin_range(Packing& packing, const Viewpoint& view) {
+// Packs the jobs of level memory, and returns the segments that have the other jobs.
+std::vector<std::uint64_t> JobOwner::begin_range(TransferSelection& packing,
+                                                 const ViewContext& view) {
   JobQuery query;
   query.above = packing.from;
   const JobState state = packing.failures ? JobState::kGivenUp : JobState::kQueued;
-  auto chapters =
-      journal_.chapters().after({}, *Filter::make({.states = {state}}, query), kParcelChapters);
-  if (chapters.size() == kParcelChapters)
-    packing.end = std::min(packing.end, job_at(chapters.back() + 1, 0));
-  if (packing.failures) return chapters;
+  auto segments =
+      journal_.segments().after({}, *Filter::make({.states = {state}}, query), kTransferSegments);
+  if (segments.size() == kTransferSegments)
+    packing.end = std::min(packing.end, job_at(segments.back() + 1, 0));
+  if (packing.failures) return segments;
   std::size_t bytes = 0;
-  unstored_.walk(packing.from, [&](const JobPtr& job) {
+  memory_jobs_.walk(packing.from, [&](const JobPtr& job) {
     if (packing.takes(*job) && queue_of(*job, view) == packing.queue)
       bytes += packing.jobs.emplace_back(pack_job(job, view.time)).bytes.size();
     if (bytes >= limits::kParcelBytes || packing.jobs.size() >= packing.most)
       packing.end = job->number + 1;
     return job->number + 1 < packing.end;
   });
-  return chapters;
+  return segments;
 }
 
 // Packs the jobs of level memory.
-void JobOwner::begin_listed(Packing& packing, const Viewpoint& view) {
+void JobOwner::begin_listed(TransferSelection& packing, const ViewContext& view) {
   std::size_t count = 0;
   for (std::size_t bytes = 0; count < packing.listed.size() && bytes < limits::kParcelBytes;) {
-    const auto job = unstored_.find(packing.listed[count++]);
+    const auto job = memory_jobs_.find(packing.listed[count++]);
     if (job && !is_terminal(job->state))
       bytes += packing.jobs.emplace_back(pack_job(job, view.time)).bytes.size();
   }
@@ -166,10 +168,10 @@ void JobOwner::end_damaged(Turn& turn, std::uint64_t number) {
   });
 }
 
-std::vector<TravellingKey> JobOwner::pack_keys(const Now& now, const std::string& queue,
-                                               const std::string& after,
-                                               std::uint64_t below) const {
-  std::vector<TravellingKey> keys;
+std::vector<TransferredKey> JobOwner::pack_keys(const Now& now, const std::string& queue,
+                                                const std::string& after,
+                                                std::uint64_t below) const {
+  std::vector<TransferredKey> keys;
   const auto& all = unique_.all();
   for (auto at = all.upper_bound(after); at != all.end() && keys.size() < limits::kParcelJobs;
        ++at) {
@@ -203,7 +205,7 @@ bool JobOwner::end_sending(const Standing& job) {
   return left_lane;
 }
 
-// Jobs that are sent cannot be dropped. They count up to the size of a parcel that is packed under
+// Jobs that are sent cannot be dropped. They count up to the size of a transfer batch that is packed under
 // this max_length, so that the newest jobs always have room.
 std::uint64_t JobOwner::excess_of(const Queue& queue) {
   const auto most = queue.spec.max_length;
@@ -218,8 +220,8 @@ std::uint64_t JobOwner::excess_of(const Queue& queue) {
 void JobOwner::keep(Turn& turn, const std::vector<JobPtr>& sent) {
   for (const auto& job : sent) {
     if (end_sending(*job)) queues_.push(queues_.lane(job->lane), {next_number(), job->number});
-    if (!job->course->expires) continue;
-    expiring_.remove(job->number, job->course->expires->time_since_epoch());
+    if (!job->extended->expires) continue;
+    expiring_.remove(job->number, job->extended->expires->time_since_epoch());
     watch_expiry(turn, *job, job->stored());  // it may have passed meanwhile
   }
 }
@@ -230,11 +232,11 @@ void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent, const Node
     Lane& lane = queues_.lane(job.lane);
     at_hand_.forget(job.number);
     if (!end_sending(job) && !undelay(job)) queues_.remove(lane, job.number);
-    Course& course = job.course.edit();
-    if (course.expires) expiring_.remove(job.number, course.expires->time_since_epoch());
+    ExtendedState& extended = job.extended.edit();
+    if (extended.expires) expiring_.remove(job.number, extended.expires->time_since_epoch());
     if (!job.extras->unique.empty()) unique_.release(job);
-    course.removed = course.moved = true;
-    course.travel = {to};
+    extended.removed = extended.moved = true;
+    extended.travel = {to};
     job.state = JobState::kDropped;
     job.due.reset();
     queues_.finish(lane);
@@ -243,7 +245,7 @@ void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent, const Node
     } else {
       journal_.add_tombstone(turn, job);  // the job is stored now, so its id must be as well
       ids_.series().stored(job.id);
-      unstored_.end(job, turn.mono);
+      memory_jobs_.end(job, turn.mono);
     }
     tell_seekers(one);
   }
@@ -253,31 +255,31 @@ void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent, const Node
 
 // --- Arriving. Nothing here lets the journal cut its batch.
 
-bool JobOwner::has_room_for(const Now& now, const Parcel& parcel) {
-  const Queue& queue = queues_.of(*queues().find(parcel.label.queue));
-  return claims_.admit_parcel(now.mono, queue, parcel.label.from, parcel.jobs.size());
+bool JobOwner::has_room_for(const Now& now, const TransferBatch& transfer) {
+  const Queue& queue = queues_.of(*queues().find(transfer.label.queue));
+  return claims_.admit_transfer(now.mono, queue, transfer.label.from, transfer.jobs.size());
 }
 
-void JobOwner::receive(Turn& turn, Parcel parcel, const WriteBatch& beside) {
+void JobOwner::receive(Turn& turn, TransferBatch transfer, const WriteBatch& beside) {
   journal_.attach(beside);
-  for (Job& job : parcel.jobs) take_in(turn, std::move(job), parcel);
-  for (auto& key : parcel.label.keys) {
+  for (Job& job : transfer.jobs) take_in(turn, std::move(job), transfer);
+  for (auto& key : transfer.label.keys) {
     // Only the keys of a queue's previous home replace the keys of this owner. The target of an
     // undone move was never the home.
     const bool of_home =
-        parcel.label.purpose == ParcelLabel::Purpose::kMove && parcel.undo_rank == 0;
+        transfer.label.purpose == TransferLabel::Purpose::kMove && transfer.undo_rank == 0;
     if (!of_home && unique_.find(key.name, turn) != nullptr) continue;
     unique_.hold(turn, std::move(key.name),
                  {key.holder, journal_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
-                  time(turn) + key.left, parcel.label.queue});
+                  time(turn) + key.left, transfer.label.queue});
   }
   journal_.flush(turn);
 }
 
-void JobOwner::take_in(Turn& turn, Job job, const Parcel& parcel) {
-  const ParcelLabel& label = parcel.label;
+void JobOwner::take_in(Turn& turn, Job job, const TransferBatch& transfer) {
+  const TransferLabel& label = transfer.label;
   const bool keyless = std::ranges::binary_search(label.keyless, job.number);
-  const bool held_at_home = !keyless && was_at_home(job, parcel);
+  const bool held_at_home = !keyless && was_at_home(job, transfer);
   // Only the sender knows whether the job has started: a job that was handed back shows no trace.
   const bool freed_key = keyless && job.extras->unique_until == UniqueUntil::kStarted;
   job.number = journal_.numbers().take(turn, Numbering::kJobs);
@@ -288,15 +290,15 @@ void JobOwner::take_in(Turn& turn, Job job, const Parcel& parcel) {
   if (job.stamp != StoreTime{}) job.stamp += time(turn);
   if (!job.delayed(turn.wall, time(turn))) job.due.reset();
   if (job.notes) journal_.put_notes(job);
-  journal_.chapters().arrived(job.id);
-  if (job.course) job.course.edit().travel = {};
-  if (job.course) job.course.edit().lapsed = {};  // its token was another owner's
+  journal_.segments().arrived(job.id);
+  if (job.extended) job.extended.edit().travel = {};
+  if (job.extended) job.extended.edit().lapsed = {};  // its token was another owner's
   if (is_terminal(job.state)) return take_in_failure(turn, job);
   if (!freed_key && !take_key(turn, job, held_at_home)) return;
   Lane& lane = queues_.admit(job.lane_name());
-  const bool ahead = goes_ahead(job, lane, parcel);
-  if (ahead || job.course) job.course.edit().ahead = ahead;
-  if (ahead) job.course.edit().travel.rank = parcel.undo_rank;
+  const bool ahead = goes_ahead(job, lane, transfer);
+  if (ahead || job.extended) job.extended.edit().ahead = ahead;
+  if (ahead) job.extended.edit().travel.rank = transfer.undo_rank;
   if (job.due && job.pauses()) queues_.pause(lane);
   watch_expiry(turn, job, true);
   enter(turn, std::move(job), lane);
@@ -322,8 +324,8 @@ bool JobOwner::take_key(Turn& turn, Job& job, bool held_at_home) {
   job.error = held_by(holder->id);
   job.finished = turn.wall;
   job.due.reset();
-  job.stamp = journal_.chapters().next_stamp(time(turn));
-  if (queue.name != kDefaultQueue) job.course.edit().ended_in = queue.name;
+  job.stamp = journal_.segments().next_stamp(time(turn));
+  if (queue.name != kDefaultQueue) job.extended.edit().ended_in = queue.name;
   if (job.foreign_id) ids_.added(job.id);
   journal_.add(turn, job);
   notify(turn, News::kCancelled, job);

@@ -8,7 +8,7 @@ constexpr Millis kOrderAgain{1000};
 
 Order order_for(const Job& job) {
   return {job.number, job.dispatch->token,
-          job.course->ends_as ? Order::Say::kStop : Order::Say::kGoOn};
+          job.extended->ends_as ? Order::Say::kStop : Order::Say::kGoOn};
 }
 
 }  // namespace
@@ -48,9 +48,9 @@ void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
     notify(turn, News::kProgress, job);
   }
   After after;
-  if (job.course->alone) job.course.edit().granted = true;
+  if (job.extended->alone) job.extended.edit().granted = true;
   const bool freed = job.extras->unique_until == UniqueUntil::kStarted && unique_.release(job);
-  if (job.course->alone || report.notes || freed) {
+  if (job.extended->alone || report.notes || freed) {
     record(turn, job);  // for a repeat, too: its answer must not pass the first one's commit
     after = turn.after(job.level);
   }
@@ -71,7 +71,7 @@ void JobOwner::take_notes(Turn& turn, Job& job, Notes notes) {
 // It stays ACTIVE, and keeps its place, for as long as its handler may run.
 void JobOwner::stop_run(Turn& turn, Active& active, JobState state) {
   Job& job = *active.job;
-  job.course.edit().ends_as = state;
+  job.extended.edit().ends_as = state;
   if (!active.may_run) return take_back(turn, job.number);
   record(turn, job);
   keep_ordering(turn, job);

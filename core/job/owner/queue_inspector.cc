@@ -8,7 +8,7 @@ namespace {
 
 using WaitCause = call::WaitingWork::Cause;
 
-constexpr std::size_t kInspectedFeeds = 64, kInspectedConsumers = 64;
+constexpr std::size_t kInspectedReadySets = 64, kInspectedConsumers = 64;
 
 bool is_at_concurrency(const Queue& queue) {
   return queue.places_taken() >= queue.spec.concurrency;
@@ -53,7 +53,7 @@ QueueInspector::FirstRuns QueueInspector::first_runs(const Queue& queue, WallTim
   FirstRuns runs;
   for (const auto& [number, active] : owner_.active_) {
     const Job& job = *active.job;
-    if (job.course->hand_backs > 0 || owner_.queues_.lane(job.lane).queue != &queue) continue;
+    if (job.extended->hand_backs > 0 || owner_.queues_.lane(job.lane).queue != &queue) continue;
     ++runs.count;
     runs.one_is_long |= now - job.dispatch->started >= kLongRun;
   }
@@ -97,14 +97,14 @@ QueueWait QueueInspector::wait_for_consumers(const Queue& queue) {
   QueueWait wait{&queue, WaitCause::kBusyWorkers};
   std::string unreached;
   bool has_credit = false;
-  std::size_t feeds = 0;
-  for (const FeedNumber number : queue.feeds) {
-    const Feed* feed = owner_.queues_.feed(number);
-    if (feed == nullptr || feed->ready.empty()) continue;
-    if (++feeds > kInspectedFeeds || wait.consumers.size() == kInspectedConsumers) break;
-    const Bundle& bundle = feed->ready.begin()->second->bundle;
-    for (const Window* window : owner_.dispatcher_.windows_for(bundle)) {
-      if (window->feed != feed || !window->open() || window->share->most == 0) continue;
+  std::size_t ready_sets = 0;
+  for (const ReadySetNumber number : queue.ready_sets) {
+    const ReadySet* ready_set = owner_.queues_.ready_set(number);
+    if (ready_set == nullptr || ready_set->ready.empty()) continue;
+    if (++ready_sets > kInspectedReadySets || wait.consumers.size() == kInspectedConsumers) break;
+    const LaneSet& lane_set = ready_set->ready.begin()->second->lane_set;
+    for (const Window* window : owner_.dispatcher_.windows_for(lane_set)) {
+      if (window->ready_set != ready_set || !window->open() || window->share->most == 0) continue;
       if (window->reach.status() == Reachability::Status::kUnreachable)
         unreached = owner_.why_unreached(*window);
       if (!window->in_service() || window->room_in_queue() + window->held() == 0) continue;

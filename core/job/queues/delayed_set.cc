@@ -19,11 +19,11 @@ void DelayedSet::add(const Entry& entry, bool stored, Micros now) {
 }
 
 void DelayedSet::park(std::uint64_t job, Micros due) {
-  auto& [soonest, jobs] = parked_[chapter_of(job)];
+  auto& [soonest, jobs] = parked_[segment_of(job)];
   if (jobs.empty() || due < soonest) {
     for (auto& other : jobs) other = parked_as(second_of(soonest) - second_of(due) + later_of(other), other);
-    by_time_.erase({soonest, chapter_of(job)});
-    by_time_.emplace(soonest = due, chapter_of(job));
+    by_time_.erase({soonest, segment_of(job)});
+    by_time_.emplace(soonest = due, segment_of(job));
   }
   jobs.push_back(parked_as(second_of(due) - second_of(soonest), job));
 }
@@ -33,7 +33,7 @@ bool DelayedSet::remove(std::uint64_t job, Micros due) {
     timers_.erase(at);
     return true;
   }
-  const auto at = parked_.find(chapter_of(job));
+  const auto at = parked_.find(segment_of(job));
   const auto same = [&](std::uint32_t parked) { return slot_of(parked) == slot_of(job); };
   if (at == parked_.end() || std::erase_if(at->second.jobs, same) == 0) return looked_up(job);
   if (!at->second.jobs.empty()) return true;
@@ -50,7 +50,7 @@ bool DelayedSet::looked_up(std::uint64_t job) {
 
 std::size_t DelayedSet::size() const {
   auto jobs = timers_.size() + unparked_.size();
-  for (const auto& [chapter, parked] : parked_) jobs += parked.jobs.size();
+  for (const auto& [segment, parked] : parked_) jobs += parked.jobs.size();
   return jobs;
 }
 
@@ -76,10 +76,10 @@ Micros DelayedSet::next_unpark() const {
 std::vector<std::uint64_t> DelayedSet::unpark(Micros now) {
   std::vector<std::uint64_t> jobs;
   if (next_unpark() > now) return jobs;
-  const auto chapter = parked_.extract(by_time_.extract(by_time_.begin()).value().second);
-  for (const auto parked : chapter.mapped().jobs) {
-    const auto job = job_at(chapter.key(), slot_of(parked));
-    const Micros soonest = chapter.mapped().soonest;
+  const auto segment = parked_.extract(by_time_.extract(by_time_.begin()).value().second);
+  for (const auto parked : segment.mapped().jobs) {
+    const auto job = job_at(segment.key(), slot_of(parked));
+    const Micros soonest = segment.mapped().soonest;
     const Micros due = std::max<Micros>(soonest, second_of(soonest) + later_of(parked));
     if (due > now + kLookBefore) {
       park(job, due);

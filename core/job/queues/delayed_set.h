@@ -10,7 +10,7 @@
 #include <set>
 #include <vector>
 
-#include "core/job_store/chapter.h"
+#include "core/job_store/segment.h"
 
 namespace headrace::job {
 
@@ -43,14 +43,14 @@ class DelayedSet final {
 
   // The first timer, whatever is parked.
   std::optional<Entry> pop_due(Micros now);
-  // Those of one chapter whose time is near.
+  // Those of one segment whose time is near.
   std::vector<std::uint64_t> unpark(Micros now);
   bool looked_up(std::uint64_t job);  // false: it was removed meanwhile
   // When one of these two has something; Micros::max() if never.
   Micros next_due() const { return timers_.empty() ? Micros::max() : timers_.begin()->due; }
   Micros next_unpark() const;
   std::size_t timers() const { return timers_.size(); }
-  std::size_t size() const;  // all jobs; walks the parked chapters
+  std::size_t size() const;  // all jobs; walks the parked segments
 
   void invariants() const;  // see core/base/invariant.h
 
@@ -64,7 +64,7 @@ class DelayedSet final {
   std::set<Entry> timers_;
   std::map<std::uint64_t, Micros> unparked_;  // being looked up, and not due before then
   std::set<std::pair<Micros, std::uint64_t>> unparked_by_time_;
-  std::map<std::uint64_t, Parked> parked_;  // by chapter
+  std::map<std::uint64_t, Parked> parked_;  // by segment
   std::set<std::pair<Micros, std::uint64_t>> by_time_;
 };
 

@@ -17,15 +17,16 @@
 
 namespace headrace::job {
 
-using QueueNumber = std::uint32_t;  // for as long as the owner runs
-using FeedNumber = std::uint64_t;   // never given again
+using QueueNumber = std::uint32_t;     // for as long as the owner runs
+using ReadySetNumber = std::uint64_t;  // never given again
 struct Lane;
 struct Queue;
 
 // The place of a job that came with its queue: after a job that waits for its retry, and before all
 // jobs that were added here.
 inline Place place_ahead(const Standing& job) {
-  return {Travel::kHighestRank + 1 - std::min(job.course->travel.rank, Travel::kHighestRank),
+  return {TransferState::kHighestRank + 1 -
+              std::min(job.extended->travel.rank, TransferState::kHighestRank),
           job.number};
 }
 
@@ -64,16 +65,16 @@ struct Group {
 };
 
 // What the consumers of one set of topics get from one queue.
-struct Feed {
-  FeedNumber number = 0;
+struct ReadySet {
+  ReadySetNumber number = 0;
   Queue* queue = nullptr;
   TopicSet topics;
-  std::map<Rank, Lane*> ready{};  // of each bundle, the first lane that has a job to start
+  std::map<Rank, Lane*> ready{};  // of each lane set, the first lane that has a job to start
   std::uint64_t offered = 0;      // jobs
   std::uint64_t starts = 0;
   bool grown = false;
-  unsigned sweeps = 0;  // under way for it: until they end, it lacks bundles and offers nothing
-  bool closed = false;  // it is kept until no bundle refers to it
+  unsigned sweeps = 0;  // under way for it: until they end, it lacks lane sets and offers nothing
+  bool closed = false;  // it is kept until no lane set refers to it
   // Kept by ReadAhead: how many of its next jobs it has seen to, and how many the last time.
   std::size_t ahead = 0, stride = 0;
   bool runs_short = false;
@@ -90,12 +91,12 @@ struct Queue {
   std::uint64_t sharers = 0;    // running jobs that are lined up in another job's place
   bool departs = false;         // it is halted only so that its jobs can leave
   PlacesElsewhere elsewhere{};
-  std::size_t bundles = 0;
+  std::size_t lane_sets = 0;
   std::size_t grouped = 0;   // lanes
   std::size_t outdated = 0;  // lanes that may be in the wrong group; nothing starts meanwhile
   std::uint64_t layout = 0;  // a new number whenever its lanes must be grouped or indexed anew
   std::map<std::string, Group, std::less<>> groups{};
-  std::set<FeedNumber> feeds{};
+  std::set<ReadySetNumber> ready_sets{};
   MonoTime paid = MonoTime::min();  // by its rate, starts are used up until then
   MonoTime opens_at = kNever;
   MonoTime granted = MonoTime::min();  // the time of the last start that a handler was allowed
@@ -103,10 +104,10 @@ struct Queue {
   std::uint64_t old_below = 0, aging_below = 0;
   MonoTime ages_at{};
   std::map<std::string, JobFigures, std::less<>> figures{};  // since the owner started, by topic
-  std::map<Place, Lane*> oldest{};  // only with drop_oldest: the first head of each bundle
+  std::map<Place, Lane*> oldest{};  // only with drop_oldest: the first head of each lane set
   HourCount recent_successes{};
   call::QueueTotals totals{};
-  // As of the last census for the metrics (job_metrics.cc).
+  // As of the last scan for the metrics (job_metrics.cc).
   std::uint64_t unconsumed = 0;
   Micros oldest_wait{};
   // These tell whether the queue makes progress (queue_inspector.h).
@@ -134,24 +135,24 @@ inline std::uint64_t places_taken_in(const Group& group) {
   return group.busy + group.queue->elsewhere.in_group(group.name);
 }
 
-struct BundleName {
+struct LaneSetName {
   std::string topic{};
   std::string queue{};  // that its jobs asked for
   std::uint8_t priority = 0;
-  auto operator<=>(const BundleName&) const = default;
+  auto operator<=>(const LaneSetName&) const = default;
 };
 
-// The lanes that differ only in their key. They share a queue and its feeds, so feeds and
-// statistics deal with one bundle instead of a million keys.
-struct Bundle {
-  const BundleName* name = nullptr;
+// The lanes that differ only in their key. They share a queue and its ready sets, so ready sets and
+// statistics deal with one lane set instead of a million keys.
+struct LaneSet {
+  const LaneSetName* name = nullptr;
   std::uint64_t serial = 0;
   Queue* queue = nullptr;
   std::uint64_t shapes = 0;  // the version of the queues' shapes by which `queue` was chosen
-  std::uint64_t layout = 0;  // of the queue, when the bundle joined it
+  std::uint64_t layout = 0;  // of the queue, when the lane set joined it
   std::vector<Lane*> lanes;
   std::size_t outdated = 0;  // the first so many lanes may be in the wrong group
-  std::vector<Feed*> feeds;
+  std::vector<ReadySet*> ready_sets;
   JobFigures* figures = nullptr;
 
   std::uint64_t unfinished = 0, waiting = 0, running = 0, offered = 0;  // sums over its lanes
@@ -171,11 +172,11 @@ struct Lane {
     std::uint64_t busy = 0;     // likewise
   };
 
-  explicit Lane(Bundle& its) : bundle(its), topic(its.name->topic), queue(its.queue) {}
+  explicit Lane(LaneSet& its) : lane_set(its), topic(its.name->topic), queue(its.queue) {}
 
-  Bundle& bundle;
-  const std::string& topic;  // the bundle's
-  Queue* const& queue;       // the bundle's
+  LaneSet& lane_set;
+  const std::string& topic;  // the lane set's
+  Queue* const& queue;       // the lane set's
   std::size_t index = 0;     // in bundle.lanes
 
   Rare<Names> asked;
@@ -189,7 +190,7 @@ struct Lane {
 
   Place head;  // of its first waiting job, as bundle.heads has it; zero if none waits
   std::unique_ptr<Membership> in;
-  std::uint64_t offered = 0;  // to its feeds, under `rank`
+  std::uint64_t offered = 0;  // to its ready sets, under `rank`
   Rank rank;
 
   LaneName name() const { return {topic, priority, asked->queue, asked->key}; }

@@ -43,7 +43,7 @@ bool PackOrder::list_some(Queues& queues, const Queue& queue) {
   return true;
 }
 
-Packing PackOrder::next(const std::string& queue, std::size_t most) const {
+TransferSelection PackOrder::next(const std::string& queue, std::size_t most) const {
   if (stage_ != Stage::kListed) {
     return {.queue = queue,
             .from = next_,
@@ -51,13 +51,13 @@ Packing PackOrder::next(const std::string& queue, std::size_t most) const {
             .retries_only = stage_ == Stage::kRetries,
             .most = most};
   }
-  Packing packing{.queue = queue, .most = most};
+  TransferSelection packing{.queue = queue, .most = most};
   for (auto i = next_; i < std::min(end_, next_ + most); ++i)
     packing.listed.push_back((*places_)[i].job);
   return packing;
 }
 
-void PackOrder::packed(const Packing& packing) {
+void PackOrder::packed(const TransferSelection& packing) {
   next_ = stage_ == Stage::kListed ? next_ + packing.listed.size() : packing.end;
 }
 

@@ -1,4 +1,4 @@
-// PackOrder: which jobs of a halted queue go into the next parcel, so that they leave in the order
+// PackOrder: which jobs of a halted queue go into the next transfer batch, so that they leave in the order
 // in which they would have run. The receiver numbers jobs as they arrive, so they keep their places
 // there, also through a restart.
 //
@@ -9,15 +9,15 @@
 //   3. All others by their numbers: delayed jobs, and jobs that are added later.
 // The first two stages have a fixed end, so steady adds cannot prolong them.
 //
-// A value that belongs to one route of the Porter. A copy is cheap, and is the point to go back to
-// when a parcel is refused. One thread.
+// A value that belongs to one route of JobTransfer. A copy is cheap, and is the point to go back to
+// when a transfer batch is refused. One thread.
 #pragma once
 
 #include <memory>
 #include <vector>
 
 #include "core/job/queues/queues.h"
-#include "core/job_store/parcel.h"
+#include "core/job_store/transfer_batch.h"
 
 namespace headrace::job {
 
@@ -35,8 +35,8 @@ class PackOrder final {
   const std::shared_ptr<std::vector<Place>>& places() const { return places_; }
   void sorted() { enter(Stage::kListed, places_->size()); }
 
-  Packing next(const std::string& queue, std::size_t most) const;
-  void packed(const Packing& packing);
+  TransferSelection next(const std::string& queue, std::size_t most) const;
+  void packed(const TransferSelection& packing);
 
  private:
   enum class Stage : std::uint8_t { kNew, kRetries, kListing, kListed, kRest };

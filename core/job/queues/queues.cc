@@ -71,20 +71,20 @@ void Queues::leave_group(Lane& lane) {
 
 Lane& Queues::make_lane(LaneNumber number, const LaneName& name) {
   const auto [at, is_new] =
-      bundles_.try_emplace({std::string(name.topic), std::string(name.queue), name.priority});
-  Bundle& bundle = at->second;
+      lane_sets_.try_emplace({std::string(name.topic), std::string(name.queue), name.priority});
+  LaneSet& lane_set = at->second;
   if (is_new) {
-    bundle.name = &at->first;
-    bundle.serial = ++last_bundle_;
+    lane_set.name = &at->first;
+    lane_set.serial = ++last_lane_set_;
   }
-  if (bundle.shapes != shapes_) refresh(bundle);
+  if (lane_set.shapes != shapes_) refresh(lane_set);
   if (number >= lanes_.size()) lanes_.resize(std::size_t{number} + 1);
-  Lane& lane = *(lanes_[number] = std::make_unique<Lane>(bundle));
+  Lane& lane = *(lanes_[number] = std::make_unique<Lane>(lane_set));
   lane.number = number;
   lane.priority = name.priority;
   if (lane.name() != name) lane.asked.edit() = {std::string(name.queue), std::string(name.key)};
-  lane.index = bundle.lanes.size();
-  bundle.lanes.push_back(&lane);
+  lane.index = lane_set.lanes.size();
+  lane_set.lanes.push_back(&lane);
   const auto hash = hash_of(name);
   shard(hash).emplace(hash, &lane);
   regroup(lane);
@@ -97,16 +97,16 @@ void Queues::erase_lane(Lane& lane) {
   const auto hash = hash_of(lane.name());
   const auto [first, end] = shard(hash).equal_range(hash);
   shard(hash).erase(std::find_if(first, end, [&](const auto& one) { return one.second == &lane; }));
-  Bundle& bundle = lane.bundle;
-  bundle.lanes.back()->index = lane.index;
-  bundle.lanes[lane.index] = bundle.lanes.back();
-  bundle.lanes.pop_back();
-  set_outdated(bundle, std::min(bundle.outdated, bundle.lanes.size()));
+  LaneSet& lane_set = lane.lane_set;
+  lane_set.lanes.back()->index = lane.index;
+  lane_set.lanes[lane.index] = lane_set.lanes.back();
+  lane_set.lanes.pop_back();
+  set_outdated(lane_set, std::min(lane_set.outdated, lane_set.lanes.size()));
   free_.push_back(lane.number);
   lanes_[lane.number].reset();
-  if (!bundle.lanes.empty()) return;
-  leave_queue(bundle);
-  bundles_.erase(bundles_.find(*bundle.name));
+  if (!lane_set.lanes.empty()) return;
+  leave_queue(lane_set);
+  lane_sets_.erase(lane_sets_.find(*lane_set.name));
 }
 
 Lane& Queues::restore(LaneNumber number, const LaneName& name) {
@@ -151,9 +151,9 @@ void Queues::restored() {
     if (Lane* lane = find(number)) {
       waiting_ += lane->waiting.size();
       if (lane->unfinished == 0) idle_.insert(number);
-      lane->bundle.unfinished += lane->unfinished;
-      lane->bundle.waiting += lane->waiting.size();
-      lane->bundle.running += lane->running;
+      lane->lane_set.unfinished += lane->unfinished;
+      lane->lane_set.waiting += lane->waiting.size();
+      lane->lane_set.running += lane->running;
       lane->queue->unfinished += lane->unfinished;
       lane->queue->waiting += lane->waiting.size();
       lane->queue->running += lane->running;
@@ -182,21 +182,21 @@ Lane& Queues::admit(const LaneName& name) {
     settle(*lane);
   }
   if (lane->unfinished++ == 0) idle_.erase(lane->number);
-  ++lane->bundle.unfinished;
+  ++lane->lane_set.unfinished;
   ++lane->queue->unfinished;
   return *lane;
 }
 
 void Queues::came(Lane& lane) {
   ++waiting_;
-  ++lane.bundle.waiting;
+  ++lane.lane_set.waiting;
   ++lane.queue->waiting;
   changed(lane);
 }
 
 void Queues::went(Lane& lane) {
   --waiting_;
-  --lane.bundle.waiting;
+  --lane.lane_set.waiting;
   --lane.queue->waiting;
   changed(lane);
 }
@@ -221,7 +221,7 @@ Place Queues::start(Lane& lane) {
   const Place first = lane.waiting.pop();
   if (lane.in) lane.in->group->last_started = first.job;
   ++lane.running;
-  ++lane.bundle.running;
+  ++lane.lane_set.running;
   ++lane.queue->running;
   HEADRACE_CHECK(lane.queue->places_taken() <= lane.queue->spec.concurrency);
   if (lane.queue->spec.interval != Nanos{}) pay(*lane.queue);
@@ -231,7 +231,7 @@ Place Queues::start(Lane& lane) {
 
 void Queues::start_out_of_turn(Lane& lane) {
   ++lane.running;
-  ++lane.bundle.running;
+  ++lane.lane_set.running;
   ++lane.queue->running;
   changed(lane);
 }
@@ -244,7 +244,7 @@ void Queues::borrow(Lane& lane) {
 
 void Queues::stop(Lane& lane, std::optional<Place> back) {
   HEADRACE_CHECK(lane.running-- > 0);
-  --lane.bundle.running;
+  --lane.lane_set.running;
   --lane.queue->running;
   if (lane.queue->places_taken() + 1 == lane.queue->spec.concurrency) reopen(*lane.queue);
   if (back) {
@@ -269,7 +269,7 @@ void Queues::end_pause(Lane& lane, std::optional<Place> last) {
 
 void Queues::finish(Lane& lane) {
   HEADRACE_CHECK(lane.unfinished > lane.running + lane.pausing + lane.waiting.size());
-  --lane.bundle.unfinished;
+  --lane.lane_set.unfinished;
   --lane.queue->unfinished;
   ++lane.queue->departed;
   if (--lane.unfinished == 0) idle_.insert(lane.number);
@@ -284,7 +284,7 @@ void Queues::forget_idle(const std::function<void(const Lane&)>& forgotten) {
 }
 
 JobFigures& Queues::figures_of(Lane& lane) {
-  JobFigures*& figures = lane.bundle.figures;
+  JobFigures*& figures = lane.lane_set.figures;
   if (figures != nullptr) return *figures;
   auto& all = lane.queue->figures;
   const bool own = all.size() < limits::kQueueTopics || all.contains(lane.topic);

@@ -1,9 +1,9 @@
 // Queues: the jobs that wait for a consumer, and which of them is next for whom.
 //
-// A job waits in a lane (lane.h). Lanes that differ only in their key form a bundle. A bundle belongs
-// to the queue that takes its topic, and offers its jobs to that queue's feeds, one for each pattern
+// A job waits in a lane (lane.h). Lanes that differ only in their key form a lane set. A lane set belongs
+// to the queue that takes its topic, and offers its jobs to that queue's ready sets, one for each pattern
 // that is consumed. So a job costs O(log lanes) for each pattern that matches it, whatever else there
-// is. No call takes longer than a slice of kSlice bundles or lanes: larger changes continue in the
+// is. No call takes longer than a slice of kSlice lane sets or lanes: larger changes continue in the
 // following turns (queues_sweep.cc). Running jobs stay counted through such a change.
 //
 // Memory alone, one thread: the standings of the jobs build it anew at each start.
@@ -26,14 +26,14 @@ class Queues final {
   static constexpr std::size_t kIdleLanes = 256;  // are kept, as most topics come again
   static constexpr std::uint64_t kOldShare = 8;  // of so many starts one is for a job that has aged
   static constexpr std::string_view kOtherTopics = "(others)";
-  static constexpr std::size_t kSlice = 2048;  // bundles or lanes in one turn: a few milliseconds
+  static constexpr std::size_t kSlice = 2048;  // lane sets or lanes in one turn: a few milliseconds
 
   explicit Queues(QueueTablePtr table);
   // True if lanes may belong to other queues or groups now.
   bool follow(QueueTablePtr table);
-  // Whether every bundle and lane is where the table and the open feeds put it.
+  // Whether every lane set and lane is where the table and the open ready sets put it.
   bool settled() const { return sweeps_.empty() && regrouping_.empty(); }
-  // While this is true, some bundles are still counted in the queues of an earlier table.
+  // While this is true, some lane sets are still counted in the queues of an earlier table.
   bool reshaping() const { return reshapes_ > 0; }
   // Puts one lane into its queue and group at once.
   void settle(Lane& lane);
@@ -44,7 +44,7 @@ class Queues final {
   void use(Queue& queue) { newly_used_ |= !std::exchange(queue.used, true); }
   bool take_newly_used() { return std::exchange(newly_used_, false); }
 
-  // What the store holds comes first. A lane without a topic is in no feed.
+  // What the store holds comes first. A lane without a topic is in no ready set.
   Lane& restore(LaneNumber number, const LaneName& name);
   void restore_waiting(LaneNumber lane, std::uint64_t job);  // numbers ascend
   void restored();
@@ -53,7 +53,7 @@ class Queues final {
   Lane& lane(LaneNumber number) { return *lanes_[number]; }
   std::size_t lane_numbers() const { return lanes_.size(); }  // all are below this
   std::size_t lanes() const { return lanes_.size() - free_.size(); }
-  const std::map<BundleName, Bundle>& bundles() const { return bundles_; }
+  const std::map<LaneSetName, LaneSet>& lane_sets() const { return lane_sets_; }
 
   // A job's way: it is admitted, then waits, runs and pauses any number of times, and finishes.
   Lane& admit(const LaneName& name);
@@ -75,10 +75,10 @@ class Queues final {
   std::uint64_t waiting() const { return waiting_; }
   static JobFigures& figures_of(Lane& lane);
 
-  Feed& open_feed(Queue& queue, const TopicSet& topics);  // or the one that is open
-  void close_feed(Feed& feed);
-  Feed* feed(FeedNumber number);  // null: closed
-  std::size_t feeds() const { return feeds_.size(); }
+  ReadySet& open_ready_set(Queue& queue, const TopicSet& topics);  // or the one that is open
+  void close_ready_set(ReadySet& ready_set);
+  ReadySet* ready_set(ReadySetNumber number);  // null: closed
+  std::size_t ready_sets() const { return ready_sets_.size(); }
 
   // --- What is next: queues_order.cc.
   // Once a turn, before anything starts. `next_job`: the number that the next one will get.
@@ -92,20 +92,20 @@ class Queues final {
   std::uint64_t room(const Queue& queue) const;
   // Whether that waiting job may borrow a place now. `in_group`: the lender is in the job's group.
   bool may_borrow(const Lane& lane, std::uint64_t job, bool in_group) const;
-  // Whether the next job of this feed is the next of its queue, and lacks only a free place.
-  bool may_share(const Feed& feed) const;
-  std::uint64_t offered(const Feed& feed) const {
-    return feed.sweeps > 0 ? 0 : std::min(feed.offered, room(*feed.queue));
+  // Whether the next job of this ready set is the next of its queue, and lacks only a free place.
+  bool may_share(const ReadySet& ready_set) const;
+  std::uint64_t offered(const ReadySet& ready_set) const {
+    return ready_set.sweeps > 0 ? 0 : std::min(ready_set.offered, room(*ready_set.queue));
   }
   // A job of a queue with a rate is about to reach its handler. Returns how long the job must wait.
   // The start is booked, unless the wait is longer than kLongestStartWait.
   Nanos book_start(Queue& queue, MonoTime now);
   // Those that have more to start since the last call.
-  std::vector<FeedNumber> take_grown();
+  std::vector<ReadySetNumber> take_grown();
   bool has_grown() const { return !grown_.empty(); }
-  static Lane& next(const Feed& feed);
+  static Lane& next(const ReadySet& ready_set);
   // The jobs that are likely to start next, in that order.
-  std::vector<std::uint64_t> upcoming(const Feed& feed, std::size_t most) const;
+  std::vector<std::uint64_t> upcoming(const ReadySet& ready_set, std::size_t most) const;
   // The waiting jobs of a queue with drop_oldest, the oldest first, without those that are `spared`.
   static std::vector<std::uint64_t> oldest(const Queue& queue, std::size_t most,
                                            const std::function<bool(std::uint64_t)>& spared);
@@ -123,8 +123,8 @@ class Queues final {
   };
   struct Sweep {
     TopicRange range;
-    std::optional<BundleName> next{};  // once it has begun
-    std::vector<FeedNumber> feeds{};   // that wait for its end
+    std::optional<LaneSetName> next{};         // once it has begun
+    std::vector<ReadySetNumber> ready_sets{};  // that wait for its end
     bool reshapes = false;
   };
   using LanesByHash = std::unordered_multimap<std::size_t, Lane*>;
@@ -139,22 +139,22 @@ class Queues final {
   void enter_found();
 
   // queues_sweep.cc
-  void sweep_for(Feed& feed);
-  void sweep_for(Feed& feed, const TopicPattern& topics);
-  void swept(Feed& feed);
+  void sweep_for(ReadySet& ready_set);
+  void sweep_for(ReadySet& ready_set, const TopicPattern& topics);
+  void swept(ReadySet& ready_set);
   Sweep& plan_sweep(TopicRange range);
   void sweep_some();
-  void refresh(Bundle& bundle);
-  void join_queue(Bundle& bundle, Queue& queue);
-  void leave_queue(Bundle& bundle);
-  void set_outdated(Bundle& bundle, std::size_t lanes);
-  void attach_feeds(Bundle& bundle);
+  void refresh(LaneSet& lane_set);
+  void join_queue(LaneSet& lane_set, Queue& queue);
+  void leave_queue(LaneSet& lane_set);
+  void set_outdated(LaneSet& lane_set, std::size_t lanes);
+  void attach_ready_sets(LaneSet& lane_set);
 
   // queues_order.cc
   void changed(Lane& lane);
   void offer_next(Group& group);
   void offer(Lane& lane, std::uint64_t jobs);
-  void grow(Feed& feed);
+  void grow(ReadySet& ready_set);
   void reopen(Queue& queue);
   void reopen_all();
   bool is_stopped(const Queue& queue) const;
@@ -168,11 +168,11 @@ class Queues final {
   MonoTime now_{}, opens_at_ = kNever, ages_at_{};
   std::uint64_t rounds_ = 0;
 
-  std::map<BundleName, Bundle> bundles_;
-  std::uint64_t last_bundle_ = 0, last_layout_ = 0, shapes_ = 0;
+  std::map<LaneSetName, LaneSet> lane_sets_;
+  std::uint64_t last_lane_set_ = 0, last_layout_ = 0, shapes_ = 0;
   std::deque<Sweep> sweeps_;
-  unsigned reshapes_ = 0;                        // among these sweeps
-  std::map<std::uint64_t, Bundle*> regrouping_;  // those with outdated lanes, by serial
+  unsigned reshapes_ = 0;                         // among these sweeps
+  std::map<std::uint64_t, LaneSet*> regrouping_;  // those with outdated lanes, by serial
 
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::vector<LaneNumber> free_;
@@ -183,10 +183,10 @@ class Queues final {
   std::vector<std::pair<LaneNumber, std::uint32_t>> found_;
   std::uint64_t first_found_ = 0;
 
-  std::unordered_map<FeedNumber, Feed> feeds_;
-  TopicTree<std::vector<Feed*>> by_pattern_;
-  FeedNumber last_feed_ = 0;
-  std::vector<FeedNumber> grown_;
+  std::unordered_map<ReadySetNumber, ReadySet> ready_sets_;
+  TopicTree<std::vector<ReadySet*>> by_pattern_;
+  ReadySetNumber last_ready_set_ = 0;
+  std::vector<ReadySetNumber> grown_;
 };
 
 }  // namespace headrace::job

@@ -15,12 +15,12 @@ MonoTime paid_until(const Queue& queue, MonoTime now) {
 }
 
 // Of the lower priorities, that which has waited longest, if it has aged.
-Lane* aged_lane(const Feed& feed) {
+Lane* aged_lane(const ReadySet& ready_set) {
   Lane* oldest = nullptr;
-  auto below = feed.queue->old_below;
-  for (auto at = feed.ready.begin(); at != feed.ready.end();) {
-    at = feed.ready.lower_bound({at->first.tier + 1});
-    if (at == feed.ready.end() || at->first.place.place >= below) continue;
+  auto below = ready_set.queue->old_below;
+  for (auto at = ready_set.ready.begin(); at != ready_set.ready.end();) {
+    at = ready_set.ready.lower_bound({at->first.tier + 1});
+    if (at == ready_set.ready.end() || at->first.place.place >= below) continue;
     below = at->first.place.place;
     oldest = at->second;
   }
@@ -54,33 +54,33 @@ class Merge final {
   std::priority_queue<Next> begun_;
 };
 
-// Yields the lanes of several bundles in the order of their keys. `firsts` has the first lane of
-// each bundle, and `member` names the set in which a bundle has the others.
+// Yields the lanes of several lane sets in the order of their keys. `firsts` has the first lane of
+// each lane set, and `member` names the set in which a lane set has the others.
 template <typename Key>
 class LaneWalk final {
  public:
-  LaneWalk(const std::map<Key, Lane*>& firsts, SortedLanes<Key> Bundle::*member)
+  LaneWalk(const std::map<Key, Lane*>& firsts, SortedLanes<Key> LaneSet::*member)
       : first_(firsts.begin()), end_(firsts.end()), member_(member) {}
 
   // Null at the end.
   const Lane* next() {
-    const bool of_new_bundle =
+    const bool of_new_lane_set =
         first_ != end_ && (others_.empty() || first_->first < others_.begin()->first);
-    if (!of_new_bundle && others_.empty()) return nullptr;
-    const auto [key, lane] = of_new_bundle ? *first_++ : *others_.begin();
-    if (!of_new_bundle) others_.erase(others_.begin());
-    if (const auto after = (lane->bundle.*member_).after(key); after.lane != nullptr)
+    if (!of_new_lane_set && others_.empty()) return nullptr;
+    const auto [key, lane] = of_new_lane_set ? *first_++ : *others_.begin();
+    if (!of_new_lane_set) others_.erase(others_.begin());
+    if (const auto after = (lane->lane_set.*member_).after(key); after.lane != nullptr)
       others_.emplace(after.key, after.lane);
     return lane;
   }
 
  private:
   typename std::map<Key, Lane*>::const_iterator first_, end_;
-  SortedLanes<Key> Bundle::*member_;
-  std::map<Key, Lane*> others_;  // the next lane of each bundle that has been entered
+  SortedLanes<Key> LaneSet::*member_;
+  std::map<Key, Lane*> others_;  // the next lane of each lane set that has been entered
 };
 
-// A bundle's first lane has changed. As a rule, the first of the index goes to its end.
+// A lane set's first lane has changed. As a rule, the first of the index goes to its end.
 template <typename Key, typename Entry>
 void replace_first(std::map<Key, Lane*>& index, const Entry& before, const Entry& now) {
   if (before.lane == nullptr) {
@@ -98,13 +98,13 @@ void replace_first(std::map<Key, Lane*>& index, const Entry& before, const Entry
 void update_head(Lane& lane) {
   const Place head = lane.waiting.empty() ? Place{} : lane.waiting.front();
   if (head == lane.head) return;
-  Bundle& bundle = lane.bundle;
-  const auto before = bundle.heads.first();
-  if (lane.head != Place{}) bundle.heads.erase(lane.head);
-  if (head != Place{}) bundle.heads.insert({head, &lane});
+  LaneSet& lane_set = lane.lane_set;
+  const auto before = lane_set.heads.first();
+  if (lane.head != Place{}) lane_set.heads.erase(lane.head);
+  if (head != Place{}) lane_set.heads.insert({head, &lane});
   lane.head = head;
-  if (bundle.in_oldest && bundle.heads.first() != before)
-    replace_first(bundle.queue->oldest, before, bundle.heads.first());
+  if (lane_set.in_oldest && lane_set.heads.first() != before)
+    replace_first(lane_set.queue->oldest, before, lane_set.heads.first());
 }
 
 }  // namespace
@@ -139,31 +139,32 @@ void Queues::offer(Lane& lane, std::uint64_t jobs) {
     const bool in_turns = lane.queue->spec.shape.type == QueueType::kRoundRobin;
     rank = {9U - lane.priority, in_turns ? ++rounds_ : 0, lane.head};
   }
-  Bundle& bundle = lane.bundle;
+  LaneSet& lane_set = lane.lane_set;
   if (rank != lane.rank) {
-    const auto before = bundle.ready.first();
-    if (lane.offered > 0) bundle.ready.erase(lane.rank);
-    if (jobs > 0) bundle.ready.insert({rank, &lane});
-    if (bundle.ready.first() != before) {
-      for (Feed* feed : bundle.feeds) replace_first(feed->ready, before, bundle.ready.first());
+    const auto before = lane_set.ready.first();
+    if (lane.offered > 0) lane_set.ready.erase(lane.rank);
+    if (jobs > 0) lane_set.ready.insert({rank, &lane});
+    if (lane_set.ready.first() != before) {
+      for (ReadySet* ready_set : lane_set.ready_sets)
+        replace_first(ready_set->ready, before, lane_set.ready.first());
     }
   }
-  bundle.offered += jobs - lane.offered;
-  for (Feed* feed : bundle.feeds) {
-    feed->offered += jobs - lane.offered;
-    if (jobs > lane.offered) grow(*feed);
+  lane_set.offered += jobs - lane.offered;
+  for (ReadySet* ready_set : lane_set.ready_sets) {
+    ready_set->offered += jobs - lane.offered;
+    if (jobs > lane.offered) grow(*ready_set);
   }
   lane.offered = jobs;
   lane.rank = rank;
 }
 
-void Queues::grow(Feed& feed) {
-  if (!std::exchange(feed.grown, true)) grown_.push_back(feed.number);
+void Queues::grow(ReadySet& ready_set) {
+  if (!std::exchange(ready_set.grown, true)) grown_.push_back(ready_set.number);
 }
 
-std::vector<FeedNumber> Queues::take_grown() {
+std::vector<ReadySetNumber> Queues::take_grown() {
   for (const auto number : grown_) {
-    if (Feed* open = feed(number)) open->grown = false;
+    if (ReadySet* open = ready_set(number)) open->grown = false;
   }
   return std::exchange(grown_, {});
 }
@@ -178,13 +179,13 @@ std::uint64_t Queues::room(const Queue& queue) const {
   return std::min(queue.spec.concurrency - queue.places_taken(), room_by_rate(queue));
 }
 
-bool Queues::may_share(const Feed& feed) const {
-  const Queue& queue = *feed.queue;
+bool Queues::may_share(const ReadySet& ready_set) const {
+  const Queue& queue = *ready_set.queue;
   if (is_stopped(queue) || queue.places_taken() != queue.spec.concurrency) return false;
-  if (feed.sweeps > 0 || feed.offered == 0) return false;
-  return std::ranges::none_of(queue.feeds, [&](FeedNumber number) {
-    const Feed& other = feeds_.at(number);
-    return other.offered > 0 && other.ready.begin()->first < feed.ready.begin()->first;
+  if (ready_set.sweeps > 0 || ready_set.offered == 0) return false;
+  return std::ranges::none_of(queue.ready_sets, [&](ReadySetNumber number) {
+    const ReadySet& other = ready_sets_.at(number);
+    return other.offered > 0 && other.ready.begin()->first < ready_set.ready.begin()->first;
   });
 }
 
@@ -229,8 +230,8 @@ void Queues::reopen(Queue& queue) {
   const auto next = queue.paid + queue.spec.interval;
   queue.opens_at = next > now_ ? next : kNever;
   opens_at_ = std::min(opens_at_, queue.opens_at);
-  for (const auto number : queue.feeds) {
-    if (Feed& open = feeds_.at(number); open.offered > 0) grow(open);
+  for (const auto number : queue.ready_sets) {
+    if (ReadySet& open = ready_sets_.at(number); open.offered > 0) grow(open);
   }
 }
 
@@ -277,26 +278,27 @@ void Queues::advance(MonoTime now, std::uint64_t next_job) {
   }
 }
 
-Lane& Queues::next(const Feed& feed) {
-  Lane* aged = feed.starts % kOldShare == kOldShare - 1 ? aged_lane(feed) : nullptr;
-  return aged != nullptr ? *aged : *feed.ready.begin()->second;
+Lane& Queues::next(const ReadySet& ready_set) {
+  Lane* aged = ready_set.starts % kOldShare == kOldShare - 1 ? aged_lane(ready_set) : nullptr;
+  return aged != nullptr ? *aged : *ready_set.ready.begin()->second;
 }
 
-std::vector<std::uint64_t> Queues::upcoming(const Feed& feed, std::size_t most) const {
-  if (feed.ready.empty()) return {};
-  std::vector<std::uint64_t> jobs{next(feed).rank.place.job};
+std::vector<std::uint64_t> Queues::upcoming(const ReadySet& ready_set, std::size_t most) const {
+  if (ready_set.ready.empty()) return {};
+  std::vector<std::uint64_t> jobs{next(ready_set).rank.place.job};
   const auto take = [&](const Place& place) {
     if (place.job != jobs.front()) jobs.push_back(place.job);
   };
-  if (const Lane* aged = aged_lane(feed)) {
+  if (const Lane* aged = aged_lane(ready_set)) {
     for (PlaceList::Walk walk(aged->waiting);
          walk.more() && jobs.size() < std::min(most / kOldShare, kGroupAhead);)
       take(walk.next());
   }
-  const auto in_group = std::clamp<std::size_t>(most / (feed.queue->grouped + 1), 1, kGroupAhead);
+  const auto in_group =
+      std::clamp<std::size_t>(most / (ready_set.queue->grouped + 1), 1, kGroupAhead);
   Merge merge;
   auto rounds = rounds_;
-  LaneWalk lanes(feed.ready, &Bundle::ready);
+  LaneWalk lanes(ready_set.ready, &LaneSet::ready);
   for (const Lane* lane = lanes.next(); jobs.size() < most;) {
     if (lane != nullptr && (merge.empty() || lane->rank < merge.first())) {
       merge.add({lane->rank, PlaceList::Walk(lane->waiting), lane->strict() ? in_group : most});
@@ -315,7 +317,7 @@ std::vector<std::uint64_t> Queues::oldest(const Queue& queue, std::size_t most,
                                           const std::function<bool(std::uint64_t)>& spared) {
   std::vector<std::uint64_t> jobs;
   Merge merge;
-  LaneWalk lanes(queue.oldest, &Bundle::heads);
+  LaneWalk lanes(queue.oldest, &LaneSet::heads);
   for (const Lane* lane = lanes.next(); jobs.size() < most;) {
     if (lane != nullptr && (merge.empty() || lane->head < merge.first().place)) {
       merge.add({{}, PlaceList::Walk(lane->waiting), SIZE_MAX});

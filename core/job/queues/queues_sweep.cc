@@ -1,7 +1,7 @@
-// Changes that concern many lanes: a feed opens or closes, or the queues change their shapes.
+// Changes that concern many lanes: a ready set opens or closes, or the queues change their shapes.
 //
-// Such a change is a sweep, which brings each bundle in a range of topics up to date. A short sweep
-// is done at once. A long sweep takes one slice of each turn, and the feeds or queues that depend on
+// Such a change is a sweep, which brings each lane set in a range of topics up to date. A short sweep
+// is done at once. A long sweep takes one slice of each turn, and the ready sets or queues that depend on
 // it start no job until it has ended.
 #include <algorithm>
 #include <utility>
@@ -11,7 +11,7 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kShortSweep = 32;  // bundles
+constexpr std::size_t kShortSweep = 32;  // lane sets
 
 // Whether the lanes of a queue keep their groups and indexes.
 bool same_layout(const QueueSpec& a, const QueueSpec& b) {
@@ -54,58 +54,61 @@ bool Queues::follow(QueueTablePtr table) {
   return reshaped;
 }
 
-Feed& Queues::open_feed(Queue& queue, const TopicSet& topics) {
-  for (Feed* feed : by_pattern_.at(topics.patterns().front())) {
-    if (feed->queue == &queue && feed->topics == topics) return *feed;
+ReadySet& Queues::open_ready_set(Queue& queue, const TopicSet& topics) {
+  for (ReadySet* ready_set : by_pattern_.at(topics.patterns().front())) {
+    if (ready_set->queue == &queue && ready_set->topics == topics) return *ready_set;
   }
-  queue.feeds.insert(++last_feed_);
-  Feed& feed = feeds_.emplace(last_feed_, Feed{last_feed_, &queue, topics}).first->second;
-  for (const auto& pattern : topics.patterns()) by_pattern_.at(pattern).push_back(&feed);
-  sweep_for(feed);
-  return feed;
+  queue.ready_sets.insert(++last_ready_set_);
+  ReadySet& ready_set =
+      ready_sets_.emplace(last_ready_set_, ReadySet{last_ready_set_, &queue, topics}).first->second;
+  for (const auto& pattern : topics.patterns()) by_pattern_.at(pattern).push_back(&ready_set);
+  sweep_for(ready_set);
+  return ready_set;
 }
 
-void Queues::close_feed(Feed& feed) {
-  for (const auto& pattern : feed.topics.patterns()) {
-    std::erase(by_pattern_.at(pattern), &feed);
+void Queues::close_ready_set(ReadySet& ready_set) {
+  for (const auto& pattern : ready_set.topics.patterns()) {
+    std::erase(by_pattern_.at(pattern), &ready_set);
     by_pattern_.prune(pattern);
   }
-  feed.queue->feeds.erase(feed.number);
-  feed.closed = true;
-  sweep_for(feed);
+  ready_set.queue->ready_sets.erase(ready_set.number);
+  ready_set.closed = true;
+  sweep_for(ready_set);
 }
 
-Feed* Queues::feed(FeedNumber number) {
-  const auto at = feeds_.find(number);
-  return at == feeds_.end() || at->second.closed ? nullptr : &at->second;
+ReadySet* Queues::ready_set(ReadySetNumber number) {
+  const auto at = ready_sets_.find(number);
+  return at == ready_sets_.end() || at->second.closed ? nullptr : &at->second;
 }
 
-void Queues::sweep_for(Feed& feed) {
-  ++feed.sweeps;  // Keeps a closed feed alive until the loop has ended.
-  for (const auto& pattern : feed.topics.patterns()) sweep_for(feed, pattern);
-  swept(feed);
+void Queues::sweep_for(ReadySet& ready_set) {
+  ++ready_set.sweeps;  // Keeps a closed ready set alive until the loop has ended.
+  for (const auto& pattern : ready_set.topics.patterns()) sweep_for(ready_set, pattern);
+  swept(ready_set);
 }
 
-void Queues::sweep_for(Feed& feed, const TopicPattern& topics) {
+void Queues::sweep_for(ReadySet& ready_set, const TopicPattern& topics) {
   const std::string& pattern = topics.text();
   TopicRange range{pattern.substr(0, pattern.find_first_of("*>")),
                    topics.form() == TopicPattern::Form::kTopic};
-  ++feed.sweeps;
+  ++ready_set.sweeps;
   std::size_t seen = 0;
-  for (auto at = bundles_.lower_bound({range.prefix});
-       feed.queue->bundles > 0 && at != bundles_.end() && range.covers(at->first.topic); ++at) {
-    if (++seen > kShortSweep) return plan_sweep(std::move(range)).feeds.push_back(feed.number);
-    if (at->second.queue == feed.queue) attach_feeds(at->second);
+  for (auto at = lane_sets_.lower_bound({range.prefix});
+       ready_set.queue->lane_sets > 0 && at != lane_sets_.end() && range.covers(at->first.topic);
+       ++at) {
+    if (++seen > kShortSweep)
+      return plan_sweep(std::move(range)).ready_sets.push_back(ready_set.number);
+    if (at->second.queue == ready_set.queue) attach_ready_sets(at->second);
   }
-  swept(feed);
+  swept(ready_set);
 }
 
-void Queues::swept(Feed& feed) {
-  if (--feed.sweeps > 0) return;
-  if (feed.closed) {
-    feeds_.erase(FeedNumber{feed.number});
-  } else if (feed.offered > 0) {
-    grow(feed);
+void Queues::swept(ReadySet& ready_set) {
+  if (--ready_set.sweeps > 0) return;
+  if (ready_set.closed) {
+    ready_sets_.erase(ReadySetNumber{ready_set.number});
+  } else if (ready_set.offered > 0) {
+    grow(ready_set);
   }
 }
 
@@ -120,101 +123,101 @@ Queues::Sweep& Queues::plan_sweep(TopicRange range) {
 void Queues::sweep_some() {
   // This allocation has a second purpose. glibc merges small freed blocks only at the next large
   // allocation, and would otherwise merge the blocks of a whole sweep in one later turn.
-  std::vector<Bundle*> slice;
+  std::vector<LaneSet*> slice;
   slice.reserve(kSlice);
   std::size_t left = kSlice;
   for (; !sweeps_.empty(); sweeps_.pop_front()) {
     Sweep& sweep = sweeps_.front();
-    auto at = bundles_.lower_bound(sweep.next.value_or(BundleName{sweep.range.prefix}));
+    auto at = lane_sets_.lower_bound(sweep.next.value_or(LaneSetName{sweep.range.prefix}));
     const auto in_range = [&] {
-      return at != bundles_.end() && sweep.range.covers(at->first.topic);
+      return at != lane_sets_.end() && sweep.range.covers(at->first.topic);
     };
     for (slice.clear(); left > 0 && in_range(); --left, ++at) slice.push_back(&at->second);
-    for (Bundle* bundle : slice) refresh(*bundle);
+    for (LaneSet* lane_set : slice) refresh(*lane_set);
     if (in_range()) {
       sweep.next = at->first;
       return;
     }
-    for (const auto number : sweep.feeds) swept(feeds_.at(number));
+    for (const auto number : sweep.ready_sets) swept(ready_sets_.at(number));
     if (sweep.reshapes && --reshapes_ == 0) reopen_all();
   }
   for (; left > 0 && !regrouping_.empty(); --left) {
-    Bundle& bundle = *regrouping_.begin()->second;
-    regroup(*bundle.lanes[bundle.outdated - 1]);
-    set_outdated(bundle, bundle.outdated - 1);
+    LaneSet& lane_set = *regrouping_.begin()->second;
+    regroup(*lane_set.lanes[lane_set.outdated - 1]);
+    set_outdated(lane_set, lane_set.outdated - 1);
   }
 }
 
 void Queues::settle(Lane& lane) {
   if (settled()) return;
-  refresh(lane.bundle);
-  if (lane.bundle.outdated > 0) regroup(lane);
+  refresh(lane.lane_set);
+  if (lane.lane_set.outdated > 0) regroup(lane);
 }
 
-void Queues::refresh(Bundle& bundle) {
-  if (std::exchange(bundle.shapes, shapes_) != shapes_) {
-    Queue& queue = of(table_->of(bundle.name->topic, bundle.name->queue));
+void Queues::refresh(LaneSet& lane_set) {
+  if (std::exchange(lane_set.shapes, shapes_) != shapes_) {
+    Queue& queue = of(table_->of(lane_set.name->topic, lane_set.name->queue));
     use(queue);
-    if (bundle.layout != queue.layout) {
-      if (bundle.queue != nullptr) leave_queue(bundle);
-      join_queue(bundle, queue);
+    if (lane_set.layout != queue.layout) {
+      if (lane_set.queue != nullptr) leave_queue(lane_set);
+      join_queue(lane_set, queue);
     }
   }
-  attach_feeds(bundle);
+  attach_ready_sets(lane_set);
 }
 
-void Queues::join_queue(Bundle& bundle, Queue& queue) {
-  bundle.queue = &queue;
-  bundle.layout = queue.layout;
-  bundle.figures = nullptr;
-  ++queue.bundles;
-  queue.unfinished += bundle.unfinished;
-  queue.waiting += bundle.waiting;
-  queue.running += bundle.running;
-  bundle.in_oldest = queue.spec.drop_oldest;
-  if (const auto& first = bundle.heads.first(); bundle.in_oldest && first.lane != nullptr)
+void Queues::join_queue(LaneSet& lane_set, Queue& queue) {
+  lane_set.queue = &queue;
+  lane_set.layout = queue.layout;
+  lane_set.figures = nullptr;
+  ++queue.lane_sets;
+  queue.unfinished += lane_set.unfinished;
+  queue.waiting += lane_set.waiting;
+  queue.running += lane_set.running;
+  lane_set.in_oldest = queue.spec.drop_oldest;
+  if (const auto& first = lane_set.heads.first(); lane_set.in_oldest && first.lane != nullptr)
     queue.oldest.emplace(first.key, first.lane);
-  set_outdated(bundle, bundle.lanes.size());
+  set_outdated(lane_set, lane_set.lanes.size());
 }
 
-void Queues::leave_queue(Bundle& bundle) {
-  Queue& queue = *bundle.queue;
-  set_outdated(bundle, 0);
-  --queue.bundles;
-  queue.unfinished -= bundle.unfinished;
-  queue.waiting -= bundle.waiting;
-  queue.running -= bundle.running;
-  if (bundle.in_oldest) queue.oldest.erase(bundle.heads.first().key);
+void Queues::leave_queue(LaneSet& lane_set) {
+  Queue& queue = *lane_set.queue;
+  set_outdated(lane_set, 0);
+  --queue.lane_sets;
+  queue.unfinished -= lane_set.unfinished;
+  queue.waiting -= lane_set.waiting;
+  queue.running -= lane_set.running;
+  if (lane_set.in_oldest) queue.oldest.erase(lane_set.heads.first().key);
 }
 
-void Queues::set_outdated(Bundle& bundle, std::size_t lanes) {
-  const auto before = std::exchange(bundle.outdated, lanes);
+void Queues::set_outdated(LaneSet& lane_set, std::size_t lanes) {
+  const auto before = std::exchange(lane_set.outdated, lanes);
   if (before == lanes) return;
-  if (before == 0) regrouping_.emplace(bundle.serial, &bundle);
-  if (lanes == 0) regrouping_.erase(bundle.serial);
-  bundle.queue->outdated += lanes - before;
-  if (bundle.queue->outdated == 0) reopen(*bundle.queue);
+  if (before == 0) regrouping_.emplace(lane_set.serial, &lane_set);
+  if (lanes == 0) regrouping_.erase(lane_set.serial);
+  lane_set.queue->outdated += lanes - before;
+  if (lane_set.queue->outdated == 0) reopen(*lane_set.queue);
 }
 
-void Queues::attach_feeds(Bundle& bundle) {
-  const std::string& topic = bundle.name->topic;
-  const auto& first = bundle.ready.first();
-  std::erase_if(bundle.feeds, [&](Feed* feed) {
-    if (!feed->closed && feed->queue == bundle.queue) return false;
-    feed->offered -= bundle.offered;
-    if (first.lane != nullptr) feed->ready.erase(first.key);
+void Queues::attach_ready_sets(LaneSet& lane_set) {
+  const std::string& topic = lane_set.name->topic;
+  const auto& first = lane_set.ready.first();
+  std::erase_if(lane_set.ready_sets, [&](ReadySet* ready_set) {
+    if (!ready_set->closed && ready_set->queue == lane_set.queue) return false;
+    ready_set->offered -= lane_set.offered;
+    if (first.lane != nullptr) ready_set->ready.erase(first.key);
     return true;
   });
-  if (topic.empty() || bundle.queue->feeds.empty()) return;
-  by_pattern_.walk(topic, [&](std::size_t, const std::vector<Feed*>& feeds) {
-    for (Feed* feed : feeds) {
-      if (feed->queue != bundle.queue || !feed->topics.matches(topic)) continue;
-      if (std::ranges::find(bundle.feeds, feed) != bundle.feeds.end()) continue;
-      bundle.feeds.push_back(feed);
+  if (topic.empty() || lane_set.queue->ready_sets.empty()) return;
+  by_pattern_.walk(topic, [&](std::size_t, const std::vector<ReadySet*>& ready_sets) {
+    for (ReadySet* ready_set : ready_sets) {
+      if (ready_set->queue != lane_set.queue || !ready_set->topics.matches(topic)) continue;
+      if (std::ranges::find(lane_set.ready_sets, ready_set) != lane_set.ready_sets.end()) continue;
+      lane_set.ready_sets.push_back(ready_set);
       if (first.lane == nullptr) continue;
-      feed->offered += bundle.offered;
-      feed->ready.emplace(first.key, first.lane);
-      grow(*feed);
+      ready_set->offered += lane_set.offered;
+      ready_set->ready.emplace(first.key, first.lane);
+      grow(*ready_set);
     }
   });
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/job_store/chapter.h"
+#include "core/job_store/segment.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/node.h"
 
@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kFirstStride = 64;
 constexpr std::size_t kMostAhead = std::size_t{4} * limits::kHighWaterMark;
-constexpr std::size_t kChaptersAtOnce = 512;  // some 10 ms where each job lies in another
+constexpr std::size_t kSegmentsAtOnce = 512;  // some 10 ms where each job lies in another
 constexpr unsigned kTries = 3;                // then those behind it go first
 constexpr Millis kTryAgain{100};
 constexpr std::chrono::minutes kTellAgain{1};
@@ -41,22 +41,23 @@ std::optional<JobPtr> ReadAhead::release(std::uint64_t number) {
   return std::move(job);
 }
 
-std::optional<JobPtr> ReadAhead::take(Feed& feed, std::uint64_t number) {
+std::optional<JobPtr> ReadAhead::take(ReadySet& ready_set, std::uint64_t number) {
   if (const auto soon = held_.find(number + kWarmAhead); soon != held_.end() && soon->second.job)
     soon->second.job->warm();
   auto job = release(number);
-  if (auto unstored = job ? nullptr : unstored_.find(number)) return unstored;
-  feed.ahead = job && feed.ahead > 0 ? feed.ahead - 1 : 0;
+  if (auto unstored = job ? nullptr : memory_jobs_.find(number)) return unstored;
+  ready_set.ahead = job && ready_set.ahead > 0 ? ready_set.ahead - 1 : 0;
   const bool all_here = job && held_.size() + 1 >= queues_.waiting();
-  if (!all_here && feed.ahead <= feed.stride / 2 && !std::exchange(feed.runs_short, true)) {
-    wanted_.push_back(feed.number);
+  if (!all_here && ready_set.ahead <= ready_set.stride / 2 &&
+      !std::exchange(ready_set.runs_short, true)) {
+    wanted_.push_back(ready_set.number);
   }
   return job;
 }
 
 JobPtr ReadAhead::peek(std::uint64_t number) const {
   const auto at = held_.find(number);
-  return at != held_.end() ? at->second.job : unstored_.find(number);
+  return at != held_.end() ? at->second.job : memory_jobs_.find(number);
 }
 
 void ReadAhead::forget(std::uint64_t ended) {
@@ -77,19 +78,20 @@ void ReadAhead::trim(Pool& pool) {
   }
 }
 
-// A feed is read further ahead each time, up to its share of the memory.
+// A ready set is read further ahead each time, up to its share of the memory.
 std::vector<std::uint64_t> ReadAhead::plan() {
   std::vector<std::uint64_t> missing;
   while (!wanted_.empty() && missing.size() * job_bytes_ < limits::kReadBytes / 2) {
-    Feed* feed = queues_.feed(wanted_.front());
+    ReadySet* ready_set = queues_.ready_set(wanted_.front());
     wanted_.pop_front();
-    if (feed == nullptr) continue;
+    if (ready_set == nullptr) continue;
     const auto share =
-        std::clamp<std::size_t>(bytes_ / 2 / job_bytes_ / queues_.feeds(), 1, kMostAhead);
-    feed->runs_short = false;
-    feed->ahead = feed->stride = std::min(std::max(4 * feed->stride, kFirstStride), share);
-    for (const auto job : queues_.upcoming(*feed, feed->stride)) {
-      if (!held_.contains(job) && !unstored_.find(job)) missing.push_back(job);
+        std::clamp<std::size_t>(bytes_ / 2 / job_bytes_ / queues_.ready_sets(), 1, kMostAhead);
+    ready_set->runs_short = false;
+    ready_set->ahead = ready_set->stride =
+        std::min(std::max(4 * ready_set->stride, kFirstStride), share);
+    for (const auto job : queues_.upcoming(*ready_set, ready_set->stride)) {
+      if (!held_.contains(job) && !memory_jobs_.find(job)) missing.push_back(job);
     }
   }
   return missing;
@@ -99,11 +101,11 @@ ReadAhead::Fetched ReadAhead::fetch(const Snapshot& snapshot,
                                     const std::vector<std::uint64_t>& numbers, Turn::Sees sees) {
   JobReader reader(snapshot);
   Fetched jobs;
-  std::size_t bytes = 0, chapters = 0;
-  std::optional<std::uint64_t> chapter;
+  std::size_t bytes = 0, segments = 0;
+  std::optional<std::uint64_t> segment;
   for (const auto number : numbers) {
-    if (std::exchange(chapter, chapter_of(number)) != chapter_of(number)) ++chapters;
-    if (bytes >= limits::kReadBytes || chapters > kChaptersAtOnce) break;
+    if (std::exchange(segment, segment_of(number)) != segment_of(number)) ++segments;
+    if (bytes >= limits::kReadBytes || segments > kSegmentsAtOnce) break;
     auto job = reader.job(number);
     if (sees != Turn::Sees::kAll && job && (!*job || (*job)->dispatch)) continue;
     if (job && (!*job || is_terminal((*job)->state))) {

@@ -10,7 +10,7 @@
 #include <functional>
 
 #include "core/job/by_number.h"
-#include "core/job/owner/unstored.h"
+#include "core/job/owner/memory_jobs.h"
 #include "core/job/queues/queues.h"
 #include "core/turn/turn.h"
 
@@ -22,19 +22,19 @@ class ReadAhead final {
       64 << 10;  // a larger one is read when its job is dispatched
 
   // `bytes`: for each of the two kinds. `arrived` hears that jobs have.
-  ReadAhead(Queues& queues, const Unstored& unstored, std::size_t bytes,
+  ReadAhead(Queues& queues, const MemoryJobs& unstored, std::size_t bytes,
             std::function<void()> arrived)
-      : queues_(queues), unstored_(unstored), bytes_(bytes), arrived_(std::move(arrived)) {}
+      : queues_(queues), memory_jobs_(unstored), bytes_(bytes), arrived_(std::move(arrived)) {}
 
   // Not if nobody takes it, or more wait before it than there is room for.
   bool worth_keeping(const Lane& lane, const Job& added) const {
     const auto ahead = std::max<std::uint64_t>(lane.waiting.size(), 1) - 1;
-    return !lane.bundle.feeds.empty() && ahead * added.memory() < bytes_ * 9 / 10;
+    return !lane.lane_set.ready_sets.empty() && ahead * added.memory() < bytes_ * 9 / 10;
   }
   // Until the end of this turn at least.
   void keep(JobPtr added);
-  // The next job of `feed`. Nothing: it is being fetched. Null: it could not be read, several times.
-  std::optional<JobPtr> take(Feed& feed, std::uint64_t job);
+  // The next job of `ready_set`. Nothing: it is being fetched. Null: it could not be read, several times.
+  std::optional<JobPtr> take(ReadySet& ready_set, std::uint64_t job);
   JobPtr peek(std::uint64_t job) const;  // Null unless take() would return the job.
   void forget(std::uint64_t ended);
   // A job waits again of whose dispatch the store may know nothing yet.
@@ -70,12 +70,12 @@ class ReadAhead final {
   void fetched(Turn& turn, Fetched jobs);
 
   Queues& queues_;
-  const Unstored& unstored_;
+  const MemoryJobs& memory_jobs_;
   const std::size_t bytes_;
   const std::function<void()> arrived_;
   ByNumber<Held> held_;
   Pool added_, read_;
-  std::deque<FeedNumber> wanted_;
+  std::deque<ReadySetNumber> wanted_;
   std::size_t job_bytes_ = sizeof(Job);  // of those read last, on average
   bool reading_ = false;
   std::set<std::uint64_t> ended_;  // meanwhile

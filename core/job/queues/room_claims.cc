@@ -13,8 +13,8 @@ void RoomClaims::expire(Claims& claims, MonoTime now) {
   std::erase_if(claims.waiting, [&](const Claim& claim) { return claim.until <= now; });
 }
 
-bool RoomClaims::admit_parcel(MonoTime now, const Queue& queue, const NodeId& from,
-                              std::uint64_t jobs) {
+bool RoomClaims::admit_transfer(MonoTime now, const Queue& queue, const NodeId& from,
+                                std::uint64_t jobs) {
   if (queue.spec.drop_oldest || queue.spec.max_length == kNoLimit) return true;
   Claims& claims = by_queue_[queue.number];
   expire(claims, now);

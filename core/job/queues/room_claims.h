@@ -1,9 +1,9 @@
 // RoomClaims: shares the room below a queue's max_length between the producers at the queue's home
-// and the parcels of other nodes.
+// and the transfer batches of other nodes.
 //
-// A parcel that does not fit is refused, and its sender tries again. Without a claim, a producer at
-// the home would take each place as it becomes free, and the parcel would never fit. So the room
-// for the parcel that has waited longest is reserved. Once that parcel is in, the home's producers
+// A transfer batch that does not fit is refused, and its sender tries again. Without a claim, a producer at
+// the home would take each place as it becomes free, and the transfer batch would never fit. So the room
+// for the transfer batch that has waited longest is reserved. Once that transfer batch is in, the home's producers
 // may add as many jobs before a reservation binds them again.
 //
 // Owned by the JobOwner. One thread. It holds at most one claim for each queue and node.
@@ -18,8 +18,8 @@ namespace headrace::job {
 
 class RoomClaims final {
  public:
-  // Returns whether the parcel fits now. If it does not, its sender has a claim.
-  bool admit_parcel(MonoTime now, const Queue& queue, const NodeId& from, std::uint64_t jobs);
+  // Returns whether the transfer batch fits now. If it does not, its sender has a claim.
+  bool admit_transfer(MonoTime now, const Queue& queue, const NodeId& from, std::uint64_t jobs);
   // The room that an add at this node must leave free.
   std::uint64_t reserved(MonoTime now, const Queue& queue);
   void added_here(const Queue& queue, std::uint64_t jobs);

@@ -70,7 +70,7 @@ std::vector<OwnerInfo> owners_among(const std::vector<Member>& members) {
 }  // namespace
 
 QueueHomes read_queue_homes(CallTarget& target, Millis timeout) {
-  const std::string prefix = "$home.";  // Whereabouts writes these records.
+  const std::string prefix = "$home.";  // PlacementTable writes these records.
   const auto records = Question(target, call::ReadSettings{prefix, true}, timeout).get();
   QueueHomes homes;
   if (!records) return homes;

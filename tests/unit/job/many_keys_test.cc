@@ -119,17 +119,17 @@ TEST_CASE("A feed offers nothing until it has all of its topics, then the most u
     queues.push(queues.admit({"a." + std::to_string(job), 1}), {job, job});
   queues.push(queues.admit({"a.z", 9}), {count + 1, count + 1});
   const auto pattern = *TopicPattern::parse("a.>");
-  Feed* feed = &queues.open_feed(queues.all().front(), pattern);
+  ReadySet* ready_set = &queues.open_ready_set(queues.all().front(), pattern);
   queues.advance({}, 0);
-  CHECK(queues.offered(*feed) == 0);
+  CHECK(queues.offered(*ready_set) == 0);
   if (GENERATE(false, true)) {
-    queues.close_feed(*feed);
-    feed = &queues.open_feed(queues.all().front(), pattern);
+    queues.close_ready_set(*ready_set);
+    ready_set = &queues.open_ready_set(queues.all().front(), pattern);
   }
   finish_sweeps(queues);
-  CHECK(queues.feeds() == 1);
-  CHECK(queues.offered(*feed) == count + 1);
-  CHECK(Queues::next(*feed).topic == "a.z");
+  CHECK(queues.ready_sets() == 1);
+  CHECK(queues.offered(*ready_set) == count + 1);
+  CHECK(Queues::next(*ready_set).topic == "a.z");
 }
 
 TEST_CASE("Jobs come, go and keep their order while their queues change shape") {
@@ -147,7 +147,7 @@ TEST_CASE("Jobs come, go and keep their order while their queues change shape") 
     queues.push(*(waiting[last] = &lane), {last, last});
   };
   for (std::size_t i = 0; i < 2 * Queues::kSlice; ++i) add();
-  queues.open_feed(queues.all().front(), *TopicPattern::parse("*"));
+  queues.open_ready_set(queues.all().front(), *TopicPattern::parse("*"));
   for (const char* type : {"keyed", "round_robin", "ordered"}) {
     const char* name = random.chance(0.5) ? "one" : "two";
     queues.follow(table_of({{name, {{"topics", "a.>"}, {"type", type}}}}));
@@ -163,16 +163,16 @@ TEST_CASE("Jobs come, go and keep their order while their queues change shape") 
     queues.forget_idle([](const Lane&) {});
   }
   Queue& queue = queues.of(queues.table()->of("a.b", {}));
-  Feed& feed = queues.open_feed(queue, *TopicPattern::parse("*"));
+  ReadySet& ready_set = queues.open_ready_set(queue, *TopicPattern::parse("*"));
   finish_sweeps(queues);
   for (const Queue& any : queues.all()) {
     CHECK(any.unfinished == (&any == &queue ? waiting.size() : 0));
     CHECK(any.groups.size() == (&any == &queue ? 1 : 0));
   }
   for (const auto& [job, lane] : waiting) {
-    REQUIRE(queues.offered(feed) == 1);
-    REQUIRE(queues.start(Queues::next(feed)).job == job);
-    REQUIRE(queues.offered(feed) == 0);
+    REQUIRE(queues.offered(ready_set) == 1);
+    REQUIRE(queues.start(Queues::next(ready_set)).job == job);
+    REQUIRE(queues.offered(ready_set) == 0);
     queues.stop(*lane);
     queues.finish(*lane);
   }

@@ -47,7 +47,7 @@ TEST_CASE("Whichever rows are missing or old, the jobs of a mended copy run wher
     if (random.chance(0.7)) rows[key] = value;
   }
 
-  Mended mended;
+  RepairResult mended;
   OwnerWorld w({}, {}, [&](OwnerWorld& world) {
     WriteBatch batch;
     for (const auto& [key, value] : rows) {

@@ -222,7 +222,7 @@ TEST_CASE("Another node that opens a store goes on under the store's name, in a 
 
 TEST_CASE("A damaged row costs the jobs that it may tell of, and no others") {
   OwnerWorld w;
-  const auto ids = w.add_many(std::vector(kChapterJobs + 1, spec()));
+  const auto ids = w.add_many(std::vector(kSegmentJobs + 1, spec()));
   const auto space = GENERATE(Space::kStandings, Space::kContents, Space::kLane);
   spoil(w, space);
   w.reopen();

@@ -284,11 +284,11 @@ std::size_t OwnerWorld::stored(std::optional<JobState> state) {
   const auto at = snapshot->cursor();
   std::size_t count = 0;
   for (at->seek(keys::standings({0, UINT64_MAX})); at->valid() && keys::parse_standings(at->key());) {
-    Chapter chapter(*at, keys::parse_standings(at->key())->chapter);
-    chapter.each([&](const Standing& job, BytesView) {
+    Segment segment(*at, keys::parse_standings(at->key())->segment);
+    segment.each([&](const Standing& job, BytesView) {
       count += !job.purged && (!state || state == state_of(job, owner->viewpoint(now)));
     });
-    at->seek(keys::standings({chapter.number() + 1, UINT64_MAX}));
+    at->seek(keys::standings({segment.number() + 1, UINT64_MAX}));
   }
   return count;
 }

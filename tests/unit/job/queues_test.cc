@@ -43,20 +43,20 @@ TEST_CASE("Each feed has the jobs of its pattern by priority and age, whenever i
     const auto priority = static_cast<std::uint8_t>(random.below(3));
     const auto& topic = plain[{-priority, job}] = topics[random.below(topics.size())];
     queues.push(queues.admit({topic, priority}), {job, job});
-    Feed& feed = queues.open_feed(queues.all().front(),
-                                  *TopicPattern::parse(patterns[random.below(patterns.size())]));
+    ReadySet& ready_set = queues.open_ready_set(
+        queues.all().front(), *TopicPattern::parse(patterns[random.below(patterns.size())]));
     std::vector<std::uint64_t> expected;
     for (const auto& [order, its] : plain) {
-      if (feed.topics.matches(its)) expected.push_back(order.second);
+      if (ready_set.topics.matches(its)) expected.push_back(order.second);
     }
-    REQUIRE(queues.upcoming(feed, 1000) == expected);
-    REQUIRE(feed.offered == expected.size());
+    REQUIRE(queues.upcoming(ready_set, 1000) == expected);
+    REQUIRE(ready_set.offered == expected.size());
     if (!expected.empty() && random.chance(0.8)) {
-      Lane& lane = *feed.ready.begin()->second;
+      Lane& lane = *ready_set.ready.begin()->second;
       REQUIRE(queues.start(lane).job == expected.front());
       plain.erase({-lane.priority, expected.front()});
     }
-    if (random.chance(0.2)) queues.close_feed(feed);
+    if (random.chance(0.2)) queues.close_ready_set(ready_set);
     queues.invariants();
   }
 }
@@ -74,12 +74,12 @@ TEST_CASE("The invariants of the queues name a count that disagrees with the lan
 
 TEST_CASE("Of parked jobs only those are looked up whose time is near") {
   DelayedSet delayed(0);
-  for (unsigned job = 0; job < kChapterJobs; ++job)
-    delayed.park(job, std::chrono::hours{job * 37 % kChapterJobs});
-  for (unsigned hour = 0; hour < kChapterJobs; ++hour) {
+  for (unsigned job = 0; job < kSegmentJobs; ++job)
+    delayed.park(job, std::chrono::hours{job * 37 % kSegmentJobs});
+  for (unsigned hour = 0; hour < kSegmentJobs; ++hour) {
     const auto jobs = delayed.unpark(std::chrono::hours{hour});
     REQUIRE(jobs.size() == 1);
-    REQUIRE(jobs[0] * 37 % kChapterJobs == hour);
+    REQUIRE(jobs[0] * 37 % kSegmentJobs == hour);
   }
 }
 

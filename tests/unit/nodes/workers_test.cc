@@ -145,7 +145,7 @@ TEST_CASE("a handler that waits lends its slot, and goes on when it has one agai
               }});
   const auto entry = std::make_shared<const ConsumerEntry>(
       ConsumerEntry{1, {TopicPattern::parse("t").value(), 1, {}}, [&](RunningJob&) {
-                      Absence absence;
+                      HandlerWait absence;
                       const auto begun = absence.begin();
                       if (!begun) tell(std::string(code_name(begun.error().code)));  // the second
                       told.wait([](const auto& all) { return all.size() == 2; });

@@ -21,7 +21,7 @@ NewJob unique_job(UniqueUntil until, Millis window = {}) {
   return job;
 }
 
-// Only one of these fits into a parcel.
+// Only one of these fits into a transfer batch.
 std::vector<JobId> add_large_jobs(TravelWorld& w, std::size_t count) {
   NewJob job = new_job();
   job.payload = Bytes(limits::kParcelBytes / 2 + 1, 'x');
@@ -96,7 +96,7 @@ TEST_CASE("A job that is added during a move does not take the unique key of a j
   const auto job = unique_job(UniqueUntil::kDone, window);
   const auto first = w.add_at(w.owner, job);
   add_large_jobs(w, 3);
-  w.pass_parcels(1);
+  w.pass_transfers(1);
   w.begin_move(w.owner, w.other);
   REQUIRE(w.until([&] { return w.unfinished(w.owner) < 4; }));
   const auto late = w.add_at(w.owner, job);
@@ -118,7 +118,7 @@ TEST_CASE("The target of a cancelled move does not take a unique key from the ho
   const auto first = w.add_at(w.owner, job);
   stop(w.owner, first);
   add_large_jobs(w, 3);
-  w.pass_parcels(1);
+  w.pass_transfers(1);
   w.begin_move(w.owner, w.other);
   REQUIRE(w.until([&] { return w.unfinished(w.other) == 1; }));
   const bool ends_at_target = GENERATE(false, true);
@@ -140,7 +140,7 @@ TEST_CASE("A move that is cancelled or meets a full disk halfway is undone, in o
   w.move(w.owner, w.other);  // so that the jobs which stay are ahead as well
   expected.push_back(w.add_at(w.other));
   for (const std::size_t leaving : {3U, 2U}) {
-    w.pass_parcels(leaving);
+    w.pass_transfers(leaving);
     w.begin_move(w.other, w.owner);
     REQUIRE(w.until([&] { return w.unfinished(w.owner) == leaving; }));
     expected.push_back(w.add_at(w.owner));
@@ -170,7 +170,7 @@ TEST_CASE("A move to a node that is away can be cancelled only while no job may 
   w.share({{"type", "ordered"}});
   add_large_jobs(w, 3);
   REQUIRE(w.until([&] { return worker.started.size() == 1; }));
-  w.pass_parcels(1);
+  w.pass_transfers(1);
   w.begin_move(w.owner, w.other);
   if (jobs_left) w.finish(worker, 0);
   w.advance(Millis{1000});
@@ -194,7 +194,7 @@ TEST_CASE("A node does not retire with the unique keys of a queue that is moving
   const auto first = w.add_at(w.owner, job);
   const call::ChangeJobs stop{{}, call::ChangeJobs::How::kStop, {w.info(first).number}};
   REQUIRE(w.call_at(w.owner, stop).value().count == 1);
-  w.pass_parcels(0);
+  w.pass_transfers(0);
   w.begin_move(w.owner, w.other);
   w.advance(Millis{500});
   w.other.cut = true;
@@ -224,17 +224,17 @@ TEST_CASE("A node does not retire with the unique keys of a queue that is moving
 }
 
 TEST_CASE("A hand-over passes over an heir whose disk is full, or becomes full") {
-  const std::size_t parcels_before = GENERATE(0U, 1U);
+  const std::size_t transfers_before = GENERATE(0U, 1U);
   TravelWorld w;
   TestPeer& third = w.add(3, true);
   w.meet();
   w.share({{"type", "ordered"}});
   const auto jobs = add_large_jobs(w, 3);
-  if (parcels_before > 0) {
-    w.pass_parcels(parcels_before);
+  if (transfers_before > 0) {
+    w.pass_transfers(transfers_before);
     REQUIRE(w.until([&] {
       w.headway(w.owner, call::HandOver{}).value();
-      return w.unfinished(w.other) == parcels_before;
+      return w.unfinished(w.other) == transfers_before;
     }));
   }
   w.other.peer->set_room(false);
@@ -248,7 +248,7 @@ TEST_CASE("A hand-over that is given up takes its queue back") {
   TravelWorld w;
   w.share({{"type", "ordered"}});
   const auto jobs = add_large_jobs(w, 3);
-  w.pass_parcels(1);
+  w.pass_transfers(1);
   REQUIRE(w.until([&] {
     w.headway(w.owner, call::HandOver{}).value();
     return w.unfinished(w.other) == 1;

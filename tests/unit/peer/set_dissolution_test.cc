@@ -171,7 +171,7 @@ TEST_CASE("Jobs that come back from a second failed dissolution go ahead of thos
   w.give_up();
   REQUIRE(w.until([&] { return w.unfinished(w.host) == 0; }));
   w.advance(Millis{1000});
-  w.pass_parcels(1);
+  w.pass_transfers(1);
   REQUIRE(!w.dissolve_until([&] { return w.unfinished(w.host) > 0; }));
   w.give_up();
   w.loses = {};

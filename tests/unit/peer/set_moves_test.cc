@@ -29,7 +29,7 @@ NewJob job_with_unique_key(const std::string& topic, const std::string& key) {
 TEST_CASE("A host's adds wait for its earlier jobs, which move to the set in their order") {
   SetWorld w;
   auto ids = w.add_jobs(5);
-  w.pass_parcels(0);
+  w.pass_transfers(0);
   w.create();
   const auto late = w.begin_add(w.host);
   w.advance(Millis{3000});
@@ -86,7 +86,7 @@ TEST_CASE("A long run under an order holds up only the jobs of its key, which wa
   w.finish(worker, 0, end);
   if (kind == JobEnd::Kind::kOk) ids.erase(ids.begin());
   CHECK(w.run(worker, ids.size(), 2) == ids);
-  CHECK(w.set->peer->store()->porter->where().holds().empty());
+  CHECK(w.set->peer->store()->job_transfer->where().holds().empty());
 }
 
 TEST_CASE("A run at a host counts for the concurrency in the set, until the host's lease is over") {
@@ -102,7 +102,7 @@ TEST_CASE("A run at a host counts for the concurrency in the set, until the host
   w.advance(Millis{30'000});
   CHECK(worker.started.size() == 1);
   CHECK(w.until([&] { return worker.started.size() == 2; }));
-  CHECK(w.set->peer->store()->porter->where().holds().empty());
+  CHECK(w.set->peer->store()->job_transfer->where().holds().empty());
 }
 
 TEST_CASE("With a host of release 0.3, ordered jobs stay behind a run, and failed jobs stay") {
@@ -137,7 +137,7 @@ TEST_CASE("Failed jobs and unique keys move to the set once, also through a rest
   w.finish(worker, 1, end);
   const auto number = w.info(failed).number;
   const auto passing = GENERATE(0U, 1U, 2U);
-  w.pass_parcels(passing);
+  w.pass_transfers(passing);
   w.start();
   w.advance(Millis{1000});
   w.start_again(w.host);
@@ -163,7 +163,7 @@ TEST_CASE("The durable events for an offline node move to the set, and arrive on
   SetWorld w;
   auto& reader = offline_reader(w);
   for (std::uint64_t n = 1; n <= 3; ++n) w.call_at(w.host, durable_publish(false, n)).value();
-  w.pass_parcels(0);
+  w.pass_transfers(0);
   w.create();
   w.advance(Millis{15'000});
   CHECK(w.report(w.host).moving == 3);
@@ -244,10 +244,10 @@ TEST_CASE("Each unique key counts in the progress of a move, and the keys of all
   w.TravelWorld::set({{"topics", "mail"}}, "mail");
   const auto mail = leave_unique_keys(w, "mail", 3);
   const auto work = leave_unique_keys(w, "work", 2);
-  w.pass_parcels(0);
+  w.pass_transfers(0);
   w.start();
   CHECK(w.report(w.host).moving == 10);  // Five keys, and five failed jobs.
-  w.pass_parcels(1);
+  w.pass_transfers(1);
   CHECK(w.until([&] { return w.report(w.host).moving == 8; }));
   w.loses = {};
   CHECK(w.add_at(w.host, job_with_unique_key("mail", "2")) == mail[2]);

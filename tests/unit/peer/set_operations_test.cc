@@ -46,7 +46,7 @@ void store_dead_events(TestPeer& at, const TestPeer& reader) {
   outbox::put_row(rows, name.key(Part::kHead), head);
   for (std::uint64_t n = 1; n <= 2; ++n) {
     const auto publish = durable_publish(false, n);
-    outbox::Shelved dead{.attempts = 3, .error = "refused"};
+    outbox::ArchivedRow dead{.attempts = 3, .error = "refused"};
     dead.row = read_items(publish.items, 1).value().events.at(0);
     outbox::put_row(rows, name.key(Part::kDead, n), dead);
   }
@@ -194,7 +194,7 @@ TEST_CASE("The DEAD events of a host's stream move to the set once, and can be r
   auto& reader = audit_reader(w);
   store_dead_events(w.host, reader);
   w.start_again(w.host);
-  w.pass_parcels(0);
+  w.pass_transfers(0);
   w.start();
   w.advance(Millis{1000});
   if (GENERATE(false, true)) w.start_again(w.host);

@@ -168,11 +168,11 @@ TEST_CASE("A set is neither the lowest ID nor a default heir, but its hosts hand
     config.discovery = Millis{1000};
   };
   CHECK(w.greeted_owner(w.node(false)) == third.id());
-  CHECK(third.peer->store()->porter->where().find_heir("") == w.host.id());
-  CHECK(w.set->peer->store()->porter->where().find_heir("") == third.id());
+  CHECK(third.peer->store()->job_transfer->where().find_heir("") == w.host.id());
+  CHECK(w.set->peer->store()->job_transfer->where().find_heir("") == third.id());
   w.hand_over(w.other, true);
   w.advance(Millis{1000});
-  CHECK(third.peer->store()->porter->where().successor(w.other.id()) == SetWorld::kSet);
+  CHECK(third.peer->store()->job_transfer->where().successor(w.other.id()) == SetWorld::kSet);
 }
 
 TEST_CASE("A cluster queue leaves a host for the set, and cannot move back") {
@@ -235,7 +235,7 @@ TEST_CASE("A new store with the name of a host acknowledges not even its first j
   w.start();
   w.advance(Millis{2000});
   auto& wiped = w.add(50, true);
-  w.pass_parcels(0);
+  w.pass_transfers(0);
   w.ids_of(wiped, {w.begin_add(wiped)});
   CHECK(w.unfinished(*w.set) == 1);
   w.loses = {};

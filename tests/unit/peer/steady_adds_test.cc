@@ -81,7 +81,7 @@ TEST_CASE("A move ends although jobs with new unique keys are added all the time
     return call::AddJobs{false, {job}};
   };
   w.request(next_job()).value();
-  w.loses = [&](BytesView message) {  // a job is added while each parcel is under way
+  w.loses = [&](BytesView message) {  // a job is added while each transfer batch is under way
     if (kind_of(message) == wire::Kind::kStreamRows && keys < 1050 && w.unfinished(w.other) < 2)
       w.begin(w.owner, next_job());
     return false;
@@ -115,10 +115,10 @@ TEST_CASE("drop_oldest drops the oldest jobs that can be dropped while a parcel 
   const unsigned most = GENERATE(1U, 8U);
   TravelWorld w;
   w.share({{"max_length", most}, {"overflow", "drop_oldest"}});
-  w.pass_parcels(0);
+  w.pass_transfers(0);
   std::vector<JobId> ids;
   while (ids.size() < 30) ids.push_back(w.add_at(w.other));
-  const auto kept = std::max(most - 1, 1U);  // beside the job in the parcel
+  const auto kept = std::max(most - 1, 1U);  // beside the job in the transfer batch
   CHECK(w.unfinished(w.other) == kept + 1);
   for (std::size_t i = 0; i < ids.size(); ++i) {
     const bool stays = i == 0 || i >= ids.size() - kept;

@@ -62,8 +62,8 @@ struct TravelWorld : JobWorld {
     return at.peer->owner()->counts().unfinished;
   }
 
-  // Lets so many more parcels through, and loses the others.
-  void pass_parcels(std::size_t count) {
+  // Lets so many more transfer batches through, and loses the others.
+  void pass_transfers(std::size_t count) {
     loses = [count](BytesView message) mutable {
       wire::Reader in(message);
       in.array(UINT32_MAX);

@@ -4,7 +4,7 @@
 
 #include "core/base/random.h"
 #include "core/store/env.h"
-#include "core/store/file_formats/catalogue.h"
+#include "core/store/file_formats/manifest.h"
 #include "tests/unit/store/fault_env.h"
 #include "tests/unit/store/fixture.h"
 
@@ -60,21 +60,21 @@ bool opens_whole(const fs::path& directory, const Rows& all) {
 TEST_CASE("an older catalogue beside newer files loses nothing without a word") {
   const test::TempDir directory;
   Rows all;
-  std::vector<Bytes> catalogues;
+  std::vector<Bytes> manifests;
   {
     const auto store = test::open_store(directory.path(), small());
     for (int i = 0; i < 100; ++i) {
       all.merge(fill(*store, 1, i));
-      catalogues.push_back(test::read_file(manifest_of(directory.path())));
+      manifests.push_back(test::read_file(manifest_of(directory.path())));
     }
   }
   const test::TempDir copied;
   int refused = 0;
-  for (std::size_t i = 0; i < catalogues.size(); ++i) {
-    if (i > 0 && catalogues[i] == catalogues[i - 1]) continue;
+  for (std::size_t i = 0; i < manifests.size(); ++i) {
+    if (i > 0 && manifests[i] == manifests[i - 1]) continue;
     fs::remove_all(copied.path() / "db");
     copy_all(directory.path(), copied.path());
-    test::write_file(manifest_of(copied.path()), catalogues[i]);
+    test::write_file(manifest_of(copied.path()), manifests[i]);
     if (!opens_whole(copied.path(), all)) ++refused;
   }
   CHECK(refused > 3);

@@ -1,7 +1,7 @@
 // Against files that LevelDB wrote.
 #include "core/store/file_formats/log_records.h"
 
-#include "core/store/file_formats/catalogue.h"
+#include "core/store/file_formats/manifest.h"
 #include "tests/unit/store/fixture.h"
 
 using namespace headrace;
@@ -85,11 +85,11 @@ TEST_CASE("the catalogue names the tables and the log that are there") {
     REQUIRE(put(*test::open_store(directory.path()), std::to_string(round), "row"));
   }
   const auto database = directory.path() / "db";
-  const auto catalogue = read_catalogue(test::read_file(database / *manifest_name(database)));
-  REQUIRE(catalogue);
-  CHECK(catalogue->tables.size() == 2);
-  for (const auto& [number, size] : catalogue->tables) {
+  const auto manifest = read_manifest(test::read_file(database / *manifest_name(database)));
+  REQUIRE(manifest);
+  CHECK(manifest->tables.size() == 2);
+  for (const auto& [number, size] : manifest->tables) {
     CHECK(fs::file_size(database / ("00000" + std::to_string(number) + ".ldb")) == size);
   }
-  CHECK(std::stoull(test::file_of_kind(directory.path(), ".log").stem()) == catalogue->log);
+  CHECK(std::stoull(test::file_of_kind(directory.path(), ".log").stem()) == manifest->log);
 }

@@ -163,7 +163,7 @@ TEST_CASE("a node that is given by its name is reached at whichever of its addre
   auto node = std::make_unique<Transport>(open_node(1, reserved.port));
   const Endpoint named{"some.host", node->control_endpoint().port};
   auto client = std::move(*ClientChannel::open(named, [](const std::string& name) {
-    return name == "some.host" ? Names::Hosts{"127.0.0.2", "127.0.0.1"} : Names::Hosts{};
+    return name == "some.host" ? Resolver::Hosts{"127.0.0.2", "127.0.0.1"} : Resolver::Hosts{};
   }));
   REQUIRE(client.connect(kWait));
   REQUIRE(client.set_data_endpoint({named.host, node->data_endpoint().port}));
@@ -195,7 +195,7 @@ TEST_CASE("a host that is not there is said at once, and a silent name server in
     auto client =
         std::move(*ClientChannel::open({"some.host", 7420}, [silent, released](const auto&) {
           if (silent) released.wait();
-          return Names::Hosts{};
+          return Resolver::Hosts{};
         }));
     const auto connected = client.connect(silent ? Millis{50} : kWait);
     REQUIRE_FALSE(connected);

@@ -274,8 +274,8 @@ TEST_CASE("a client that resumes dialling follows its node's name, or keeps the 
   std::optional<Transport> node(open_node(1, reserved.port));
   const auto asked = std::make_shared<std::atomic<bool>>(false);
   const auto look_up = [asked, moves](const std::string&) {
-    if (!asked->exchange(true)) return Names::Hosts{"127.0.0.1"};
-    return moves ? Names::Hosts{"127.0.0.2"} : Names::Hosts{};
+    if (!asked->exchange(true)) return Resolver::Hosts{"127.0.0.1"};
+    return moves ? Resolver::Hosts{"127.0.0.2"} : Resolver::Hosts{};
   };
   auto client = std::move(ClientChannel::open({"some.host", reserved.port}, look_up).value());
   REQUIRE(client.connect(kDeadline));

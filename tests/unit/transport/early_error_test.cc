@@ -72,7 +72,7 @@ TEST_CASE("a DEALER whose handshake fails during the dial accepts no frame, and 
   zmq::context_t context;
   auto dealer =
       make_dealer(context, lane, RoutingId::peer(node_id(1), 0), Threads::kShared).value();
-  if (secure) prepare_after_visit(dealer, *secured(1).credential, public_key(2));
+  if (secure) prepare_after_exchange(dealer, *secured(1).credential, public_key(2));
   RedialWatch watch(lane);
   fail_early(at, [&] { watch = RedialWatch::dial(context, dealer, lane, at).value(); });
   Bytes frame = "kept";

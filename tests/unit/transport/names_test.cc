@@ -1,4 +1,4 @@
-#include "transport/dialling/names.h"
+#include "transport/dialling/resolver.h"
 
 #include <atomic>
 #include <catch2/catch.hpp>
@@ -17,26 +17,27 @@ TEST_CASE("a name server that does not answer holds up neither who asks nor othe
   std::promise<void> release;
   const auto released = release.get_future().share();
   std::atomic<int> told{0};
-  Names names([&] { ++told; },
-              [released](const std::string& name) {
-                if (name == "silent") released.wait();
-                return Names::Hosts{"10.0.0." + std::to_string(name.size())};
-              });
+  Resolver names([&] { ++told; },
+                 [released](const std::string& name) {
+                   if (name == "silent") released.wait();
+                   return Resolver::Hosts{"10.0.0." + std::to_string(name.size())};
+                 });
   CHECK_FALSE(names.addresses("silent"));
   CHECK_FALSE(names.addresses("quick"));
   REQUIRE(eventually([&] { return told == 1; }));
-  CHECK(names.addresses("quick") == Names::Hosts{"10.0.0.5"});
+  CHECK(names.addresses("quick") == Resolver::Hosts{"10.0.0.5"});
   CHECK_FALSE(names.addresses("silent"));
   release.set_value();
   REQUIRE(eventually([&] { return told == 2; }));
-  CHECK(names.addresses("silent") == Names::Hosts{"10.0.0.6"});
+  CHECK(names.addresses("silent") == Resolver::Hosts{"10.0.0.6"});
 }
 
 TEST_CASE("a host that was not there is looked up again when it is asked for later") {
   std::atomic<int> asked{0};
-  Names names(
-      [] {},
-      [&](const std::string&) { return ++asked == 1 ? Names::Hosts{} : Names::Hosts{"10.0.0.1"}; });
+  Resolver names([] {},
+                 [&](const std::string&) {
+                   return ++asked == 1 ? Resolver::Hosts{} : Resolver::Hosts{"10.0.0.1"};
+                 });
   REQUIRE(eventually([&] { return names.addresses("late").has_value(); }));
   CHECK(names.addresses("late")->empty());
   CHECK(eventually([&] { return !names.addresses("late")->empty(); }));
@@ -47,23 +48,23 @@ TEST_CASE("so many names are looked up at a time, and the others after them") {
   std::promise<void> release;
   const auto released = release.get_future().share();
   std::atomic<std::size_t> asked{0};
-  Names names([] {},
-              [&asked, released](const std::string&) {
-                ++asked;
-                released.wait();
-                return Names::Hosts{"10.0.0.1"};
-              });
+  Resolver names([] {},
+                 [&asked, released](const std::string&) {
+                   ++asked;
+                   released.wait();
+                   return Resolver::Hosts{"10.0.0.1"};
+                 });
   const auto all = [&] {
     bool known = true;
-    for (std::size_t i = 0; i <= Names::kAtATime; ++i) {
+    for (std::size_t i = 0; i <= Resolver::kAtATime; ++i) {
       known &= names.addresses("n" + std::to_string(i)).has_value();
     }
     return known;
   };
   CHECK_FALSE(all());
-  REQUIRE(eventually([&] { return asked == Names::kAtATime; }));
+  REQUIRE(eventually([&] { return asked == Resolver::kAtATime; }));
   CHECK_FALSE(all());
-  CHECK(asked == Names::kAtATime);
+  CHECK(asked == Resolver::kAtATime);
   release.set_value();
   CHECK(eventually(all));
 }
@@ -73,12 +74,12 @@ TEST_CASE("an answer that comes after the end is told to nobody") {
   const auto ended = std::make_shared<std::atomic<bool>>(false);
   auto told = std::make_shared<std::atomic<bool>>(false);
   {
-    Names names([told] { *told = true; },
-                [released = release->get_future().share(), ended](const std::string&) {
-                  released.wait();
-                  *ended = true;
-                  return Names::Hosts{};
-                });
+    Resolver names([told] { *told = true; },
+                   [released = release->get_future().share(), ended](const std::string&) {
+                     released.wait();
+                     *ended = true;
+                     return Resolver::Hosts{};
+                   });
     CHECK_FALSE(names.addresses("silent"));
   }
   release->set_value();
@@ -87,7 +88,7 @@ TEST_CASE("an answer that comes after the end is told to nobody") {
 }
 
 TEST_CASE("localhost has the address of loopback") {
-  Names names([] {});
+  Resolver names([] {});
   REQUIRE(eventually([&] { return names.addresses("localhost").has_value(); }));
   CHECK(names.addresses("localhost")->front() == "127.0.0.1");
 }

@@ -132,7 +132,7 @@ TEST_CASE("a DEALER whose first frame stays queued is given up, unless that woul
   zmq::context_t context;
   auto dealer =
       make_dealer(context, lane, RoutingId::peer(node_id(3), 0), Threads::kShared).value();
-  if (visited) prepare_after_visit(dealer, *secured(3).credential, std::nullopt);
+  if (visited) prepare_after_exchange(dealer, *secured(3).credential, std::nullopt);
   const auto at = listens ? node.control_endpoint() : loopback(nobody);
   auto watch = RedialWatch::dial(context, dealer, lane, at).value();
   Bytes frame = "first";

@@ -11,7 +11,7 @@
 #include "tests/unit/metric.h"
 #include "tests/unit/transport/support.h"
 #include "tests/unit/trust/trust_vectors.h"
-#include "transport/certificates/visit.h"
+#include "transport/certificates/certificate_client.h"
 #include "transport/sockets.h"
 #include "transport/system/steady_time.h"
 
@@ -89,13 +89,13 @@ inline bool gets_through(Station& from, LinkId link, Station& to, const Bytes& t
   });
 }
 
-inline Result<Listener> visit_door(const Endpoint& at, const Security& security) {
-  Visit visit(
+inline Result<Listener> exchange_certificates(const Endpoint& at, const Security& security) {
+  CertificateClient exchange(
       at, security, [](const trust::Key&) { return false; }, steady_now());
   for (;;) {
-    if (auto outcome = visit.step(steady_now())) return std::move(*outcome);
-    pollfd item{visit.fd(), POLLIN, 0};
-    ::poll(&item, 1, wait_ms(visit.deadline() - steady_now()));
+    if (auto outcome = exchange.step(steady_now())) return std::move(*outcome);
+    pollfd item{exchange.fd(), POLLIN, 0};
+    ::poll(&item, 1, wait_ms(exchange.deadline() - steady_now()));
   }
 }
 
@@ -103,7 +103,7 @@ inline Result<Listener> visit_door(const Endpoint& at, const Security& security)
 inline zmq::socket_t raw_dealer(zmq::context_t& context, const Security& security,
                                 const RoutingId& id, const Listener& to, Bytes frame) {
   auto dealer = std::move(make_dealer(context, Lane::kControl, id, Threads::kShared).value());
-  prepare_after_visit(dealer, *security.credential, to.key);
+  prepare_after_exchange(dealer, *security.credential, to.key);
   dial(dealer, to.control).value();
   put_frame(dealer, frame);
   return dealer;

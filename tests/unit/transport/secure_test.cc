@@ -8,16 +8,16 @@
 
 #include "headrace/limits/messages.h"
 #include "tests/unit/transport/secure_support.h"
-#include "transport/certificates/door_protocol.h"
+#include "transport/certificates/certificate_exchange.h"
 
 namespace headrace::transport::test {
 namespace {
 
 // Makes the given offer, and claims to admit everybody.
-class FalseDoor final {
+class FalseCertificateServer final {
  public:
-  explicit FalseDoor(const DoorOffer& offer, std::uint16_t port = 0)
-      : listener_("127.0.0.1", port), offer_(door_item(encode_offer(offer))) {}
+  explicit FalseCertificateServer(const ServerOffer& offer, std::uint16_t port = 0)
+      : listener_("127.0.0.1", port), offer_(exchange_item(encode_offer(offer))) {}
 
   const Endpoint& address() const { return listener_.at; }
   // Returns the number of verdicts so far.
@@ -26,8 +26,9 @@ class FalseDoor final {
       visitors_.push_back(std::move(socket));
     for (const auto& socket : visitors_) {
       Bytes certificate;
-      tcp_receive(socket, certificate, kDoorItemBytes);
-      if (!certificate.empty() && tcp_send(socket, door_item(encode_verdict(Verdict::kAdmitted))))
+      tcp_receive(socket, certificate, kExchangeItemBytes);
+      if (!certificate.empty() &&
+          tcp_send(socket, exchange_item(encode_verdict(Verdict::kAdmitted))))
         ++verdicts_;
     }
     return verdicts_;
@@ -80,7 +81,7 @@ TEST_CASE("an outsider who dials while a node starts and stops gets no frame thr
   const ReservedPort reserved;
   const auto address = loopback(reserved);
   std::optional<Station> node(std::in_place, 1, security, address);
-  std::atomic<std::uint16_t> port = visit_door(address, security).value().control.port;
+  std::atomic<std::uint16_t> port = exchange_certificates(address, security).value().control.port;
   const std::jthread outsider([&](const std::stop_token& stop) {
     const auto foreign = secured(9, Mode::kSecure, Role::kNode, kForeignAuthority);
     zmq::context_t context;
@@ -100,7 +101,7 @@ TEST_CASE("an outsider who dials while a node starts and stops gets no frame thr
     // A connection that ZAP had not seen would have its frames refused here.
     REQUIRE(metric(node->transport, "frames_refused_total") == 0);
     node.emplace(1, security, address);
-    port = visit_door(address, security).value().control.port;
+    port = exchange_certificates(address, security).value().control.port;
   }
 }
 
@@ -118,22 +119,24 @@ TEST_CASE("both lanes heal after a secure node has restarted") {
 
 TEST_CASE("both lanes heal after a failed handshake") {
   // ZAP refuses the sender, the listener has another key, or it has another mechanism.
-  const auto behind_door = GENERATE(secured(2), secured(3), Security{});
-  Station wrong(3, behind_door);
-  const auto control = visit_door(wrong.address(), secured(4, Mode::kSecureMigrating))->control;
+  const auto behind_certificate_server = GENERATE(secured(2), secured(3), Security{});
+  Station wrong(3, behind_certificate_server);
+  const auto control =
+      exchange_certificates(wrong.address(), secured(4, Mode::kSecureMigrating))->control;
   const ReservedPort reserved;
   const auto address = loopback(reserved);
-  std::optional<FalseDoor> door(std::in_place,
-                                DoorOffer{secured(2).credential->signed_certificate, control.port,
-                                          wrong.transport.data_endpoint().port},
-                                address.port);
+  std::optional<FalseCertificateServer> certificate_server(
+      std::in_place,
+      ServerOffer{secured(2).credential->signed_certificate, control.port,
+                  wrong.transport.data_endpoint().port},
+      address.port);
   Station sender(1, secured(1));
   const auto link = sender.transport.open_link(address, address).value();
   REQUIRE(turn_all({&sender, &wrong}, [&] {
     for (const auto lane : kBothLanes) sender.send(link, lane, "lost");
-    return door->serve() >= 2;
+    return certificate_server->serve() >= 2;
   }));
-  door.reset();
+  certificate_server.reset();
   Station receiver(2, secured(2), address);
   CHECK(gets_through(sender, link, receiver, "healed"));
   wrong.transport.poll(Millis{0}, wrong.inbox);
@@ -164,7 +167,7 @@ TEST_CASE("a revoked key is cut off in both directions in the middle of traffic"
 
 TEST_CASE("a key that is revoked after its visit fails the handshake") {
   Station node(1, secured(1));
-  const auto listener = visit_door(node.address(), secured(2)).value();
+  const auto listener = exchange_certificates(node.address(), secured(2)).value();
   node.transport.revoke({public_key(2)});
   zmq::context_t context;
   const auto dealer = raw_dealer(context, secured(2), RoutingId::new_client(), listener, "late");
@@ -187,12 +190,13 @@ TEST_CASE("a key is never dialled unless the authority has certified it as a nod
        {secured(2, Mode::kSecure, Role::kClient), "is no node's"},
        {secured(2, Mode::kSecure, Role::kViewer), "is no node's"}}));
   const RawListener trap;
-  FalseDoor door({shown.credential->signed_certificate, trap.at.port, trap.at.port});
+  FalseCertificateServer certificate_server(
+      {shown.credential->signed_certificate, trap.at.port, trap.at.port});
   Station sender(1, secured(1, GENERATE(Mode::kSecure, Mode::kSecureMigrating)));
-  const auto link = sender.transport.open_link(door.address()).value();
+  const auto link = sender.transport.open_link(certificate_server.address()).value();
   REQUIRE(sender.send(link, Lane::kControl, "secret") == Sent::kFull);
   CHECK(turn_all({&sender}, [&, &text = why] {
-    REQUIRE(door.serve() == 0);
+    REQUIRE(certificate_server.serve() == 0);
     return sender.has_logged("security.dial_refused", text);
   }));
   CHECK(sender.inbox.room.empty());
@@ -203,7 +207,7 @@ TEST_CASE("a client or a viewer with a node's routing id gets nowhere") {
   const auto role = GENERATE(Role::kClient, Role::kViewer);
   const auto limited = secured(2, Mode::kSecure, role);
   Station node(1, secured(1));
-  const auto listener = visit_door(node.address(), limited).value();
+  const auto listener = exchange_certificates(node.address(), limited).value();
   zmq::context_t context;
   const auto as_node = raw_dealer(context, limited, RoutingId::peer(node_id(2), 0), listener, "x");
   REQUIRE(turn_all({&node}, [&] { return node.has_logged("security.node_refused", "n2"); }));
@@ -219,12 +223,12 @@ TEST_CASE("a plain listener gets no byte from a secure node") {
   Station sender(1, secured(1));
   const auto link = sender.transport.open_link(plain.at, plain.at).value();
   REQUIRE(sender.send(link, Lane::kControl, "secret") == Sent::kFull);
-  const auto visit = plain.accept();
-  REQUIRE(tcp_send(visit, Bytes(1, kZeroMqSignature)));
+  const auto exchange = plain.accept();
+  REQUIRE(tcp_send(exchange, Bytes(1, kZeroMqSignature)));
   REQUIRE(is_refused(sender, link, "listens in plain text"));
-  REQUIRE(is_closed(visit));
+  REQUIRE(is_closed(exchange));
   Bytes received;
-  CHECK_FALSE(tcp_receive(visit, received, 1));
+  CHECK_FALSE(tcp_receive(exchange, received, 1));
   CHECK(received.empty());
 }
 
@@ -244,7 +248,7 @@ TEST_CASE("each step of an upgrade reaches the listeners that the next step has"
         CHECK(is_refused(sender, link, "--migrate"));
       } else if (dials == Mode::kPlain && secure) {
         sender.send(link, Lane::kControl, "hello");
-        sender.transport.look_for_door(link);
+        sender.transport.look_for_certificate_server(link);
         CHECK(turn_all({&sender, &receiver}, [&] {
           return sender.has_logged("security.dial_refused", "headrace pair") &&
                  receiver.has_logged("security.visitor_refused", "uses no credential");
@@ -295,9 +299,9 @@ TEST_CASE("a secure node with more links than DEALERs sends over each of them") 
 
 TEST_CASE("a forked child does not keep the ports of a secure node") {
   const ReservedPort reserved;
-  const auto door = loopback(reserved);
-  std::optional<Station> node(std::in_place, 1, secured(1), door);
-  const auto listener = visit_door(door, secured(1)).value();
+  const auto certificate_server = loopback(reserved);
+  std::optional<Station> node(std::in_place, 1, secured(1), certificate_server);
+  const auto listener = exchange_certificates(certificate_server, secured(1)).value();
   std::array<int, 2> ends{};
   REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) == 0);
   Descriptor to_child(ends[0]);
@@ -311,8 +315,8 @@ TEST_CASE("a forked child does not keep the ports of a secure node") {
   ::close(ends[1]);
   REQUIRE(is_ready(to_child, POLLIN, kDeadline));
   node.reset();
-  for (const auto port : {door.port, listener.control.port, listener.data_port}) {
-    Endpoint at{door.host, port};
+  for (const auto port : {certificate_server.port, listener.control.port, listener.data_port}) {
+    Endpoint at{certificate_server.host, port};
     CHECK(tcp_listen(at));
   }
   to_child = Descriptor();

@@ -22,7 +22,7 @@ namespace {
 // A job that has begun comes first, and then the jobs that came with their queue.
 std::pair<std::uint64_t, std::uint64_t> turn_of_kept_job(const job::Standing& job) {
   if (job.dispatch || job.pauses()) return {0, job.number};
-  if (!job.course->ahead) return {UINT64_MAX, job.number};
+  if (!job.extended->ahead) return {UINT64_MAX, job.number};
   const auto [rank, number] = job::place_ahead(job);
   return {rank, number};
 }
@@ -36,7 +36,7 @@ NewJob kept_job_to_add(const job::Job& stored) {
     // This duration counts from the first add.
     JobExtras& extras = job.extras.edit();
     extras.expires_in = {};
-    extras.expires = stored.course->expires;
+    extras.expires = stored.extended->expires;
   }
   return job;
 }
@@ -85,7 +85,8 @@ Result<void> KeptReplica::copy_from(const std::filesystem::path& directory) {
     }
     summary_.set = config->set;
     summary_.name = config->name;
-    return job::mend_copy(rows).map([&](const job::Mended& jobs) { summary_.lost = jobs.lost; });
+    return job::mend_copy(rows).map(
+        [&](const job::RepairResult& jobs) { summary_.lost = jobs.lost; });
   });
   if (!repaired) return fail(repaired.error());
   summary_.superseded = hosting::was_superseded(directory);
@@ -108,10 +109,10 @@ Result<void> KeptReplica::list_work() {
   queues_ = std::move(*queues);
 
   std::vector<std::pair<std::uint64_t, std::uint64_t>> turns;
-  for (const auto chapter : stored_chapters(*rows_)) {
-    reader_->chapter(chapter).each([&](const job::Standing& job, BytesView) {
+  for (const auto segment : stored_segments(*rows_)) {
+    reader_->segment(segment).each([&](const job::Standing& job, BytesView) {
       // A running job with `ends_as` has been stopped or removed.
-      if (!is_terminal(job.state) && !job.course->ends_as) turns.push_back(turn_of_kept_job(job));
+      if (!is_terminal(job.state) && !job.extended->ends_as) turns.push_back(turn_of_kept_job(job));
     });
     if (auto read = reader_->status(); !read) return read;
   }
@@ -121,7 +122,7 @@ Result<void> KeptReplica::list_work() {
   WriteBatch unused;
   return outbox::find_lines(*rows_, unused).map([this](const auto& lines) {
     for (const outbox::FoundLine& line : lines) {
-      if (line.name.name == outbox::kParcels) continue;
+      if (line.name.name == outbox::kTransfers) continue;
       summary_.durable_events += line.head.tail - std::max(line.head.done, line.head.drop_to);
     }
   });

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "core/call/new_job.h"
-#include "core/job_store/chapter.h"
 #include "core/job_store/info.h"
+#include "core/job_store/segment.h"
 #include "core/store/leveldb_store.h"
 
 namespace headrace::cli {

@@ -2,9 +2,9 @@
 
 #include <iostream>
 
-#include "core/job_store/chapter.h"
 #include "core/job_store/mend.h"
 #include "core/job_store/rows.h"
+#include "core/job_store/segment.h"
 #include "core/store/quarantine.h"
 #include "core/store/repair.h"
 #include "nodes/storage/data_directory.h"
@@ -141,7 +141,7 @@ Json row_json(BytesView key, BytesView value) {
   return row;
 }
 
-void print_repair(Repaired done, const job::Mended& jobs) {
+void print_repair(Repaired done, const job::RepairResult& jobs) {
   std::vector<std::vector<std::string>> rows{{"SPACE", "BEFORE", "AFTER", "WHAT"}};
   for (const auto& [letter, count] : done.after.spaces) done.before.spaces.try_emplace(letter);
   for (const auto& [letter, count] : done.before.spaces) {
@@ -243,9 +243,9 @@ int run_store_repair(const Arguments& arguments) {
   if (target.empty()) return options.wrong("DIR must not be empty");
   transport::raise_file_limit();
   const bool same_node = identity_is_whole(data);
-  job::Mended jobs;
+  job::RepairResult jobs;
   const auto mend = [&](Store& copy) {
-    return job::mend_copy(copy).map([&](const job::Mended& counts) { jobs = counts; });
+    return job::mend_copy(copy).map([&](const job::RepairResult& counts) { jobs = counts; });
   };
   std::optional<Survey> replica;
   auto done = repair(data, target, same_node, mend, [&](const auto& copy) {

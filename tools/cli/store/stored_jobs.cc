@@ -43,15 +43,15 @@ Result<job::QueueTablePtr> read_stored_queues(const Snapshot& rows) {
                                                  std::set<std::string>{}, std::move(tasks));
 }
 
-std::vector<std::uint64_t> stored_chapters(const Snapshot& rows) {
-  std::vector<std::uint64_t> chapters;
+std::vector<std::uint64_t> stored_segments(const Snapshot& rows) {
+  std::vector<std::uint64_t> segments;
   const auto cursor = rows.cursor();
   for (cursor->seek(keys::space(keys::Space::kStandings)); cursor->valid(); cursor->next()) {
     const auto row = keys::parse_standings(cursor->key());
     if (!row) break;
-    if (chapters.empty() || chapters.back() != row->chapter) chapters.push_back(row->chapter);
+    if (segments.empty() || segments.back() != row->segment) segments.push_back(row->segment);
   }
-  return chapters;
+  return segments;
 }
 
 NodeId owner_of_directory(const std::filesystem::path& data) {
@@ -87,17 +87,17 @@ Result<void> StoredJobs::walk(const job::Filter& filter,
   const auto rows = store_->snapshot();
   if (!rows) return fail(rows.error());
   const bool newest = filter.given().newest;
-  auto chapters = stored_chapters(**rows);
-  if (newest) std::ranges::reverse(chapters);
+  auto segments = stored_segments(**rows);
+  if (newest) std::ranges::reverse(segments);
   job::JobReader reader(**rows);
-  for (const auto chapter : chapters) {
-    for (unsigned i = 0; i < job::kChapterJobs; ++i) {
+  for (const auto segment : segments) {
+    for (unsigned i = 0; i < job::kSegmentJobs; ++i) {
       job::Job one;
       BytesView result;
-      const auto slot = newest ? job::kChapterJobs - 1 - i : i;
+      const auto slot = newest ? job::kSegmentJobs - 1 - i : i;
       // A damaged row hides its jobs, and sound() reports that.
-      if (!reader.chapter(chapter).standing(slot, one, result).value_or(false)) continue;
-      if (!filter.takes_standing(one, from_) || !job::Horizon{}.shows(one)) continue;
+      if (!reader.segment(segment).standing(slot, one, result).value_or(false)) continue;
+      if (!filter.takes_standing(one, from_) || !job::RetentionCutoff{}.shows(one)) continue;
       one.result = result;
       if (!reader.contents(one) || !filter.takes_topic(one.topic)) continue;
       if (filter.takes_contents(one, from_) && !use(reader, one)) return {};

@@ -8,8 +8,8 @@
 #include <functional>
 #include <memory>
 
-#include "core/job_store/chapter.h"
 #include "core/job_store/filter.h"
+#include "core/job_store/segment.h"
 #include "core/store/memory_store.h"
 
 namespace headrace::cli {
@@ -35,14 +35,14 @@ class StoredJobs final {
                     const std::function<bool(job::JobReader&, job::Job&)>& use) const;
 
   std::unique_ptr<MemoryStore> store_ = std::make_unique<MemoryStore>();
-  job::Viewpoint from_{};
+  job::ViewContext from_{};
   bool sound_ = false;
 };
 
 // The queues whose settings the store has. kStore.
 Result<job::QueueTablePtr> read_stored_queues(const Snapshot& rows);
-// The chapters that have jobs, in ascending order.
-std::vector<std::uint64_t> stored_chapters(const Snapshot& rows);
+// The segments that have jobs, in ascending order.
+std::vector<std::uint64_t> stored_segments(const Snapshot& rows);
 
 // The ID of the node that a data directory belongs to. Zero if `identity.key` is missing or damaged.
 NodeId owner_of_directory(const std::filesystem::path& data);

@@ -78,7 +78,7 @@ void DurableLedger::ended(MachineNumber at, const Snapshot& left) {
   }
 }
 
-void DurableLedger::restored(MachineNumber at, const Story& copy, const Snapshot& store,
+void DurableLedger::restored(MachineNumber at, const LineHistory& copy, const Snapshot& store,
                              bool held) {
   stores_[at].story = copy;
   stores_[at].restored = true;
@@ -87,7 +87,7 @@ void DurableLedger::restored(MachineNumber at, const Story& copy, const Snapshot
 }
 
 void DurableLedger::apply(MachineNumber at, const WriteBatch& batch) {
-  Story& story = stores_[at].story;
+  LineHistory& story = stores_[at].story;
   const Changes changes(batch);
   const auto taken = story.taken.size();
   for (const auto& [name, change] : changes.lines) {
@@ -192,7 +192,7 @@ void DurableLedger::arrived(const Place& place, Serial event, bool again) {
 
 void DurableLedger::check_attempts(const Place& place, outbox::Number number,
                                    std::uint64_t attempts, bool dead) {
-  Story::Row& row = place.line.rows.at(number - 1);
+  LineHistory::Row& row = place.line.rows.at(number - 1);
   row.dead = dead;
   std::uint64_t due = row.failures;
   if (place.kind == Kind::kInbox) {
@@ -224,13 +224,13 @@ void DurableLedger::check_leaving(const Place& place, const outbox::Head& now, s
   const bool by_hand = place.to->fickle || stores_[place.at].drops.contains(place.to->name);
   std::uint64_t through = 0, droppable = 0;
   for (auto i = was.done; i < now.done; ++i) {
-    const Story::Row& row = place.line.rows[i];
+    const LineHistory::Row& row = place.line.rows[i];
     const auto age = clock_.now() - bundle_of(row.event).born;
     if ((by_hand && i < now.drop_to) || age >= place.to->record.options.expires) ++droppable;
     if (row.handled && !row.dead) ++through;
   }
   for (auto i = was.stream.acked; i < now.stream.acked; ++i) {
-    const Story::Row& row = place.line.rows[i];
+    const LineHistory::Row& row = place.line.rows[i];
     if (!row.dead && journeys_[{place.to, row.event}].arrived) ++through;
   }
   const auto sent = now.counts.sent - was.counts.sent;
@@ -254,7 +254,7 @@ void DurableLedger::check_leaving(const Place& place, const outbox::Head& now, s
 }
 
 void DurableLedger::check_bundles(MachineNumber at) {
-  const Story& story = stores_[at].story;
+  const LineHistory& story = stores_[at].story;
   const auto job = [&](Tag tag) { return story.jobs.written().find(*ledger_.job(tag).id); };
   std::map<Tag, unsigned> outputs;
   for (const Bundle& bundle : plan_.bundles) {

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "tools/sim/checks/ledger.h"
-#include "tools/sim/checks/story.h"
+#include "tools/sim/checks/line_history.h"
 #include "tools/sim/trace.h"
 
 namespace headrace::sim {
@@ -20,8 +20,8 @@ class DurableLedger final {
   void submitted(MachineNumber at, const Commit& commit);
   void synced(MachineNumber at, CommitNumber number);
   void ended(MachineNumber at, const Snapshot& left);
-  const Story& story(MachineNumber at) const { return stores_[at].story; }
-  void restored(MachineNumber at, const Story& copy, const Snapshot& store, bool held);
+  const LineHistory& story(MachineNumber at) const { return stores_[at].story; }
+  void restored(MachineNumber at, const LineHistory& copy, const Snapshot& store, bool held);
 
   // --- Programs, messages and the end: durable_verdict.cc
   void acknowledged(const Bundle& bundle, const Committed& answer);
@@ -45,7 +45,7 @@ class DurableLedger final {
   };
   struct Disk {
     NodeId id;
-    Story story{};
+    LineHistory story{};
     bool restored = false;
     unsigned ends = 0;
     MonoTime held_until{};
@@ -63,7 +63,7 @@ class DurableLedger final {
     MachineNumber at;
     Kind kind;
     const Destination* to;  // null: unrouted
-    Story::Line& line;
+    LineHistory::Line& line;
     std::string label() const;
   };
 

@@ -74,7 +74,7 @@ void DurableLedger::called(MachineNumber at, const std::string& name, BytesView 
   if (number == 0)
     return broken(Check::kRowsHandled, here,
                   "is handled again, out of order, or before it is on disk", event);
-  Story::Row& mine = rows[number - 1];
+  LineHistory::Row& mine = rows[number - 1];
   if (failed > mine.failures || failed >= here.to->record.options.max_attempts ||
       (number == callback.next && failed < callback.failed))
     broken(Check::kAttempts, here, "comes as attempt " + std::to_string(failed + 1), event);

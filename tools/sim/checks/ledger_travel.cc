@@ -1,9 +1,9 @@
 // The checkers of jobs that change their owner: each is somewhere, once; a queue of the cluster keeps its
 // order, its concurrency and its unique keys, unless it was moved by force.
-#include "core/job_store/parcel.h"
+#include "core/job_store/transfer_batch.h"
 #include "core/outbox/messages.h"
 #include "tools/sim/checks/ledger.h"
-#include "tools/sim/checks/story.h"
+#include "tools/sim/checks/line_history.h"
 
 namespace headrace::sim {
 
@@ -15,14 +15,14 @@ bool Ledger::is_promised(const Tracked& tracked) const {
   return is_shared(tracked) && !travel_->forced;
 }
 
-// A job gives up its order once a hand-over has put it into a parcel, even if that parcel never leaves.
+// A job gives up its order once a hand-over has put it into a transfer batch, even if that transfer batch never leaves.
 void Ledger::rows_stored(const WriteBatch& batch) {
   if (!travel_) return;
   for (const Changes changes(batch); const auto& [name, line] : changes.lines) {
     for (const BytesView row : line.appended) {
-      const auto parcel = job::read_parcel(row);
-      if (!parcel || parcel->label.purpose != job::ParcelLabel::Purpose::kBequest) continue;
-      for (const auto& one : parcel->jobs) job(tag_of(one.params)).handed_over = true;
+      const auto transfer = job::read_transfer(row);
+      if (!transfer || transfer->label.purpose != job::TransferLabel::Purpose::kBequest) continue;
+      for (const auto& one : transfer->jobs) job(tag_of(one.params)).handed_over = true;
     }
   }
 }
@@ -30,12 +30,13 @@ void Ledger::rows_stored(const WriteBatch& batch) {
 void Ledger::rows_sent(wire::Reader& in) {
   outbox::Rows rows;
   if (!travel_ || !outbox::read_message(in, rows) || rows.rows.empty()) return;
-  const auto parcel = job::read_parcel(wire::Reader(rows.rows).bin(SIZE_MAX));
-  if (!parcel) return broken(Check::kProtocol, "a parcel cannot be read");
+  const auto transfer = job::read_transfer(wire::Reader(rows.rows).bin(SIZE_MAX));
+  if (!transfer) return broken(Check::kProtocol, "a parcel cannot be read");
   static constexpr std::array kPurposes{"jobs sent home", "jobs moved", "jobs handed over",
                                         "failed jobs moved", "parcels of events"};
-  travelled_[kPurposes.at(static_cast<std::size_t>(parcel->label.purpose))] += parcel->jobs.size();
-  travelled_["unique keys moved"] += parcel->label.keys.size();
+  travelled_[kPurposes.at(static_cast<std::size_t>(transfer->label.purpose))] +=
+      transfer->jobs.size();
+  travelled_["unique keys moved"] += transfer->label.keys.size();
 }
 
 // By what is on record at all owners, as this one dispatches.

@@ -1,7 +1,7 @@
 #include "tools/sim/checks/shadow.h"
 
 #include "core/base/check.h"
-#include "core/job_store/chapter.h"
+#include "core/job_store/segment.h"
 #include "core/job_store/rows.h"
 
 namespace headrace::sim {
@@ -55,7 +55,7 @@ void Shadow::apply(Image& image, const WriteBatch& batch, const OnRow& on_row) {
 void Shadow::put(Image& image, BytesView key, BytesView value, const OnRow& on_row) {
   if (const auto first = keys::parse_contents(key)) {
     job::each_entry(job::body_of(value), [&](unsigned slot, BytesView entry) {
-      image.contents[job::job_at(job::chapter_of(*first), slot)] = {*first, wire::Reader(entry).id<JobId>()};
+      image.contents[job::job_at(job::segment_of(*first), slot)] = {*first, wire::Reader(entry).id<JobId>()};
     });
   }
   const auto at = keys::parse_standings(key);
@@ -63,7 +63,7 @@ void Shadow::put(Image& image, BytesView key, BytesView value, const OnRow& on_r
   auto in = job::body_of(value);
   in.boolean();
   const bool whole = job::each_entry(in, [&](unsigned slot, BytesView entry) {
-    const auto number = job::job_at(at->chapter, slot);
+    const auto number = job::job_at(at->segment, slot);
     job::Standing job;
     BytesView tail;
     HEADRACE_CHECK(job::decode_standing(entry, job, tail));
@@ -72,7 +72,7 @@ void Shadow::put(Image& image, BytesView key, BytesView value, const OnRow& on_r
     const auto before = image.jobs.find(number);
     if (before != image.jobs.end() && before->second.serial > at->serial) return;
     if (job.purged) image.contents[number] = {0, JobId::from_raw(tail)};
-    Row row{image.contents.at(number).second, job.state, at->serial, Bytes(entry), job.course->moved};
+    Row row{image.contents.at(number).second, job.state, at->serial, Bytes(entry), job.extended->moved};
     if (on_row && !job.purged) on_row(before == image.jobs.end() ? nullptr : &before->second, number, row);
     image.active.erase(number);
     if (job.dispatch) image.active[number] = job.dispatch->token;
@@ -88,7 +88,7 @@ WriteBatch Shadow::row_of(const job::Standing& job) {
   wire::Writer(row).boolean(false);
   job::append_entry(row, job.number, entry);
   WriteBatch batch;
-  record::put(batch, keys::standings({job::chapter_of(job.number), UINT64_MAX}), job::kRecordVersion, row);
+  record::put(batch, keys::standings({job::segment_of(job.number), UINT64_MAX}), job::kRecordVersion, row);
   return batch;
 }
 

@@ -7,7 +7,7 @@
 namespace headrace::sim {
 
 // What lives in the process of a machine that can host a set, and shares the fate of that process.
-class Tenant : public ReplicaPort {
+class HostedReplica : public ReplicaPort {
  public:
   virtual std::optional<HostedSet> hosted() const = 0;
   virtual void started() = 0;
@@ -17,9 +17,9 @@ class Tenant : public ReplicaPort {
 };
 
 // What the set's node has instead of a disk and a process of its own.
-class Lodging {
+class SetNodeHost {
  public:
-  virtual ~Lodging() = default;
+  virtual ~SetNodeHost() = default;
 
   // The commit is reported with Machine::committed().
   virtual void propose(const Commit& commit) = 0;

@@ -333,9 +333,9 @@ void Machine::check_marks() {
 
 void Machine::check_invariants() {
   if (process_->broke_invariant) return;
-  if (world_.plant == Plant::kMiscountsBundles && store_) {
+  if (world_.plant == Plant::kMiscountsLaneSets && store_) {
     auto& owner = const_cast<job::JobOwner&>(*process_->peer->owner());
-    ++const_cast<job::Queue&>(owner.queue(owner.queues().all().begin()->second)).bundles;
+    ++const_cast<job::Queue&>(owner.queue(owner.queues().all().begin()->second)).lane_sets;
   }
   try {
     process_->peer->invariants();

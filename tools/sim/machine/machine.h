@@ -70,7 +70,7 @@ enum class Plant : std::uint8_t {
   kForgetsCatchUp,    // all schedules catch one time up
   kAlwaysCatchesUp,   // ... or all
   kAlwaysFailsOver,   // all are stood in for
-  kMiscountsBundles,  // a count that the owner of jobs keeps for a queue is wrong
+  kMiscountsLaneSets,  // a count that the owner of jobs keeps for a queue is wrong
   kSkipsQuorum,       // the commits of a replica set are reported before they are committed
   kIgnoresLease,      // the set's node goes on without a lease
   kWaitsForCalm,      // the set's node does not open again until faults are over
@@ -80,7 +80,7 @@ enum class Plant : std::uint8_t {
   kHidesStalls,       // no node reports a stall
 };
 
-// Ways in which work stands still although all processes run: see standstills.h.
+// Ways in which work stands still although all processes run: see stall_faults.h.
 enum class Standstill : std::uint8_t {
   kNone,
   kHungDisk,      // of the first machine
@@ -196,7 +196,7 @@ class Machine final {
   void restore(const WriteBatch& rows, bool moved);  // ends the process; its store has these alone
 
   // --- As the host of a replica set: machine_hosted.cc
-  void set_tenant(Tenant& tenant) { tenant_ = &tenant; }  // before its first start
+  void set_tenant(HostedReplica& tenant) { tenant_ = &tenant; }  // before its first start
   void send(std::vector<Send> sends);
   void set_hosted(const std::optional<HostedSet>& set);
   bool has_room() const { return store_->room(); }
@@ -204,7 +204,7 @@ class Machine final {
   // --- As the node of that set. start() does nothing, and kill() and lose_power() strike its host.
   struct Site {
     const Machine* host = nullptr;
-    Lodging* lodging = nullptr;
+    SetNodeHost* lodging = nullptr;
     MachineNumber address = 0;
     std::shared_ptr<MemoryStore> store;  // of the host's replica
   };
@@ -305,8 +305,8 @@ class Machine final {
   NodeId id_;
   MachineNumber address_ = plan_.number;
   std::shared_ptr<MemoryStore> store_;
-  Tenant* tenant_ = nullptr;
-  Lodging* lodging_ = nullptr;
+  HostedReplica* tenant_ = nullptr;
+  SetNodeHost* lodging_ = nullptr;
   const Machine* host_ = nullptr;
   Shadow shadow_;
   Incarnation incarnation_ = 0;

@@ -30,7 +30,7 @@ EventMachine::Output Plane::settle(MonoTime now) {
   auto output = machine_.take_output(now);
   runnable_.insert(runnable_.end(), output.runnable.begin(), output.runnable.end());
   for (const auto id : output.ended) programs_.erase(id);
-  for (auto& [parcel, done, answers] : output.requests) done(std::move(answers));
+  for (auto& [transfer, done, answers] : output.requests) done(std::move(answers));
   return output;
 }
 
@@ -53,8 +53,8 @@ void Plane::publish(const Now& now, std::string_view topic, BytesView params, By
   const auto timeout = std::chrono::ceil<Millis>(patience);
   const auto& offered = *machine_.offer(event, timeout).value();
   if (retain) machine_.retain(event, {});
-  const auto parcel = machine_.place(event, offered, {}, timeout, now.mono);
-  if (parcel->waiting > 0) machine_.wait({parcel, now.mono + patience});
+  const auto transfer = machine_.place(event, offered, {}, timeout, now.mono);
+  if (transfer->waiting > 0) machine_.wait({transfer, now.mono + patience});
   settle(now.mono);
 }
 
@@ -77,8 +77,8 @@ void Plane::answer(const EventBatch& batch, const Bytes& params, MonoTime now) {
   wire::EventMessage event{0, {}, {}, 0, params, {}, 0, {}};
   const auto offered = machine_.answer(*batch.origin.asked, false, event);
   if (!offered || *offered == nullptr || (*offered)->without_room.empty()) return;
-  const auto parcel = machine_.place(event, **offered, {}, kPublishTimeout, now);
-  if (parcel->waiting > 0) machine_.wait({parcel, now + kAnswerPatience});
+  const auto transfer = machine_.place(event, **offered, {}, kPublishTimeout, now);
+  if (transfer->waiting > 0) machine_.wait({transfer, now + kAnswerPatience});
 }
 
 void Plane::set_member(const NodeId& node, Incarnation life, BytesView registrations) {

@@ -11,7 +11,7 @@
 
 namespace headrace::sim {
 
-class ReplicaHost final : public Tenant, public Lodging {
+class ReplicaHost final : public HostedReplica, public SetNodeHost {
  public:
   struct Hooks {
     std::function<void(bool power)> crash;   // Ends the host's process, which starts again later.

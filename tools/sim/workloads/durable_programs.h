@@ -27,7 +27,7 @@ class DurablePrograms final : public Program {
   struct Site {
     std::uint64_t life = 0;
     MonoTime no_records_until{};  // what it is told of shared records is lost
-    std::optional<std::pair<WriteBatch, Story>> copy;
+    std::optional<std::pair<WriteBatch, LineHistory>> copy;
   };
 
   Machine& machine(MachineNumber at) const { return *machines_[at]; }

@@ -57,7 +57,7 @@ void World::plan_setbacks() {
     const auto to = some(0, scenario_.owners - 1);
     const auto begins = moment();
     events_.at(begins, [this, to] { move_queue(to, to, false); });
-    // Some are cancelled before a job has left, some while a parcel is under way.
+    // Some are cancelled before a job has left, some while a transfer batch is under way.
     events_.at(begins + Millis{random_.between(1, random_.chance(0.5) ? 100 : 2000)}, [this] {
       for (MachineNumber asked = 0; asked < scenario_.owners; ++asked) cancel_move(asked);
     });

@@ -1,0 +1,251 @@
+// JobTransfer: the transfer batches that leave.
+#include "core/engine/job_transfer.h"
+
+#include "headrace/limits/fields.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kFirstPause{20}, kLongestPause{1000};
+
+}  // namespace
+
+Result<void> JobTransfer::open(const Snapshot& store) {
+  const auto rows = parts_.relay.carry_for(*this, store);
+  if (!rows) return fail(rows.error());
+  job::JobReader reader(store);
+  for (const auto& [to, row] : *rows) {
+    auto transfer = job::read_transfer(row).value_or(job::TransferBatch{});
+    UnderWay& sent = under_way_[to] = {transfer.label};
+    if (StoreMover::has_packed(sent.label)) {
+      mover_.restore(std::move(transfer), reader);
+      continue;
+    }
+    for (job::Job& job : transfer.jobs) {
+      const auto here = reader.standing(job.number).value_or(nullptr);
+      if (!here || is_terminal(here->state) || here->dispatch) continue;
+      static_cast<job::Standing&>(job) = *here;
+      job.payload_bytes = job.payload.size();
+      job.drop_bulk();
+      parts_.owner.send(job);
+      sent.jobs.push_back(std::make_shared<job::Job>(std::move(job)));
+    }
+  }
+  return {};
+}
+
+void JobTransfer::end_turn(Turn& turn) {
+  send_at_ = sweep_at_ = kNever;
+  if (parts_.relay.conditions().view && !parts_.relay.conditions().held) {
+    sweeper_.end_turn(turn);
+    sweep_at_ = sweeper_.next_timer(turn);
+  }
+  if (plan_at_ <= turn.mono || mover_.is_reading()) return;
+  auto at = routes_.upper_bound(served_);
+  for (auto left = routes_.size(); left > 0 && read_ == Read::kNone; --left, ++at) {
+    if (at == routes_.end()) at = routes_.begin();
+    advance(turn, at->first, at->second);
+  }
+  if (may_advance_mover()) send_at_ = std::min(send_at_, mover_.advance(turn));
+}
+
+void JobTransfer::advance(Turn& turn, const std::string& queue, Route& route) {
+  using Step = job::PackOrder::Step;
+  if (!route.open || under_way_.contains(route.aim.to)) return;
+  if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
+  if (auto ended = holds_.ended_runs(*route.queue, route.aim.to); !ended.empty())
+    return send_held_jobs(turn, queue, std::move(ended));
+  if (route.queue->running > 0 && !may_pass_runs(turn, route)) return;
+  if (route.aim.purpose == Purpose::kMove) {
+    // From here on, undoing the move means bringing jobs back.
+    if (Home home = where().home(queue); std::exchange(home.untouched, false)) {
+      home.first_late = parts_.owner.next_number();
+      return set_home(turn, queue, home);
+    }
+  }
+  const auto step = parts_.owner.advance(route.order, *route.queue, route.end);
+  if (step == Step::kList) {
+    send_at_ = turn.mono;
+  } else if (step != Step::kCaughtUp) {
+    served_ = queue;
+    read_ = Read::kUnderWay;
+    step == Step::kSort ? sort_places(turn, route) : pack(turn, route);
+  } else if (route.aim.purpose == Purpose::kMove) {
+    finish_move(turn, queue, route);
+  } else if (route.queue->running < route.passed_runs) {
+    route.order = {};  // A job that was passed while it ran may be waiting again.
+    route.passed_runs = 0;
+    send_at_ = turn.mono;
+  } else {
+    route.caught_up = true;
+  }
+}
+
+void JobTransfer::sort_places(Turn& turn, const Route& route) {
+  turn.search([this, places = route.order.places()](const Snapshot&) -> Continuation {
+    std::ranges::sort(*places);
+    return [this](Turn&) {
+      if (std::exchange(read_, Read::kNone) != Read::kOutdated) routes_.at(served_).order.sorted();
+    };
+  });
+}
+
+void JobTransfer::pack(Turn& turn, const Route& route) {
+  // Several fit into a queue of limited length.
+  const auto most =
+      std::clamp<std::uint64_t>(route.queue->spec.max_length / 4, 1, limits::kParcelJobs);
+  parts_.owner.pack(turn, route.order.next(served_, most),
+                    [this](Turn& later, Result<job::TransferSelection> packing) {
+                      if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
+                      Route& served = routes_.at(served_);
+                      if (!packing) return put_off(later, served, packing.error().message);
+                      packed(later, served, std::move(*packing));
+                    });
+}
+
+// Those of the jobs that wait again go ahead of their keys. When none is left, their places are free.
+void JobTransfer::send_held_jobs(Turn& turn, const std::string& queue,
+                                 std::vector<std::uint64_t> jobs) {
+  served_ = queue;
+  read_ = Read::kUnderWay;
+  const auto done = [this](Turn& later, Result<job::TransferSelection> packing) {
+    if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
+    Route& route = routes_.at(served_);
+    if (!packing) return put_off(later, route, packing.error().message);
+    if (!route.open) return;
+    if (!packing->jobs.empty()) return send(later, route, std::move(packing->jobs), {}, true);
+    holds_.release(served_, route.aim.to, packing->listed);
+    route.order = {};  // One of them may have changed during the read.
+  };
+  parts_.owner.pack(turn, {.queue = queue, .listed = std::move(jobs)}, done);
+}
+
+void JobTransfer::send_for_mover(Turn& turn, const job::TransferLabel& label, const Bytes& row) {
+  const NodeId to = mover_.target().node;
+  const bool is_new = under_way_.emplace(to, UnderWay{label}).second;
+  HEADRACE_CHECK(is_new);
+  parts_.relay.transfers_to(to).append_transfer(turn, row, 0);
+  reconsider();
+}
+
+// The jobs have left. The unique keys that outlast their jobs follow, and then the home changes.
+void JobTransfer::finish_move(Turn& turn, const std::string& queue, Route& route) {
+  const Home home = where().home(queue);
+  const auto below = home.first_late != 0 ? home.first_late : route.end;
+  auto keys = parts_.owner.pack_keys(turn, queue, route.last_key, below);
+  if (keys.empty()) return set_home(turn, queue, {.node = route.aim.to, .forces = home.forces});
+  route.last_key = keys.back().name;
+  route.before_transfer = route.order;
+  send(turn, route, {}, std::move(keys));
+}
+
+void JobTransfer::packed(Turn& turn, Route& route, job::TransferSelection packing) {
+  if (!route.open) return;
+  std::erase_if(packing.jobs, [&](const job::PackedJob& one) {
+    return holds_.is_held(served_, route.aim.to, one.job->number);
+  });
+  if (!packing.jobs.empty()) route.before_transfer = route.order;
+  route.order.packed(packing);
+  const bool ahead = is_standing(route.aim) && awaited_by_set().has_value();
+  if (!packing.jobs.empty()) send(turn, route, std::move(packing.jobs), {}, ahead);
+}
+
+void JobTransfer::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
+                       std::vector<job::TransferredKey> keys, bool ahead) {
+  const auto& queue = route.queue->spec.name;
+  const Home home = where().home(queue);
+  job::TransferLabel label{self_, route.aim.purpose, queue, home.forces};
+  const auto [at, is_new] = under_way_.emplace(route.aim.to, UnderWay{label});
+  HEADRACE_CHECK(is_new);
+  label.keys = std::move(keys);
+  label.ahead = ahead;
+  const auto first_late = home.node == self_ && home.first_late != 0 ? home.first_late : UINT64_MAX;
+  for (const auto& one : jobs) {
+    if (parts_.owner.lacks_key(turn, *one.job, first_late))
+      label.keyless.push_back(one.job->number);
+  }
+  std::ranges::sort(label.keyless);
+  parts_.relay.transfers_to(route.aim.to)
+      .append_transfer(turn, job::transfer_row(std::move(label), jobs), jobs.size());
+  for (auto& one : jobs) {
+    parts_.owner.send(*one.job);
+    at->second.jobs.push_back(std::move(one.job));
+  }
+  route.open = false;
+  reconsider();
+}
+
+void JobTransfer::put_off(const Now& now, Route& route, std::string why) {
+  route.trouble = std::move(why);
+  route.pause = std::clamp(2 * route.pause, kFirstPause, kLongestPause);
+  route.retry_at = now.mono + route.pause;
+  reconsider();
+}
+
+// What becomes of its jobs is written before the stream forgets the transfer batch.
+void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) {
+  const auto over = under_way_.extract(to);
+  if (!over) return;
+  reconsider();
+  const auto& [label, jobs] = over.mapped();
+  if (StoreMover::has_packed(label)) {
+    if (parts_.is_set && attempt_ && !refusal) ++attempt_->progress;
+    return mover_.settled(turn, to, label, refusal);
+  }
+  bool rewound = false;
+  if (const auto at = routes_.find(label.queue); at != routes_.end() && at->second.aim.to == to) {
+    Route& route = at->second;
+    const auto before = std::exchange(route.before_transfer, {});
+    route.trouble.clear();
+    if (refusal) {
+      put_off(turn, route, "node " + where().name_of(to) + " refuses the jobs: " + *refusal);
+      route.last_key.clear();
+      rewound = before.has_value();
+      if (rewound) route.order = *before;
+    } else {
+      route.pause = {};
+    }
+  }
+  if (!refusal) {
+    for (const auto& job : jobs) parts_.left(*job, to);
+    count_handed_over(jobs);
+    return parts_.owner.part_with(turn, jobs, to);
+  }
+  parts_.owner.keep(turn, jobs);
+  if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
+  if (rewound || jobs.empty()) return;
+  for (auto& [queue, route] : routes_) {  // any of them may take these jobs by now
+    route.order = {};
+    route.before_transfer.reset();
+  }
+}
+
+// Those of which the stream will never tell.
+void JobTransfer::settle_unanswered(Turn& turn) {
+  for (auto at = under_way_.begin(); at != under_way_.end();) {
+    const NodeId to = at->first;
+    const auto count = at++->second.jobs.size();
+    outbox::Stream& stream = parts_.relay.transfers_to(to);
+    const bool damaged = stream.pending() == 0;
+    if (!damaged && !parts_.settings.is_retired(to)) continue;
+    if (damaged || !parts_.settings.has_retired_itself(to)) {
+      turn.note(LogCode::warning("job.transfer_unknown"),
+                "it is unknown whether node " + where().name_of(to) + " received " +
+                    std::to_string(count) +
+                    " transferred jobs: they stay on this node, and may run twice");
+    }
+    const bool taken = !damaged && where().has_taken(to, stream.last_position().receipt());
+    settled(turn, to, taken ? std::nullopt : std::optional<std::string>("it is gone"));
+    stream.drop(turn);
+  }
+}
+
+bool JobTransfer::idle() const {
+  return std::ranges::none_of(routes_, [&](const auto& one) {
+    const Route& route = one.second;
+    return route.queue->unfinished > 0 && route.queue->running == 0 &&
+           route.pause < kLongestPause && where().takes_jobs(route.aim.to);
+  });
+}
+
+}  // namespace headrace

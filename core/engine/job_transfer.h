@@ -1,0 +1,231 @@
+// JobTransfer: takes jobs to where they belong: to the home of their queue, from there to its next, or to
+// the heir of a node that leaves. It says which queues may dispatch here; of the others it has transfer batches
+// packed, once nothing of them runs, and sends them over a stream.
+//
+// One transfer batch is under way at a time, of a queue and to a node: so one that is refused is overtaken by
+// none, and a node that retires can tell each sender in a number what it has taken.
+//
+// Owned by the StoreEngine; one thread; nothing blocks but open().
+#pragma once
+
+#include "core/engine/order_waits.h"
+#include "core/engine/place_holds.h"
+#include "core/engine/placement_table.h"
+#include "core/engine/store_mover.h"
+#include "core/engine/tombstone_sweeper.h"
+#include "core/job/owner/job_owner.h"
+#include "core/job/queues/pack_order.h"
+#include "core/outbox/relay.h"
+
+namespace headrace {
+
+// A home's reason to refuse jobs. Nodes of all releases send this text, so it must not change.
+inline constexpr const char* kRefusedAtMaxLength = "the queue is at its max_length";
+
+class JobTransfer final : private outbox::Relay::Carrier {
+ public:
+  struct Parts {
+    job::JobOwner& owner;
+    job::JobIntake& intake;
+    outbox::Relay& relay;
+    SharedSettings& settings;
+    PlacementTable where;
+    std::function<void(const job::Job& job, const NodeId& to)> left;
+    TombstoneSweeper::Ask ask;
+    bool is_set = false;  // This is the node of a replica set.
+  };
+  // How far the waiting jobs of a queue have come on their way to the node that keeps this node's.
+  struct Departure {
+    enum class State : std::uint8_t {
+      kDone,
+      kMoving,
+      kBehindRuns,  // They leave when the queue's running jobs have finished.
+      kStalled,     // The home of their cluster queue is another node, which takes no jobs now.
+    };
+    State state = State::kDone;
+    std::string trouble{};
+  };
+
+  JobTransfer(NodeId self, Parts parts) : self_(self), parts_(std::move(parts)) {}
+  // Once, after its parts. kStore.
+  Result<void> open(const Snapshot& store);
+
+  void reconsider() { plan_at_ = {}; }  // records, members or conditions have changed
+  void on_queues_changed();
+  void on_fence(const Now& now, const job::Fence& fence);
+  void plan(Turn& turn);  // before the owner dispatches
+  void end_turn(Turn& turn);
+  MonoTime next_timer() const { return std::min({plan_at_, send_at_, sweep_at_}); }
+
+  const PlacementTable& where() const { return parts_.where; }
+  bool idle() const;  // no job is to go to a node that takes it
+
+  // job_transfer_wishes.cc. The calls are asked again and again, until nothing is left to wait for.
+  Result<void> give_home(const std::string& queue);
+  Result<Headway> move(const call::MoveQueue& call);
+  Result<Headway> hand_over(Turn& turn, const call::HandOver& call);
+  bool has_heir() const { return leaving_ && leaving_->begun; }
+  // A hand-over is sending its last jobs, and new ones must wait for its end.
+  bool holds_adds() const { return attempt_ && attempt_->holds_adds; }
+
+  // job_transfer_standing.cc. Once a turn: the other node that takes this node's jobs, or zero.
+  void keep_jobs_at(const NodeId& owner);
+  // This node has stopped using the set, whose jobs must finish before later jobs of their keys.
+  void await_jobs_of(Turn& turn, const NodeId& set);
+  // At the end of each turn. True once, when new jobs can no longer overtake earlier ones.
+  bool end_first_hand_over(const Now& now);
+  bool has_handed_over(const NodeId& owner) const;
+  std::string why_not_handed_over() const { return standing_.awaited; }
+  // The replica set to which everything in this store moves now, or zero.
+  NodeId set_that_takes_store() const {
+    return standing_.set_is_there ? standing_.owner : NodeId{};
+  }
+  Departure departure(const Now& now, const job::Queue& queue) const;
+  bool keys_must_follow(const Now& now);
+  StoreMover& mover() { return mover_; }
+
+  void invariants() const;  // see core/base/invariant.h
+
+ private:
+  using Purpose = job::TransferLabel::Purpose;
+  struct Aim {
+    std::string halt{};  // why the queue dispatches nothing here
+    NodeId to{};
+    Purpose purpose = Purpose::kToHome;
+  };
+  struct Route {
+    Aim aim{};
+    const job::Queue* queue = nullptr;
+    std::uint64_t end = UINT64_MAX;  // of a move: later jobs follow by themselves
+    bool open = false;
+    job::PackOrder order{};
+    std::optional<job::PackOrder> before_transfer{};  // while one of this route is under way
+    std::string last_key{};
+    std::string trouble{};
+    Millis pause{};
+    MonoTime retry_at{};
+    MonoTime passes_at = kNever;    // from when its jobs leave although others still run
+    std::uint64_t passed_runs = 0;  // the most that ran while `order` went on
+    bool caught_up = false;         // All jobs that could leave have left, at least once.
+  };
+  struct StandingHandOver {
+    NodeId owner{};
+    std::uint64_t records = 0;  // up to which it must have them
+    bool shared = false;        // it has them
+    bool set_is_there = false;  // It is a replica set that takes jobs, and has the records.
+    MonoTime shared_at = kNever;
+    bool jobs_left = false;  // the first waiting jobs have left
+    bool done = false;       // ... and so has everything else that new jobs must not overtake
+    std::string awaited{};   // until then
+  };
+  struct UnderWay {
+    job::TransferLabel label;
+    std::vector<job::JobPtr> jobs{};
+  };
+  struct Leaving {
+    NodeId heir{};
+    std::uint64_t records = 0;  // up to which it must have them
+    bool begun = false, emptied = false;
+  };
+  // From the first call of a hand-over to its end.
+  struct Attempt {
+    std::uint64_t first_late = 0;  // the number of the first job that was added since
+    std::uint64_t progress = 0;    // jobs whose leaving has brought the end nearer
+    bool chases = false;           // it has had to send what was added since
+    bool was_empty = false;
+    bool holds_adds = false;
+  };
+  struct Arrival {
+    outbox::Rows rows;
+    std::uint64_t number = 0;
+  };
+  struct Until {
+    std::uint64_t version = 0;
+    MonoTime time{};
+  };
+
+  // job_transfer_plan.cc
+  NodeId heir() const { return has_heir() ? leaving_->heir : standing_heir(); }
+  bool must_await_leases(const Now& now);
+  Home mend_home(Turn& turn, const job::QueueSpec& queue);
+  void set_home(Turn& turn, const std::string& queue, const Home& home);
+  Aim aim_of(const Now& now, const job::QueueSpec& queue, const Home& home);
+  Aim aim_at_home(const Now& now, const job::QueueSpec& queue, const Home& home);
+  std::string awaited(const job::QueueSpec& queue, const Home& home) const;
+  void follow(Turn& turn, const job::QueueSpec& queue);
+  bool move_has_failed(const std::string& queue, const Home& home) const;
+
+  // job_transfer_arrivals.cc
+  void on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) override;
+  void deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows,
+               job::TransferBatch transfer);
+  std::optional<outbox::Refusal> take_transfer(Turn& turn, BytesView row) override;
+  std::string why_refused(const Now& now, const job::TransferBatch& transfer);
+
+  // job_transfer.cc
+  void settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) override;
+  void settle_unanswered(Turn& turn);
+  void advance(Turn& turn, const std::string& queue, Route& route);
+  void sort_places(Turn& turn, const Route& route);
+  void pack(Turn& turn, const Route& route);
+  void send_held_jobs(Turn& turn, const std::string& queue, std::vector<std::uint64_t> jobs);
+  void send_for_mover(Turn& turn, const job::TransferLabel& label, const Bytes& row);
+  void finish_move(Turn& turn, const std::string& queue, Route& route);
+  void packed(Turn& turn, Route& route, job::TransferSelection packing);
+  void send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
+            std::vector<job::TransferredKey> keys = {}, bool ahead = false);
+  void put_off(const Now& now, Route& route, std::string why);
+
+  // job_transfer_standing.cc
+  NodeId standing_heir() const;
+  void prepare_standing(Turn& turn);
+  bool is_standing(const Aim& aim) const;
+  // The set that this node uses waits for jobs that a failed dissolution has left here.
+  std::optional<OrderWait::Stage> awaited_by_set() const;
+  bool may_pass_runs(const Now& now, Route& route);
+  std::string first_jobs_here() const;
+  void aim_mover();
+  bool may_advance_mover() const;
+
+  // job_transfer_wishes.cc
+  Result<void> begin_move(const job::QueueSpec& queue, const Home& home,
+                          const call::MoveQueue& call);
+  Result<Headway> cancel_move(const std::string& queue);
+  bool may_undo(const Home& home) const;
+  Result<void> undo_move(const std::string& queue, const Home& home);
+  void count_handed_over(const std::vector<job::JobPtr>& jobs);
+  void follow_dissolution(Turn& turn);
+  Result<std::string> choose_heir(const call::HandOver& call);
+  std::string what_is_left() const;
+  std::string events_left(const Now& now) const;
+  Result<std::string> leave_on(Turn& turn, const call::HandOver& call);
+
+  const NodeId self_;
+  Parts parts_;
+  TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.ask};
+  OrderWaits waits_{self_, parts_.owner, parts_.where};
+  PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings, waits_};
+  StoreMover mover_{self_, parts_.is_set, parts_.owner, parts_.relay,
+                    [this](Turn& turn, const job::TransferLabel& label, const Bytes& row) {
+                      send_for_mover(turn, label, row);
+                    }};
+  std::map<std::string, Route> routes_;                  // by queue
+  std::map<std::string, job::QueueSpec::Shape> shapes_;  // for which the routes were made
+  std::map<NodeId, UnderWay> under_way_;
+  std::map<NodeId, Arrival> arrivals_;  // whose ids are being looked up, by sender
+  std::uint64_t last_arrival_ = 0;
+  std::optional<job::TransferBatch> offered_, taken_;  // only during deliver()
+  std::map<std::string, Until> fenced_, leases_;       // by queue
+  std::optional<Leaving> leaving_;
+  std::optional<Attempt> attempt_;
+  StandingHandOver standing_;
+  bool dissolves_ = false;        // This set has begun a hand-over, perhaps at an earlier primary.
+  MonoTime resumes_by_ = kNever;  // Unless that hand-over has gone on by then, it is over.
+  std::set<std::string> bequeathed_;  // queues whose moves were begun for a hand-over
+  std::uint64_t handed_over_ = 0;
+  std::string served_;  // the queue that was packed last
+  enum class Read : std::uint8_t { kNone, kUnderWay, kOutdated } read_ = Read::kNone;
+  MonoTime plan_at_{}, send_at_ = kNever, sweep_at_ = kNever;
+};
+
+}  // namespace headrace

@@ -1,0 +1,83 @@
+// JobTransfer: the transfer batches that arrive. A transfer batch is given to its stream only after its ids have been
+// looked up, so that a job which is here already does not become a second job.
+#include "core/engine/job_transfer.h"
+#include "core/schedule/firing.h"
+#include "headrace/limits/durable.h"
+
+namespace headrace {
+namespace {
+
+// Two nodes may each make the job for one time of a schedule. They agree later which of the two
+// gives way, so dropping the other one here could leave neither.
+bool is_unscheduled(const job::Job& job) {
+  const auto& tags = job.extras->tags;
+  return tags.empty() || !tags.back().starts_with(schedule::kTag);
+}
+
+}  // namespace
+
+void JobTransfer::on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) {
+  if (const auto at = arrivals_.find(from);
+      at != arrivals_.end() && at->second.rows.rows == rows.rows) {
+    at->second.rows = std::move(rows);  // the sender has repeated it
+    return;
+  }
+  auto transfer = job::read_transfer(wire::Reader(rows.rows).bin(limits::kDurableRowBytes));
+  if (!transfer) return parts_.relay.take_rows(turn, from, rows);
+  arrivals_[from] = {std::move(rows), ++last_arrival_};
+  const auto screened = [this, from, number = last_arrival_](Turn& later, job::TransferBatch rest) {
+    if (const auto at = arrivals_.find(from); at != arrivals_.end() && at->second.number == number)
+      deliver(later, from, arrivals_.extract(at).mapped().rows, std::move(rest));
+  };
+  parts_.owner.drop_duplicates(turn, std::move(*transfer), is_unscheduled, screened);
+}
+
+void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows,
+                          job::TransferBatch transfer) {
+  if (parts_.settings.has_retired_itself(from)) return;
+  offered_ = std::move(transfer);
+  parts_.relay.take_rows(turn, from, rows);
+  offered_.reset();
+  // The jobs and the stream's mark are written in one batch.
+  auto taken = std::exchange(taken_, {});
+  if (!taken) return;
+  parts_.owner.receive(turn, std::move(*taken), parts_.relay.seal(turn));
+}
+
+std::optional<outbox::Refusal> JobTransfer::take_transfer(Turn& turn, BytesView row) {
+  auto transfer = std::exchange(offered_, {});
+  if (!transfer && job::read_transfer(row))
+    return outbox::Refusal{false, "it accepts one transfer at a time"};
+  auto why = transfer ? why_refused(turn, *transfer) : "it cannot read them";
+  if (why.empty() && transfer->label.purpose == Purpose::kEvents)
+    why = parts_.relay.take_events(turn, transfer->events);
+  if (!why.empty()) return outbox::Refusal{true, std::move(why)};
+  if (transfer->label.purpose == Purpose::kMove)
+    transfer->undo_rank = where().home(transfer->label.queue).undo_rank;
+  // Jobs that come back from a failed dissolution go ahead of those that came back before.
+  if (parts_.is_set && transfer->label.ahead && waits_.stage(self_, transfer->label.from)) {
+    transfer->undo_rank = static_cast<std::uint32_t>(
+        std::min<std::uint64_t>(where().heir_version(self_), job::TransferState::kHighestRank));
+  }
+  taken_ = std::move(transfer);
+  return {};
+}
+
+std::string JobTransfer::why_refused(const Now& now, const job::TransferBatch& transfer) {
+  const job::TransferLabel& label = transfer.label;
+  if (parts_.settings.is_retired(self_)) return "it has retired";
+  if (!parts_.relay.conditions().room) return "its disk is full";
+  // A set takes the jobs of an earlier attempt back before its dissolution begins.
+  const bool is_leaving = leaving_ && (!parts_.is_set || dissolves_);
+  if (label.purpose != Purpose::kToHome && label.purpose != Purpose::kMove)
+    return is_leaving ? "it is leaving the cluster too" : "";
+  const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
+  if (queue == nullptr || !queue->cluster) return "it does not know this cluster queue";
+  const Home home = where().home(label.queue);
+  if (label.purpose == Purpose::kMove)
+    return home.node == label.from && home.next == self_ ? "" : "it does not know of this move";
+  if (home.node != self_ || !home.takes_jobs_in()) return "it is not the queue's home node";
+  return parts_.owner.has_room_for(now, transfer) ? "" : kRefusedAtMaxLength;
+}
+
+}  // namespace headrace

@@ -1,0 +1,153 @@
+// JobTransfer: the standing hand-over of a node that keeps its jobs at another owner, such as a replica
+// set. It has no end, and the node is not leaving: whatever arrives here later moves on as well.
+#include "core/engine/job_transfer.h"
+#include "core/job/limited.h"
+
+namespace headrace {
+
+void JobTransfer::keep_jobs_at(const NodeId& owner) {
+  if (owner == standing_.owner) return;
+  standing_ = {.owner = owner};
+  reconsider();
+}
+
+void JobTransfer::await_jobs_of(Turn& turn, const NodeId& set) {
+  // Only a full table of shared records refuses this, and adds must not fail for that.
+  waits_.begin_or_warn(turn, set);
+  reconsider();
+}
+
+std::optional<OrderWait::Stage> JobTransfer::awaited_by_set() const {
+  return waits_.stage(standing_.owner, self_);
+}
+
+// While that owner is away the jobs wait here, because they must not overtake those that it has.
+NodeId JobTransfer::standing_heir() const {
+  const NodeId& owner = standing_.owner;
+  if (owner.is_zero() || where().is_retired(owner) || where().is_leaving(owner)) return {};
+  return owner;
+}
+
+// The owner needs the queues before their jobs.
+void JobTransfer::prepare_standing(Turn& turn) {
+  constexpr Millis kLookAgain{50};
+  const auto& conditions = parts_.relay.conditions();
+  const NodeId owner = standing_heir();
+  const bool may_send = where().is_there(owner) && conditions.view && !conditions.held;
+  if (may_send && !standing_.shared) {
+    if (standing_.records == 0) {
+      // The record tells all nodes that jobs move, so that their lookups ask every owner.
+      if (!leaving_) static_cast<void>(parts_.where.set_heir(owner, false));
+      standing_.records = parts_.settings.table().top();
+    }
+    standing_.shared = parts_.settings.share_with(turn.mono, owner, standing_.records);
+    if (standing_.shared) standing_.shared_at = turn.mono;
+    if (!standing_.shared) plan_at_ = std::min(plan_at_, turn.mono + kLookAgain);
+  }
+  standing_.set_is_there =
+      may_send && standing_.shared && where().is_set(owner) && where().may_inherit(owner);
+}
+
+bool JobTransfer::is_standing(const Aim& aim) const {
+  return aim.purpose == Purpose::kBequest && !has_heir();
+}
+
+// New adds wait for the standing hand-over, so a long run must not hold it up. Under an order or a
+// limit, the waiting jobs leave once the owner knows which places the running jobs take.
+bool JobTransfer::may_pass_runs(const Now& now, Route& route) {
+  constexpr Millis kRecalledWithin{1'000};  // Prefetched jobs come back and keep their places.
+  constexpr Millis kLookAtHold{50};
+  // A job that had to run again could not go ahead of jobs that have gone ahead themselves.
+  if (!is_standing(route.aim) || awaited_by_set()) return false;
+  route.passes_at = std::min<MonoTime>(route.passes_at, now.mono + kRecalledWithin);
+  if (now.mono >= route.passes_at && job::is_limited(*route.queue) &&
+      !holds_.cover(now, *route.queue, route.aim.to))
+    route.passes_at = now.mono + kLookAtHold;
+  if (now.mono < route.passes_at) {
+    send_at_ = std::min(send_at_, route.passes_at);
+    return false;
+  }
+  route.passed_runs = std::max(route.passed_runs, route.queue->running);
+  return true;
+}
+
+// --- What follows the jobs.
+
+void JobTransfer::aim_mover() {
+  if (parts_.is_set) {
+    const NodeId to = has_heir() ? leaving_->heir : NodeId{};
+    const bool takes_failures = !to.is_zero() && where().takes_whole_stores(to);
+    return mover_.aim_at({.node = to, .takes_failures = takes_failures});
+  }
+  const NodeId owner = standing_heir();
+  if (!where().is_set(owner)) return mover_.aim_at({});
+  const bool takes_all = where().takes_whole_stores(owner);
+  mover_.aim_at({.node = owner, .takes_failures = takes_all, .takes_events = takes_all});
+}
+
+bool JobTransfer::may_advance_mover() const {
+  const NodeId& to = mover_.target().node;
+  if (to.is_zero() || read_ != Read::kNone || under_way_.contains(to)) return false;
+  return parts_.is_set ? parts_.owner.counts().unfinished == 0
+                       : standing_.set_is_there && standing_.jobs_left;
+}
+
+// A waiting job takes its key along, so the keys are looked at only after the jobs have left.
+bool JobTransfer::keys_must_follow(const Now& now) {
+  return parts_.is_set || standing_.jobs_left ? mover_.has_keys(now) : true;
+}
+
+// --- How far the hand-over has come.
+
+std::string JobTransfer::first_jobs_here() const {
+  if (awaited_by_set()) return {};  // The set itself keeps new jobs from overtaking.
+  for (const auto& [name, spec] : parts_.owner.queues().all()) {
+    const job::Queue& queue = parts_.owner.queue(spec);
+    const auto left = job::is_limited(queue) ? queue.unfinished : queue.length();
+    // A cluster queue keeps its order through a move of its home.
+    if (left == 0 || (spec.cluster && where().home(name).node == self_)) continue;
+    const auto route = routes_.find(name);
+    if (route != routes_.end() && route->second.caught_up) continue;
+    // The home of a queue that is at its max_length may refuse these jobs for any length of time.
+    if (spec.cluster && route != routes_.end() && !route->second.trouble.empty()) continue;
+    return "queue " + name + " has " + std::to_string(queue.unfinished) + " jobs here, " +
+           std::to_string(queue.running) + " of them running";
+  }
+  return {};
+}
+
+JobTransfer::Departure JobTransfer::departure(const Now& now, const job::Queue& queue) const {
+  using State = Departure::State;
+  constexpr Millis kLongRun{3'000};
+  const Home home = queue.spec.cluster ? where().home(queue.spec.name) : Home{};
+  if (queue.unfinished == 0 && home.node != self_) return {};
+  const auto at = routes_.find(queue.spec.name);
+  const Route* route = at != routes_.end() ? &at->second : nullptr;
+  const bool passes_runs = route != nullptr && route->passed_runs > 0;
+  const bool is_late = standing_.shared && now.mono >= standing_.shared_at + kLongRun;
+  if (queue.running > 0 && passes_runs && route->caught_up) return {State::kBehindRuns};
+  if (queue.running > 0 && !passes_runs && is_late) return {State::kBehindRuns};
+  const bool stands = route == nullptr || !route->trouble.empty();
+  const bool to_other = !home.node.is_zero() && home.node != self_ && home.node != standing_.owner;
+  if (stands && to_other && is_late) return {State::kStalled};
+  return {State::kMoving, stands ? queue.halted : ""};
+}
+
+bool JobTransfer::has_handed_over(const NodeId& owner) const {
+  return owner == standing_.owner && standing_.done;
+}
+
+bool JobTransfer::end_first_hand_over(const Now& now) {
+  if (standing_.done || standing_.owner.is_zero()) return false;
+  standing_.awaited.clear();
+  if (!standing_heir().is_zero() && !standing_.jobs_left) standing_.awaited = first_jobs_here();
+  if (standing_.awaited.empty() && !std::exchange(standing_.jobs_left, true)) send_at_ = now.mono;
+  if (standing_.jobs_left) {
+    aim_mover();
+    standing_.awaited = mover_.what_precedes_adds(now);
+  }
+  standing_.done = standing_.awaited.empty();
+  return standing_.done;
+}
+
+}  // namespace headrace

@@ -1,0 +1,138 @@
+// PlacementTable: the shared records that say where jobs belong: the homes of queues, who has handed its
+// jobs to whom, and who has retired. It keeps nothing itself. One thread.
+#pragma once
+
+#include "core/call/fields.h"
+#include "core/context/owner_directory.h"
+#include "core/member/membership.h"
+#include "core/settings/shared_settings.h"
+#include "headrace/limits/fields.h"
+#include "headrace/limits/queues.h"
+
+namespace headrace {
+
+// Only the home changes it, but for a move by force: so there is one home at a time.
+struct Home {
+  NodeId node{};  // zero: the queue has none
+  std::string name{};
+  NodeId next{};              // to which it moves
+  std::uint64_t forces = 0;   // moves by force, so far
+  bool waits = false;         // for the leases of the one before
+  std::uint64_t version = 0;  // of its record
+  bool untouched = false;     // no job has left for `next` yet
+  // Not 0: `node` is the target of a move that was undone, and sends the jobs back to `next`. They
+  // get this job::TransferState::rank there.
+  std::uint32_t undo_rank = 0;
+  // Although the queue moves, its home takes in jobs: a run there waits for a job that is elsewhere.
+  bool gathers = false;
+  // Not 0: the first job number at `node` since jobs began to leave. A job that leaves releases its
+  // unique key, so the keys of these later jobs were not checked against all jobs of the queue.
+  std::uint64_t first_late = 0;
+
+  bool takes_jobs_in() const { return next.is_zero() || gathers; }
+};
+
+// Places of a queue that `holder` takes at another owner. See place_holds.h.
+struct Hold {
+  struct Run {
+    std::uint64_t job = 0;  // Its number at the holder.
+    bool grouped = false;
+    std::string group{};
+    bool lends = false;  // It waits for another job, so it does not count for the concurrency.
+
+    bool operator==(const Run&) const = default;
+    void fields(auto& f) {
+      f.number(job).flag(grouped).text(group, limits::kJobKeyBytes).flag(lends);
+    }
+  };
+  NodeId holder{}, at{};
+  std::string queue{};
+  std::vector<Run> runs{};  // By ascending number.
+
+  bool operator==(const Hold&) const = default;
+  void fields(auto& f) {
+    f.id(holder).id(at).text(queue, limits::kQueueNameBytes).list(runs, limits::kParcelJobs);
+  }
+};
+
+// The node `at` starts no job with an order before its earlier jobs at `owner` have finished. See
+// order_waits.h.
+struct OrderWait {
+  enum class Stage : std::uint8_t {
+    kSending,    // All queues wait, and more jobs may reach `owner`. Only `at` goes on from here.
+    kAllQueues,  // `owner` has all earlier jobs.
+    kListedQueues,  // `owner` has released the other queues.
+  };
+  NodeId at{}, owner{};
+  Stage stage = Stage::kSending;
+  std::vector<std::string> queues{};
+
+  void fields(auto& f) {
+    f.id(at)
+        .id(owner)
+        .number(stage, static_cast<std::uint64_t>(Stage::kListedQueues))
+        .texts(queues, limits::kQueues, limits::kQueueNameBytes);
+  }
+};
+
+class PlacementTable final {
+ public:
+  PlacementTable(NodeId self, SharedSettings& settings, const Membership& members,
+                 const OwnerDirectory& owners, Random& random)
+      : self_(self), settings_(settings), members_(members), owners_(owners), random_(random) {}
+
+  static bool concerns(std::string_view record);
+  bool jobs_travel() const;  // or ever have, in this cluster
+
+  std::string name_of(const NodeId& node) const;
+  bool is_there(const NodeId& node) const;  // with a store, and not retired
+  bool is_retired(const NodeId& node) const { return settings_.is_retired(node); }
+  bool is_full(const NodeId& node) const;  // its disk, as that node has last said
+  bool takes_jobs(const NodeId& node) const { return is_there(node) && !is_full(node); }
+  bool is_leaving(const NodeId& node) const;          // in its present life, or a set in any life
+  bool has_begun_to_leave(const NodeId& node) const;  // in any life
+  std::uint64_t heir_version(const NodeId& node) const;  // It grows with each hand-over.
+  bool is_set(const NodeId& node) const { return owners_.is_set(node); }
+  std::vector<NodeId> hosts_of(const NodeId& set) const;
+  // False if the node, or a host at which it may run next, is known to lack Feature::kStoreMoves.
+  bool takes_whole_stores(const NodeId& node) const;
+  bool may_inherit(const NodeId& node) const;
+  // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.
+  NodeId used_by(const NodeId& node) const;
+  std::vector<NodeId> other_owners() const;  // there or away, and not retired
+  // Of those that may: the one with that name or id, or if empty the one that has run longest.
+  // That is neither a replica set, which may inherit through a host, nor a node that uses this one.
+  NodeId find_heir(const std::string& wanted) const;
+
+  Home home(const std::string& queue) const;
+  std::vector<Hold> holds() const;
+  std::vector<OrderWait> waits() const;
+  // These eight: kFull.
+  Result<void> set_hold(const Hold& hold);  // A hold without runs is removed.
+  Result<void> set_wait(const OrderWait& wait);
+  Result<void> end_wait(const OrderWait& wait);
+  Result<void> stay();  // This node is no longer leaving.
+  Result<void> set_full(bool full);
+  Result<void> set_home(const std::string& queue, const Home& home);
+  Result<void> set_heir(const NodeId& heir, bool leaving);
+  Result<void> retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts);
+
+  // The last of the heirs of one that has retired; else itself.
+  NodeId successor(NodeId node) const;
+  // The retired stores whose successor this node is, and those that are gone without an heir.
+  std::vector<NodeId> succeeded() const;
+  bool has_taken(const NodeId& retired, std::uint64_t receipt) const;
+
+ private:
+  ParamSet read(std::string_view kind, const std::string& name) const;
+  Result<void> write(std::string_view kind, const std::string& name, const ParamSet& value);
+  Result<void> replace(const std::string& record, const std::optional<Bytes>& value);
+
+  const NodeId self_;
+  SharedSettings& settings_;
+  const Membership& members_;
+  const OwnerDirectory& owners_;
+  Random& random_;
+};
+
+}  // namespace headrace

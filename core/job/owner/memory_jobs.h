@@ -1,0 +1,49 @@
+// MemoryJobs: the jobs of level memory, which are nowhere else: the unfinished ones, and the newest that have
+// ended. Bounded by limits::kUnstoredJobs, kUnstoredBytes and kUnstoredResults. One thread.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <unordered_map>
+
+#include "core/call/answers.h"
+#include "core/job_store/filter.h"
+
+namespace headrace::job {
+
+class MemoryJobs final {
+ public:
+  // kFull.
+  Result<void> has_room(std::size_t jobs, std::size_t bytes) const;
+  void add(const JobPtr& job);
+  void end(Job& job, MonoTime now);
+  void remove(Job& ended);
+  // Call this before a finished job is marked as retried.
+  void handle(const Job& ended);
+  // The retained jobs that are Standing::unhandled(). `queue` is as in ExtendedState::ended_in.
+  std::uint64_t unhandled(const std::string& queue) const;
+  void invariants() const;  // See core/base/invariant.h.
+  void forget_ids(MonoTime now);
+
+  JobPtr find(std::uint64_t number) const;
+  // While use(job) says true.
+  void walk(std::uint64_t from, const auto& use) const {
+    for (auto at = jobs_.lower_bound(from); at != jobs_.end() && use(at->second);) ++at;
+  }
+  // Of a caller's id, up to kIdKept after its job has gone; else 0.
+  std::uint64_t number_of(const JobId& id) const;
+  // If the filter takes active jobs but no waiting jobs, `active` must hold their numbers.
+  FoundJobs list(const Filter& filter, const ViewContext& from,
+                 const std::vector<std::uint64_t>& active) const;
+
+ private:
+  std::map<std::uint64_t, JobPtr> jobs_;
+  std::size_t bytes_ = 0;  // of the unfinished ones
+  std::deque<std::uint64_t> ended_;
+  std::size_t ended_bytes_ = 0;
+  std::map<std::string, std::uint64_t> unhandled_;  // By queue. No count is 0.
+  std::unordered_map<JobId, std::uint64_t> ids_;
+  std::deque<std::pair<MonoTime, JobId>> gone_;
+};
+
+}  // namespace headrace::job

@@ -1,0 +1,86 @@
+// SegmentIndex: which segments a store has, and when each is to be folded: once it has many rows, or a job
+// that has been kept long enough.
+//
+// One thread; nothing blocks. Memory: some 100 bytes a segment.
+#pragma once
+
+#include <map>
+#include <set>
+#include <vector>
+
+#include "core/job_store/filter.h"
+#include "core/job_store/fold.h"
+#include "core/job_store/tombstones.h"
+#include "core/turn/turn.h"
+
+namespace headrace::job {
+
+class SegmentIndex final {
+ public:
+  static constexpr std::size_t kFoldRows = 32;  // a look at a job reads about as many at most
+
+  explicit SegmentIndex(Retention retention) : history_(retention) {}
+  void follow(QueueTablePtr queues) { history_.follow(std::move(queues)); }
+
+  // True if they are its first.
+  bool add_rows(std::uint64_t segment, std::size_t rows);
+  // A job that is new here, as it stands.
+  void add(const Standing& job);
+  // All that the store held has been added.
+  void opened() { history_.opened(); }
+  // For a job that ends at `now`: each is above all before it.
+  StoreTime next_stamp(StoreTime now) const { return std::max(now, last_stamp_ + Micros{1}); }
+  void ended(const Standing& job);
+  void remove(const Standing& ended);
+  void retried(const Standing& ended) { history_.retried(ended); }
+  const History& history() const { return history_; }
+  // From another owner. It may have been here before.
+  void arrived(const JobId& id) {
+    if (folding_) arrived_.push_back(id);
+  }
+  const RetentionCutoff& horizon(StoreTime now);
+  TombstoneTimes& tombstones() { return tombstones_; }
+  const TombstoneTimes& tombstones() const { return tombstones_; }
+  // The tombstone has become a plain id, which the next fold erases.
+  void tombstone_lifted(std::uint64_t job) { make_stale(segment_of(job)); }
+
+  bool has(std::uint64_t segment) const { return segments_.contains(segment); }
+  // The next `most` that may have jobs for `filter`, in its order. If the filter takes active jobs but no
+  // waiting jobs, `active` must hold the segments of the active jobs.
+  std::vector<std::uint64_t> after(std::optional<std::uint64_t> last, const Filter& filter,
+                                   std::size_t most,
+                                   const std::set<std::uint64_t>& active = {}) const;
+
+  // Once a turn, when its rows are written.
+  void fold_some(Turn& turn, StoreTime now);
+  MonoTime next_timer(MonoTime mono, StoreTime now) const;
+
+ private:
+  struct Summary {
+    StoreTime oldest_id = StoreTime::max();
+    std::size_t rows = 0;
+    std::uint16_t unfinished = 0;
+    std::array<std::uint16_t, 2> kept{};  // by Kept
+    bool stale = false;                   // has jobs that are to go, and no fold that knows it
+  };
+
+  Summary& summary(std::uint64_t segment);
+  void set_oldest_id(std::uint64_t segment, StoreTime stamp);
+  Summary& make_stale(std::uint64_t segment);
+  std::vector<std::uint64_t> choose(StoreTime ids_gone);
+  void folded(Turn& turn, std::uint64_t segment, const Result<CompactedRows>& result);
+
+  History history_;
+  TombstoneTimes tombstones_;
+  std::map<std::uint64_t, Summary> segments_;
+  std::set<std::pair<StoreTime, std::uint64_t>> by_oldest_id_;
+  std::set<std::uint64_t> to_fold_;
+  std::set<std::uint64_t> unreadable_;
+  StoreTime last_stamp_{};
+  bool folding_ = false;
+  std::vector<JobId> arrived_;  // meanwhile
+  MonoTime fold_at_{};          // not before
+  MonoTime retry_at_ = kNever;
+};
+
+}  // namespace headrace::job

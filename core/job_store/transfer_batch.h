@@ -1,0 +1,87 @@
+// TransferBatch: jobs of one queue on their way from one owner to another, as one row of a stream.
+// docs/internals/protocol.md has its bytes. Values and pure functions; any thread.
+#pragma once
+
+#include "core/job_store/info.h"
+#include "core/job_store/segment.h"
+#include "headrace/limits/fields.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace::job {
+
+// A unique key with a window, which outlasts its job.
+struct TransferredKey {
+  std::string name{};
+  JobId holder{};
+  Millis left{};
+
+  void fields(auto& f) {
+    f.text(name, limits::kTopicBytes + 1 + limits::kJobKeyBytes).id(holder).millis(left);
+  }
+};
+
+struct TransferLabel {
+  enum class Purpose : std::uint8_t {
+    kToHome,
+    kMove,      // from a home to the next
+    kBequest,   // of a node that leaves
+    kFailures,  // jobs that have failed for good, of any queue
+    kEvents,    // durable events instead of jobs
+  };
+  NodeId from{};
+  Purpose purpose = Purpose::kToHome;
+  std::string queue{};
+  std::uint64_t forces = 0;  // of that queue's home, when it was packed
+  std::vector<TransferredKey> keys{};
+  std::vector<std::uint64_t> keyless{};  // the numbers of jobs that have lost their unique key
+  bool ahead = false;  // The jobs have run at the sender, and go before the others of their keys.
+
+  void fields(auto& f) {
+    f.id(from).number(purpose, 4).text(queue, limits::kQueueNameBytes).number(forces);
+    f.list(keys, limits::kParcelJobs).numbers(keyless, limits::kParcelJobs, UINT64_MAX);
+    f.later(ahead, false);
+  }
+};
+
+struct PackedJob {
+  JobPtr job;  // as it stands at its sender
+  Bytes bytes;
+};
+// Of one that waits, and has its payload.
+PackedJob pack_job(JobPtr job, StoreTime now);
+Bytes transfer_row(TransferLabel label, const std::vector<PackedJob>& jobs);
+
+struct TransferBatch {
+  TransferLabel label{};
+  // With the numbers that they had; a stamp is what is left of a pause.
+  std::vector<Job> jobs{};
+  // Set by the receiver if the jobs come back because their move is undone: see TransferState::rank.
+  std::uint32_t undo_rank = 0;
+  Bytes events{};  // Of Purpose::kEvents, as outbox::Relay has packed them.
+};
+std::optional<TransferBatch> read_transfer(BytesView row);
+
+// What is read for one transfer batch: the `listed` jobs in that order, or else the jobs with numbers from
+// `from` up to, but not including, `end`. core/job/queues/pack_order.h chooses.
+struct TransferSelection {
+  std::string queue;
+  std::uint64_t from = 0, end = 0;
+  bool retries_only = false;  // of that range, only the jobs that wait for a retry
+  bool failures = false;      // of that range, the unhandled failures of all queues instead
+  std::vector<std::uint64_t> listed{};
+  std::size_t most = limits::kParcelJobs;
+  std::vector<PackedJob> jobs{};
+  std::vector<std::uint64_t> damaged{};
+
+  // Adds the stored jobs to the `jobs` that it has, and cuts `listed` or `end` to what fits.
+  // `segments` are the segments of the range that have unfinished jobs. Fails with kStore.
+  Result<void> read(const Snapshot& store, const std::vector<std::uint64_t>& segments,
+                    const ViewContext& view);
+  bool takes(const Standing& job) const {
+    const bool wanted = failures ? job.unhandled() && !job.purged : !is_terminal(job.state);
+    return wanted && job.number >= from && job.number < end &&
+           (!retries_only || (job.due && job.pauses()));
+  }
+};
+
+}  // namespace headrace::job

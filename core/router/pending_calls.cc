@@ -1,0 +1,210 @@
+#include "core/router/pending_calls.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "headrace/limits/clients.h"
+#include "headrace/limits/node.h"
+
+namespace headrace {
+
+Result<void> PendingCalls::has_room(const Caller& caller) const {
+  const auto open = open_.find(caller.source());
+  if (open != open_.end() && open->second.size() >= limits::kClientCalls) {
+    return fail(Code::kFull, std::to_string(limits::kClientCalls) +
+                                 " calls of this client are in progress, which is the limit: try "
+                                 "again when some have finished");
+  }
+  if (calls_.size() < limits::kPendingCalls) return {};
+  return fail(Code::kFull,
+              std::to_string(limits::kPendingCalls) +
+                  " calls are in progress at this node, which is the limit: try again later");
+}
+
+std::optional<Ticket> PendingCalls::repeated(const Caller& caller) const {
+  const auto open = open_.find(caller.source());
+  if (open == open_.end()) return {};
+  const auto at = open->second.find(caller.call);
+  return at == open->second.end() ? std::nullopt : std::optional(at->second);
+}
+
+void PendingCalls::refuse(const Caller& caller, const Error& why, std::size_t part) {
+  const auto [at, fresh] = refused_.try_emplace({caller.source(), caller.call, part}, why);
+  if (fresh) refusals_.push_back(at);
+  if (refusals_.size() <= limits::kClientCalls) return;
+  refused_.erase(refusals_.front());
+  refusals_.pop_front();
+}
+
+const Error* PendingCalls::refused(const Caller& caller, std::size_t part) const {
+  const auto at =
+      refused_.empty() ? refused_.end() : refused_.find({caller.source(), caller.call, part});
+  return at == refused_.end() ? nullptr : &at->second;
+}
+
+bool PendingCalls::has_refused_part(const Caller& caller) const {
+  return !refused_.empty() && refused_.lower_bound({caller.source(), caller.call, 1}) !=
+                                  refused_.upper_bound({caller.source(), caller.call, SIZE_MAX});
+}
+
+bool PendingCalls::is_in_order(const Caller& caller, call::Any& call) {
+  const auto* follows = call::follows_of(call);
+  return follows == nullptr || add_gate_.passes(caller.source(), caller.call, *follows);
+}
+
+Ticket PendingCalls::open(Caller caller, MonoTime deadline, std::size_t parts) {
+  const auto ticket = ++last_;
+  last_ += parts;
+  if (caller.kind != Caller::Kind::kProgram) open_[caller.source()].emplace(caller.call, ticket);
+  if (caller.kind == Caller::Kind::kProgram && caller.call != 0) of_program_[caller.call] = ticket;
+  calls_[ticket].caller = std::move(caller);
+  set_deadline(ticket, deadline);
+  return ticket;
+}
+
+void PendingCalls::split(Ticket ticket) {
+  Entry& joined = at(ticket);
+  for (Ticket part = ticket + 1; part <= ticket + joined.ids.size(); ++part) {
+    calls_.emplace(part, Entry{.caller = joined.caller, .changes = true, .part_of = ticket});
+    set_deadline(part, joined.deadline);
+  }
+  adds_.give_up(ticket);
+  joined.split = std::make_unique<Split>(Split{{joined.ids}, joined.ids.size()});
+  joined.state = State::kHere;
+  joined.changes = false;  // Only the answers of its jobs end the call.
+  joined.deadline = kNever;
+  joined.question.reset();
+}
+
+const PendingCalls::Entry& PendingCalls::first_part(Ticket ticket) const {
+  const Entry& call = calls_.at(ticket);
+  for (std::size_t i = 1; call.split && i <= call.ids.size(); ++i) {
+    if (const auto part = calls_.find(ticket + i); part != calls_.end()) return part->second;
+  }
+  return call;
+}
+
+void PendingCalls::count_forwarded(Ticket ticket, std::size_t bytes) {
+  forwarded_bytes_ += bytes - std::exchange(at(ticket).forwarded_bytes, bytes);
+}
+
+PendingCalls::Entry* PendingCalls::find(Ticket ticket) {
+  const auto at = calls_.find(ticket);
+  return at == calls_.end() ? nullptr : &at->second;
+}
+
+std::optional<PendingCalls::Entry> PendingCalls::close(Ticket ticket) {
+  const auto at = calls_.find(ticket);
+  if (at == calls_.end()) return {};
+  wait_no_longer(ticket);
+  adds_.give_up(ticket);
+  Entry call = std::move(at->second);
+  calls_.erase(at);  // its times find nothing and are passed over
+  forwarded_bytes_ -= call.forwarded_bytes;
+  if (call.part_of != 0) return call;
+  if (call.caller.kind == Caller::Kind::kProgram) {
+    of_program_.erase(call.caller.call);
+    return call;
+  }
+  const auto open = open_.find(call.caller.source());
+  open->second.erase(call.caller.call);
+  if (open->second.empty()) open_.erase(open);
+  return call;
+}
+
+void PendingCalls::close_of_program(std::uint64_t number) {
+  if (const auto at = of_program_.find(number); at != of_program_.end()) close(at->second);
+}
+
+std::vector<PendingCalls::Entry> PendingCalls::close_all() {
+  std::vector<Entry> calls;
+  calls.reserve(calls_.size());
+  for (auto& [ticket, call] : calls_) calls.push_back(std::move(call));
+  calls_.clear();
+  of_program_.clear();
+  open_.clear();
+  waiters_.clear();
+  adds_ = {};
+  forwarded_bytes_ = 0;
+  return calls;
+}
+
+std::vector<Ticket> PendingCalls::forwarded() const {
+  std::vector<Ticket> tickets;
+  for (const auto& [ticket, call] : calls_) {
+    if (call.state != State::kHere) tickets.push_back(ticket);
+  }
+  std::sort(tickets.begin(), tickets.end());
+  return tickets;
+}
+
+std::vector<Ticket> PendingCalls::changing_or_waiting() const {
+  std::vector<Ticket> tickets;
+  for (const auto& [ticket, call] : calls_) {
+    if (call.changes || call.waits) tickets.push_back(ticket);
+  }
+  std::sort(tickets.begin(), tickets.end());
+  return tickets;
+}
+
+void PendingCalls::wait_for(Ticket ticket, const JobId& job) {
+  at(ticket).waits = job;
+  waiters_[job].push_back(ticket);
+}
+
+void PendingCalls::wait_no_longer(Ticket ticket) {
+  Entry& call = at(ticket);
+  if (!call.waits) return;
+  const auto waiters = waiters_.find(*std::exchange(call.waits, {}));
+  if (waiters == waiters_.end()) return;
+  std::erase(waiters->second, ticket);
+  if (waiters->second.empty()) waiters_.erase(waiters);
+}
+
+std::vector<Ticket> PendingCalls::take_waiters(const JobId& job) {
+  const auto at = waiters_.find(job);
+  if (at == waiters_.end()) return {};
+  auto tickets = std::move(at->second);
+  waiters_.erase(at);
+  return tickets;
+}
+
+void PendingCalls::set_deadline(Ticket ticket, MonoTime deadline) {
+  at(ticket).deadline = deadline;
+  if (deadline != kNever) deadlines_.emplace(deadline, ticket);
+}
+
+void PendingCalls::ask_at(Ticket ticket, MonoTime when) {
+  at(ticket).ask_at = when;
+  if (when != kNever) asks_.emplace(when, ticket);
+}
+
+std::vector<Ticket> PendingCalls::take(Times& times, MonoTime now, MonoTime Entry::*when) {
+  std::vector<Ticket> due;
+  while (!times.empty() && times.begin()->first <= now) {
+    const auto ticket = times.begin()->second;
+    times.erase(times.begin());
+    Entry* call = find(ticket);
+    if (call == nullptr || call->*when > now) continue;  // it is over, or put off
+    call->*when = kNever;
+    due.push_back(ticket);
+  }
+  return due;
+}
+
+std::vector<Ticket> PendingCalls::take_overdue(MonoTime now) {
+  return take(deadlines_, now, &Entry::deadline);
+}
+std::vector<Ticket> PendingCalls::take_to_ask(MonoTime now) {
+  return take(asks_, now, &Entry::ask_at);
+}
+
+MonoTime PendingCalls::next_timer() const {
+  const auto first = [](const Times& times) {
+    return times.empty() ? kNever : times.begin()->first;
+  };
+  return std::min({first(deadlines_), first(asks_), adds_.repeat_at()});
+}
+
+}  // namespace headrace

@@ -1,0 +1,38 @@
+// PollBackoff: how long a relay pauses between two polls of its table. Plain state.
+//
+// A backlog is polled without a pause, and so is a single row, since another often follows. A steady
+// flow is gathered for a moment: a poll for each commit would cost the database more than the commit.
+// After empty polls the pause doubles up to its limit.
+#pragma once
+
+#include <algorithm>
+
+#include "nodes/database/database.h"
+
+namespace headrace::database {
+
+class PollBackoff final {
+ public:
+  Millis after_rows(std::size_t rows) {
+    idle_ = kFirstIdle;
+    return std::min(kGatherPerRow * (static_cast<Millis::rep>(rows) - 1), kMostGather);
+  }
+
+  Millis after_nothing(Dialect dialect, Millis poll_took) {
+    const Millis most = dialect == Dialect::kSqlite ? kSqliteIdle : kPostgresqlIdle;
+    const Millis pause = std::min(idle_, most);
+    idle_ = 2 * pause;
+    if (dialect == Dialect::kSqlite) return pause;
+    // A poll takes long while an old transaction keeps the server from cleaning up erased rows.
+    // The relay then takes no more than half of the time of one server process.
+    return std::max(pause - poll_took, std::min(poll_took, kSlowIdle));
+  }
+
+ private:
+  static constexpr Millis kGatherPerRow{5}, kMostGather{40};
+  static constexpr Millis kFirstIdle{2}, kSqliteIdle{25}, kPostgresqlIdle{50}, kSlowIdle{1'000};
+
+  Millis idle_ = kPostgresqlIdle;
+};
+
+}  // namespace headrace::database

@@ -1,0 +1,35 @@
+// RowUpdater: writes to the rows of an outbox what became of them, and erases old ones.
+//
+// One thread; all calls block, and fail as the Connection does.
+#pragma once
+
+#include <span>
+
+#include "nodes/database/connection.h"
+#include "nodes/database/row.h"
+
+namespace headrace::database {
+
+class RowUpdater final {
+ public:
+  RowUpdater(Connection& connection, const TableName& name)
+      : connection_(connection), name_(name) {}
+
+  // kStore if the database silently leaves a row PENDING.
+  Result<void> mark(const RowOutcomes& verdicts, bool keep_sent);
+  // Erases some rows that have been in `state` for longer than `keep`. True: more may be due.
+  Result<bool> purge(const char* state, Millis keep);
+
+ private:
+  std::string set_state(const char* state) const;
+  Result<void> change(const std::string& statement, const Cells& texts,
+                      std::span<const RowKey> rows);
+  Result<void> replace(const char* state, const std::string& statement, const Cells& texts,
+                       std::span<const RowKey> rows);
+  Result<void> mark_remarks(bool dead, std::span<const RowError> remarks);
+
+  Connection& connection_;
+  const TableName& name_;
+};
+
+}  // namespace headrace::database

@@ -1,0 +1,59 @@
+// RelayHeartbeat: lets a database relay show from its own thread that it makes progress.
+//
+// The node reports the time since the last beat, so a relay that hangs need not do anything to be
+// noticed. Any thread.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "core/call/progress_report.h"
+#include "nodes/threads/clock.h"
+
+namespace headrace {
+class Node;
+}
+
+namespace headrace::runtime {
+
+class RelayHeartbeat final {
+ public:
+  explicit RelayHeartbeat(std::string table) : table_(std::move(table)) {}
+
+  void beat() {
+    const std::lock_guard lock(mutex_);
+    last_beat_ = mono_now();
+    cause_.clear();
+  }
+  // The process stood still for this long, which says nothing about the relay.
+  void held_up(Nanos duration) {
+    const std::lock_guard lock(mutex_);
+    last_beat_ = std::min<MonoTime>(last_beat_ + duration, mono_now());
+  }
+  // Says why there is no beat.
+  void explain(std::string cause) {
+    const std::lock_guard lock(mutex_);
+    cause_ = std::move(cause);
+  }
+  call::WaitingWork wait() const {
+    const std::lock_guard lock(mutex_);
+    return {.cause = call::WaitingWork::Cause::kUnrelayed,
+            .subject = table_,
+            .age = std::chrono::floor<Micros>(mono_now() - last_beat_),
+            .detail = cause_};
+  }
+
+ private:
+  const std::string table_;
+  mutable std::mutex mutex_;
+  MonoTime last_beat_ = mono_now();  // Both are guarded by mutex_.
+  std::string cause_;
+};
+
+// The node reports on `heartbeat` for as long as the heartbeat exists.
+void watch(const Node& node, const std::shared_ptr<RelayHeartbeat>& heartbeat);
+
+}  // namespace headrace::runtime

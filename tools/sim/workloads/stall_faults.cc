@@ -1,0 +1,103 @@
+#include "tools/sim/workloads/stall_faults.h"
+
+#include <algorithm>
+
+#include "core/value/value_codec.h"
+
+namespace headrace::sim {
+namespace {
+
+constexpr std::chrono::seconds kStandstillPeriod{80}, kStandstillLasts{45};
+constexpr std::chrono::seconds kStallEndsWithin{34};  // A job that was handed back pauses for 30 s.
+constexpr auto kStallNamedWithin = progress::kShortestStall + std::chrono::seconds{15};
+
+// The part that must be reported. Empty if somebody has asked for the wait.
+std::optional<progress::Part> part_stalled_by(Standstill kind) {
+  switch (kind) {
+    case Standstill::kHungDisk: return progress::Part::kStore;
+    case Standstill::kDeafHandlers: return progress::Part::kConsumer;
+    case Standstill::kHandBacks: return progress::Part::kQueue;
+    case Standstill::kWriteOff: return progress::Part::kHost;
+    default: return std::nullopt;
+  }
+}
+
+bool has_faults(const Scenario& scenario) {
+  return !scenario.exact || scenario.has_set() || scenario.owner_kills > 0;
+}
+
+}  // namespace
+
+void StallFaults::plan() {
+  look();
+  if (!scenario_.standstills) return;
+  std::vector kinds{Standstill::kHungDisk, Standstill::kDeafHandlers, Standstill::kHandBacks,
+                    Standstill::kWriteOff, Standstill::kLongJobs,     Standstill::kSuspension};
+  for (Nanos begin = kStandstillPeriod / 4; !kinds.empty(); begin += kStandstillPeriod) {
+    std::swap(kinds[world_.random.below(kinds.size())], kinds.back());
+    const Standstill kind = kinds.back();
+    kinds.pop_back();
+    world_.events.after(begin, [this, kind] {
+      current_ = kind;
+      reported_.clear();
+      set(kind, true);
+    });
+    world_.events.after(begin + kStandstillLasts, [this, kind] { end(kind); });
+    world_.events.after(begin + kStandstillLasts + kStallEndsWithin,
+                        [this] { current_ = Standstill::kNone; });
+  }
+}
+
+void StallFaults::set(Standstill kind, bool on) {
+  world_.trace.line(world_.events.now(), "standstill " + std::to_string(static_cast<int>(kind)) +
+                                             (on ? " begins" : " ends"));
+  Machine& first = *machines_.front();
+  const auto ignore = [](const Result<Answer>&) {};
+  const auto set_queue = [&](const ParamSet& options) {
+    first.request(call::ChangeQueue{{}, call::ChangeQueue::How::kSet, "default", options}, ignore);
+  };
+  if (kind == Standstill::kDeafHandlers) set_queue({{"time_limit", on ? 1 : 3600}});
+  if (kind == Standstill::kSuspension) set_queue({{"suspended", on}});
+  if (kind == Standstill::kWriteOff) {
+    first.change("$store." + machines_.at(1)->id().hex(), on ? *encode(Value(false)) : Bytes{},
+                 kStandstillLasts, ignore);
+  }
+  for (const auto& machine : machines_) machine->set_standstill(on ? kind : Standstill::kNone);
+}
+
+void StallFaults::end(Standstill kind) {
+  const auto has_lasted = [&](const auto& machine) {
+    return world_.events.now() - kStallNamedWithin >= machine->held_up_since();
+  };
+  const auto part = part_stalled_by(kind);
+  const bool is_due = kind == Standstill::kWriteOff || std::ranges::any_of(machines_, has_lasted);
+  if (part && is_due && !reported_.contains(*part)) {
+    world_.ledger.broken(Check::kStalls,
+                         "no node reports standstill " + std::to_string(static_cast<int>(kind)));
+  }
+  set(kind, false);
+}
+
+void StallFaults::look() {
+  world_.events.after(std::chrono::seconds{2}, [this] { look(); });
+  const auto expected = part_stalled_by(current_);
+  for (const auto& machine : machines_) {
+    if (!machine->up() || machine->paused() || world_.plant == Plant::kHidesStalls) continue;
+    const auto report = machine->peer()->progress();
+    for (const auto& stall : progress::find_stalls(report, progress::kShortestStall)) {
+      seen_.insert(stall.work.cause);
+      reported_.insert(stall.part);
+      // Handlers that hold all slots stall their queue as well.
+      const bool follows =
+          current_ == Standstill::kDeafHandlers && stall.part == progress::Part::kQueue;
+      const bool is_false = scenario_.standstills ? stall.part != expected && !follows
+                                                  : !has_faults(scenario_) &&
+                                                        stall.work.age >= progress::kUsualMaxWait;
+      if (!is_false) continue;
+      const auto name = "m" + std::to_string(machine->plan().number);
+      world_.ledger.broken(Check::kStalls, "a false alarm: " + progress::describe(stall, name));
+    }
+  }
+}
+
+}  // namespace headrace::sim

@@ -1,0 +1,43 @@
+// StallFaults: makes work stand still, and checks the product's rule for stalls against the truth.
+//
+// In a scenario with `standstills`, each kind of Standstill lasts for one period, in random order.
+// A fault must be reported as a stall of its part, and the stall must end soon after the fault.
+// Waiting that somebody has asked for must never be reported. In the other scenarios, a node may
+// report a stall only if the scenario has faults.
+//
+// Owned by a World. One thread. The arguments must outlive this object.
+#pragma once
+
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "core/peer/stalls.h"
+#include "tools/sim/scenario.h"
+
+namespace headrace::sim {
+
+class StallFaults final {
+ public:
+  StallFaults(Surroundings world, const Scenario& scenario,
+              const std::vector<std::unique_ptr<Machine>>& machines)
+      : world_(world), scenario_(scenario), machines_(machines) {}
+
+  void plan();
+  // The causes of all stalls that any node has reported in this run.
+  const std::set<call::WaitingWork::Cause>& seen() const { return seen_; }
+
+ private:
+  void set(Standstill kind, bool on);
+  void end(Standstill kind);
+  void look();
+
+  Surroundings world_;
+  const Scenario& scenario_;
+  const std::vector<std::unique_ptr<Machine>>& machines_;
+  Standstill current_ = Standstill::kNone;  // It stays for a while after the fault has ended.
+  std::set<progress::Part> reported_;       // During `current_`.
+  std::set<call::WaitingWork::Cause> seen_;
+};
+
+}  // namespace headrace::sim

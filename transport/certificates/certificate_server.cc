@@ -1,0 +1,106 @@
+#include "transport/certificates/certificate_server.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "core/base/utf8.h"
+#include "headrace/limits/security.h"
+#include "transport/certificates/certificate_client.h"
+#include "transport/system/file_limit.h"
+#include "transport/system/interfaces.h"
+
+namespace headrace::transport {
+namespace {
+
+constexpr Millis kAcceptAgain{100};
+constexpr int kAcceptsAtOnce = 32;  // The visitors that are there get their turn in between.
+
+std::string visitor_host(const sockaddr_storage& address) {
+  constexpr std::string_view kMapped = "::ffff:";
+  const auto host = numeric_host(reinterpret_cast<const sockaddr*>(&address));
+  return host.starts_with(kMapped) ? host.substr(kMapped.size()) : host;
+}
+
+}  // namespace
+
+CertificateServer::CertificateServer(Descriptor listener, const trust::Credential& credential,
+                                     const ServerOffer& offer, KeyTable& keys, News& news)
+    : listener_(std::move(listener)),
+      authority_(credential.authority),
+      offer_(exchange_item(encode_offer(offer))),
+      keys_(keys),
+      news_(news) {}
+
+std::vector<int> CertificateServer::fds() const {
+  std::vector<int> fds;
+  if (!resume_at_) fds.push_back(listener_.get());
+  for (const auto& visitor : visitors_) fds.push_back(visitor.socket.get());
+  return fds;
+}
+
+MonoTime CertificateServer::next() const {
+  return std::min(resume_at_.value_or(kNever),
+                  visitors_.empty() ? kNever : visitors_.front().deadline);
+}
+
+void CertificateServer::serve(MonoTime now) {
+  for (auto& visitor : visitors_) {
+    if (!attend(visitor) || now >= visitor.deadline) visitor.socket = Descriptor();
+  }
+  std::erase_if(visitors_, [](const Visitor& visitor) { return !visitor.socket; });
+  if (now >= resume_at_.value_or(now)) accept(now);
+}
+
+void CertificateServer::accept(MonoTime now) {
+  resume_at_.reset();
+  const auto most = std::clamp<std::size_t>(file_limit() / 8, 1, limits::kDoorVisits);
+  for (int i = 0; i < kAcceptsAtOnce; ++i) {
+    sockaddr_storage address{};
+    socklen_t size = sizeof address;
+    Descriptor socket(::accept4(listener_.get(), reinterpret_cast<sockaddr*>(&address), &size,
+                                SOCK_NONBLOCK | SOCK_CLOEXEC));
+    if (!socket) {
+      if (errno != EAGAIN && errno != ECONNABORTED) resume_at_ = now + kAcceptAgain;
+      if (errno == EMFILE || errno == ENFILE) news_.note_shortage();
+      return;
+    }
+    if (!tcp_send(socket, offer_)) continue;
+    while (visitors_.size() >= most) visitors_.pop_front();
+    visitors_.push_back({std::move(socket), now + kExchangeTime, visitor_host(address)});
+  }
+}
+
+// False when the certificate exchange is over.
+bool CertificateServer::attend(Visitor& visitor) {
+  const bool open = tcp_receive(visitor.socket, visitor.received, kExchangeItemBytes);
+  const auto item = read_exchange_item(visitor.received);
+  if (item.state == ExchangeItem::State::kIncomplete) return open;
+  if (item.state == ExchangeItem::State::kComplete) {
+    tcp_send(visitor.socket, exchange_item(encode_verdict(judge(visitor, item.contents))));
+  } else if (visitor.received.front() == kZeroMqSignature) {
+    refuse(visitor, "it uses no credential; run `headrace pair` to give that machine one");
+  } else {
+    refuse(visitor, "it does not speak Headrace's protocol");
+  }
+  return false;
+}
+
+Verdict CertificateServer::judge(const Visitor& visitor, BytesView certificate) {
+  const auto opened = trust::open_certificate(certificate, authority_);
+  if (!opened) {
+    refuse(visitor, opened.error().message);
+    return Verdict::kOtherAuthority;
+  }
+  if (keys_.admit(*opened)) return Verdict::kAdmitted;
+  refuse(visitor, "its credential " + shown(opened->name) + " has been revoked");
+  return Verdict::kRevoked;
+}
+
+void CertificateServer::refuse(const Visitor& visitor, const std::string& why) {
+  refused_.fetch_add(1, std::memory_order_relaxed);
+  news_.note_once(LogCode::warning("security.visitor_refused"),
+                  "refused a program at " + visitor.host + ": " + why);
+}
+
+}  // namespace headrace::transport

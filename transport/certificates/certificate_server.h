@@ -1,0 +1,62 @@
+// CertificateServer: the TCP service at a secure node's address, where the node and a dialler show each other
+// their certificates. CURVE needs that: a dialler must know the listener's key beforehand, and ZAP
+// sees only the dialler's key. A copied certificate is useless without its secret key, so the
+// exchange needs no secrecy.
+//
+// Owned by the Acceptor and used by its thread. Nothing blocks. A certificate exchange lasts at most kExchangeTime, and
+// beyond limits::kDoorVisits the oldest certificate exchange ends.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <vector>
+
+#include "core/trust/credential.h"
+#include "headrace/time.h"
+#include "transport/certificates/certificate_exchange.h"
+#include "transport/certificates/key_table.h"
+#include "transport/news.h"
+#include "transport/system/forks.h"
+#include "transport/system/tcp.h"
+
+namespace headrace::transport {
+
+class CertificateServer final {
+ public:
+  // `keys` and `news` must outlive the certificate server.
+  CertificateServer(Descriptor listener, const trust::Credential& credential,
+                    const ServerOffer& offer, KeyTable& keys, News& news);
+
+  // Call serve() when one of these is readable, and at next() at the latest.
+  std::vector<int> fds() const;
+  MonoTime next() const;
+  void serve(MonoTime now);
+
+  // Any thread.
+  std::uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
+
+ private:
+  struct Visitor {
+    Descriptor socket;
+    MonoTime deadline{};
+    std::string host;
+    Bytes received{};
+  };
+
+  void accept(MonoTime now);
+  bool attend(Visitor& visitor);
+  Verdict judge(const Visitor& visitor, BytesView certificate);
+  void refuse(const Visitor& visitor, const std::string& why);
+
+  const Descriptor listener_;
+  const NotForChildren not_for_children_ = NotForChildren::descriptor(listener_.get());
+  const trust::Key authority_;
+  const Bytes offer_;
+  KeyTable& keys_;
+  News& news_;
+  std::deque<Visitor> visitors_;       // The oldest first.
+  std::optional<MonoTime> resume_at_;  // Set while no descriptor is free to accept with.
+  std::atomic<std::uint64_t> refused_{0};
+};
+
+}  // namespace headrace::transport
