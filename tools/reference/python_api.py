@@ -111,4 +111,5 @@ def read_package() -> dict[str, Definition]:
     The public module outbox.py sorts last, so its names replace those of private helpers.
     """
     django = "django/_backend.py", "django/_declarations.py"
-    return read_modules("*.py", "*.pyi", "_values/registry.py", "testing/*.py", *django)
+    tasks = "_tasks/app.py", "_tasks/handle.py", "_values/registry.py"
+    return read_modules("*.py", "*.pyi", *tasks, "testing/*.py", *django)

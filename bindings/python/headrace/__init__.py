@@ -71,7 +71,6 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from . import outbox as outbox
     from . import testing as testing
-    from ._app import App
     from ._connect import connect
     from ._durable import (
         Committed,
@@ -103,15 +102,14 @@ if TYPE_CHECKING:
     from ._schedule_info import Declarer, Firing, ScheduleCounts, ScheduleInfo, ScheduleOutcome
     from ._schedule_spec import ScheduleOptions
     from ._schedules import Schedule, Schedules
-    from ._task import AsyncTask, Task
-    from ._task_handle import TaskHandle
     from ._task_info import TaskInfo
     from ._task_options import TaskOptions
+    from ._tasks.app import App, AsyncTask, Task
+    from ._tasks.handle import TaskHandle
     from ._types import JobFilter, JobOptions, JobSpec, JobState
     from ._values import register_type
 
 _LAZY = {
-    "_app": "App",
     "_connect": "connect",
     "_durable": "Committed DestinationInfo Durable OutboxInfo OutboxRow Stored Transaction",
     "_evaluator": "Evaluator",
@@ -125,10 +123,10 @@ _LAZY = {
     "_schedule_info": "Declarer Firing ScheduleCounts ScheduleInfo ScheduleOutcome",
     "_schedule_spec": "ScheduleOptions",
     "_schedules": "Schedule Schedules",
-    "_task": "AsyncTask Task",
-    "_task_handle": "TaskHandle",
     "_task_info": "TaskInfo",
     "_task_options": "TaskOptions",
+    "_tasks.app": "App AsyncTask Task",
+    "_tasks.handle": "TaskHandle",
     "_types": "JobFilter JobOptions JobSpec JobState",
     "_values": "register_type",
 }

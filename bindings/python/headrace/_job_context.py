@@ -4,17 +4,29 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Mapping
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import Any, Protocol, TypeVar, overload
 
 from ._headrace import NotFound, RunningJob
 
-if TYPE_CHECKING:
-    from ._app import App
-
 T = TypeVar("T")
 
-running: ContextVar[tuple[RunningJob, App] | None] = ContextVar("headrace_job", default=None)
+
+class _Task(Protocol):
+    is_async: bool
+
+
+class AppOfJob(Protocol):
+    """The part of an `App` that code inside a job reads."""
+
+    endpoint: str | None
+
+    @property
+    def tasks(self) -> Mapping[str, _Task]: ...
+
+
+running: ContextVar[tuple[RunningJob, AppOfJob] | None] = ContextVar("headrace_job", default=None)
 """The job that runs in this context, and the app of its task."""
 has_failed: ContextVar[bool] = ContextVar("headrace_job_failed", default=False)
 """Whether an exception is passing through the hooks of the job."""

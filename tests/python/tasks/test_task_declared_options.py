@@ -8,7 +8,8 @@ from contextlib import closing
 import headrace
 import pytest
 from commands import say
-from headrace import _task_records, outbox
+from headrace import outbox
+from headrace._tasks import records
 from task_support import working
 from waiting import wait_for
 
@@ -135,7 +136,7 @@ def test_the_options_follow_the_code(node):
 
 
 def test_an_old_worker_that_starts_later_prevails_only_while_it_runs(node, monkeypatch):
-    monkeypatch.setattr(_task_records, "_CHECK_EVERY", 0.02)
+    monkeypatch.setattr(records, "_CHECK_EVERY", 0.02)
     with headrace.Node(join=node.endpoint) as new:
         version(max_attempts=1).declare_tasks(new)
         with headrace.Node(join=node.endpoint) as old:
@@ -157,7 +158,7 @@ def test_an_expensive_check_is_repeated_less_often():
             pass
         return True
 
-    _task_records.keep_checking("test-checks", check, 0.001)
+    records.keep_checking("test-checks", check, 0.001)
     wait_for(lambda: len(starts) == 2)
     assert starts[1] - starts[0] >= 0.25
 

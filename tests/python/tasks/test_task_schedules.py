@@ -5,7 +5,7 @@ from contextlib import closing
 
 import headrace
 import pytest
-from headrace import _task_schedules
+from headrace._tasks import schedules as task_schedules
 from task_support import working
 from waiting import wait_for
 
@@ -74,7 +74,7 @@ def test_the_schedules_of_others_and_a_suspension_stay(tmp_path):
 
 
 def test_in_a_rolling_deploy_a_schedule_ends_with_the_last_old_worker(node, monkeypatch):
-    monkeypatch.setattr(_task_schedules, "_CHECK_EVERY", 0.05)
+    monkeypatch.setattr(task_schedules, "_CHECK_EVERY", 0.05)
     with joined(node) as old, joined(node) as new:
         version("a", "b").declare_schedules(old)
         wait_for(lambda: not node.schedules["shop.b"].info().orphan)
@@ -85,7 +85,7 @@ def test_in_a_rolling_deploy_a_schedule_ends_with_the_last_old_worker(node, monk
 
 
 def test_a_schedule_ends_with_an_old_worker_that_started_after_the_new_one(node, monkeypatch):
-    monkeypatch.setattr(_task_schedules, "_CHECK_EVERY", 0.02)
+    monkeypatch.setattr(task_schedules, "_CHECK_EVERY", 0.02)
     with joined(node) as new:
         version("a").declare_schedules(new)
         with joined(node) as old:
@@ -95,12 +95,12 @@ def test_a_schedule_ends_with_an_old_worker_that_started_after_the_new_one(node,
 
 
 def test_a_running_worker_restores_a_schedule_only_if_a_worker_removed_it(node, monkeypatch):
-    monkeypatch.setattr(_task_schedules, "_CHECK_EVERY", 0.02)
+    monkeypatch.setattr(task_schedules, "_CHECK_EVERY", 0.02)
     with joined(node) as new:
         version("a", "b").declare_schedules(new)
         node.schedules["shop.a"].remove()
         # An old worker does this when the new worker is cut off.
-        _task_schedules._remove(version(), node, "shop.b")
+        task_schedules._remove("shop", node, "shop.b")
         wait_for(lambda: active(node) == ["shop.b"])
         wait_for(lambda: node.settings.items("$outdated.") == [])
         assert active(node) == ["shop.b"]
@@ -110,7 +110,7 @@ def test_a_running_worker_restores_a_schedule_only_if_a_worker_removed_it(node, 
 def checks(monkeypatch):
     """The periodic checks of workers, which the test calls instead of a thread."""
     found = []
-    monkeypatch.setattr(_task_schedules, "keep_checking", lambda _, check, __: found.append(check))
+    monkeypatch.setattr(task_schedules, "keep_checking", lambda _, check, __: found.append(check))
     return found
 
 

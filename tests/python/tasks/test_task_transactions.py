@@ -117,7 +117,7 @@ def test_a_missing_outbox_table_is_explained(db):
 
 @only("sqlite3")
 def test_a_job_that_no_relay_picks_up_says_what_is_missing(app, node, db, caplog, monkeypatch):
-    monkeypatch.setattr("headrace._task_outbox._WARN_AFTER", 0.01, raising=False)
+    monkeypatch.setattr("headrace._tasks.outbox._WARN_AFTER", 0.01)
     job = app.task(double).using(db=db.own).enqueue(Decimal(1))
     db.own.commit()
     assert "headrace worker --database URL" in job.info().why

@@ -15,8 +15,8 @@ import warnings
 from typing import TYPE_CHECKING, NoReturn
 
 from .. import _failure, _log
-from .._app import App
 from .._headrace import Consumer, Node, _open_supervised
+from .._tasks.app import App
 from . import channel, logs, stacks
 from .channel import Assignment, Channel
 from .exit_limit import limit_exit

@@ -11,9 +11,9 @@ import traceback
 from collections.abc import Callable
 
 from .. import _log
-from .._app import App
 from .._connect import connect
 from .._headrace import Error, Invalid, Node
+from .._tasks.app import App
 from . import logs
 from .channel import Assignment
 from .errors import UsageError, WorkerError

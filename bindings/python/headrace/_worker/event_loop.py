@@ -11,8 +11,8 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from .._app import App
 from .._headrace import Consumer, Node
+from .._tasks.app import App
 from .._threads import NativeThread
 from ..aio._consumers import AsyncConsumers
 from .handlers import AsyncHandler

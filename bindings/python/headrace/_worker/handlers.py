@@ -12,7 +12,7 @@ from typing import Any
 
 from .._headrace import RunningJob
 from .._outcome import HandBack
-from .._task import Task
+from .._tasks.app import Task
 from .logs import JobLogger
 
 Handler = Callable[[RunningJob], object]

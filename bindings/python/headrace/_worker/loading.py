@@ -6,7 +6,7 @@ import importlib
 import os
 import sys
 
-from .._app import App
+from .._tasks.app import App
 from .errors import UsageError, WorkerError
 
 

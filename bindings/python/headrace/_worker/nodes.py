@@ -7,9 +7,9 @@ import os
 import re
 from typing import Any
 
-from .._app import App
 from .._connect import connect
 from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _options_to_join
+from .._tasks.app import App
 from .errors import UsageError, WorkerError
 from .options import Options
 from .ports import open_on_admitted_ports

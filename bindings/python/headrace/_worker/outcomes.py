@@ -16,7 +16,7 @@ from .._headrace import Error, JobInfo, Node, NotFound
 from .._threads import NativeThread, unpatched
 
 if TYPE_CHECKING:
-    from .._app import App
+    from .._tasks.app import App
 
 _FIRST_PAUSE = 0.02
 _LONGEST_PAUSE = 1.0

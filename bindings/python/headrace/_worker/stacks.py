@@ -10,7 +10,7 @@ import tempfile
 
 SIGNAL = signal.SIGRTMAX  # The child's node raises this signal when a job exceeds its time limit.
 
-_IN_A_JOB = f'{os.sep}headrace{os.sep}_task.py"'
+_IN_A_JOB = os.path.join(os.sep, "headrace", "_tasks", "runner.py") + '"'
 _THREAD = re.compile(r"^(?:Current thread|Thread) (0x\w+).*(?:\n  File .*)+", re.MULTILINE)
 _MOST_BYTES = 1024 * 1024
 _MOST_THREADS = 4

@@ -15,10 +15,10 @@ from typing import Any
 from django.db import DEFAULT_DB_ALIAS, connections
 
 from .. import outbox
-from .._app import App
 from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
 from .._task_options import options_to_send
+from .._tasks.app import App
 from . import _calls, _checks, _results
 from ._declarations import (
     BackendTask,
@@ -110,7 +110,7 @@ class Backend(BaseTaskBackend):
 
     def check(self, **kwargs: Any) -> Iterator[Any]:
         """Yields the messages of Django's system checks."""
-        return _checks.check(self)
+        return _checks.check(self.alias, self.options, self.prefix, self.database)
 
     def _from_row(self, id: str, state: str, error: str, topic: str, params: str | None) -> Any:
         if state == "DUPLICATE":  # The error is the ID of the job that held the `unique` key.

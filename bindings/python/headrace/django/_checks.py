@@ -3,38 +3,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from django.apps import apps
 from django.core import checks
 from django.db import connections, router
 
-from .._app import App
 from .._headrace import Invalid
 from .._hints import hint
 from .._task_options import merge_job_options
-
-if TYPE_CHECKING:
-    from ._backend import Backend
+from .._tasks.app import App
 
 _OPTIONS = ("DATABASE", "NODE", "CREDENTIAL", "OWNER", "MAX_ATTEMPTS", "IMPORTS", "PREFIX")
 
 
-def check(backend: Backend) -> Iterator[Any]:
+def check(alias: str, options: Mapping[str, Any], prefix: str, database: str) -> Iterator[Any]:
     if not apps.is_installed("headrace.django"):
         yield checks.Error(
             "The app headrace.django is not installed, so its migration and worker are missing.",
             hint='Add "headrace.django" to INSTALLED_APPS.',
             id="headrace.E001",
         )
-    where = f'TASKS["{backend.alias}"]'
-    yield from _check_options(backend, where)
-    yield from _check_database(backend.database, where)
+    where = f'TASKS["{alias}"]'
+    yield from _check_options(options, prefix, where)
+    yield from _check_database(database, where)
 
 
-def _check_options(backend: Backend, where: str) -> Iterator[Any]:
-    for name in backend.options:
+def _check_options(options: Mapping[str, Any], prefix: str, where: str) -> Iterator[Any]:
+    for name in options:
         if name not in _OPTIONS:
             advice = hint(name.lower(), map(str.lower, _OPTIONS))
             for known in _OPTIONS:
@@ -43,9 +40,9 @@ def _check_options(backend: Backend, where: str) -> Iterator[Any]:
                 f"{where} has the unknown option {name!r}.", hint=advice, id="headrace.E002"
             )
     try:
-        App(backend.prefix)
-        merge_job_options({}, {"max_attempts": backend.options.get("MAX_ATTEMPTS")})
-        if isinstance(backend.options.get("IMPORTS"), str):
+        App(prefix)
+        merge_job_options({}, {"max_attempts": options.get("MAX_ATTEMPTS")})
+        if isinstance(options.get("IMPORTS"), str):
             raise Invalid("IMPORTS: expected a list of module names, found a string")
     except Invalid as error:
         yield checks.Error(f"{where} has an invalid option: {error}.", id="headrace.E003")

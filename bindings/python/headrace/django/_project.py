@@ -18,9 +18,8 @@ from django.conf import settings
 from django.db import close_old_connections
 
 from .. import outbox
-from .._app import App
 from .._headrace import Invalid, JobInfo, Node, RunningJob
-from .._task import Task
+from .._tasks.app import App, Task
 from . import _database, _running
 from ._backend import Backend
 from ._declarations import declared_tasks, import_tasks, instances

@@ -8,7 +8,7 @@ from typing import Any
 
 from .._headrace import Invalid, Node, NotFound
 from .._reports import JobList
-from .._task_jobs import JobRef
+from .._tasks.jobs import JobRef
 from .._types import Seconds
 from ._job import QueuedJob, as_stored
 from ._store import MemoryStore

@@ -11,8 +11,8 @@ from .. import _headrace
 from .._headrace import Closed, Invalid, _to_seconds
 from .._outbox_row import make_row
 from .._reports import Progress
-from .._task import Task
 from .._task_info import TaskInfo, to_json
+from .._tasks.app import Task
 from .._types import JobState, Params, Seconds
 from .._values.corrections import KEY as CORRECTIONS
 

@@ -9,7 +9,7 @@ from contextvars import Context
 from typing import Any, cast
 
 from .._headrace import Invalid, RunningJob
-from .._task import Task
+from .._tasks.app import Task
 from ._job import QueuedJob
 from ._store import MemoryStore
 

@@ -9,10 +9,9 @@ from datetime import datetime, timezone
 from typing import Any
 
 from .. import _headrace
-from .._app import App
 from .._headrace import Invalid, NotFound
 from .._outcome import Cancel, GiveUp, HandBack, deciding
-from .._task import Task
+from .._tasks.app import App, Task
 from .._types import JobState
 from ._job import Attempt, QueuedJob, as_stored
 from ._transactions import Watch

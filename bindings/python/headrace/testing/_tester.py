@@ -8,12 +8,12 @@ import threading
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from .._app import App, Interceptor
 from .._headrace import JobFailed, Node, RunningJob, Timeout
 from .._task_info import TaskInfo
-from .._task_jobs import JobRef
-from .._task_outbox import check_db
-from .._task_routes import FollowUpRoute, Options, Route
+from .._tasks.app import App, Interceptor
+from .._tasks.jobs import JobRef
+from .._tasks.outbox import check_db
+from .._tasks.routes import FollowUpRoute, Options, Route
 from .._types import Params, Seconds
 from ._client import CollectedJobs, IsolatedNode
 from ._job import QueuedJob, as_stored
@@ -91,7 +91,7 @@ class _Interceptor:
 
     def route(self, app: App, db: object, parent: RunningJob | None) -> Route:
         self.store.apps.add(app)
-        return _MemoryRoute(self, app, db) if parent is None else FollowUpRoute(parent, app.job)
+        return _MemoryRoute(self, app, db) if parent is None else FollowUpRoute(parent, self.find)
 
     def find(self, id: str) -> JobRef:
         return _MemoryJob(self, id)

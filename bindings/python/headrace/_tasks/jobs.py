@@ -4,17 +4,24 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Protocol
 
-from ._headrace import Invalid, JobHandle, RunningJob
-from ._job_context import running
-from ._types import Seconds
+from .._headrace import Invalid, JobHandle, RunningJob
+from .._job_context import running
+from .._types import Seconds
 
 if TYPE_CHECKING:
-    from ._app import App
-    from ._task_info import TaskInfo
+    from .._headrace import Client, Node
+    from .._task_info import TaskInfo
+
+
+class ClientSource(Protocol):
+    """Provides the connection to a node. It may connect at the first use, and again later."""
+
+    @property
+    def client(self) -> Client | Node: ...
 
 
 class JobRef(Protocol):
-    """A job, wherever it is. Results are in their stored form."""
+    """A reference to a job in a store, an outbox table or a test. It does not decode results."""
 
     id: str
     existed: bool
@@ -28,35 +35,35 @@ class JobRef(Protocol):
 class StoredJob:
     """A job in the store of a node."""
 
-    def __init__(self, app: App, id: str, handle: JobHandle | None = None) -> None:
+    def __init__(self, source: ClientSource, id: str, handle: JobHandle | None = None) -> None:
         self.id = id
         self.existed = handle is not None and handle.existed
-        self._app = app
+        self._source = source
         self._handle = handle
 
     def result(self, timeout: Seconds | None) -> Any:
         return self._find().result(timeout)
 
     async def aresult(self, timeout: Seconds | None) -> Any:
-        from .aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
-        from .aio._waits import job_result  # noqa: PLC0415
+        from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
+        from ..aio._waits import job_result  # noqa: PLC0415
 
         return await job_result(self._handle or await blocking(self._find), timeout)
 
     def info(self, timeout: Seconds) -> TaskInfo:
-        from ._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
+        from .._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
 
-        return task_info(self._app.client.jobs.get(self.id, timeout))
+        return task_info(self._source.client.jobs.get(self.id, timeout))
 
     async def ainfo(self, timeout: Seconds) -> TaskInfo:
-        from ._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
-        from .aio._jobs import Jobs  # noqa: PLC0415
+        from .._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
+        from ..aio._jobs import Jobs  # noqa: PLC0415
 
-        return task_info(await Jobs(self._app.client).get(self.id, timeout))
+        return task_info(await Jobs(self._source.client).get(self.id, timeout))
 
     def _find(self) -> JobHandle:
         if self._handle is None:
-            self._handle = self._app.client.jobs.handle(self.id)
+            self._handle = self._source.client.jobs.handle(self.id)
         return self._handle
 
 
@@ -89,7 +96,7 @@ class FollowUpJob:
         return current is not None and current[0] is self._parent
 
     def _pending(self) -> TaskInfo:
-        from ._task_info import TaskInfo  # noqa: PLC0415 - dataclasses is slow to import
+        from .._task_info import TaskInfo  # noqa: PLC0415 - dataclasses is slow to import
 
         why = f"it is stored when job {self._parent.id} succeeds"
         return TaskInfo(self.id, "PENDING", why=why)

@@ -10,14 +10,11 @@ import hashlib
 import threading
 import time
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from . import _headrace, _log
-from ._headrace import Closed, Error, Full, Node
-from ._task_options import DECLARED_OPTIONS
-
-if TYPE_CHECKING:
-    from ._task import Task
+from .. import _headrace, _log
+from .._headrace import Closed, Error, Full, Node
+from .._task_options import DECLARED_OPTIONS
 
 _native: Any = _headrace
 
@@ -25,14 +22,16 @@ _PREFIX = "$task."  # kTaskRecords in core/queue/task_table.h
 _LONGEST_NAME = 255
 _OLD_RELEASES = ("0.1", "0.2", "0.3")
 _CHECK_EVERY = 1.0
-_CHECK_WHEN_SETTLED = 5  # A multiple of the interval, because each check is a call to the owner.
-_PROCESSOR_SHARE = 0.02  # The most that checks may use. Listing 10,000 schedules is expensive.
+# While nothing is pending, the interval grows by this factor, because each check calls the owner.
+_CHECK_WHEN_SETTLED = 5
+# The checks use at most this share of a processor. Listing 10,000 schedules is expensive.
+_PROCESSOR_SHARE = 0.02
 _READY_WITHIN = 30.0
 
 
-def declare(tasks: Mapping[str, Task[..., Any]], node: Node) -> None:
+def declare(options_by_topic: Mapping[str, Mapping[str, Any]], node: Node) -> None:
     """Stores the options now, and again whenever a worker with other options has stopped."""
-    wanted = {topic: _declared_options(task) for topic, task in tasks.items()}
+    wanted = {topic: _declared_options(options) for topic, options in options_by_topic.items()}
     node.wait_ready(_READY_WITHIN)
     try:
         _store(wanted, node, overrule=True)
@@ -49,7 +48,7 @@ def declare(tasks: Mapping[str, Task[..., Any]], node: Node) -> None:
 
 
 def setting_name(prefix: str, topic: str) -> str:
-    """Uses a hash for a topic that a setting's name cannot hold."""
+    """Returns the name of a topic's setting. A hash replaces a topic that no name can hold."""
     name = prefix + topic
     if len(name.encode()) <= _LONGEST_NAME and name.isprintable() and " " not in name:
         return name
@@ -76,13 +75,16 @@ def keep_checking(name: str, check: Callable[[], bool], interval: float) -> None
     threading.Thread(target=run, name=name, daemon=True).start()
 
 
-def _declared_options(task: Task[..., Any]) -> dict[str, Any]:
-    options = {name: task.options[name] for name in DECLARED_OPTIONS if name in task.options}
-    return dict(_native._row_options(options))
+def _declared_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    declared = {name: options[name] for name in DECLARED_OPTIONS if name in options}
+    return dict(_native._row_options(declared))
 
 
 def _store(wanted: Mapping[str, dict[str, Any]], node: Node, *, overrule: bool) -> bool:
-    """Returns whether other options remain, because the worker that stored them still runs."""
+    """Stores the options that differ, and returns whether any are left for a later check.
+
+    Without `overrule`, the options of another worker stay for as long as that worker runs.
+    """
     stored = dict(node.settings.items(_PREFIX, _READY_WITHIN))
     remain = False
     for topic, options in wanted.items():

@@ -1,40 +1,65 @@
-"""An application's tasks and hooks, and its connection to a node."""
+"""An application and its tasks.
+
+`App` and `Task` share this module, because each class appears in the public interface of the other.
+"""
 
 from __future__ import annotations
 
+import functools
 import os
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import (
+    AsyncIterator,
+    Callable,
+    Coroutine,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
+from contextvars import Context
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, ClassVar, ParamSpec, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, ParamSpec, Protocol, TypeVar, overload
 
-from . import _headrace
-from ._celery_names import missing_attribute
-from ._connect import connect, endpoint_list
-from ._headrace import Invalid, JobInfo, Node, RunningJob, _to_seconds
-from ._hooks import Hook
-from ._job_context import has_failed, running
-from ._task import AsyncTask, Task
-from ._task_handle import TaskHandle
-from ._task_jobs import JobRef, StoredJob
-from ._task_options import SCHEDULE_KEYWORDS, TASK_KEYWORDS, TaskOptions, check_keywords
-from ._task_routes import DirectRoute, FollowUpRoute, Route
-from ._types import Seconds
-from ._values import Signature
+from .. import _headrace
+from .._connect import connect, endpoint_list
+from .._headrace import Invalid, JobInfo, Node, RunningJob, _to_seconds
+from .._job_context import has_failed, running
+from .._task_options import (
+    SCHEDULE_KEYWORDS,
+    TASK_KEYWORDS,
+    USING_KEYWORDS,
+    TaskOptions,
+    check_keywords,
+    merge_job_options,
+    options_to_send,
+)
+from .._types import JobOptions, Params, Seconds
+from .._values import Signature
+from .celery_names import missing_attribute
+from .handle import TaskHandle
+from .hooks import Hook
+from .jobs import JobRef, StoredJob
+from .routes import DirectRoute, FollowUpRoute, Route
+from .runner import TaskRunner
 
 if TYPE_CHECKING:
     from uuid import UUID
 
-    from typing_extensions import Unpack
+    from typing_extensions import Self, Unpack
 
-    from ._headrace import Client
+    from .._headrace import Client
 
 P = ParamSpec("P")
 R = TypeVar("R")
+R_co = TypeVar("R_co", covariant=True)
 _JobHook = TypeVar("_JobHook", bound=Callable[[RunningJob], object])
 """A hook around each job, which the decorator returns unchanged."""
 _WorkerHook = TypeVar("_WorkerHook", bound=Callable[[], object])
 """A hook around each worker process, which the decorator returns unchanged."""
+
+Calls = Iterable[tuple[Any, ...] | Mapping[str, Any]]
+"""The arguments of several jobs: a tuple of positional or a dict of keyword arguments for each."""
 
 _native: Any = _headrace
 
@@ -45,6 +70,192 @@ class Interceptor(Protocol):
     def route(self, app: App, db: object, parent: RunningJob | None) -> Route: ...
     def find(self, id: str) -> JobRef: ...
     def node(self) -> Node: ...
+
+
+class Task(Generic[P, R_co]):
+    """A function that `App.task()` has decorated. Calling the task calls the function directly.
+
+    The type parameters are the function's parameters and its result. See docs/guides/tasks.md.
+    """
+
+    app: App
+    """The app that the task belongs to."""
+    function: Callable[P, Any]
+    """The undecorated function."""
+    topic: str
+    """The topic of the task's jobs."""
+    is_async: bool
+    """Whether the function is defined with `async def`."""
+    options: Mapping[str, Any]
+    """The `JobOptions` of the task's jobs."""
+
+    def __init__(
+        self, app: App, signature: Signature, topic: str, options: Mapping[str, Any]
+    ) -> None:
+        functools.update_wrapper(self, signature.function, updated=())
+        self.app = app
+        self.function = signature.function
+        self.topic = topic
+        self.options = MappingProxyType(merge_job_options({}, options))
+        self.is_async = signature.is_async
+        self._declared_options = self.options
+        self._sent_options: Mapping[str, Any] = self.options
+        self._signature = signature
+        self._runner = TaskRunner(app, topic, signature, app._job_hooks)
+        self._db: object = None
+        self._now = False
+
+    def __repr__(self) -> str:
+        return f"<headrace.Task {self.topic}>"
+
+    if not TYPE_CHECKING:  # A type checker must go on reporting unknown attributes.
+
+        def __getattr__(self, name: str) -> Any:
+            return missing_attribute(self, "Task", name)
+
+    def __reduce__(self) -> str:
+        """Pickles the task by name, as a function is, so that `multiprocessing` accepts it."""
+        return self.function.__qualname__
+
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:
+        result: R_co = self.function(*args, **kwargs)
+        return result
+
+    def using(
+        self, *, db: object = None, now: bool | None = None, **options: Unpack[JobOptions]
+    ) -> Self:
+        """Returns a copy of the task that enqueues with other `JobOptions`.
+
+        Args:
+            db: A database connection or session, of a kind that `headrace.outbox` accepts. The job
+                is written to the outbox table, and commits with your transaction.
+            now: In a running task, enqueues at once instead of when that task's job succeeds.
+        """
+        check_keywords("using", options, USING_KEYWORDS)
+        copy = object.__new__(type(self))
+        vars(copy).update(vars(self))
+        if options:
+            copy.options = MappingProxyType(merge_job_options(self.options, options))
+            copy._sent_options = options_to_send(self._declared_options, copy.options)
+        if db is not None:
+            copy._db = db
+        if now is not None:
+            copy._now = now
+        if copy._now and copy._db is not None:
+            raise Invalid(
+                "db= enqueues when the transaction commits, and now=True enqueues at once; "
+                "pass only one of them"
+            )
+        return copy
+
+    def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
+        """Adds a job that calls the function with these arguments, and returns its handle.
+
+        The call returns when the job is stored. In a running task, the job is stored only if that
+        task's job succeeds.
+
+        Raises:
+            TypeError: The arguments do not match the function's parameters.
+            Invalid: A value does not match its annotation, or cannot be stored.
+            Full: The running task has reached its limit of 100,000 jobs or 32 MiB.
+            Unreachable: No node listens at the app's endpoint.
+        """
+        params = self._signature.encode_arguments(args, kwargs)
+        try:
+            job = self.app._route(self._db, self._now).add(self.topic, params, self._sent_options)
+        except Invalid as error:
+            self._signature.explain_size(error)
+            raise
+        return TaskHandle(job, self._signature)
+
+    async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
+        """The async form of `enqueue()`. If you cancel the call, the job may still be stored."""
+        params = self._signature.encode_arguments(args, kwargs)
+        try:
+            job = await self.app._route(self._db, self._now).aadd(
+                self.topic, params, self._sent_options
+            )
+        except Invalid as error:
+            self._signature.explain_size(error)
+            raise
+        return TaskHandle(job, self._signature)
+
+    def enqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
+        """Adds several jobs in one commit, either all or none.
+
+        Each item of `calls` is a tuple of positional arguments or a dict of keyword arguments.
+        Outside a worker and without `db=`, the jobs must fit into 2 MiB, which is about 20,000 jobs
+        with small arguments. A larger batch raises `Invalid`. A running task can enqueue 100,000
+        jobs or 32 MiB in total, and beyond that the call raises `Full`.
+        """
+        encoded = self._encode_calls(calls)
+        try:
+            jobs = self.app._route(self._db, self._now).add_many(
+                self.topic, encoded, self._sent_options
+            )
+        except Invalid as error:
+            self._signature.explain_size(error)
+            raise
+        return [TaskHandle(job, self._signature) for job in jobs]
+
+    async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
+        """The async form of `enqueue_many()`."""
+        encoded = self._encode_calls(calls)
+        try:
+            jobs = await self.app._route(self._db, self._now).aadd_many(
+                self.topic, encoded, self._sent_options
+            )
+        except Invalid as error:
+            self._signature.explain_size(error)
+            raise
+        return [TaskHandle(job, self._signature) for job in jobs]
+
+    def run_job(self, job: RunningJob) -> Any:
+        """Runs a job of a task that is not async, and returns the result in its stored form.
+
+        Workers call this method. It is a handler that you can also pass to `Node.consume()`.
+        """
+        call = self._runner.call_in_hooks if self.app._job_hooks else self._runner.call
+        return Context().run(call, self.function, job)
+
+    async def arun_job(self, job: RunningJob) -> Any:
+        """The form of `run_job()` for an async task, and a handler for `aio.Node.consume()`.
+
+        It uses the caller's context, because an async consumer starts each job in an empty one.
+        """
+        call = self._runner.acall_in_hooks if self.app._job_hooks else self._runner.acall
+        return await call(self.function, job)
+
+    def _encode_calls(self, calls: Calls) -> list[Params]:
+        encode = self._signature.encode_arguments
+        encoded: list[Params] = []
+        for index, call in enumerate(calls):
+            try:
+                if isinstance(call, tuple):
+                    encoded.append(encode(call, {}))
+                elif isinstance(call, Mapping):
+                    encoded.append(encode((), call))
+                else:
+                    raise TypeError(
+                        f"expected a tuple or a dict of arguments, found {type(call).__name__}; "
+                        "for a single argument, pass [(value,) for value in values]"
+                    )
+            except (TypeError, Invalid) as error:
+                kind = Invalid if isinstance(error, Invalid) else TypeError
+                raise kind(f"calls[{index}]: {error}") from error.__cause__
+        if len(encoded) > 1 and "id" in self.options:
+            raise Invalid("id: several jobs cannot have the same ID; enqueue each job by itself")
+        return encoded
+
+
+class AsyncTask(Task[P, R_co]):
+    """The `Task` of an `async def` function. Calling the task returns a coroutine."""
+
+    def __call__(  # type: ignore[override]
+        self, /, *args: P.args, **kwargs: P.kwargs
+    ) -> Coroutine[Any, Any, R_co]:
+        coroutine: Coroutine[Any, Any, R_co] = self.function(*args, **kwargs)
+        return coroutine
 
 
 class _TaskDecorator(Protocol):
@@ -177,13 +388,7 @@ class App:
         plain_id = str(id).replace("-", "").lower()
         if len(plain_id) != 32 or plain_id.strip("0123456789abcdef"):
             raise Invalid(f"invalid job ID {id!r}: expected 32 hex digits or a UUID")
-        if App._interceptor is not None:
-            return TaskHandle(self, App._interceptor.find(plain_id))
-        if db is None:
-            return TaskHandle(self, StoredJob(self, plain_id))
-        from ._task_outbox import OutboxJob  # noqa: PLC0415 - the outbox is slow to import
-
-        return TaskHandle(self, OutboxJob(self, plain_id, db))
+        return TaskHandle(self._find_job(plain_id, db), self._signature_of)
 
     @property
     def client(self) -> Client | Node:
@@ -193,7 +398,8 @@ class App:
         if App._interceptor is not None:
             return App._interceptor.node()
         if (client := self._clients.get(None)) is None:
-            # setdefault() picks one client if threads race. A lock could be held during a fork.
+            # If threads race, setdefault() picks one client. A lock is no alternative, because a
+            # fork could copy the lock while another thread holds it.
             created = connect(self.endpoint, **self.connect_options)
             client = self._clients.setdefault(None, created)
             if client is not created:
@@ -206,7 +412,7 @@ class App:
             client.close()
 
     def _report_killed(self, info: JobInfo, why: str, is_final: bool) -> None:
-        """A worker's parent process calls this if a handler cannot know its job's outcome."""
+        """Receives, in a worker's parent process, an outcome that the job's handler cannot know."""
 
     @contextmanager
     def running_on(self, node: Node) -> Iterator[None]:
@@ -247,9 +453,9 @@ class App:
 
         Workers call this method before they take jobs. See docs/reference/tasks.md.
         """
-        from ._task_records import declare  # noqa: PLC0415 - only workers need it
+        from .records import declare  # noqa: PLC0415 - only workers need it
 
-        declare(self.tasks, node)
+        declare({topic: task.options for topic, task in self.tasks.items()}, node)
 
     def declare_schedules(self, node: Node) -> None:
         """Defines the schedules of the tasks, and removes those that the app no longer has.
@@ -257,9 +463,9 @@ class App:
         Workers call this method. A schedule that an older worker still defines is removed when that
         worker has stopped.
         """
-        from ._task_schedules import declare  # noqa: PLC0415 - only workers need it
+        from .schedules import declare  # noqa: PLC0415 - only workers need it
 
-        declare(self, node)
+        declare(self.name, self._schedules, node)
 
     def _define(self, function: Any, options: dict[str, Any]) -> Task[..., Any]:
         if not callable(function):
@@ -286,13 +492,26 @@ class App:
         kind = AsyncTask if signature.is_async else Task
         task: Task[..., Any] = kind(self, signature, topic, options)
         if timing:
-            from ._task_schedules import definition  # noqa: PLC0415 - few tasks have a schedule
+            from .schedules import definition  # noqa: PLC0415 - few tasks have a schedule
 
-            self._schedules[topic] = definition(task, timing)
+            self._schedules[topic] = definition(self.name, topic, signature, task.options, timing)
         else:
             self._schedules.pop(topic, None)
         self._tasks[topic] = task
         return task
+
+    def _signature_of(self, topic: str) -> Signature | None:
+        task = self.tasks.get(topic)
+        return None if task is None else task._signature
+
+    def _find_job(self, id: str, db: object = None) -> JobRef:
+        if App._interceptor is not None:
+            return App._interceptor.find(id)
+        if db is None:
+            return StoredJob(self, id)
+        from .outbox import OutboxJob  # noqa: PLC0415 - the outbox is slow to import
+
+        return OutboxJob(self, self.table, id, db)
 
     def _route(self, db: object, now: bool) -> Route:
         """Chooses where a job goes: to the outbox table, to the running job, or to the node."""
@@ -305,10 +524,10 @@ class App:
         if App._interceptor is not None:
             return App._interceptor.route(self, db, parent)
         if db is not None:
-            from ._task_outbox import OutboxRoute  # noqa: PLC0415 - the outbox is slow to import
+            from .outbox import OutboxRoute  # noqa: PLC0415 - the outbox is slow to import
 
-            return OutboxRoute(self, db)
-        return DirectRoute(self) if parent is None else FollowUpRoute(parent, self.job)
+            return OutboxRoute(self, self.table, db)
+        return DirectRoute(self) if parent is None else FollowUpRoute(parent, self._find_job)
 
 
 def _check_topic(topic: str, what: str) -> None:
@@ -323,5 +542,5 @@ def _origin(function: object) -> str:
 
 
 def _is_redefinition(old: object, new: object) -> bool:
-    """Whether a notebook cell or a module has run again, and has defined its function anew."""
+    """Returns whether `new` comes from running the notebook cell or module of `old` again."""
     return _origin(old) == _origin(new) and "<" not in _origin(new)

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from ._celery_names import missing_attribute
-from ._headrace import Invalid, _to_seconds
-from ._job_context import job_of_async_task
-from ._types import Seconds
+from .._headrace import Invalid, _to_seconds
+from .._job_context import job_of_async_task
+from .._types import Seconds
+from .celery_names import missing_attribute
 
 if TYPE_CHECKING:
-    from ._app import App
-    from ._task import Task
-    from ._task_info import TaskInfo
-    from ._task_jobs import JobRef
+    from .._task_info import TaskInfo
+    from .._values import Signature
+    from .jobs import JobRef
 
 R_co = TypeVar("R_co", covariant=True)
 
@@ -26,10 +25,12 @@ class TaskHandle(Generic[R_co]):
     outbox table through that connection, so use it on the same thread while the connection is open.
     """
 
-    def __init__(self, app: App, job: JobRef, task: Task[..., Any] | None = None) -> None:
-        self._app = app
+    def __init__(
+        self, job: JobRef, signature: Signature | Callable[[str], Signature | None]
+    ) -> None:
         self._job = job
-        self._task = task
+        # If the job's task is not known yet, this is a function that looks up the job's topic.
+        self._signature = signature
 
     def __repr__(self) -> str:
         return f"<headrace.TaskHandle {self.id}>"
@@ -70,13 +71,16 @@ class TaskHandle(Generic[R_co]):
                 "run; in an async task, use `await job` or `await job.aresult(timeout)`"
             )
         plain = self._job.result(_time_to_wait(timeout))
-        return self._decode(plain, self._task or self._app.tasks.get(self.info().topic or ""))
+        if callable(self._signature):
+            return self._decode(plain, self._signature(self.info().topic or ""))
+        return self._decode(plain, self._signature)
 
     async def aresult(self, timeout: Seconds | None = None) -> R_co:
         """The async form of `result()`. Cancelling the wait does not stop the job."""
         plain = await self._job.aresult(_time_to_wait(timeout))
-        task = self._task or self._app.tasks.get((await self.ainfo()).topic or "")
-        return self._decode(plain, task)
+        if callable(self._signature):
+            return self._decode(plain, self._signature((await self.ainfo()).topic or ""))
+        return self._decode(plain, self._signature)
 
     def __await__(self) -> Generator[Any, None, R_co]:
         return self.aresult().__await__()
@@ -89,11 +93,11 @@ class TaskHandle(Generic[R_co]):
         """The async form of `info()`."""
         return await self._job.ainfo(_to_seconds(timeout, "timeout"))
 
-    def _decode(self, plain: Any, task: Task[..., Any] | None) -> R_co:
-        result: R_co = plain if task is None else task._signature.decode_result(plain)
+    def _decode(self, plain: Any, signature: Signature | None) -> R_co:
+        result: R_co = plain if signature is None else signature.decode_result(plain)
         return result
 
 
 def _time_to_wait(timeout: Seconds | None) -> float | None:
-    """Refuses a wrong timeout also for a job that needs no wait, such as a job in a test."""
+    """Converts the timeout here, so that an invalid one fails even if the job needs no wait."""
     return None if timeout is None else _to_seconds(timeout, "timeout")

@@ -6,19 +6,16 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from . import _outbox_steps as steps
-from ._connections import _is_async, run, run_async
-from ._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachable, _to_seconds
-from ._outbox_row import Row, make_row
-from ._task_info import TaskInfo
-from ._task_jobs import JobRef, StoredJob
-from ._task_routes import Options, Route
-from ._types import Params, Seconds
-
-if TYPE_CHECKING:
-    from ._app import App
+from .. import _outbox_steps as steps
+from .._connections import _is_async, run, run_async
+from .._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachable, _to_seconds
+from .._outbox_row import Row, make_row
+from .._task_info import TaskInfo
+from .._types import Params, Seconds
+from .jobs import ClientSource, JobRef, StoredJob
+from .routes import Options, Route
 
 RowState = tuple[str, str] | None
 """The state and the error of a job's row, or None if the table has no such row."""
@@ -43,7 +40,10 @@ def check_db(db: object, is_async: bool, method: str) -> None:
 
 @contextmanager
 def _explaining_missing(table: str) -> Iterator[None]:
-    """Says how to create the outbox table. Each driver has its own exception for a missing one."""
+    """Replaces the error about a missing outbox table with one that says how to create it.
+
+    The error is recognized by its text, because each driver has its own exception class.
+    """
     try:
         yield
     except Exception as error:
@@ -59,8 +59,9 @@ def _explaining_missing(table: str) -> Iterator[None]:
 class OutboxRoute(Route):
     """Writes jobs to the outbox table, without connecting to a node."""
 
-    def __init__(self, app: App, db: object) -> None:
-        self._app = app
+    def __init__(self, source: ClientSource, table: str, db: object) -> None:
+        self._source = source
+        self._table = table
         self._db = db
 
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
@@ -72,20 +73,21 @@ class OutboxRoute(Route):
     def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         check_db(self._db, False, "enqueue")
         inserts = self._inserts(topic, calls, options)
-        with _explaining_missing(self._app.table):
-            return [OutboxJob(self._app, run(self._db, insert), self._db) for insert in inserts]
+        with _explaining_missing(self._table):
+            ids = [run(self._db, insert) for insert in inserts]
+        return [OutboxJob(self._source, self._table, id, self._db) for id in ids]
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         check_db(self._db, True, "enqueue")
         inserts = self._inserts(topic, calls, options)
-        with _explaining_missing(self._app.table):
+        with _explaining_missing(self._table):
             ids = [await run_async(self._db, insert) for insert in inserts]
-        return [OutboxJob(self._app, id, self._db) for id in ids]
+        return [OutboxJob(self._source, self._table, id, self._db) for id in ids]
 
     def _inserts(self, topic: str, calls: list[Params], options: Options) -> list[Any]:
         """Checks all rows before the first one is written."""
         rows: list[Row] = [make_row("job", topic, params, b"", options) for params in calls]
-        return [partial(steps.insert, self._app.table, row) for row in rows]
+        return [partial(steps.insert, self._table, row) for row in rows]
 
 
 class OutboxJob:
@@ -93,18 +95,18 @@ class OutboxJob:
 
     existed = False
 
-    def __init__(self, app: App, id: str, db: object) -> None:
+    def __init__(self, source: ClientSource, table: str, id: str, db: object) -> None:
         self.id = id
-        self._app = app
+        self._source = source
         self._db = db
-        self._find_row = partial(steps.find_job, app.table, id)
+        self._find_row = partial(steps.find_job, table, id)
 
     def info(self, timeout: Seconds) -> TaskInfo:
         check_db(self._db, False, "info")
         return self._info(run(self._db, self._find_row), timeout)
 
     async def ainfo(self, timeout: Seconds) -> TaskInfo:
-        from .aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
+        from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
 
         check_db(self._db, True, "info")
         row = await run_async(self._db, self._find_row)
@@ -114,20 +116,20 @@ class OutboxJob:
         wait = _Arrival(self.id, timeout)
         while (id := self._arrived(self._row(wait))) is None:
             time.sleep(wait.next_pause())
-        return StoredJob(self._app, id).result(wait.left())
+        return StoredJob(self._source, id).result(wait.left())
 
     async def aresult(self, timeout: Seconds | None) -> Any:
         import asyncio  # noqa: PLC0415 - slow to import
 
-        from .aio._calls import blocking  # noqa: PLC0415
+        from ..aio._calls import blocking  # noqa: PLC0415
 
         wait = _Arrival(self.id, timeout)
         while (id := await blocking(self._arrived, await self._arow(wait))) is None:
             await asyncio.sleep(wait.next_pause())
-        return await StoredJob(self._app, id).aresult(wait.left())
+        return await StoredJob(self._source, id).aresult(wait.left())
 
-    # A wait reads the table only to notice that the job will never arrive. The wait therefore goes
-    # on if the connection has been closed, or is of the other kind.
+    # A wait reads the table only to notice that the job will never arrive. The wait therefore
+    # continues if the connection has been closed, or if only one of the two is async.
 
     def _row(self, wait: _Arrival) -> RowState:
         if wait.is_late:
@@ -146,7 +148,7 @@ class OutboxJob:
         if row is not None and row[0] == "PENDING":
             # The transaction's snapshot may still show a row that has been relayed.
             with suppress(NotFound, Unreachable):
-                return self._app.client.jobs.get(self.id).id
+                return self._source.client.jobs.get(self.id).id
             return None
         info = self._info(row, _LOOKUP_TIMEOUT)
         if info.state == "DEAD":
@@ -162,14 +164,14 @@ class OutboxJob:
         if state == "DEAD":
             if not error.startswith(f"the id {self.id} belongs to"):
                 with suppress(Error):  # The job may have been added again.
-                    return StoredJob(self._app, self.id).info(timeout)
+                    return StoredJob(self._source, self.id).info(timeout)
             return TaskInfo(self.id, "DEAD", error=error)
         # The error of a duplicate is the ID of the job that held the `unique` key.
-        return StoredJob(self._app, error if state == "DUPLICATE" else self.id).info(timeout)
+        return StoredJob(self._source, error if state == "DUPLICATE" else self.id).info(timeout)
 
 
 class _Arrival:
-    """Paces the wait for a relay."""
+    """Tracks the pauses and the timeout while a caller polls for a job that a relay must move."""
 
     def __init__(self, id: str, timeout: Seconds | None) -> None:
         self._id = id
@@ -195,7 +197,7 @@ class _Arrival:
                 f"job {self._id} has not reached a node within {self._timeout:g} s; {_RELAY_ADVICE}"
             )
         if not self._has_warned and time.monotonic() - self._began >= _WARN_AFTER:
-            from . import _log  # noqa: PLC0415 - logging is slow to import
+            from .. import _log  # noqa: PLC0415 - logging is slow to import
 
             self._has_warned = True
             _log.warning(

@@ -5,15 +5,11 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from ._headrace import Closed, Full, Invalid, RunningJob
-from ._task_jobs import FollowUpJob, JobRef, StoredJob
-from ._types import Params
-
-if TYPE_CHECKING:
-    from ._app import App
-    from ._task_handle import TaskHandle
+from .._headrace import Closed, Full, Invalid, RunningJob
+from .._types import Params
+from .jobs import ClientSource, FollowUpJob, JobRef, StoredJob
 
 Options = Mapping[str, Any]
 
@@ -37,32 +33,32 @@ class Route(ABC):
 class DirectRoute(Route):
     """Adds jobs at once, through the app's client or the worker's node."""
 
-    def __init__(self, app: App) -> None:
-        self._app = app
+    def __init__(self, source: ClientSource) -> None:
+        self._source = source
 
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
-        handle = self._app.client.jobs.add(topic, params, **options)
-        return StoredJob(self._app, handle.id, handle)
+        handle = self._source.client.jobs.add(topic, params, **options)
+        return StoredJob(self._source, handle.id, handle)
 
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
-        from .aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
+        from ..aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
-        client = self._app.client
+        client = self._source.client
         handle = await in_order(client, client.jobs._add_later, topic, params, **options)
-        return StoredJob(self._app, handle.id, handle)
+        return StoredJob(self._source, handle.id, handle)
 
     def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         with _explaining_size(calls):
-            handles = self._app.client.jobs.add_many(_specs(topic, calls, options))
-        return [StoredJob(self._app, handle.id, handle) for handle in handles]
+            handles = self._source.client.jobs.add_many(_specs(topic, calls, options))
+        return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
-        from .aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
+        from ..aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
-        client, specs = self._app.client, _specs(topic, calls, options)
+        client, specs = self._source.client, _specs(topic, calls, options)
         with _explaining_size(calls):
             handles = await in_order(client, client.jobs._add_many_later, specs)
-        return [StoredJob(self._app, handle.id, handle) for handle in handles]
+        return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
 
 @contextmanager
@@ -87,7 +83,7 @@ def _specs(topic: str, calls: list[Params], options: Options) -> list[Any]:
 class FollowUpRoute(Route):
     """Adds jobs that commit with the success of a running job."""
 
-    def __init__(self, parent: RunningJob, find: Callable[[str], TaskHandle[Any]]) -> None:
+    def __init__(self, parent: RunningJob, find: Callable[[str], JobRef]) -> None:
         self._parent = parent
         self._find = find
 
@@ -96,14 +92,14 @@ class FollowUpRoute(Route):
             id = self._parent.add(topic, params, **options)
         except (Closed, Full) as error:
             raise _with_remedy(error, topic) from None
-        return FollowUpJob(self._find(id)._job, self._parent)
+        return FollowUpJob(self._find(id), self._parent)
 
     def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         try:
             ids = self._parent._add_many(_specs(topic, calls, options))
         except (Closed, Full) as error:
             raise _with_remedy(error, topic) from None
-        return [FollowUpJob(self._find(id)._job, self._parent) for id in ids]
+        return [FollowUpJob(self._find(id), self._parent) for id in ids]
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         return self.add_many(topic, calls, options)

@@ -13,7 +13,7 @@ class Hook:
     def __init__(self, decorator: str, function: Callable[..., Any], *parameters: str) -> None:
         import inspect  # noqa: PLC0415 - slow to import
 
-        from ._annotations import signature_of  # noqa: PLC0415
+        from .._annotations import signature_of  # noqa: PLC0415
 
         self._description = f"the {decorator} hook {getattr(function, '__name__', function)}"
         if not callable(function) or inspect.iscoroutinefunction(function):
