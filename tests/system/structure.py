@@ -18,6 +18,7 @@ LINES, TEST_LINES = 600, 800
 SOURCE_SUFFIXES = {".h", ".cc", ".py", ".pyi", ".sh", ".cmake", ".in", ".toml", ".txt"}
 PROGRAMS = {"headrace", "headrace-sim"}
 
+PACKAGE = "bindings/python/headrace"
 HARNESS = "tests/python/support"
 WITHOUT_HARNESS = (
     f"{HARNESS}/processes.py",
@@ -101,20 +102,61 @@ def folder_arrows(root: Root) -> Dict[str, Set[str]]:
     return arrows
 
 
-def folders_form_no_cycle(root: Root) -> Violations:
-    arrows = folder_arrows(root)
+def cycles(arrows: Dict[str, Set[str]]) -> Iterator[str]:
+    """Yields at least one cycle, as "a -> b -> a", from each group that depends on itself."""
     settled: Set[str] = set()
 
-    def walk(folder: str, trail: List[str]) -> Violations:
-        if folder in trail:
-            yield "include cycle: " + " -> ".join(trail[trail.index(folder) :] + [folder])
-        elif folder not in settled:
-            for target in sorted(arrows.get(folder, set())):
-                yield from walk(target, trail + [folder])
-            settled.add(folder)
+    def walk(name: str, trail: List[str]) -> Iterator[str]:
+        if name in trail:
+            yield " -> ".join(trail[trail.index(name) :] + [name])
+        elif name not in settled:
+            for target in sorted(arrows.get(name, set())):
+                yield from walk(target, trail + [name])
+            settled.add(name)
 
-    for folder in sorted(arrows):
-        yield from walk(folder, [])
+    for name in sorted(arrows):
+        yield from walk(name, [])
+
+
+def folders_form_no_cycle(root: Root) -> Violations:
+    for cycle in cycles(folder_arrows(root)):
+        yield f"include cycle: {cycle}"
+
+
+def python_modules(root: Root) -> Dict[str, pathlib.Path]:
+    """Returns the files of the Python package by module name. A stub counts as a module."""
+    paths = [*(root / PACKAGE).rglob("*.pyi"), *(root / PACKAGE).rglob("*.py")]
+    names = (path.relative_to((root / PACKAGE).parent).with_suffix("").parts for path in paths)
+    return {".".join(name).removesuffix(".__init__"): path for name, path in zip(names, paths)}
+
+
+def imported_names(tree: ast.AST, package: List[str]) -> Iterator[List[str]]:
+    """Yields the parts of each absolute name that a module of `package` imports, at any depth."""
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            yield from (alias.name.split(".") for alias in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            base = package[: len(package) + 1 - node.level] if node.level else []
+            base += node.module.split(".") if node.module else []
+            yield from (base + [alias.name] for alias in node.names)
+
+
+def python_imports_form_no_cycle(root: Root) -> Violations:
+    """Imports inside functions and under TYPE_CHECKING count. The imports of stubs do not."""
+    modules = python_modules(root)
+    arrows: Dict[str, Set[str]] = {module: set() for module in modules}
+    for module, path in modules.items():
+        if path.suffix == ".pyi":
+            continue
+        package = module.split(".")[: None if path.stem == "__init__" else -1]
+        for name in imported_names(ast.parse(path.read_text()), package):
+            prefixes = [".".join(name[:end]) for end in range(1, len(name) + 1)]
+            found = [prefix for prefix in prefixes if prefix in modules]
+            # An import also runs each package on its way, unless the importer is inside it.
+            entered = [prefix for prefix in found if not f"{module}.".startswith(f"{prefix}.")]
+            arrows[module].update(entered, found[-1:])
+    for cycle in cycles(arrows):
+        yield f"import cycle: {cycle}"
 
 
 def files_are_short(root: Root) -> Violations:
@@ -171,6 +213,7 @@ CHECKS: Dict[str, Callable[[Root], Violations]] = {
         core_is_pure,
         includes_point_down,
         folders_form_no_cycle,
+        python_imports_form_no_cycle,
         files_are_short,
         readme_is_true,
         tests_use_the_harness,
@@ -214,6 +257,28 @@ PLANTED: List[Tuple[str, Dict[str, str]]] = [
         "folders_form_no_cycle",
         {"nodes/x.cc": '#include "nodes/a/y.h"\n', "nodes/a/y.h": '#include "nodes/z.h"\n'},
     ),
+    *(
+        (
+            "python_imports_form_no_cycle",
+            {
+                f"{PACKAGE}/__init__.py": "if TYPE_CHECKING:\n    from .a import A\n",
+                f"{PACKAGE}/a.py": "from .b import B\n",
+                f"{PACKAGE}/b.py": way_back,
+                f"{PACKAGE}/c/__init__.py": "from .d import D\n",
+                f"{PACKAGE}/c/d.py": "from ..a import A\n",
+                f"{PACKAGE}/c/e.py": "",
+            },
+        )
+        for way_back in (
+            "from .a import A\n",
+            "from . import a\n",
+            "import headrace.a\n",
+            "def f():\n    from .a import A\n",
+            "if TYPE_CHECKING:\n    from .a import A\n",
+            "from headrace import A\n",
+            "from .c.e import E\n",
+        )
+    ),
     ("files_are_short", {"core/base/a.cc": "int a;\n" * (LINES + 1)}),
     ("files_are_short", {"tests/unit/a_test.cc": "int a;\n" * (TEST_LINES + 1)}),
     ("files_are_short", {"tools/run": "#!/bin/sh\n" * (LINES + 1)}),
@@ -235,6 +300,12 @@ CLEAN = {
     "nodes/a.cc": '#include "nodes/a.h"\n#include "nodes/b/b.h"\n',
     "nodes/b/b.h": '#include "headrace/node.h"\n#include "nodes/b/c.h"\n#include "nodes/c/c.h"\n',
     "tools/a.cc": '#include "headrace/node.h"\n' * LINES,
+    f"{PACKAGE}/__init__.py": "from . import a\n",
+    f"{PACKAGE}/a.py": "import os\nfrom . import _native\nfrom .b import B\n",
+    f"{PACKAGE}/_native.pyi": "from .a import A\n",
+    f"{PACKAGE}/b/__init__.py": "from .c import B\n",
+    f"{PACKAGE}/b/c.py": "from . import d\n",
+    f"{PACKAGE}/b/d.py": "from .._native import Node\n",
     "tests/unit/a_test.cc": "int a;\n" * TEST_LINES,
     "tests/python/a/test_a.py": "from waiting import wait_for\nPROGRAM = 'subprocess.Popen([])'\n",
     "tests/python/support/waiting.py": "def wait_for(holds): ...\n",
