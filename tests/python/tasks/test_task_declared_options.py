@@ -4,12 +4,14 @@ import sqlite3
 import threading
 import time
 from contextlib import closing
+from types import SimpleNamespace
 
 import headrace
 import pytest
 from commands import say
 from headrace import outbox
 from headrace._tasks import records
+from processes import run_script
 from task_support import working
 from waiting import wait_for
 
@@ -161,6 +163,56 @@ def test_an_expensive_check_is_repeated_less_often():
     records.keep_checking("test-checks", check, 0.001)
     wait_for(lambda: len(starts) == 2)
     assert starts[1] - starts[0] >= 0.25
+
+
+@pytest.mark.parametrize("lasting", [0, 3600])
+def test_only_a_lasting_failure_of_the_checks_is_logged(monkeypatch, caplog, lasting):
+    monkeypatch.setattr(records, "_LOG_FAILURE_AFTER", lasting)
+    caplog.set_level("INFO", "headrace")
+    outcomes = [headrace.Forbidden("no right")] * 3 + [None, None, headrace.Closed("closed")]
+
+    def check():
+        if error := outcomes.pop(0):
+            raise error
+        return True
+
+    records.keep_checking("the test's options", check, 0.001)
+    wait_for(lambda: not outcomes)
+    logged = [record for record in caplog.records if "the test's options" in record.message]
+    expected = [] if lasting else ["task.check_failed", "task.check_recovered"]
+    assert [record.headrace_code for record in logged] == expected
+    assert lasting or "no right" in logged[0].message
+
+
+def test_the_checks_run_while_no_greenlet_can():
+    done = run_script(
+        """
+        from gevent import monkey
+        monkey.patch_all()
+        import headrace
+        from headrace._tasks import records
+
+        checked = monkey.get_original("_thread", "allocate_lock")()
+        checked.acquire()
+
+        def check():
+            checked.release()
+            raise headrace.Closed("the test is over")
+
+        records.keep_checking("the test's options", check, 0.001)
+        print(checked.acquire(timeout=10))
+        """
+    )
+    assert done.stdout == "True\n", done.stderr
+
+
+def test_only_owners_before_release_0_4_are_named_as_too_old(caplog):
+    members = [
+        SimpleNamespace(name=release, version=release, state="alive", has_store=True)
+        for release in ("0.1", "0.2", "0.3.0", "0.4.0", "0.10.0", "0.30.1", "1.0.0", "10.1.0", "")
+    ]
+    records._warn_of_old_owners(SimpleNamespace(members=lambda: members))
+    assert ": 0.1, 0.2, 0.3.0; upgrade" in caplog.text
 
 
 def test_a_missing_queue_does_not_refuse_the_job(node):

@@ -7,7 +7,7 @@ explains the design.
 from __future__ import annotations
 
 import hashlib
-import threading
+import math
 import time
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -15,6 +15,7 @@ from typing import Any
 from .. import _headrace, _log
 from .._headrace import Closed, Error, Full, Node
 from .._task_options import DECLARED_OPTIONS
+from .._threads import NativeThread, unpatched
 
 _native: Any = _headrace
 
@@ -27,6 +28,7 @@ _CHECK_WHEN_SETTLED = 5
 # The checks use at most this share of a processor. Listing 10,000 schedules is expensive.
 _PROCESSOR_SHARE = 0.02
 _READY_WITHIN = 30.0
+_LOG_FAILURE_AFTER = 30.0  # A shorter failure is usual while the owner node restarts.
 
 
 def declare(options_by_topic: Mapping[str, Mapping[str, Any]], node: Node) -> None:
@@ -44,7 +46,7 @@ def declare(options_by_topic: Mapping[str, Mapping[str, Any]], node: Node) -> No
         )
     if any(wanted.values()):
         _warn_of_old_owners(node)
-    keep_checking("headrace-tasks", lambda: _store(wanted, node, overrule=False), _CHECK_EVERY)
+    keep_checking("the task options", lambda: _store(wanted, node, overrule=False), _CHECK_EVERY)
 
 
 def setting_name(prefix: str, topic: str) -> str:
@@ -55,24 +57,33 @@ def setting_name(prefix: str, topic: str) -> str:
     return prefix + hashlib.sha256(topic.encode()).hexdigest()
 
 
-def keep_checking(name: str, check: Callable[[], bool], interval: float) -> None:
+def keep_checking(subject: str, check: Callable[[], bool], interval: float) -> None:
     """Calls `check` on a thread until the node is closed, and more often while it returns True."""
 
     def run() -> None:
         is_pending, cost = True, 0.0
+        failing_since, has_warned = math.inf, False
         while True:
             pause = interval if is_pending else interval * _CHECK_WHEN_SETTLED
-            time.sleep(max(pause, cost / _PROCESSOR_SHARE))
+            unpatched("time", "sleep")(max(pause, cost / _PROCESSOR_SHARE))
             began = time.thread_time()
             try:
                 is_pending = check()
             except Closed:
                 return
-            except Error:  # The owner node is restarting, or its disk is full.
-                pass
+            except Error as error:
+                failing_since = min(failing_since, time.monotonic())
+                if not has_warned and time.monotonic() - failing_since >= _LOG_FAILURE_AFTER:
+                    has_warned = True
+                    message = "cannot keep %s up to date, and will try again: %s"
+                    _log.warning("task.check_failed", message, subject, error)
+            else:
+                if has_warned:
+                    _log.info("task.check_recovered", "can keep %s up to date again", subject)
+                failing_since, has_warned = math.inf, False
             cost = time.thread_time() - began
 
-    threading.Thread(target=run, name=name, daemon=True).start()
+    NativeThread(run, "hr-task-checks")
 
 
 def _declared_options(options: Mapping[str, Any]) -> dict[str, Any]:

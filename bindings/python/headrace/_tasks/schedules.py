@@ -62,7 +62,7 @@ def declare(app_name: str, schedules: Definitions, node: Node) -> None:
 
     check(is_start=True)
     # The check repeats, because a worker with other code may start and stop at any time.
-    keep_checking("headrace-schedules", check, _CHECK_EVERY)
+    keep_checking(f"the schedules of the app {app_name}", check, _CHECK_EVERY)
 
 
 def _define(node: Node, topic: str, fields: dict[str, Any]) -> None:
