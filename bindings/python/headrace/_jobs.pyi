@@ -78,6 +78,10 @@ class RunningJob:
 
     # False if the job may have gone to another worker while it waited here for its start.
     def _may_begin(self) -> bool: ...
+
+    # Whether the handler has added jobs or events, which the owner node may still refuse.
+    @property
+    def _has_outputs(self) -> bool: ...
     @property
     def added(self) -> datetime:
         """When the job was added."""

@@ -41,6 +41,7 @@ struct Run {
   std::string_view key, last_error;
   py::object params{};  // null until somebody asks
   StopReason last_reason = StopReason::kNone;  // When the handler returned.
+  bool has_outputs = false;                    // Whether the handler has tried to add a job or an event.
 };
 
 py::object params_of(Run& run) {
@@ -115,23 +116,26 @@ bool keep_value(const Run& run, const py::object& name, const py::object& value,
   });
 }
 
-std::string add_output(const Run& run, const py::object& topic, const py::object& params, const py::object& payload,
+std::string add_output(Run& run, const py::object& topic, const py::object& params, const py::object& payload,
                        const py::kwargs& options) {
   auto spec = to_spec(topic, params, payload, options);
+  run.has_outputs = true;
   return take(live_of(run).add(std::move(spec))).hex();
 }
 
-py::list add_outputs(const Run& run, const py::list& jobs) {
+py::list add_outputs(Run& run, const py::list& jobs) {
   std::vector<JobSpec> specs;
   for (const auto job : jobs) specs.push_back(to_spec(job, specs.size()));
+  run.has_outputs = true;
   py::list ids;
   for (const JobId& id : take(live_of(run).add_many(std::move(specs)))) ids.append(id.hex());
   return ids;
 }
 
-std::string publish_output(const Run& run, const py::object& topic, const py::object& params, const py::object& payload,
+std::string publish_output(Run& run, const py::object& topic, const py::object& params, const py::object& payload,
                            const py::kwargs& options) {
   const auto event = to_durable(topic, params, payload, options);
+  run.has_outputs = true;
   return take(live_of(run).publish(event)).hex();
 }
 
@@ -204,6 +208,7 @@ void bind_running_job(py::module_& module) {
           "stop_reason",
           [](const Run& run) { return from_reason(run.live ? run.live->stop_reason() : run.last_reason); })
       .def("_may_begin", passes_start_check)
+      .def_readonly("_has_outputs", &Run::has_outputs)
       .def("_on_stop", call_on_stop, py::arg("callback"))
       .def_property_readonly("added", [](const Run& run) { return from_time(run.added); })
       .def_property_readonly("key", [](const Run& run) { return text_or_none(run.key); })

@@ -42,6 +42,12 @@ def raises(kind, call, *args, **kwargs):
 def sent(result):
     with open(os.path.join(os.environ["SITE_FOLDER"], result.id)) as file:
         return file.read().splitlines()
+
+def statuses(result, count):
+    def found():
+        return [line.split()[-1] for line in sent(result) if "task_finished" in line]
+    until(result, lambda result: result.is_finished and len(found()) >= count)
+    return found()
 """
 
 

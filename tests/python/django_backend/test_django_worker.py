@@ -251,6 +251,32 @@ def test_task_finished_is_sent_after_a_time_limit_and_after_a_crash(tmp_path):
         """)
 
 
+def test_task_finished_has_the_outcome_that_the_owner_has_stored(site):
+    site.run("""
+        assert statuses(follow_up_in.enqueue("missing"), 2) == ["READY", "FAILED"]
+        assert statuses(afollow_up_in.enqueue("missing"), 1) == ["FAILED"]
+        for task in follow_up_in, afollow_up_in:
+            assert statuses(task.enqueue("default"), 1) == ["SUCCESSFUL"]
+
+        stopped = until(idle.enqueue(), lambda result: result.status == "RUNNING")
+        until(stopped, lambda result: "task_started Backend RUNNING" in sent(result))
+        app.client.jobs.stop(stopped.id)
+        assert statuses(stopped, 1) == ["FAILED"]
+    """)
+
+
+def test_task_finished_is_sent_for_a_job_that_is_not_retained(tmp_path):
+    site = Site(tmp_path)
+    site.run("call_command('migrate', verbosity=0)")
+    with site.worker():
+        site.run("""
+            app.client.queues["default"].set(keep=0)
+            result = follow_up_in.enqueue("default")
+            other = finished(urgent_mail.enqueue("ada"))
+            until(other, lambda _: "task_finished Backend SUCCESSFUL" in sent(result))
+        """)
+
+
 def test_a_job_gets_the_declared_options_unless_its_copy_has_the_defaults(site):
     site.run("""
         def options(id):

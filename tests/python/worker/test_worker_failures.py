@@ -1,9 +1,12 @@
 """What an error tracker receives when a job fails permanently."""
 
 import json
+from contextlib import closing
+from types import SimpleNamespace
 
 import headrace
 import pytest
+from headrace._worker import outcomes
 from waiting import wait_for
 from worker_site import DEADLINE, site  # noqa: F401 - fixture
 
@@ -69,3 +72,15 @@ def test_a_crash_is_an_error_with_the_stack_of_the_task(site):
     text = only_error(site, client.jobs.add("site.part", {"does": "segfault"}))
     assert "the process ended 2 times" in text
     assert " in part\n" in text
+
+
+def test_an_outcome_that_the_owner_never_tells_is_logged(monkeypatch, caplog):
+    def refuse(id):
+        raise headrace.Unreachable("the owner is offline")
+
+    monkeypatch.setattr(outcomes, "_ASK_FOR", 0)
+    node = SimpleNamespace(jobs=SimpleNamespace(get=refuse))
+    with closing(outcomes.Outcomes(node, headrace.App("site"), drain=0)) as following:
+        following.follow(outcomes.Run("1" * 32, "site.part", 1, "2" * 32))
+        wait_for(lambda: "the owner is offline" in caplog.text)
+    assert [record.headrace_code for record in caplog.records] == ["worker.outcome_unknown"]

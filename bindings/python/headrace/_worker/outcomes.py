@@ -1,22 +1,17 @@
-"""Reports the failures that a child cannot report, because only the job's owner knows their effect.
-
-The parent asks the owner until the run has ended there. A thread does so, because the owner may be
-slow, and because the application's code receives the reports.
-"""
+"""Reports the outcomes that a handler cannot report, because only the job's owner knows them."""
 
 from __future__ import annotations
 
 import dataclasses
 import queue
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from functools import partial
 
 from .. import _failure, _log
 from .._headrace import Error, JobInfo, Node, NotFound
+from .._tasks.app import App
 from .._threads import NativeThread, unpatched
-
-if TYPE_CHECKING:
-    from .._tasks.app import App
 
 _FIRST_PAUSE = 0.02
 _LONGEST_PAUSE = 1.0
@@ -36,34 +31,35 @@ class Run:
     def is_latest(self, info: JobInfo) -> bool:
         return (info.deliveries, info.consumer) == (self.deliveries, self.node)
 
+    def has_failed_job(self, info: JobInfo) -> bool:
+        return info.state in ("GIVEN_UP", "ERROR") and self.is_latest(info)
+
 
 @dataclasses.dataclass(frozen=True)
 class _Question:
+    node: Node
     run: Run
-    killed_by: str | None
-    stack: str
+    on_end: Callable[[JobInfo | None], None]
     until: float
 
 
-class Outcomes:
-    """Logs the runs that have ended their jobs as ERROR, and tells the app about killed runs."""
+class RunWatcher:
+    """Looks up the job of each run until the run has ended at the owner.
 
-    def __init__(self, node: Node, app: App, drain: float) -> None:
-        self._node = node
-        self._app = app
+    A thread does so, because the owner may be slow and the callbacks run the application's code.
+    """
+
+    def __init__(self, drain: float = 0.0) -> None:
         self._ask_for = drain + _ASK_FOR
         self._new: queue.SimpleQueue[_Question | None] = unpatched("queue", "SimpleQueue")()
+        self._lock = unpatched("_thread", "allocate_lock")()
         self._thread: NativeThread | None = None
 
-    def function_name(self, run: Run) -> str | None:
-        task = self._app.tasks.get(run.topic)
-        return None if task is None else getattr(task.function, "__name__", None)
-
-    def follow(self, run: Run, killed_by: str | None = None, stack: str = "") -> None:
-        """`killed_by` says why the run's handler has not returned."""
-        self._new.put(_Question(run, killed_by, stack, time.monotonic() + self._ask_for))
-        if self._thread is None:
-            self._thread = NativeThread(self._serve, "hr-outcomes")
+    def watch(self, node: Node, run: Run, on_end: Callable[[JobInfo | None], None]) -> None:
+        """Calls `on_end` with the job, or with `None` if the owner no longer retains the job."""
+        self._new.put(_Question(node, run, on_end, time.monotonic() + self._ask_for))
+        with self._lock:
+            self._thread = self._thread or NativeThread(self._serve, "hr-outcomes")
 
     def close(self) -> None:
         """Waits briefly for the open questions."""
@@ -89,25 +85,51 @@ class Outcomes:
         """Returns whether the question is settled."""
         run = question.run
         try:
-            info = self._node.jobs.get(run.job)
+            info = question.node.jobs.get(run.job)
         except NotFound:
-            return True
-        except Error:
-            return time.monotonic() >= question.until
-        if info.state == "ACTIVE" and run.is_latest(info):
-            return time.monotonic() >= question.until
-        is_final = info.state in ("GIVEN_UP", "ERROR") and run.is_latest(info)
-        if is_final:
-            _failure.log_final(run.job, run.topic, info.error + question.stack)
-        if question.killed_by is not None or is_final:
-            try:
-                why = question.killed_by or info.error
-                self._app._report_killed(info, why + question.stack, is_final)
-            except Exception as error:
-                _log.warning(
-                    "worker.report_failed",
-                    "cannot tell the application that the attempt at job %s has ended",
-                    run.job,
-                    exception=error,
-                )
+            info = None
+        except Error as error:
+            return _gives_up(question, error)
+        if info is not None and info.state == "ACTIVE" and run.is_latest(info):
+            return _gives_up(question, "the job is still ACTIVE")
+        try:
+            question.on_end(info)
+        except Exception as error:
+            message = "cannot tell the application that the attempt at job %s has ended"
+            _log.warning("worker.report_failed", message, run.job, exception=error)
         return True
+
+
+def _gives_up(question: _Question, why: object) -> bool:
+    if is_late := time.monotonic() >= question.until:
+        message = "cannot learn from the owner how the attempt at job %s has ended: %s"
+        _log.warning("worker.outcome_unknown", message, question.run.job, why)
+    return is_late
+
+
+class Outcomes:
+    """Logs the runs that have ended their jobs as ERROR, and tells the app about killed runs."""
+
+    def __init__(self, node: Node, app: App, drain: float) -> None:
+        self._node = node
+        self._app = app
+        self._watcher = RunWatcher(drain)
+
+    def function_name(self, run: Run) -> str | None:
+        task = self._app.tasks.get(run.topic)
+        return None if task is None else getattr(task.function, "__name__", None)
+
+    def follow(self, run: Run, killed_by: str | None = None, stack: str = "") -> None:
+        """`killed_by` says why the run's handler has not returned."""
+        self._watcher.watch(self._node, run, partial(self._report, run, killed_by, stack))
+
+    def close(self) -> None:
+        self._watcher.close()
+
+    def _report(self, run: Run, killed_by: str | None, stack: str, info: JobInfo | None) -> None:
+        if info is None:
+            return
+        if is_final := run.has_failed_job(info):
+            _failure.log_final(run.job, run.topic, info.error + stack)
+        if killed_by is not None or is_final:
+            self._app._report_killed(info, (killed_by or info.error) + stack, is_final)

@@ -20,6 +20,7 @@ from django.db import close_old_connections
 from .. import outbox
 from .._headrace import Invalid, JobInfo, Node, RunningJob
 from .._tasks.app import App, Task
+from .._worker.outcomes import RunWatcher
 from . import _database, _running
 from ._backend import Backend
 from ._declarations import declared_tasks, import_tasks, instances
@@ -80,9 +81,10 @@ class Project(App):
     def __init__(self, backend: Backend) -> None:
         super().__init__(backend.prefix, node=backend.app.endpoint, **backend.app.connect_options)
         self._backend = backend
+        self._watcher = RunWatcher()
         modules = import_tasks(backend.options)
         for task in declared_tasks().values():
-            _running.define(backend, task)
+            _running.define(backend, task, self._watcher)
         found = (app for module in modules for app in instances(App, module))
         self._apps: list[App] = list(dict.fromkeys([backend.app, *found]))
         connections = _Connections(backend.database)
@@ -116,7 +118,7 @@ class Project(App):
         for task in declared_tasks().values():
             if self._backend.topic(task) == info.topic:
                 try:
-                    _running.report_killed(self._backend, task, info, why, is_final)
+                    _running.report_failure(self._backend, task, info, why, is_final)
                 finally:
                     django.db.connections.close_all()  # A receiver may have opened one.
 
@@ -129,6 +131,7 @@ class Project(App):
         with ExitStack() as stack:
             for app in self._apps:
                 stack.enter_context(app.running_on(node))
+            stack.callback(self._watcher.close)
             yield
 
     @asynccontextmanager

@@ -9,17 +9,20 @@ from asyncio import CancelledError
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime, timezone
+from functools import partial
 from traceback import walk_tb
-from typing import Any
+from typing import Any, cast
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
+from django.db import connections
 
 from .._annotations import signature_of
 from .._failure import ends_job, is_interrupted_wait
-from .._headrace import Error, Invalid, JobFailed, JobInfo
+from .._headrace import Error, Invalid, JobFailed, JobInfo, Node
 from .._job_context import current_job
 from .._outcome import CannotRun, HandBack, deciding
+from .._worker.outcomes import Run, RunWatcher
 from . import _calls, _results
 from ._backend import Backend
 from ._framework import base, signals
@@ -29,8 +32,9 @@ from ._results import Status
 class _Attempt:
     """One attempt at the job of a task. All methods except the constructor may block."""
 
-    def __init__(self, backend: Backend, task: Any) -> None:
+    def __init__(self, backend: Backend, task: Any, watcher: RunWatcher) -> None:
         self._backend = backend
+        self._watcher = watcher
         self._job = job = current_job()
         self._function = task.func
         self._is_async = inspect.iscoroutinefunction(task.func)
@@ -46,13 +50,28 @@ class _Attempt:
         self._send(signals.task_started)
 
     def succeed(self, value: object) -> None:
-        if self._job.stop_reason != "time_limit":
+        job = self._job
+        if (reason := job.stop_reason) == "time_limit":
+            try:
+                raise JobFailed("it ran longer than its time limit")
+            except JobFailed as error:
+                self.fail(error)
+        elif job._has_outputs or reason in ("stopped", "lost"):  # The owner may refuse the success.
+            run = Run(job.id, job.topic, job.deliveries, self._worker)
+            node = cast(Node, self._backend.app.client)
+            self._watcher.watch(node, run, partial(self._report_outcome, run, value))
+        else:
             self._finish(Status.SUCCESSFUL, _return_value=value)
-            return
-        try:
-            raise JobFailed("it ran longer than its time limit")
-        except JobFailed as error:
-            self.fail(error)
+
+    def _report_outcome(self, run: Run, value: object, info: JobInfo | None) -> None:
+        """A job that the owner no longer has is taken as succeeded, in a queue with `keep=0`."""
+        if info is None or (info.state == "SUCCEEDED" and run.is_latest(info)):
+            self._finish(Status.SUCCESSFUL, _return_value=value)
+        # The parent process reports a failed job, unless the owner does not mark last attempts.
+        elif not run.has_failed_job(info) or self._job.is_last_attempt is None:
+            is_final = info.finished is not None and run.is_latest(info)
+            report_failure(self._backend, self._result.task, info, info.error, is_final)
+        connections.close_all()  # A receiver may have opened one.
 
     def fail(self, exception: BaseException) -> None:
         """Call this while `exception` is being handled, because Django's receiver logs it.
@@ -61,7 +80,7 @@ class _Attempt:
         """
         reason, cause = self._job.stop_reason, deciding(exception)
         if reason == "time_limit" and not self._is_async:
-            return  # The process is about to be killed, so its parent calls report_killed().
+            return  # The process is about to be killed, so its parent calls report_failure().
         if reason == "soft_time_limit" and isinstance(cause, HandBack) and self._is_last():
             return  # The node fails the attempt, and the parent process reports the job's end.
         if _is_requeued(cause, reason):
@@ -115,8 +134,8 @@ def _is_requeued(cause: BaseException, stop_reason: str | None) -> bool:
     return is_cancelled or is_interrupted_wait(cause, stop_reason)
 
 
-def report_killed(backend: Backend, task: Any, info: JobInfo, why: str, is_final: bool) -> None:
-    """Sends `task_finished` for an attempt whose process cannot send the signal."""
+def report_failure(backend: Backend, task: Any, info: JobInfo, why: str, is_final: bool) -> None:
+    """Sends `task_finished` for an attempt that has failed without an exception of its task."""
     result = _calls.new_result(task, backend.alias, info.id, info.params or {}, info.added)
     _results.apply_info(result, info)
     if not is_final:  # The job may have moved on since.
@@ -127,7 +146,7 @@ def report_killed(backend: Backend, task: Any, info: JobInfo, why: str, is_final
         signals.task_finished.send_robust(type(backend), task_result=result)
 
 
-def define(backend: Backend, task: Any) -> None:
+def define(backend: Backend, task: Any, watcher: RunWatcher) -> None:
     """Adds a task to the backend's app that runs the jobs of a Django task."""
     # A task of another backend can arrive through using(), but only that backend schedules it.
     options = backend.task_options(task) if task.backend == backend.alias else {}
@@ -142,12 +161,14 @@ def define(backend: Backend, task: Any) -> None:
                 f"is {error}; give the parameter a default"
             ) from None
     make = _async_runner if inspect.iscoroutinefunction(task.func) else _runner
-    backend.app.task(make(backend, task), name=backend.topic(task), **options)
+    backend.app.task(
+        make(task, partial(_Attempt, backend, task, watcher)), name=backend.topic(task), **options
+    )
 
 
-def _runner(backend: Backend, task: Any) -> Callable[..., Any]:
+def _runner(task: Any, begin: Callable[[], _Attempt]) -> Callable[..., Any]:
     def run(**params: Any) -> Any:
-        attempt = _Attempt(backend, task)
+        attempt = begin()
         attempt.start()
         try:
             value = _to_json(task.func(*attempt.args, **attempt.kwargs))
@@ -160,9 +181,9 @@ def _runner(backend: Backend, task: Any) -> Callable[..., Any]:
     return run
 
 
-def _async_runner(backend: Backend, task: Any) -> Callable[..., Any]:
+def _async_runner(task: Any, begin: Callable[[], _Attempt]) -> Callable[..., Any]:
     async def run(**params: Any) -> Any:
-        attempt = _Attempt(backend, task)
+        attempt = begin()
         await sync_to_async(attempt.start)()
         try:
             value = _to_json(await task.func(*attempt.args, **attempt.kwargs))

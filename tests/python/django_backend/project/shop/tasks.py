@@ -119,6 +119,18 @@ def typed(amount: Decimal = Decimal(1)) -> Decimal:
     return amount * ask_database()
 
 
+@task_options(max_attempts=2)
+@task
+def follow_up_in(queue):
+    typed.using(queue=queue).enqueue()
+    return "returned"
+
+
+@task
+async def afollow_up_in(queue):
+    return headrace.current_job().add(typed.topic, queue=queue)
+
+
 @task
 def hang():
     time.sleep(3600)
