@@ -238,6 +238,28 @@ def test_a_worker_recovers_when_postgresql_restarts(tmp_path):
 
 
 @pytest.mark.ci
+@pytest.mark.skipif(postgres.PROGRAMS is None, reason=postgres.MISSING)
+@pytest.mark.parametrize("max_age", [0, None])
+def test_a_hung_database_delays_only_the_tasks_that_may_use_it(tmp_path, max_age):
+    prelude = """
+        def add(task, **params):
+            return app.client.jobs.add(f"django.{task.module_path}", params)
+    """
+    with postgres.Server("fsync=off") as server:
+        site = Site(tmp_path, postgresql(server, CONN_MAX_AGE=max_age))
+        site.manage("migrate")
+        with site.worker("--threads", "1") as worker:
+            site.run(prelude + "    for task in query, echo: add(task).result(60)")
+            with server.frozen():
+                site.run(prelude + "    for _ in range(20): add(echo).result(8)")
+                id = site.run(prelude + "    print(add(query).id)")
+                if max_age == 0:  # Otherwise the job waits for the connection of its thread.
+                    worker.wait_for_log("the database default is unreachable")
+                    site.run(prelude + "    add(echo).result(8)")
+            assert site.run(f"print(app.job('{id}').result(60))") == "7"
+
+
+@pytest.mark.ci
 def test_task_finished_is_sent_after_a_time_limit_and_after_a_crash(tmp_path):
     site = Site(tmp_path)
     site.run("call_command('migrate', verbosity=0)")

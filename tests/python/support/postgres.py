@@ -14,7 +14,8 @@ import signal
 import subprocess
 import sys
 import tempfile
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from typing import Any
 
 from processes import Process, run_command
@@ -68,6 +69,22 @@ class Server:
         self.process = Process([*command, *self.settings], env=self.env, **self.as_user)
         ask = [self.programs / "pg_isready", "-q", "-h", self.folder]
         self.process.wait_until(lambda: run_command(ask, code=None).returncode == 0, interval=0.02)
+
+    @contextmanager
+    def frozen(self) -> Iterator[None]:
+        """Pauses all processes of the server. Its connections stay open, and get no answer."""
+        assert self.process is not None
+        pids = [self.process.pid]
+        os.kill(pids[0], signal.SIGSTOP)
+        try:
+            children = pathlib.Path(f"/proc/{pids[0]}/task/{pids[0]}/children")
+            for pid in map(int, children.read_text().split()):
+                pids.append(pid)
+                os.kill(pid, signal.SIGSTOP)
+            yield
+        finally:
+            for pid in reversed(pids):
+                os.kill(pid, signal.SIGCONT)
 
     def stop(self) -> None:
         """As by a crash."""

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-import threading
+import queue
 import time
 from collections.abc import Callable
 from functools import partial
@@ -15,68 +15,93 @@ from .. import _log, outbox
 from .._headrace import Invalid, Node
 from .._outcome import HandBack
 from .._relay import Relay
+from .._threads import NativeThread, unpatched
 
 _RETRY_AFTER = 1.0
 _CONNECT_WITHIN = 10
 _KEEP_PROBE = 1.0
+_BRIEF_WAIT = 1.0
+_NO_ANSWER = "it does not answer"
+
+
+class _Check:
+    """One check of the database, whose result all jobs that start in the meantime share."""
+
+    def __init__(self) -> None:
+        self.began = time.monotonic()
+        self.failure: str | None = _NO_ANSWER
+        self.running = unpatched("_thread", "allocate_lock")()
+        self.running.acquire()
 
 
 class Probe:
     """Tells the jobs of a process whether the database `alias` is reachable.
 
     The probe has one connection outside any pool, and keeps it only while jobs start in quick
-    succession. Any thread may call `failure()`.
+    succession. A thread of its own uses the connection, because a check can hang without limit.
     """
 
     def __init__(self, alias: str) -> None:
         self.alias = alias
-        self._lock = threading.Lock()
-        self._database: Any = None
-        self._checked_at = 0.0
-        self._failure: str | None = None
+        self._lock = unpatched("_thread", "allocate_lock")()
+        self._new: queue.SimpleQueue[_Check] = unpatched("queue", "SimpleQueue")()
+        self._thread: NativeThread | None = None
+        self._check: _Check | None = None
+        self._has_failed = False
+        self._has_open_file = False  # An open SQLite database needs no further check.
 
-    def failure(self) -> str | None:
-        """Returns the reason that the database is unreachable, or `None`."""
-        asked_at = time.monotonic()
+    def failure(self, *, briefly: bool) -> str | None:
+        """Returns the reason that the database is unreachable, or `None`. Any thread may ask."""
+        if self._has_open_file:
+            return None
         with self._lock:
-            # Threads that have waited for a check share its result, because a check can take long.
-            if self._checked_at <= asked_at:
-                self._failure = self._check()
-                self._checked_at = time.monotonic()
-            return self._failure
+            self._thread = self._thread or NativeThread(self._serve, "hr-db-probe")
+            if (check := self._check) is None:
+                check = self._check = _Check()
+                self._new.put(check)
+        # Long waits during an outage would occupy the threads that other jobs need.
+        until = check.began + (_BRIEF_WAIT if briefly or self._has_failed else _CONNECT_WITHIN)
+        if check.running.acquire(timeout=max(0.0, until - time.monotonic())):
+            check.running.release()
+        return check.failure
 
-    def _check(self) -> str | None:
-        if self._database is None:
-            self._database = _outside_pool(self.alias)
-            self._database.inc_thread_sharing()
-            threading.Thread(target=self._close_when_idle, name="hr-db-probe", daemon=True).start()
-        _close_if_broken(self._database)
-        try:
-            self._database.ensure_connection()
-        except db.OperationalError as error:
-            return str(error)
-        return None
-
-    def _close_when_idle(self) -> None:
+    def _serve(self) -> None:
+        database = _outside_pool(self.alias)
         while True:
-            time.sleep(_KEEP_PROBE)
-            with self._lock:
-                if time.monotonic() >= self._checked_at + _KEEP_PROBE:
-                    database, self._database = self._database, None
-                    break
-        database.close()
+            is_open = database.connection is not None
+            self._has_open_file = is_open and database.vendor == "sqlite"
+            try:
+                check = self._new.get(timeout=_KEEP_PROBE if is_open else None)
+            except queue.Empty:
+                database.close()
+                continue
+            try:
+                _close_if_broken(database)
+                database.ensure_connection()
+                check.failure = None
+            except Exception as error:
+                check.failure = str(error)
+            self._has_failed, self._check = check.failure is not None, None
+            check.running.release()
 
 
-def prepare_for_job(probe: Probe) -> None:
+def prepare_for_job(probe: Probe, may_use_database: bool) -> None:
     """Closes the calling thread's broken connections. Django opens one when the job needs it.
 
     Raises `HandBack` while the probe's database is unreachable, so that the job loses no attempt.
+    A database that hangs does not hold up a job that is not expected to use a database.
     """
     db.reset_queries()
     for connection in db.connections.all(initialized_only=True):
-        _close_if_broken(connection)
+        if may_use_database:
+            _close_if_broken(connection)
+        # Django checks a connection that has not been checked here before its first query.
+        connection.health_check_enabled, connection.health_check_done = True, may_use_database
     alias = probe.alias
-    if db.connections[alias].connection is None and (failure := probe.failure()) is not None:
+    if may_use_database and db.connections[alias].connection is not None:
+        return
+    failure = probe.failure(briefly=not may_use_database)
+    if failure is not None and (may_use_database or failure != _NO_ANSWER):
         _log.warning(
             "django.database_unreachable",
             "a job waits, because the database %s is unreachable: %s",

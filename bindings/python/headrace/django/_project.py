@@ -6,7 +6,7 @@ Each process of the worker imports `headrace.django._project:ALIAS`, for the ali
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from functools import cache
 from typing import Any
@@ -16,9 +16,11 @@ from asgiref.sync import sync_to_async
 from django.apps import apps
 from django.conf import settings
 from django.db import close_old_connections
+from django.db.backends.signals import connection_created
 
 from .. import outbox
 from .._headrace import Invalid, JobInfo, Node, RunningJob
+from .._job_context import current_job
 from .._tasks.app import App, Task
 from .._worker.outcomes import RunWatcher
 from . import _database, _running
@@ -34,26 +36,42 @@ class _Connections:
         self._probe = _database.Probe(database)
         self._pooled = _database.pooled_databases()
         self._async_jobs = 0
+        # By topic. A topic is missing until one of its jobs has made a query or has returned.
+        self._uses_database: dict[str, bool] = {}
+        connection_created.connect(self._observe)
 
     @contextmanager
-    def of_job(self) -> Iterator[None]:
-        _database.prepare_for_job(self._probe)
+    def of_job(self, topic: str) -> Iterator[None]:
+        _database.prepare_for_job(self._probe, self._uses_database.get(topic, True))
         try:
             yield
+            self._uses_database.setdefault(topic, False)
         finally:
             close_old_connections()
 
     @asynccontextmanager
-    async def of_async_job(self) -> AsyncIterator[None]:
+    async def of_async_job(self, topic: str) -> AsyncIterator[None]:
         """The async jobs share one thread's connections, so only the last job may return them."""
         self._async_jobs += 1
         try:
-            await sync_to_async(_database.prepare_for_job)(self._probe)
+            may_use_database = self._uses_database.get(topic, True)
+            await sync_to_async(_database.prepare_for_job)(self._probe, may_use_database)
             yield
+            self._uses_database.setdefault(topic, False)
         finally:
             self._async_jobs -= 1
             if self._pooled and not self._async_jobs:
                 await sync_to_async(_database.return_to_pools)(self._pooled)
+
+    def _observe(self, connection: Any, **_: object) -> None:
+        if self._note_query not in connection.execute_wrappers:
+            # The application's execute_wrapper() removes the last entry when its block ends.
+            connection.execute_wrappers.insert(0, self._note_query)
+
+    def _note_query(self, execute: Callable[..., Any], *arguments: object) -> Any:
+        if (job := current_job(default=None)) is not None:
+            self._uses_database[job.topic] = True
+        return execute(*arguments)
 
 
 class _ManagedTask:
@@ -67,11 +85,11 @@ class _ManagedTask:
         return getattr(self._task, name)
 
     def run_job(self, job: RunningJob) -> Any:
-        with self._connections.of_job():
+        with self._connections.of_job(job.topic):
             return self._task.run_job(job)
 
     async def arun_job(self, job: RunningJob) -> Any:
-        async with self._connections.of_async_job():
+        async with self._connections.of_async_job(job.topic):
             return await self._task.arun_job(job)
 
 
