@@ -49,7 +49,7 @@ std::string to_cell(py::handle cell) {
 
 Dialect to_dialect(bool sqlite) { return sqlite ? Dialect::kSqlite : Dialect::kPostgresql; }
 
-// A Driver of headrace/_drivers.py. Made with the GIL, used without.
+// A Driver of headrace/_sql/drivers.py. Made with the GIL, used without.
 class PythonDatabase final : public database::Database {
  public:
   explicit PythonDatabase(py::object driver)

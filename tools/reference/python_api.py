@@ -111,5 +111,5 @@ def read_package() -> dict[str, Definition]:
     The public module outbox.py sorts last, so its names replace those of private helpers.
     """
     django = "django/_backend.py", "django/_declarations.py"
-    tasks = "_tasks/app.py", "_tasks/handle.py", "_values/registry.py"
-    return read_modules("*.py", "*.pyi", *tasks, "testing/*.py", *django)
+    nested = "_sql/sources.py", "_tasks/app.py", "_tasks/handle.py", "_values/registry.py"
+    return read_modules("*.py", "*.pyi", *nested, "testing/*.py", *django)

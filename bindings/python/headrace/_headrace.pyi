@@ -38,7 +38,7 @@ from ._reports import Metric
 from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
 from ._settings import Settings as Settings
-from ._sources import Source
+from ._sql.sources import Source
 from ._supervision import _complete_address as _complete_address
 from ._supervision import _open_supervised as _open_supervised
 from ._supervision import _Service as _Service

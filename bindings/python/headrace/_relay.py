@@ -8,9 +8,9 @@ import threading
 from typing import TYPE_CHECKING, Any, Literal
 
 from . import _headrace, _log
-from ._drivers import Driver
 from ._headrace import Node
-from ._sources import Source, to_connect
+from ._sql.drivers import Driver
+from ._sql.sources import Source, to_connect
 from ._threads import NativeThread
 from ._types import Seconds
 

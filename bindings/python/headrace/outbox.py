@@ -23,11 +23,11 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Literal
 
 from . import _headrace
-from . import _outbox_steps as steps
-from ._connections import run, run_async
 from ._headrace import Error, Invalid, JobInfo, Node, NotFound
-from ._outbox_row import Row, make_row
 from ._relay import TABLE, Relay
+from ._sql import steps
+from ._sql.connections import run, run_async
+from ._sql.row import Row, make_row
 from ._types import JobOptions, JobState, Level, Params, Payload, Seconds
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ import sqlalchemy as sa
 from sqlalchemy.dialects.postgresql.base import ischema_names
 
 from . import outbox
-from ._connections import OUTBOX_MARK
+from ._sql.connections import OUTBOX_MARK
 
 __all__ = ["Xid8", "outbox_tables"]
 

@@ -279,7 +279,7 @@ def test_the_lease_of_a_relay_that_is_gone_runs_out(db: Database, node: headrace
 def test_a_commit_notifies_the_relay(db: Database) -> None:
     outbox.create(db.own, notify=True)
     db.own.commit()
-    with closing(headrace._drivers.Driver(db.connect)) as driver:
+    with closing(headrace._sql.drivers.Driver(db.connect)) as driver:
         driver.run(f"LISTEN {outbox.TABLE}", [])
         assert not driver.notified(0)
         add(db.own, 1)

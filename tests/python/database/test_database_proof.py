@@ -29,13 +29,13 @@ SEED = int(os.environ.get("HEADRACE_RELAY_SEED", random.randrange(10**9)))
 BATCH, LEASE, PATIENCE = 20, 0.5, 120
 BACKLOG = 500  # Writers pause at this many unhandled rows, or a loaded machine never catches up.
 PYTHON_RELAY = f"""
-import importlib, os, sys, headrace, headrace._drivers
+import importlib, os, sys, headrace, headrace._sql.drivers
 data, seed, driver, url, doom = sys.argv[1:]
-def run(self, sql, texts, run=headrace._drivers.Driver.run):
+def run(self, sql, texts, run=headrace._sql.drivers.Driver.run):
     if sql.startswith("DELETE") and os.path.exists(doom + str(os.getpid())):
         os.kill(os.getpid(), 9)
     return run(self, sql, texts)
-headrace._drivers.Driver.run = run
+headrace._sql.drivers.Driver.run = run
 node = headrace.Node(data=data or None, join=[seed])
 connect = lambda: importlib.import_module(driver).connect(url.removeprefix("sqlite:"))
 node.relay(connect, batch={BATCH}, lease={LEASE})

@@ -8,10 +8,10 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 
-from .. import _outbox_steps as steps
-from .._connections import _is_async, run, run_async
 from .._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachable, _to_seconds
-from .._outbox_row import Row, make_row
+from .._sql import steps
+from .._sql.connections import _is_async, run, run_async
+from .._sql.row import Row, make_row
 from .._task_info import TaskInfo
 from .._types import Params, Seconds
 from .jobs import ClientSource, JobRef, StoredJob

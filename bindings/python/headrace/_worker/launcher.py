@@ -10,7 +10,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
 
-from .._sources import sqlite_file
+from .._sql.sources import sqlite_file
 from .._threads import unpatched
 from .options import Options, is_postgresql
 

@@ -10,7 +10,7 @@ from urllib.parse import parse_qs, urlsplit
 
 from .. import _log
 from .._headrace import Node
-from .._sources import sqlite_file
+from .._sql.sources import sqlite_file
 from .._threads import NativeThread, unpatched
 from .options import Options, is_postgresql
 

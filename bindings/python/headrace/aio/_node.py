@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import Self, Unpack
 
-    from .._sources import Source
+    from .._sql.sources import Source
 
 JobHandler = Callable[[RunningJob], "Awaitable[object]"] | Callable[[_headrace.RunningJob], object]
 """An `async def` handler, or a regular function, which runs on a thread of the node."""

@@ -9,8 +9,8 @@ from typing import Any
 
 from .. import _headrace
 from .._headrace import Closed, Invalid, _to_seconds
-from .._outbox_row import make_row
 from .._reports import Progress
+from .._sql.row import make_row
 from .._task_info import TaskInfo, to_json
 from .._tasks.app import Task
 from .._types import JobState, Params, Seconds

@@ -13,7 +13,7 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Any
 
-from .._connections import Statement, Steps, Target, _is_async, run, run_async
+from .._sql.connections import Statement, Steps, Target, _is_async, run, run_async
 
 _TABLE = "temp.headrace_test_jobs"
 

@@ -9,16 +9,16 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing
 from typing import Any
 
-from ._connections import open_cursor, package_of
-from ._headrace import Invalid
+from .._headrace import Invalid
+from .connections import open_cursor, package_of
 
 
 class Driver:
-    """The Database of nodes/database/database.h.
+    """Implements the interface `Database` of nodes/database/database.h.
 
-    It talks to the driver's connection beneath any wrapper. A pool's wrapper would swallow the
-    switch to autocommit, and a tracer's would record every poll. close() undoes all that was set,
-    because a wrapper may give the connection back to the application.
+    The class uses the driver's connection directly, beneath any wrapper. A pool's wrapper would
+    ignore the switch to autocommit, and a tracer's wrapper would record every poll. close()
+    restores all settings, because a wrapper may return the connection to the application.
     """
 
     def __init__(self, connect: Callable[[], Any]) -> None:
@@ -35,7 +35,7 @@ class Driver:
             self._notifications: list[object] = []
             self.backend_pid, self.socket = 0, -1
             self.path = os.fsencode(str(getattr(connect, "sqlite_path", "")))
-            given.commit()  # what connect() has set up
+            given.commit()  # Keeps the settings that connect() has made.
             if self.sqlite:
                 self._set_up_sqlite()
             else:
@@ -51,7 +51,7 @@ class Driver:
 
     def _set_up_sqlite(self) -> None:
         self._set("isolation_level", None)
-        self._set("text_factory", bytes)  # a row that is no UTF-8 must not hold up the others
+        self._set("text_factory", bytes)  # A row with invalid UTF-8 must not block other rows.
         self._set("row_factory", None)
         if hasattr(self._connection, "autocommit"):
             self._set("autocommit", True)
@@ -76,7 +76,7 @@ class Driver:
             self._set("notifies", self._notifications)
 
     def _leave_pool(self, pooled: Any) -> None:
-        """The relay keeps its connection for good, so SQLAlchemy's pool gets the place back."""
+        """Detaches the connection from SQLAlchemy's pool, because the relay never returns it."""
         if self.sqlite and not self.run("PRAGMA database_list", [])[0][2]:
             raise Invalid("a relay cannot share an in-memory database with a pool: use a file")
         pooled.detach()
@@ -91,7 +91,9 @@ class Driver:
             cursor.execute(sql, texts)
         elif self._package == "psycopg2":
             cursor.execute(self._begin_with + sql.replace("?", "%s"), texts or None)
-        else:  # the server binds no values in several statements, and a pooler keeps none prepared
+        else:
+            # The server cannot bind values in a batch of statements, and a connection pooler does
+            # not keep prepared statements. The values are therefore quoted here.
             quoted = tuple(self._quote(text, self._connection) for text in texts)
             bound = sql.replace("?", "%s") % quoted if texts else sql
             cursor.execute(self._begin_with + bound, prepare=False)
@@ -115,5 +117,5 @@ class Driver:
         return some
 
     def close(self) -> None:
-        """Each step is tried, also if the connection is broken."""
+        """Tries every step of the clean-up, even if the connection is broken."""
         self._undo.close()

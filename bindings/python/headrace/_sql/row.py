@@ -11,9 +11,9 @@ from datetime import datetime, timedelta, timezone
 from typing import Any, NamedTuple, cast
 from uuid import UUID
 
-from . import _headrace
-from ._headrace import Ext, Invalid
-from ._types import Params, Payload
+from .. import _headrace
+from .._headrace import Ext, Invalid
+from .._types import Params, Payload
 
 _native: Any = _headrace
 
@@ -30,7 +30,7 @@ class Row(NamedTuple):
 def make_row(
     kind: str, topic: str, params: Params | None, payload: Payload, options: Mapping[str, Any]
 ) -> Row:
-    """Raises Invalid for what would make the row DEAD."""
+    """Returns the row, or raises Invalid for arguments that a relay would mark as DEAD."""
     given = {name: value for name, value in options.items() if value is not None}
     if "typed" in given:
         raise Invalid("option 'typed' is reserved: the outbox sets it automatically; remove it")
@@ -41,7 +41,7 @@ def make_row(
         raise Invalid('level: expected "disk" or "os"; an outbox stores everything at level disk')
     if kind == "job":
         given = _native._row_options(given)
-    _native._check_params(params)  # JSON would make text of a key that is none
+    _native._check_params(params)  # JSON would silently convert other keys to strings.
     params = dict(params or {})
     try:
         params_json = json.dumps(params, allow_nan=False) if params else None
@@ -56,7 +56,7 @@ def make_row(
 
 
 def _typed(value: object) -> object:
-    """The form that nodes/database/typed_json.h reads."""
+    """Encodes the values that JSON lacks, in the form that nodes/database/typed_json.h reads."""
     if isinstance(value, dict):
         return {"$" * key.startswith("$") + key: _typed(one) for key, one in value.items()}
     if isinstance(value, list | tuple):
@@ -73,7 +73,7 @@ def _typed(value: object) -> object:
 
 
 def _rfc3339(time: datetime) -> str:
-    """The format has no offsets with seconds, which time zones have for old dates."""
+    """Uses UTC if the offset has seconds, as for some old dates, because RFC 3339 forbids them."""
     odd = (time.utcoffset() or timedelta()) % timedelta(minutes=1)
     return datetime.isoformat(time.astimezone(timezone.utc) if odd else time)
 

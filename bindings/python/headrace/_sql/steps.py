@@ -1,4 +1,4 @@
-"""The statements behind the functions of headrace.outbox, as operations of _connections."""
+"""The statements behind the functions of headrace.outbox, as operations for connections.py."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ import uuid
 import warnings
 from typing import Any
 
-from . import _headrace
-from ._connections import Statement, Steps, Target
-from ._headrace import Invalid, _to_seconds
-from ._outbox_row import Row
-from ._types import Seconds
+from .. import _headrace
+from .._headrace import Invalid, _to_seconds
+from .._types import Seconds
+from .connections import Statement, Steps, Target
+from .row import Row
 
 _native: Any = _headrace
 
@@ -75,14 +75,14 @@ def find_job(table: str, id: str, _: Target) -> Steps[tuple[str, str] | None]:
         selects=True,
     )
     found = [(_text(state), _text(error)) for state, error in rows]
-    # A row that waits is a second try, and says more than the row that failed.
+    # If a failed job was added again, its pending row describes the current state.
     return max(found, key=lambda row: row[0] == "PENDING", default=None)
 
 
 def _warn(message: str) -> None:
-    """Attributes the warning to the first caller outside this package."""
-    level, frame, package = 2, sys._getframe(1), os.path.dirname(__file__)
-    while frame.f_back and os.path.dirname(frame.f_code.co_filename) == package:
+    """Attributes the warning to the first caller outside Headrace."""
+    level, frame, package = 2, sys._getframe(1), os.path.dirname(os.path.dirname(__file__))
+    while frame.f_back and frame.f_code.co_filename.startswith(package + os.sep):
         level, frame = level + 1, frame.f_back
     warnings.warn(message, RuntimeWarning, stacklevel=level)
 

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Any, Protocol
 from urllib.parse import quote, urlencode
 
-from . import _headrace
-from ._headrace import Invalid
+from .. import _headrace
+from .._headrace import Invalid
 
 _native: Any = _headrace
 _ASYNCPG_ONLY = ("ssl", "prepared_statement_cache_size", "statement_cache_size", "async_fallback")
@@ -69,7 +69,7 @@ def _from_engine(engine: Any) -> Callable[[], Any]:
 
 
 def _to_url(url: Any) -> str:
-    """Writes SQLAlchemy's URL object as the daemon takes it."""
+    """Converts SQLAlchemy's URL object to the form that the daemon accepts."""
     if url.get_backend_name() == "sqlite":
         return f"sqlite:{url.database or ''}"
     if "ssl" in url.query:
@@ -99,14 +99,14 @@ def _from_url(url: str, password_file: bytes | None = None) -> Callable[[], Any]
         )
     try:
         settings = {"connect_timeout": 10, "fallback_application_name": "headrace", **parse(target)}
-    except (driver.Error, UnicodeError):  # the message may quote the password
+    except (driver.Error, UnicodeError):  # The driver's message may quote the password.
         raise Invalid(f"connect: {_native._UNREADABLE_URL}") from None
     if password_file is None:
         return lambda: driver.connect(**settings)
     if settings.pop("password", None):
         raise Invalid(f"password_file: {_native._PASSWORD_TWICE}")
-    _native._read_secret_file(password_file)  # an unusable file raises Invalid at once
-    path = os.path.abspath(os.path.expanduser(password_file))  # the program may change directory
+    _native._read_secret_file(password_file)  # An unusable file raises Invalid at once.
+    path = os.path.abspath(os.path.expanduser(password_file))  # The program may call chdir().
     return lambda: driver.connect(**settings, password=_native._read_secret_file(path))
 
 
@@ -118,5 +118,5 @@ class _SqliteFile:
 
     def __call__(self) -> Any:
         self.sqlite_path = file = os.path.abspath(_native._sqlite_file(self._target))
-        os.stat(file)  # unlike SQLite's, this error names the file
+        os.stat(file)  # Unlike SQLite's error, this error names the missing file.
         return importlib.import_module("sqlite3").connect(f"file://{quote(file)}?mode=rw", uri=True)

@@ -1,8 +1,8 @@
-"""Runs statements through the objects that applications have, so that their commit() covers them.
+"""Runs statements on the application's own connection or session, inside its transaction.
 
 An operation is a generator. It yields each Statement and receives its rows or its row count, so one
 operation serves both run() and run_async(). Objects are recognized by their methods. That needs no
-import of their libraries, and a transparent proxy passes for what it wraps.
+import of their libraries, and also accepts a proxy of such an object.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ from contextlib import closing, contextmanager, suppress
 from typing import Any, NamedTuple, TypeVar
 from weakref import WeakSet
 
-from ._headrace import Invalid
+from .._headrace import Invalid
 
 T = TypeVar("T")
 _DRIVERS = ("sqlite3", "psycopg", "psycopg2")
-OUTBOX_MARK = "headrace_outbox"  # the key in `Table.info` of the table from outbox_tables()
-_without_holder: WeakSet[Any] = WeakSet()  # connections from engine.raw_connection()
+OUTBOX_MARK = "headrace_outbox"  # outbox_tables() sets this key in `Table.info`.
+_without_holder: WeakSet[Any] = WeakSet()  # Connections from engine.raw_connection().
 
 
 class Statement(NamedTuple):
-    sql: str  # with a `?` for each value
+    sql: str  # Has a `?` for each value.
     values: Sequence[object] = ()
     selects: bool = False
 
@@ -36,11 +36,11 @@ class Target(NamedTuple):
     """What an operation knows of the database."""
 
     sqlite: bool
-    connection: Any  # the driver's own, to be looked at only
+    connection: Any  # The driver's own connection, which an operation may only inspect.
     holder: Any = None  # SQLAlchemy's Connection, if the statements go through one
 
     def in_transaction(self) -> bool | None:
-        """None: the driver is an unknown one."""
+        """Returns `None` if the driver is unknown."""
         if hasattr(self.connection, "is_in_transaction"):  # asyncpg
             return bool(self.connection.is_in_transaction())
         if self.sqlite:
@@ -106,7 +106,7 @@ def package_of(thing: object) -> str | None:
 
 
 def open_cursor(connection: Any) -> Any:
-    """The attribute `connection` of the cursor is the driver's own, whatever wraps it."""
+    """Returns a cursor whose `connection` is the driver's own, even if the argument wraps it."""
     if callable(getattr(connection, "cursor", None)) and not _is_async(connection):
         cursor = connection.cursor()
         if package_of(getattr(cursor, "connection", None)):
@@ -128,7 +128,8 @@ def _holder_of(pooled: Any) -> Any:
     """Returns SQLAlchemy's Connection if `pooled` is its `.connection` and is in no transaction.
 
     Connection.commit() does nothing unless the Connection itself has begun the transaction, so a
-    row that is written beneath it would be lost. Only the garbage collector knows the way back up.
+    row that is written beneath it would be lost. The pooled connection has no reference to its
+    Connection, so this function asks the garbage collector.
     """
     sqlalchemy = sys.modules.get("sqlalchemy")
     if sqlalchemy is None or not hasattr(pooled, "dbapi_connection"):
@@ -154,7 +155,7 @@ def _numbered(sql: str, prefix: str) -> str:
 
 
 def _arguments(statement: Statement, mark: str) -> tuple[Any, ...]:
-    """Without values no driver looks for `%` in the statement."""
+    """Returns the arguments of execute(). If there are no values, no driver interprets `%`."""
     if not statement.values:
         return (statement.sql,)
     sql = _numbered(statement.sql, mark) if mark == "$" else statement.sql.replace("?", mark)
@@ -171,7 +172,7 @@ def _tuples(rows: Any) -> list[tuple[Any, ...]]:
 
 
 def _plain_rows(cursor: Any, package: str | None) -> None:
-    """The application may have chosen any shape for the rows of its connection."""
+    """Makes the cursor return tuples, whatever row factory the application has chosen."""
     if package == "psycopg":
         cursor.row_factory = importlib.import_module("psycopg.rows").tuple_row
     elif package == "sqlite3":

@@ -1,0 +1,1 @@
+"""Reaches the outbox table through the database drivers of the application."""
