@@ -1,4 +1,4 @@
-// How a Connection reaches its node: at once in open(), or on demand on the client's thread.
+// How a Connection reaches a node: at once in open(), or on demand on the client's thread.
 #include <algorithm>
 #include <thread>
 #include <utility>
@@ -79,8 +79,8 @@ Result<void> Connection::connect(const std::function<bool()>& give_up) {
   const auto deadline = end_of(dialing_.timeout);
   auto there = channel_->connect(dialing_.timeout, give_up);
   while (!there && there.error().code == Code::kUnreachable && channel_->was_cut_off()) {
-    if (Steady::now() >= deadline || !tries_again()) return fail(crowded_node());
-    there = channel_->connect(std::chrono::ceil<Millis>(deadline - Steady::now()), give_up);
+    if (runtime::mono_now() >= deadline || !tries_again()) return fail(crowded_node());
+    there = channel_->connect(std::chrono::ceil<Millis>(deadline - runtime::mono_now()), give_up);
   }
   if (there || there.error().code == Code::kForbidden) return there;
   const auto code = there.error().code;
@@ -100,29 +100,45 @@ Result<void> Connection::check_cluster(const Greeting& node) const {
 Result<void> Connection::greet() {
   const auto deadline = end_of(dialing_.timeout);
   if (auto there = connect(runtime::interrupted); !there) return there;
-  while (!online_) {
-    const auto now = Steady::now();
+  while (!is_online()) {
+    const auto now = runtime::mono_now();
     if (now >= deadline || runtime::interrupted()) return fail(silent_node());
-    if (now - hello_at_ >= kRepeat) say_hello(now);
+    step([this](MonoTime at) { session_.say_hello_if_due(at); });
     flush();
     const auto left = std::chrono::ceil<Millis>(deadline - now);
     auto frame = channel_.recv(std::min(left, runtime::kInterruptLook));
     if (!frame) {
       if (!tries_again()) return fail(crowded_node());
       if (auto there = connect(runtime::interrupted); !there) return there;
-      hello_at_ = {};
+      step([this](MonoTime at) { session_.on_broken(at, actions_); });
     } else if (*frame) {
       take(**frame);
     }
   }
-  first_ = hello_;
+  first_ = session_.node().greeting;
   return check_cluster(first_);
 }
 
-// While the client is offline.
+// The first search, before there is a thread.
+Result<void> Connection::greet_any() {
+  begin_search(session_.first_search());
+  for (;;) {
+    if (const auto found = search_->take(found_channel_)) {
+      search_.reset();
+      if (!*found) return fail(found->error());
+      step([&](MonoTime now) { session_.move_to(now, **found, actions_); });
+      first_ = session_.node().greeting;
+      return is_online() ? Result<void>() : fail(malformed_answer());
+    }
+    if (runtime::interrupted()) return fail(Code::kUnreachable, "the wait was interrupted");
+    static_cast<void>(channel_.recv(runtime::kInterruptLook));
+  }
+}
+
 void Connection::dial_if_in_use() {
   std::unique_lock lock(mutex_);
-  const bool is_idle = !is_in_use() && !hello_deadline_;
+  if (session_.node().online) return;
+  const bool is_idle = !session_.is_in_use() && session_.greeting_deadline() == kNever;
   lock.unlock();
   if (is_idle) return channel_->stop_dialling();
   channel_->resume_dialling();
@@ -134,47 +150,36 @@ void Connection::dial_on_demand() {
   std::uint64_t calls_before = 0;
   {
     const std::lock_guard lock(mutex_);
-    if (online_ || closing_ || hello_deadline_) return;
-    if (!is_in_use() || (!has_unsent() && Steady::now() - dialled_at_ < kRepeat)) return;
-    calls_before = last_call_;
+    if (closing_ || session_.greeting_deadline() != kNever || !session_.is_in_use()) return;
+    if (!session_.calls().has_unsent() && runtime::mono_now() - dialled_at_ < kRepeatEvery) return;
+    calls_before = session_.calls().last_number();
   }
   channel_->redial();
   bool gave_up = false;
   const auto there = connect([&] {
-    on_time();
+    tick();
     const std::lock_guard lock(mutex_);
     return gave_up = closing_;
   });
-  dialled_at_ = Steady::now();
+  dialled_at_ = runtime::mono_now();
   if (gave_up) return;
   if (!there) {
     channel_.wake();  // A call that came during this dial gets a dial of its own.
     return end_unsent(there.error(), calls_before);
   }
   if (dialing_.is_default) warn_of_another_users_node(node(), "node=");
-  hello_deadline_ = end_of(dialing_.timeout);
-  const std::lock_guard lock(mutex_);
-  say_hello(dialled_at_);
+  step([this](MonoTime now) { session_.on_dialled(now); });
 }
 
-bool Connection::has_unsent() const {
-  return std::ranges::any_of(pending_, [](const auto& one) { return !one.second.sent; });
+MonoTime Connection::greeting_deadline() {
+  const std::lock_guard lock(mutex_);
+  return session_.greeting_deadline();
 }
 
 // Ends the attempt to connect, and fails the calls up to `last` that have waited for it.
 void Connection::end_unsent(const Error& why, std::uint64_t last) {
-  hello_deadline_.reset();
   cut_offs_ = 0;
-  Ended ended;
-  {
-    const std::lock_guard lock(mutex_);
-    for (auto at = pending_.begin(); at != pending_.end();) {
-      const auto here = at++;
-      if (here->second.sent || here->first > last) continue;
-      ended.emplace_back(remove(here).request.done, why);
-    }
-  }
-  finish(ended);
+  step([&](MonoTime) { session_.fail_unsent(why, last, actions_); });
 }
 
 }  // namespace headrace::client

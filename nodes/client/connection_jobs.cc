@@ -29,9 +29,9 @@ Result<void> Connection::add_async(NewJob job, Then<JobHandle> done) {
 }
 
 Result<JobInfo> Connection::wait(const JobId& id, std::optional<Millis> timeout) {
-  const auto end = timeout ? end_of(*timeout) : Steady::time_point::max();
+  const auto end = timeout ? end_of(*timeout) : kNever;
   for (bool first = true;; first = false) {
-    const auto left = std::chrono::ceil<Millis>(std::max(end - Steady::now(), Steady::duration{0}));
+    const auto left = std::chrono::ceil<Millis>(std::max(end - runtime::mono_now(), Nanos{0}));
     const auto patience = std::min(kWaitRound, left);
     // The deadline outlasts the round, because a large result takes time on a slow link.
     auto info = runtime::to_info(
@@ -41,8 +41,9 @@ Result<JobInfo> Connection::wait(const JobId& id, std::optional<Millis> timeout)
     if (!info && !unreachable && info.error().code != Code::kTimeout) return info;
     if (unreachable && first && dialing_.on_demand && !is_online()) return info;
     if (runtime::interrupted()) return fail(Code::kTimeout, "the wait was interrupted");
-    if (unreachable && Steady::now() + kAskAgain < end) std::this_thread::sleep_for(kAskAgain);
-    if (Steady::now() < end) continue;
+    if (unreachable && runtime::mono_now() + kAskAgain < end)
+      std::this_thread::sleep_for(kAskAgain);
+    if (runtime::mono_now() < end) continue;
     if (!info) return info;
     return fail(Code::kTimeout, "job " + id.hex() + " did not finish in time and is still " +
                                     std::string(to_string(info->state)) +
@@ -57,7 +58,10 @@ Result<void> Connection::wait_async(const JobId& id, Then<JobInfo> done, std::st
                                  std::to_string(limits::kClientCalls) +
                                  " calls in total; wait for some of them first");
   };
-  if (waits_ >= kMostWaits) return full();
+  if (is_ours()) {
+    const std::lock_guard lock(mutex_);
+    if (session_.calls().waits() >= kMostWaits) return full();
+  }
   const auto begun = start(
       {.call = call::WaitJob{id, runtime::kRound}, .patience = runtime::kRound, .in_rounds = true},
       [done = std::move(done)](Result<Answer> answer) {
@@ -66,31 +70,6 @@ Result<void> Connection::wait_async(const JobId& id, Then<JobInfo> done, std::st
       {}, given_up);
   if (!begun) return fail(begun.error());
   return *begun ? Result<void>() : full();
-}
-
-// Returns false if `answer` ends the wait.
-bool Connection::begin_next_round(std::uint64_t number, Pending& pending,
-                                  const Result<Answer>& answer) {
-  std::optional<Millis> pause = Millis{0};
-  if (!answer) {
-    // kFull: the node has not yet dropped the waits that were cancelled just before.
-    pause =
-        answer.error().code == Code::kFull ? kAskAgain : runtime::next_round(fail(answer.error()));
-  } else if (is_terminal(std::get<JobInfo>(*answer).state)) {
-    pause.reset();
-  }
-  if (!pause) return false;
-  pending.pauses = true;
-  set_due(number, pending, Steady::now() + *pause);
-  return true;
-}
-
-// A repeated wait replaces the deadline at the node, so a wait without patience ends there at once.
-void Connection::end_wait_at_node(std::uint64_t number, const Pending& pending) {
-  const auto* wait = std::get_if<call::WaitJob>(&pending.request.call);
-  if (wait == nullptr || !pending.sent || !online_) return;
-  call::Any last(call::WaitJob{wait->id, Millis{0}});
-  send(number, last, true);
 }
 
 }  // namespace headrace::client

@@ -2,9 +2,8 @@
 // the store.
 #pragma once
 
-#include <optional>
-
 #include "core/call/answers.h"
+#include "core/call/wait_rounds.h"
 #include "headrace/error.h"
 #include "headrace/job.h"
 #include "headrace/time.h"
@@ -15,8 +14,5 @@ inline constexpr Millis kRound{10'000};
 
 // Of a call about one job.
 Result<JobInfo> to_info(Result<Answer> answer);
-
-// After how long the next round begins. Nothing: there is none, and `info` is the answer.
-std::optional<Millis> next_round(const Result<JobInfo>& info);
 
 }  // namespace headrace::runtime

@@ -128,7 +128,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
   for (Millis patience = in_handler ? before_lending : kRound;;) {
     const auto round = std::min(deadline, mono_now() + patience);
     auto info = to_info(ask_until(call::WaitJob{id}, round, own_run));
-    const auto next = next_round(info);
+    const auto next = call::next_round(info);
     if (!next) return info;
     if (interrupted()) return interrupted_call(false);
     if (mono_now() >= deadline) {

@@ -66,7 +66,7 @@ bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin)
   waiter.callback = [this, open = std::move(open)](Result<Answer> answer) {
     if (open->given_up.stop_requested()) return;
     auto info = to_info(std::move(answer));
-    const auto next = next_round(info);
+    const auto next = call::next_round(info);
     if (next && wait_round(open, *next > Millis{0} ? mono_now() + *next : MonoTime{})) return;
     if (next) info = fail(Code::kClosed, "the node is closed");
     *open->call = kAnswered;

@@ -5,7 +5,7 @@
 
 #include "fake_node.h"
 #include "headrace/client.h"
-#include "nodes/client/stall_watch.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace {
 namespace {
@@ -101,9 +101,9 @@ TEST_CASE("A client moves from a single disk to a new set, and no add fails") {
   REQUIRE(disk.adds() == 1);
   host.in_set = true;
   disk.knows_set = true;
-  const auto deadline = client::Steady::now() + test::kDeadline;
+  const auto deadline = runtime::mono_now() + test::kDeadline;
   bool all_stored = true;
-  while (host.adds() == 0 && client::Steady::now() < deadline)
+  while (host.adds() == 0 && runtime::mono_now() < deadline)
     all_stored = client.add({"work"}).has_value() && all_stored;
   CHECK(all_stored);
   CHECK(host.adds() > 0);
@@ -141,29 +141,6 @@ TEST_CASE("A client leaves a host that does not answer its adds, unless the host
   CHECK(healthy.adds() == 1);
   handing.answers = true;
   CHECK(waiting.get());
-}
-
-TEST_CASE("Each group of calls stalls by itself, and gets more time after a move") {
-  using std::chrono::seconds;
-  const client::Steady::time_point now{std::chrono::hours{1}};
-  client::StallWatch watch;
-  watch.on_unanswered(now, call::ListMembers{}, 0);
-  CHECK(watch.due() == client::Steady::time_point::max());
-  watch.on_unanswered(now, call::FindJobs{}, 0);
-  CHECK(watch.due() == now + seconds{9});
-  watch.on_unanswered(now, call::WaitJob{}, 0);
-  watch.on_answered(call::AddJobs{});
-  CHECK(watch.due() == now + seconds{3});
-  watch.on_moved(now + seconds{3});
-  watch.on_unanswered(now, call::GetJob{}, 0);
-  CHECK(watch.due() == now + seconds{6});
-  watch.on_answered(call::GetJob{});
-  watch.on_unanswered(now, call::AddJobs{}, 1'024'000);
-  CHECK(watch.due() == now + seconds{7});
-  watch.stop_old_timers(now + seconds{29});
-  CHECK(watch.due() == now + seconds{7});
-  watch.stop_old_timers(now + seconds{30});
-  CHECK(watch.due() == client::Steady::time_point::max());
 }
 
 }  // namespace headrace

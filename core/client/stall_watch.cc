@@ -1,4 +1,4 @@
-#include "nodes/client/stall_watch.h"
+#include "core/client/stall_watch.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -34,7 +34,7 @@ std::optional<StallGroup> stall_group_of(const call::Any& call) {
 
 }  // namespace
 
-void StallWatch::on_unanswered(Steady::time_point now, const call::Any& call, std::size_t bytes) {
+void StallWatch::on_unanswered(MonoTime now, const call::Any& call, std::size_t bytes) {
   const auto index = stall_group_of(call);
   if (!index) return;
   Group& group = groups_[*index];
@@ -49,7 +49,7 @@ void StallWatch::on_answered(const call::Any& call) {
   if (const auto index = stall_group_of(call)) groups_[*index] = {};
 }
 
-void StallWatch::on_moved(Steady::time_point now) {
+void StallWatch::on_moved(MonoTime now) {
   for (Group& group : groups_) {
     if (group.due() <= now) group.moves = std::min(group.moves + 1, kMostDoublings);
   }
@@ -60,21 +60,21 @@ void StallWatch::stop_timers() {
   for (Group& group : groups_) group = {.moves = group.moves};
 }
 
-void StallWatch::stop_old_timers(Steady::time_point now) {
+void StallWatch::stop_old_timers(MonoTime now) {
   for (Group& group : groups_) {
     if (now >= group.last + std::max(kStallIsForgotten, group.allowed))
       group = {.moves = group.moves};
   }
 }
 
-Steady::time_point StallWatch::due() const {
-  auto first = Steady::time_point::max();
+MonoTime StallWatch::due() const {
+  auto first = kNever;
   for (const Group& group : groups_) first = std::min(first, group.due());
   return first;
 }
 
-Steady::time_point StallWatch::Group::due() const {
-  return since == Steady::time_point::max() ? since : since + allowed * (1U << moves);
+MonoTime StallWatch::Group::due() const {
+  return since == kNever ? since : since + allowed * (1U << moves);
 }
 
 }  // namespace headrace::client

@@ -1,4 +1,4 @@
-#include "nodes/client/owner_rule.h"
+#include "core/client/owner_rule.h"
 
 namespace headrace::client {
 namespace {

@@ -14,31 +14,31 @@
 #include <array>
 #include <cstddef>
 
-#include "nodes/client/request.h"
+#include "core/call/calls.h"
 
 namespace headrace::client {
 
 class StallWatch final {
  public:
   // The call, which has this many bytes, was sent at least a second ago.
-  void on_unanswered(Steady::time_point now, const call::Any& call, std::size_t bytes);
+  void on_unanswered(MonoTime now, const call::Any& call, std::size_t bytes);
   void on_answered(const call::Any& call);
   // The client has moved to another node.
-  void on_moved(Steady::time_point now);
+  void on_moved(MonoTime now);
   void stop_timers();
-  void stop_old_timers(Steady::time_point now);
+  void stop_old_timers(MonoTime now);
 
-  // When the client should look for another node. time_point::max() means never.
-  Steady::time_point due() const;
+  // When the client should look for another node. kNever if no group stalls.
+  MonoTime due() const;
 
  private:
   struct Group {
-    Steady::time_point since = Steady::time_point::max();
-    Steady::time_point last{};  // When a call was last seen without an answer.
+    MonoTime since = kNever;
+    MonoTime last{};  // When a call was last seen without an answer.
     Millis allowed{0};
     unsigned moves = 0;
 
-    Steady::time_point due() const;
+    MonoTime due() const;
   };
 
   std::array<Group, 4> groups_{};

@@ -1,0 +1,228 @@
+#include "core/client/call_sender.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "core/call/wait_rounds.h"
+#include "core/client/repeat_rules.h"
+#include "headrace/limits/clients.h"
+
+namespace headrace::client {
+namespace {
+
+constexpr unsigned kMostSkippedRepeats = 30;
+
+// Empty if `answer` ends the wait.
+std::optional<Millis> pause_before_next_round(const Result<Answer>& answer) {
+  if (answer) {
+    return is_terminal(std::get<JobInfo>(*answer).state) ? std::nullopt : std::optional(Millis{0});
+  }
+  // The node has not yet dropped the waits that were cancelled just before.
+  if (answer.error().code == Code::kFull) return call::kPauseAfterFailedRound;
+  return call::next_round(fail(answer.error()));
+}
+
+}  // namespace
+
+bool CallSender::has_room(std::size_t bytes) const {
+  const auto count = calls_.count() + batch_.size();
+  return count == 0 || (count < limits::kClientCalls &&
+                        calls_.bytes() + batch_.bytes() + bytes <= limits::kClientCallBytes);
+}
+
+Result<Begun> CallSender::begin(MonoTime now, Request&& request, std::size_t bytes) {
+  if (node().online) {
+    const Greeting& greeting = node().greeting;
+    if (auto known = check_supported(greeting, request.call); !known) return fail(known.error());
+    if (AddBatch::is_joinable(request) && supports(greeting.level(), Feature::kJoinedAdds))
+      return join(now, std::move(request), bytes);
+  }
+  close_batch(now);
+  const auto number = calls_.new_number();
+  give_ids(request.call);
+  OpenCall& call = calls_.open(now, number, {std::move(request), bytes});
+  if (calls_.adds().has(number)) {
+    send_adds(now);
+  } else if (node().online) {
+    send(number, call);
+  }
+  return Begun{number};
+}
+
+// All repeats of a call carry the same IDs, by which the node recognizes them.
+void CallSender::give_ids(call::Any& call) {
+  const auto next = [this] {
+    return last_id_ = JobId::from_halves(last_id_.high(), last_id_.low() + 1);
+  };
+  if (auto* add = std::get_if<call::AddJobs>(&call)) {
+    for (auto& job : add->jobs) {
+      if (!job.id) job.id = next();
+    }
+  } else if (auto* change = std::get_if<call::ChangeSetting>(&call)) {
+    change->change = wire::ChangeId::from_raw(next().raw());
+  } else if (auto* queue = std::get_if<call::ChangeQueue>(&call)) {
+    queue->change = wire::ChangeId::from_raw(next().raw());
+  } else if (auto* keep = std::get_if<call::KeepRegistration>(&call)) {
+    keep->request = wire::RequestId::from_raw(next().raw());
+  }
+}
+
+Begun CallSender::join(MonoTime now, Request&& request, std::size_t bytes) {
+  if (!batch_.accepts(request)) close_batch(now);
+  batch_.push(now, std::move(request), bytes, calls_.joined_jobs());
+  const bool needs_tick = batch_.size() == 1 || batch_.full();
+  if (batch_.full()) close_batch(now);
+  return {0, needs_tick};
+}
+
+void CallSender::close_batch(MonoTime now) {
+  if (batch_.empty()) return;
+  OpenCall call = batch_.take();
+  give_ids(call.request.call);
+  const auto number = calls_.new_number(1 + call.adders.size());  // For split_joined_adds().
+  calls_.open(now, number, std::move(call));
+  send_adds(now);
+}
+
+void CallSender::split_joined_adds(MonoTime now) {
+  std::vector<std::uint64_t> numbers;
+  for (const auto& [number, call] : calls_) {
+    if (!call.adders.empty()) numbers.push_back(number);
+  }
+  for (const auto number : numbers) {
+    OpenCall joined = calls_.take(number);
+    auto& add = std::get<call::AddJobs>(joined.request.call);
+    for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+      const auto bytes = call::bytes_of(add.jobs[i]);
+      Request request{
+          call::single_add(add, i), joined.request.deadline, {}, std::move(joined.adders[i])};
+      calls_.open(
+          now, number + 1 + i,
+          {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked});
+    }
+  }
+}
+
+void CallSender::send(std::uint64_t number, OpenCall& call) {
+  if (node().holds(call.request.call)) return;
+  const Greeting& greeting = node().greeting;
+  const bool sent_before = std::exchange(call.sent, true);
+  if (!sent_before) call.owner = greeting.owner;
+  // A paused node may pass an add on to the owner long after another node has passed on its repeat.
+  // So the owner must look for the IDs even at the first try.
+  const bool may_come_late =
+      node().has_fallbacks() && greeting.owner != greeting.id && call::adds(call.request.call);
+  call.lane = frames_.write(number, call.request.call, sent_before || may_come_late);
+}
+
+void CallSender::send_adds(MonoTime now) {
+  if (!node().online || node().holds_work()) return;
+  while (const auto next = calls_.adds().next(now)) {
+    OpenCall& call = *calls_.find(next->number);
+    *call::follows_of(call.request.call) = next->follows;
+    send(next->number, call);
+  }
+}
+
+void CallSender::send_all_again(MonoTime now) {
+  std::vector<std::uint64_t> others;
+  for (const auto& [number, call] : calls_) {
+    if (!calls_.adds().has(number)) others.push_back(number);
+  }
+  std::ranges::sort(others);
+  calls_.adds().start_over();
+  send_adds(now);
+  for (const auto number : others) send(number, *calls_.find(number));
+}
+
+std::optional<OpenCall> CallSender::cancel(std::uint64_t number) {
+  const OpenCall* call = calls_.find(number);
+  if (call == nullptr) return std::nullopt;
+  end_wait_at_node(number, *call);
+  return calls_.take(number);
+}
+
+// A repeated wait replaces the deadline at the node, so a wait without patience ends there at once.
+void CallSender::end_wait_at_node(std::uint64_t number, const OpenCall& call) {
+  const auto* wait = std::get_if<call::WaitJob>(&call.request.call);
+  if (wait == nullptr || !call.sent || !node().online) return;
+  call::Any last(call::WaitJob{wait->id, Millis{0}});
+  frames_.write(number, last, true);
+}
+
+void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Bytes body,
+                           Completions& out) {
+  OpenCall* call = calls_.find(reply.call);
+  if (call == nullptr) return;
+  failover_.on_answered(*call);
+  std::optional<Result<Answer>> answer;
+  if (reply.code != 0) answer = fail(static_cast<Code>(reply.code), std::string(reply.message));
+  if (call->request.in_rounds) {
+    if (!answer) answer = decode_answer(now.wall, call->request.call, body);
+    if (const auto pause = pause_before_next_round(*answer)) {
+      call->pauses = true;
+      return calls_.set_due(reply.call, *call, now.mono + *pause);
+    }
+  }
+  calls_.adds().answered(now.mono, reply.call);
+  out.push_back({calls_.take(reply.call), std::move(answer), std::move(body)});
+}
+
+bool CallSender::tick(MonoTime now, Completions& out) {
+  bool is_overdue = false;
+  while (const auto number = calls_.pop_due(now)) {
+    OpenCall& call = *calls_.find(number);
+    if (now >= call.request.deadline) {
+      auto error = timeout_of(call);
+      failover_.on_unanswered(now, call);
+      out.push_back({calls_.take(number), fail(std::move(error))});
+      continue;
+    }
+    is_overdue = repeat(now, number, call) || is_overdue;
+    calls_.set_due(number, call, now + kRepeatEvery + call.request.patience);
+  }
+  if (call::AddOrder& adds = calls_.adds(); adds.repeat_at() <= now) {
+    // A lane that holds frames back needs no more of them.
+    frames_.lane(wire::Lane::kData).empty() ? adds.time_out() : adds.keep_waiting(now);
+  }
+  if (batch_.is_due(now, calls_.joined_jobs())) close_batch(now);
+  send_adds(now);
+  return is_overdue;
+}
+
+// Returns whether the call's answer is overdue.
+bool CallSender::repeat(MonoTime now, std::uint64_t number, OpenCall& call) {
+  if (std::exchange(call.pauses, false)) {
+    if (node().online) send(number, call);
+    return false;
+  }
+  // A large answer may be arriving over a slow link. After a repeat, the node would send it again.
+  const bool may_arrive =
+      now - piece_at_ < kRepeatEvery && call.skipped_repeats++ < kMostSkippedRepeats;
+  if (!node().online || !call.request.repeatable() || may_arrive) return false;
+  failover_.on_unanswered(now, call);
+  // Adds are repeated together, by the timer of their AddOrder.
+  if (!calls_.adds().has(number) && frames_.lane(call.lane).empty()) send(number, call);
+  return true;
+}
+
+Error CallSender::timeout_of(const OpenCall& call) const {
+  const bool has_cause = (node().online || node().has_fallbacks()) && !call.wait_cause.empty();
+  const bool is_unwanted = node().online && node().is_refused() && node().holds(call.request.call);
+  auto why = is_unwanted ? node().rule.why_refused(node().greeting)
+                         : failover_.why_late() + (has_cause ? ": " + call.wait_cause : "");
+  if (call.breaks > 1) {
+    why += "; the connection was closed " + std::to_string(call.breaks) +
+           " times, as happens when a node is at its limit of connections";
+  }
+  auto error = call.error(node().online, why);
+  if (is_unwanted && !call.sent) error.code = Code::kUnreachable;
+  return error;
+}
+
+MonoTime CallSender::next_timer() const {
+  return std::min({calls_.next_due(), batch_.send_at(), calls_.adds().repeat_at()});
+}
+
+}  // namespace headrace::client

@@ -1,0 +1,66 @@
+// CallSender: sends a client's calls, and repeats each unanswered call every second until its
+// deadline. Adds are joined (AddBatch), and are sent and repeated in their order
+// (core/call/add_order.h). Nothing is sent while the client is offline.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "core/client/add_batch.h"
+#include "core/client/call_table.h"
+#include "core/client/failover.h"
+#include "core/client/frame_writer.h"
+#include "core/wire/call.h"
+
+namespace headrace::client {
+
+struct Begun {
+  std::uint64_t number = 0;  // 0 for an add that joins others. Such an add cannot be cancelled.
+  bool needs_tick = true;    // False if an earlier add has already asked for the tick.
+};
+
+class CallSender final {
+ public:
+  // The client's IDs are `first_id` plus 1, plus 2 and so on. The references must outlive the
+  // sender.
+  CallSender(CallTable& calls, FrameWriter& frames, Failover& failover, const JobId& first_id)
+      : calls_(calls), frames_(frames), failover_(failover), last_id_(first_id) {}
+
+  bool has_room(std::size_t bytes) const;
+  Result<Begun> begin(MonoTime now, Request&& request, std::size_t bytes);
+  // Drops the call without a Completion. Empty if the call has already ended.
+  std::optional<OpenCall> cancel(std::uint64_t number);
+  // Tells the node that nobody waits for this call any more, if the call is a wait.
+  void end_wait_at_node(std::uint64_t number, const OpenCall& call);
+
+  // `body` is the whole body of `reply`.
+  void on_answer(const Now& now, const wire::AnswerMessage& reply, Bytes body, Completions& out);
+  void on_piece(MonoTime now) { piece_at_ = now; }
+  // Returns whether an answer is overdue, so that the node may have restarted.
+  bool tick(MonoTime now, Completions& out);
+  MonoTime next_timer() const;
+
+  // Turns the batch of adds into a call.
+  void close_batch(MonoTime now);
+  // For a node of an earlier release, which would store all jobs of a call or none.
+  void split_joined_adds(MonoTime now);
+  void send_adds(MonoTime now);
+  void send_all_again(MonoTime now);
+
+ private:
+  const CurrentNode& node() const { return failover_.node(); }
+  void give_ids(call::Any& call);
+  Begun join(MonoTime now, Request&& request, std::size_t bytes);
+  void send(std::uint64_t number, OpenCall& call);
+  bool repeat(MonoTime now, std::uint64_t number, OpenCall& call);
+  Error timeout_of(const OpenCall& call) const;
+
+  CallTable& calls_;
+  FrameWriter& frames_;
+  Failover& failover_;
+  AddBatch batch_;
+  JobId last_id_;
+  MonoTime piece_at_{};  // When the last piece of a large answer arrived.
+};
+
+}  // namespace headrace::client

@@ -1,0 +1,66 @@
+// One call of a client, from the caller's Request to its Completion. These are plain values.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/call/calls.h"
+#include "core/wire/frame.h"
+
+namespace headrace::client {
+
+// The interval between hellos, between repeats of a call, and between signs of life.
+inline constexpr Millis kRepeatEvery{1000};
+
+struct Request {
+  using Done = std::function<void(Result<Answer> answer)>;
+
+  call::Any call;
+  MonoTime deadline = kNever;
+  Millis patience{0};  // How long the node may wait before it answers.
+  Done done{};
+  bool in_rounds = false;  // The call is a WaitJob that is repeated until the job has finished.
+  bool joins = false;      // An add may share its call with others, because nobody will cancel it.
+
+  // Whether a second copy of the call does no harm.
+  bool repeatable() const { return !std::holds_alternative<call::Publish>(call); }
+};
+
+struct OpenCall {
+  Request request;
+  std::size_t bytes = 0;
+  wire::Lane lane = wire::Lane::kControl;  // The lane on which the call was last sent.
+  bool sent = false;                       // The call may have reached a node.
+  NodeId owner{};                          // The node's owner when the call was first sent.
+  bool parked = false;  // The call was sent to an earlier node, and the current node is refused.
+  bool pauses = false;  // The call is between two rounds.
+  unsigned skipped_repeats = 0;         // They were skipped while a large answer was arriving.
+  unsigned breaks = 0;                  // How often the connection broke during the call.
+  std::string wait_cause{};             // The last known reason why there is no answer yet.
+  MonoTime due{};                       // When the call is repeated or times out.
+  std::vector<Request::Done> adders{};  // A joined add has these callbacks, one for each job.
+
+  // The error for giving up now. Its code is kOutcomeUnknown if the call may have had an effect.
+  Error error(bool online, const std::string& why) const;
+};
+
+// A call that has ended. The driver decodes the answer and runs the callbacks outside its lock.
+struct Completion {
+  using Invoke = void (*)(const Request::Done& done, Result<Answer> answer);
+
+  OpenCall call;
+  std::optional<Result<Answer>> answer{};  // Empty if the answer is still encoded in `body`.
+  Bytes body{};
+
+  // Passes each callback of the call to `invoke`, with its answer. Call this function once.
+  void deliver(WallTime now, Invoke invoke);
+};
+using Completions = std::vector<Completion>;
+
+Error malformed_answer();
+Result<Answer> decode_answer(WallTime now, const call::Any& call, BytesView body);
+
+}  // namespace headrace::client

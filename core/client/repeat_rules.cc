@@ -1,0 +1,119 @@
+#include "core/client/repeat_rules.h"
+
+namespace headrace::client {
+namespace {
+
+// Whether the call concerns the state of the node that got it, rather than an owner's jobs.
+bool stays_at_its_node(const call::Any& call) {
+  if (call::action_of(call) == call::Action::kManageDaemon) return true;
+  if (std::holds_alternative<call::ChangeOutbox>(call)) return true;
+  return call::changes(call) &&
+         std::visit([](const auto& which) { return which.kServer == call::Server::kNode; }, call);
+}
+
+void fail_sent(CallTable& calls, bool online, const std::function<bool(const OpenCall&)>& which,
+               const std::string& why, Completions& out) {
+  calls.fail_if(
+      [&](std::uint64_t, const OpenCall& call) {
+        return call.sent && which(call) ? std::optional(call.error(online, why)) : std::nullopt;
+      },
+      out);
+}
+
+void fail_for_other_owner(CallTable& calls, const CurrentNode& node, const std::string& previous,
+                          const Greeting& next, Completions& out) {
+  const auto why = previous == node.endpoint()
+                       ? "another node has taken over " + previous
+                       : "the node at " + previous + " does not answer any more, and the node at " +
+                             node.endpoint() + " stores its jobs elsewhere";
+  if (node.rule.fit(next) == OwnerRule::Fit::kRefused) {
+    // These calls are not repeated at this node, so they can wait for a node with their owner.
+    for (auto& [number, call] : calls) call.parked = call.sent && needs_owner(call.request.call);
+  }
+  const auto could_happen_twice = [&](const OpenCall& open) {
+    const call::Any& call = open.request.call;
+    const bool same_owner = !next.owner.is_zero() && open.owner == next.owner;
+    return call::changes(call) && !open.parked && (!same_owner || stays_at_its_node(call));
+  };
+  fail_sent(calls, node.online, could_happen_twice, why, out);
+}
+
+// A released node would ignore these calls, or would apply an outbox call to its own outbox.
+void fail_unsupported(CallTable& calls, bool online, const Greeting& next, Completions& out) {
+  calls.fail_if(
+      [&](std::uint64_t, const OpenCall& call) -> std::optional<Error> {
+        const call::Need* need = call::need_of(call.request.call);
+        if (need == nullptr || supports(next.level(), need->feature)) return std::nullopt;
+        const auto why = call::needs_upgrade(next.name, next.level(), *need);
+        return call.sent ? call.error(online, why.message) : why;
+      },
+      out);
+}
+
+}  // namespace
+
+Result<void> check_supported(const Greeting& node, const call::Any& call) {
+  const ProtocolLevel level = node.level();
+  if (!supports(level, Feature::kQueues) && call::needs_queues(call))
+    return fail(call::has_no_queues(node.name, call));
+  if (const auto* need = call::need_of(call); need != nullptr && !supports(level, need->feature))
+    return fail(call::needs_upgrade(node.name, level, *need));
+  if (!supports(level, Feature::kRevocations) && std::holds_alternative<call::Revoke>(call)) {
+    return fail(Code::kInvalid, "node " + node.name +
+                                    " runs release 0.1 or 0.2, which has no revocations; connect "
+                                    "to a node that has a credential");
+  }
+  return {};
+}
+
+void fail_unrepeatable(CallTable& calls, const std::string& why, Completions& out) {
+  const auto is_unrepeatable = [](const OpenCall& call) { return !call.request.repeatable(); };
+  fail_sent(calls, false, is_unrepeatable, why, out);
+}
+
+void leave_node(CallTable& calls, const CurrentNode& node, const Greeting& next, Completions& out) {
+  const auto why = "the node at " + node.endpoint() + " does not answer any more";
+  fail_unrepeatable(calls, why, out);
+  const auto stays = [](const OpenCall& call) { return stays_at_its_node(call.request.call); };
+  if (next.id != node.greeting.id) fail_sent(calls, false, stays, why, out);
+  for (auto& [number, call] : calls) call.wait_cause.clear();
+}
+
+void change_node(CallTable& calls, const CurrentNode& node, const std::string& previous,
+                 const Greeting& next, Completions& out) {
+  if (next.id != node.greeting.id) {
+    fail_for_other_owner(calls, node, previous, next, out);
+  } else if (!next.owner.is_zero()) {
+    // The node has restarted. It knows its own store, but not what an earlier owner has got.
+    const auto went_elsewhere = [&](const OpenCall& call) {
+      return call::changes(call.request.call) && !call.parked && !call.owner.is_zero() &&
+             call.owner != next.id && call.owner != next.owner;
+    };
+    fail_sent(calls, node.online, went_elsewhere,
+              "node " + next.name + " has restarted with another owner", out);
+  }
+  fail_unsupported(calls, node.online, next, out);
+}
+
+// A node that knew no owner has held its calls back. Calls that another owner may have got keep
+// that owner.
+void learn_owner(CallTable& calls, const CurrentNode& node, const Greeting& greeting) {
+  if (greeting.owner == node.greeting.owner) return;
+  for (auto& [number, call] : calls) {
+    if (call.sent && !call.parked && call.owner.is_zero()) call.owner = greeting.owner;
+  }
+}
+
+void release_parked(CallTable& calls, const Greeting& greeting, bool online, Completions& out) {
+  const auto went_elsewhere = [&](const OpenCall& call) {
+    return call.parked && call.owner != greeting.owner;
+  };
+  fail_sent(
+      calls, online, went_elsewhere,
+      "the client has lost its node, and node " + greeting.name + " stores its jobs elsewhere",
+      out);
+  for (auto& [number, call] : calls) call.parked = false;
+  calls.adds().start_over();
+}
+
+}  // namespace headrace::client

@@ -1,0 +1,273 @@
+#include "core/client/session.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "core/client/repeat_rules.h"
+#include "core/wire/kinds.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace::client {
+namespace {
+
+// After this long without a sign of life, the node may have dropped the subscriptions.
+constexpr Millis kSubscriptionsExpire{3000};
+constexpr std::size_t kMostBlobs = 64;
+constexpr std::size_t kMostBlobBytes = limits::kEventPayloadBytes + 4 * limits::kJobPayloadBytes;
+
+}  // namespace
+
+Session::Session(SessionOptions options)
+    : options_(std::move(options)),
+      failover_(options_.endpoints, options_.owner),
+      sender_(calls_, frames_, failover_, options_.first_id),
+      blobs_(kMostBlobs, kMostBlobBytes) {}
+
+void Session::remember_subscription(std::uint64_t number, Wanted wanted) {
+  subscriptions_.emplace(number, std::move(wanted));
+}
+
+// --- Frames from the node.
+
+void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
+  wire::FrameReader reader(frame);
+  if (reader.head().version != wire::kProtocolVersion) return;
+  const bool from_node = node().online && reader.head().sender == node().greeting.id;
+  if (from_node) failover_.on_frame();
+  while (const auto message = reader.next()) {
+    wire::Reader in(*message);
+    in.array(UINT32_MAX);
+    const auto kind = in.u64();
+    if (kind == wire::number(wire::Kind::kAnswer)) {
+      if (wire::AnswerMessage reply; decode(in, reply)) on_answer(now, reply, from_node, out);
+    } else if (!from_node) {
+      continue;  // Another node has had this address.
+    } else if (kind == wire::number(wire::Kind::kBlob)) {
+      if (wire::BlobPiece piece; decode(in, piece)) blobs_.add(piece);
+      sender_.on_piece(now.mono);
+    } else if (kind == wire::number(wire::Kind::kWaitCause)) {
+      wire::WaitCause cause;
+      OpenCall* call = decode(in, cause) ? calls_.find(cause.call) : nullptr;
+      if (call != nullptr) call->wait_cause = cause.text;
+    } else if (kind == wire::number(wire::Kind::kClientEvent)) {
+      if (wire::ClientEventMessage event; decode(in, event))
+        out.events.push_back({event, whole(event.payload)});
+    }
+  }
+}
+
+std::optional<Bytes> Session::whole(const wire::PayloadRef& ref) {
+  if (ref.blob == 0) return Bytes(ref.inlined);
+  return blobs_.take(ref.blob);
+}
+
+void Session::on_answer(const Now& now, const wire::AnswerMessage& reply, bool from_node,
+                        Actions& out) {
+  auto body = whole(reply.body);
+  if (!body) return;  // A piece was lost, so the call counts as unanswered.
+  if (reply.call == hello_call_) {
+    if (Greeting greeting; reply.code == 0 && call::from_body(*body, {}, greeting))
+      on_greeting(now.mono, std::move(greeting), out);
+  } else if (from_node) {
+    sender_.on_answer(now, reply, std::move(*body), out.completions);
+  }
+}
+
+void Session::on_greeting(MonoTime now, Greeting greeting, Actions& out) {
+  hello_call_ = 0;
+  const Greeting& known = node().greeting;
+  if (!node().online || greeting.id != known.id || greeting.incarnation != known.incarnation) {
+    out.greeting = std::move(greeting);
+    return;
+  }
+  const bool was_refused = node().is_refused();
+  learn_owner(calls_, node(), greeting);
+  failover_.on_greeting(now, greeting);
+  apply_owner_rule(was_refused, true, out);
+}
+
+// --- The connection.
+
+void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
+  const std::string& previous = node().endpoints[std::exchange(moved_from_, node().at)];
+  change_node(calls_, node(), previous, greeting, out.completions);
+  failover_.on_offline();  // Nothing may be sent before send_all_again().
+  sender_.close_batch(now);
+  if (!supports(greeting.level(), Feature::kJoinedAdds)) sender_.split_joined_adds(now);
+  const bool was_refused = node().is_refused();
+  failover_.on_online(now, greeting);
+  apply_owner_rule(was_refused, false, out);
+  greeting_deadline_ = kNever;
+  frames_.clear();
+  frames_.address_to(greeting);
+  alive_at_ = now;
+  renew_subscriptions();
+  sender_.send_all_again(now);
+}
+
+// After each greeting. `online` is the state before that greeting.
+void Session::apply_owner_rule(bool was_refused, bool online, Actions& out) {
+  if (!node().is_refused()) {
+    if (was_refused) release_parked(calls_, node().greeting, online, out.completions);
+  } else if (!node().has_fallbacks() && node().rule.is_hopeless(node().greeting)) {
+    fail_held(calls_.last_number(), out);
+  }
+}
+
+// Fails the held calls up to number `last`, none of which has been sent.
+void Session::fail_held(std::uint64_t last, Actions& out) {
+  calls_.fail_if(
+      [&](std::uint64_t number, const OpenCall& call) -> std::optional<Error> {
+        if (number > last || !node().holds(call.request.call)) return std::nullopt;
+        return Error{Code::kUnreachable, node().rule.why_refused(node().greeting)};
+      },
+      out.completions);
+}
+
+void Session::on_broken(MonoTime now, Actions& out) {
+  greeting_deadline_ = kNever;
+  failover_.on_offline();
+  sender_.close_batch(now);
+  hello_at_ = {};
+  for (auto& [number, call] : calls_) ++call.breaks;
+  frames_.clear();
+  fail_unrepeatable(calls_, "the connection to the node at " + node().endpoint() + " broke",
+                    out.completions);
+}
+
+void Session::on_refused(const Error& why, Actions& out) {
+  calls_.fail_if(
+      [&](std::uint64_t, const OpenCall& call) {
+        auto error = call.error(node().online, why.message);
+        return error.code == Code::kOutcomeUnknown ? error : why;
+      },
+      out.completions);
+  subscriptions_.clear();
+  out.refusal = why;
+}
+
+void Session::close(MonoTime now, Actions& out) {
+  sender_.close_batch(now);
+  for (const auto& [number, call] : calls_) sender_.end_wait_at_node(number, call);
+  calls_.fail_if(
+      [](std::uint64_t, const OpenCall& call) {
+        auto error = call.error(false, "the client was closed");
+        if (error.code != Code::kOutcomeUnknown) error.code = Code::kClosed;
+        return error;
+      },
+      out.completions);
+}
+
+void Session::on_dialled(MonoTime now) {
+  greeting_deadline_ = now + options_.timeout;
+  say_hello(now);
+}
+
+void Session::fail_unsent(const Error& why, std::uint64_t last, Actions& out) {
+  greeting_deadline_ = kNever;
+  calls_.fail_if(
+      [&](std::uint64_t number, const OpenCall& call) {
+        return call.sent || number > last ? std::nullopt : std::optional(why);
+      },
+      out.completions);
+}
+
+// --- Timers.
+
+void Session::tick(MonoTime now, Actions& out) {
+  const bool is_overdue = sender_.tick(now, out.completions);
+  if (is_overdue || says_hello()) say_hello_if_due(now);
+  if (node().online && now - alive_at_ >= kRepeatEvery) say_alive(now);
+}
+
+MonoTime Session::next_timer(MonoTime now) const {
+  auto next = sender_.next_timer();
+  if (says_hello()) next = std::min(next, hello_at_ + kRepeatEvery);
+  if (node().has_fallbacks())
+    next = std::min(next, failover_.next_decision(calls_, !subscriptions_.empty()));
+  if (is_in_use()) next = std::min(next, (node().online ? alive_at_ : now) + kRepeatEvery);
+  return next;
+}
+
+// Whether a hello is due each second. With several endpoints, the search says hello while offline.
+bool Session::says_hello() const {
+  if (node().has_fallbacks()) return node().online;
+  if (node().online) return node().is_refused() || node().rule.has_demand();
+  return is_in_use() || greeting_deadline_ != kNever;
+}
+
+void Session::say_hello_if_due(MonoTime now) {
+  if (now - hello_at_ >= kRepeatEvery) say_hello(now);
+}
+
+void Session::say_hello(MonoTime now) {
+  hello_at_ = now;
+  hello_call_ = calls_.new_number();
+  failover_.on_hello_sent(now);
+  frames_.write_hello(hello_call_, {options_.user, node().rule.set()});
+}
+
+void Session::say_alive(MonoTime now) {
+  const bool may_have_expired = now - std::exchange(alive_at_, now) > kSubscriptionsExpire;
+  if (!is_in_use()) return;
+  frames_.write_alive();
+  if (may_have_expired) renew_subscriptions();
+}
+
+void Session::renew_subscriptions() {
+  for (const auto& [number, wanted] : subscriptions_) {
+    call::Any call(call::Subscribe{number, wanted});
+    frames_.write(calls_.new_number(), call);
+  }
+}
+
+// --- Several endpoints.
+
+void Session::choose_node(MonoTime now, const Failover::SearchResult& found, Actions& out) {
+  using Decision = Failover::Decision;
+  switch (failover_.decide(now, found, calls_, !subscriptions_.empty())) {
+    case Decision::kNone: return;
+    case Decision::kMove: return move_to(now, failover_.next_node(), out);
+    case Decision::kStay: return sender_.send_adds(now);
+    case Decision::kNoNode: return on_no_node(found->error(), out);
+    case Decision::kOwnerMissing: return fail_held(last_call_before_search_, out);
+    case Decision::kSearch:
+      last_call_before_search_ = calls_.last_number();
+      out.search = plan_search(failover_.search_order());
+  }
+}
+
+void Session::on_no_node(const Error& why, Actions& out) {
+  if (why.code == Code::kForbidden) return on_refused(why, out);
+  // A client that has never had a node probably has wrong endpoints. Any other client waits for its
+  // nodes to return.
+  if (node().greeting.id.is_zero()) return fail_unsent(why, last_call_before_search_, out);
+  for (auto& [number, call] : calls_) call.wait_cause = why.message;
+}
+
+SearchPlan Session::first_search() const {
+  std::vector<std::size_t> order(options_.endpoints.size());
+  std::iota(order.begin(), order.end(), 0);
+  return plan_search(std::move(order));
+}
+
+SearchPlan Session::plan_search(std::vector<std::size_t> order) const {
+  const Greeting& known = node().greeting;
+  const auto& cluster = known.id.is_zero() ? options_.cluster : known.cluster;
+  return {options_.endpoints, std::move(order), cluster,
+          options_.user,      options_.timeout, node().rule};
+}
+
+void Session::move_to(MonoTime now, const FoundNode& found, Actions& out) {
+  leave_node(calls_, node(), found.greeting, out.completions);
+  moved_from_ = node().at;
+  failover_.move_to(found.endpoint);
+  blobs_.clear();
+  hello_at_ = now;
+  hello_call_ = 0;
+  out.move_to = found.endpoint;
+  out.greeting = found.greeting;
+}
+
+}  // namespace headrace::client

@@ -1,0 +1,149 @@
+// What happens to a client's calls when its connection or its node changes, in virtual time.
+#include "core/client/session.h"
+
+#include <catch2/catch.hpp>
+
+#include "virtual_node.h"
+
+namespace headrace::client::testing {
+namespace {
+
+struct Driver {
+  Session session;
+  Actions out;
+
+  explicit Driver(std::vector<std::string> endpoints = {"a", "b"})
+      : session({std::move(endpoints), "", "", "", Millis{5000}, JobId::from_halves(9, 0)}) {}
+
+  void connect() {
+    if (out.greeting) session.go_online(kStart, *std::exchange(out.greeting, std::nullopt), out);
+  }
+  void move_to(std::size_t endpoint, const Greeting& node) {
+    session.move_to(kStart, {endpoint, node}, out);
+    connect();
+  }
+  // The node answers the hello of a tick.
+  void greet(Millis::rep millis, const Greeting& node) {
+    session.tick(at_ms(millis), out);
+    const auto sent = others();
+    const auto hello = std::ranges::find(sent, call::Hello::kKind, &SentCall::kind);
+    REQUIRE(hello != sent.end());
+    adds();
+    session.on_frame({at_ms(millis)}, answer_frame(node.id, hello->number, node), out);
+    connect();
+  }
+  std::uint64_t begin(Request request) {
+    return session.begin(kStart, std::move(request), 1).value().number;
+  }
+  std::vector<SentCall> adds() { return take_calls(session.lane(wire::Lane::kData)); }
+  std::vector<SentCall> others() { return take_calls(session.lane(wire::Lane::kControl)); }
+};
+
+TEST_CASE("A session completes a call once, and only with an answer from its own node") {
+  Driver client;
+  client.move_to(0, single_disk(1));
+  const auto number = client.begin({call::ListMembers{}});
+  const auto answer_from = [&](std::uint64_t node) {
+    client.session.on_frame({kStart}, answer_frame(id_of(node), number, std::vector<Member>{}),
+                            client.out);
+    return client.out.completions.size();
+  };
+  CHECK(answer_from(2) == 0);
+  CHECK(answer_from(1) == 1);
+  CHECK(answer_from(1) == 1);
+}
+
+TEST_CASE("An idle session with one endpoint has no timer") {
+  Driver client({"a"});
+  CHECK(client.session.next_timer(kStart) == kNever);
+  client.move_to(0, single_disk(1));
+  CHECK(client.session.next_timer(kStart) == kNever);
+}
+
+TEST_CASE("A session repeats its calls and subscriptions at a restarted node") {
+  Driver client({"a"});
+  Greeting node = single_disk(1);
+  client.move_to(0, node);
+  client.session.remember_subscription(1, {});
+  client.begin(add_request());
+  ++node.incarnation;
+  client.greet(1000, node);
+  CHECK(client.others().at(0).kind == call::Subscribe::kKind);
+  CHECK(client.adds().at(0).add.repeat);
+  CHECK(client.out.completions.empty());
+}
+
+TEST_CASE("An open add is repeated at the next node only if that node has the same owner") {
+  Driver client;
+  client.move_to(0, node_with_owner(1, 9));
+  client.begin(add_request());
+  SECTION("The same owner") {
+    client.move_to(1, node_with_owner(2, 9));
+    CHECK(client.adds().at(0).receiver == id_of(2));
+    CHECK(client.out.completions.empty());
+  }
+  SECTION("Another owner") {
+    client.move_to(1, single_disk(2));
+    CHECK(client.adds().empty());
+    const Error error = error_of(client.out.completions.at(0));
+    CHECK(error.code == Code::kOutcomeUnknown);
+    CHECK_THAT(error.message, Catch::Contains("the node at a does not answer any more, and the "
+                                              "node at b stores its jobs elsewhere"));
+  }
+}
+
+TEST_CASE("An add for a set waits at a single disk until that node leads to the set") {
+  Driver client;
+  client.move_to(0, set_host(1));
+  client.begin(add_request());
+  client.move_to(1, single_disk(2));
+  CHECK(client.adds().empty());
+  client.greet(1000, set_host(2));
+  client.session.tick(at_ms(1000), client.out);
+  CHECK(client.adds().size() == 1);
+  CHECK(client.out.completions.empty());
+}
+
+TEST_CASE("A session splits its joined adds for a node of release 0.2, in their order") {
+  Driver client({"a"});
+  Greeting node = single_disk(1);
+  client.move_to(0, node);
+  for (int i = 0; i < 3; ++i) client.begin(add_request(kNever, true));
+  client.session.tick(kStart, client.out);
+  REQUIRE(client.adds().size() == 1);
+  ++node.incarnation;
+  node.stated_level = 2;
+  client.greet(1000, node);
+  const auto sent = client.adds();
+  REQUIRE(sent.size() == 3);
+  for (std::size_t i = 0; i < 3; ++i)
+    CHECK(sent[i].add.jobs.at(0).id == JobId::from_halves(9, i + 1));
+}
+
+TEST_CASE("A break ends an event that was sent, and closing ends all other calls") {
+  Driver client;
+  client.move_to(0, single_disk(1));
+  client.begin({call::Publish{"topic"}});
+  client.begin({call::ListMembers{}});
+  client.session.on_broken(kStart, client.out);
+  REQUIRE(client.out.completions.size() == 1);
+  CHECK(error_of(client.out.completions[0]).code == Code::kOutcomeUnknown);
+  client.session.close(kStart, client.out);
+  CHECK(error_of(client.out.completions.at(1)).code == Code::kClosed);
+}
+
+TEST_CASE("A failed search ends the calls before it, unless the client has had a node") {
+  Driver client;
+  const bool had_node = GENERATE(true, false);
+  if (had_node) client.move_to(0, single_disk(1));
+  client.session.on_broken(kStart, client.out);
+  client.begin(add_request());
+  client.session.choose_node(kStart, {}, client.out);
+  REQUIRE(client.out.search);
+  client.begin(add_request());
+  client.session.choose_node(kStart, fail(Code::kUnreachable, "no node"), client.out);
+  CHECK(client.out.completions.size() == (had_node ? 0 : 1));
+}
+
+}  // namespace
+}  // namespace headrace::client::testing
