@@ -159,6 +159,10 @@ void Connection::forget(std::uint64_t number) {
   channel_.wake();
 }
 
+Result<void> Connection::begin_ask(call::Any question, Millis timeout, Then<Answer> done) {
+  return call({std::move(question), answered_by(timeout), {}, std::move(done)});
+}
+
 Result<bool> Connection::try_ask(call::Any call, Millis timeout, Then<Answer> done) {
   return start({std::move(call), answered_by(timeout)}, std::move(done), {}, {});
 }

@@ -1,9 +1,10 @@
-// CallTarget: where a program's calls go: to its node, or by a client's connection to one elsewhere. What
-// programs may ask for is written once on top of it, for both.
+// CallTarget: the destination of a program's calls. This is the program's own node, or a client's
+// connection to another node. The public operations are written once, on top of this interface.
 #pragma once
 
 #include <atomic>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string_view>
@@ -36,11 +37,15 @@ class CallTarget {
  public:
   CallTarget();
   virtual ~CallTarget() = default;
-  // The answer that belongs to the call, or why there is none. Any thread.
+  // Blocks until the call is answered or fails. Any thread.
   virtual Result<Answer> ask(call::Any call, Millis timeout) = 0;
   // Like ask(), but never blocks. Returns false if too many calls are in progress. `done` is called
   // only if the function returns true.
   virtual Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) = 0;
+  // Like ask(), but waits only while too many calls are in progress. Unless the function fails,
+  // `done` is called once. It runs on the target's own thread and must be short. So it does not
+  // wait for the program's callbacks, which may all be busy.
+  virtual Result<void> begin_ask(call::Any call, Millis timeout, Then<Answer> done) = 0;
 
   // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::wait_async().
   virtual Result<void> add_async(NewJob job, Then<JobHandle> done) = 0;
@@ -54,8 +59,10 @@ class CallTarget {
   virtual Result<bool> try_request(const OutgoingEvent& event, bool all,
                                    Then<std::vector<Reply>> done, std::stop_token given_up) = 0;
 
-  virtual bool is_node() const { return false; }  // of this program
-  // Its own, or a new one. They count up, so that a node remembers them at little cost.
+  // Whether the target is a node in this program.
+  virtual bool is_node() const { return false; }
+  // Returns the event's own ID, or a new ID. New IDs count up, so that a node can store them
+  // compactly.
   EventId id_of(const DurableEvent& event) {
     return event.id ? *event.id
                     : EventId::from_halves(first_event_.high(), first_event_.low() + events_++);
@@ -73,4 +80,20 @@ Result<typename Call::Answer> ask(CallTarget& target, Call call, Millis timeout)
   return std::get<typename Call::Answer>(std::move(*answer));
 }
 
+namespace control {
+
+// Makes blocking calls at one target, with the same timeout for each call.
+struct Line {
+  std::weak_ptr<CallTarget> target;
+  Millis timeout;
+
+  template <typename Call>
+  Result<typename Call::Answer> operator()(Call call) const {
+    const auto alive = target.lock();
+    if (!alive) return fail(Code::kClosed, "the node is closed");
+    return ask(*alive, std::move(call), timeout);
+  }
+};
+
+}  // namespace control
 }  // namespace headrace

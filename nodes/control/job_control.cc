@@ -6,12 +6,14 @@
 #include <thread>
 
 #include "core/base/utf8.h"
+#include "nodes/control/fan_out_calls.h"
 #include "nodes/control/owners.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace {
 namespace {
 
+using control::FanOut;
 using control::How;
 using control::Line;
 
@@ -92,7 +94,7 @@ Result<Bytes> JobControl::payload(JobId id, Millis timeout) const {
                                    "release that cannot return payloads");
 }
 
-Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) const {
+Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter) {
   const auto positions = check_filter(filter).and_then([&] { return read_cursor(filter.after); });
   if (!positions) return fail(positions.error());
   if (!positions->empty() && positions->contains(0) == filter.everywhere) {
@@ -100,40 +102,59 @@ Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) cons
                 "the cursor belongs to a different search; use the same value of `everywhere` for "
                 "all pages");
   }
-  const Line ask{target_, timeout};
   std::map<std::uint64_t, std::deque<JobInfo>> pages;
-  auto uncovered = control::each_query(ask, filter, [&](JobQuery query) {
+  const auto prepare = [&](JobQuery& query) {
     query.detail = JobQuery::Detail::kAll;
     if (const auto at = positions->find(query.owner.high()); at != positions->end())
       (filter.newest ? query.below : query.above) = at->second;
-    return control::find_at(ask, filter, query).map([&](FoundJobs found) {
-      for (auto& job : found.jobs) pages[query.owner.high()].push_back(std::move(job));
-    });
-  });
+  };
+  const auto keep = [&](const JobQuery& query, FoundJobs found) {
+    for (auto& job : found.jobs) pages[query.owner.high()].push_back(std::move(job));
+    return Result<void>{};
+  };
+  auto uncovered = search_owners(nodes, {filter, prepare, keep});
   if (!uncovered) return fail(uncovered.error());
-  if (auto there = control::check_queue(ask, filter, !pages.empty()); !there)
+  if (auto there = check_queue(nodes.line(), filter, !pages.empty()); !there)
     return fail(there.error());
   JobPage page{.away = std::move(uncovered->away), .partial = uncovered->partial};
   merge_pages(std::move(pages), filter, *positions, page);
   return page;
 }
 
-Result<JobTally> JobControl::count(const JobFilter& filter, Millis timeout) const {
+Result<JobTally> control::count_jobs(FanOut& nodes, const JobFilter& filter) {
   if (auto good = check_filter(filter); !good) return fail(good.error());
   if (!filter.after.empty())
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
-  const Line ask{target_, timeout};
   std::uint64_t count = 0;
-  auto uncovered = control::each_query(ask, filter, [&](JobQuery query) {
-    query.detail = JobQuery::Detail::kCount;
-    return control::find_at(ask, filter, query).map([&](const FoundJobs& found) {
-      count += found.count;
-    });
-  });
+  const auto prepare = [](JobQuery& query) { query.detail = JobQuery::Detail::kCount; };
+  const auto add = [&](const JobQuery&, const FoundJobs& found) {
+    count += found.count;
+    return Result<void>{};
+  };
+  auto uncovered = search_owners(nodes, {filter, prepare, add});
   if (!uncovered) return fail(uncovered.error());
-  if (auto there = control::check_queue(ask, filter, count > 0); !there) return fail(there.error());
+  if (auto there = check_queue(nodes.line(), filter, count > 0); !there) return fail(there.error());
   return JobTally{
       .count = count, .away = std::move(uncovered->away), .partial = uncovered->partial};
+}
+
+Result<JobTally> control::stop_jobs(FanOut& nodes, const JobFilter& filter) {
+  return change_all(
+      nodes, with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
+      [](const JobInfo& job) {
+        return is_terminal(job.state) ? std::nullopt : std::optional(How::kStop);
+      });
+}
+
+Result<JobTally> control::remove_jobs(FanOut& nodes, const JobFilter& filter) {
+  return change_all(nodes, filter,
+                    [](const JobInfo& job) { return std::optional(to_remove(job)); });
+}
+
+Result<JobTally> control::retry_jobs(FanOut& nodes, const JobFilter& filter) {
+  return change_all(nodes, with_usual_states(filter, {JobState::kGivenUp}), [](const JobInfo& job) {
+    return job.retried_as ? std::nullopt : std::optional(How::kRetry);
+  });
 }
 
 Result<bool> JobControl::stop(JobId id, Millis timeout) {
@@ -154,25 +175,29 @@ Result<JobId> JobControl::retry(JobId id, Millis timeout) {
   return changed->ids.front();
 }
 
+Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) const {
+  FanOut nodes(target_, timeout);
+  return control::search_jobs(nodes, filter);
+}
+
+Result<JobTally> JobControl::count(const JobFilter& filter, Millis timeout) const {
+  FanOut nodes(target_, timeout);
+  return control::count_jobs(nodes, filter);
+}
+
 Result<JobTally> JobControl::stop_all(const JobFilter& filter, Millis timeout) {
-  return control::change_all(
-      {target_, timeout},
-      with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
-      [](const JobInfo& job) {
-        return is_terminal(job.state) ? std::nullopt : std::optional(How::kStop);
-      });
+  FanOut nodes(target_, timeout);
+  return control::stop_jobs(nodes, filter);
 }
 
 Result<JobTally> JobControl::remove_all(const JobFilter& filter, Millis timeout) {
-  return control::change_all({target_, timeout}, filter,
-                             [](const JobInfo& job) { return std::optional(to_remove(job)); });
+  FanOut nodes(target_, timeout);
+  return control::remove_jobs(nodes, filter);
 }
 
 Result<JobTally> JobControl::retry_all(const JobFilter& filter, Millis timeout) {
-  return control::change_all({target_, timeout}, with_usual_states(filter, {JobState::kGivenUp}),
-                             [](const JobInfo& job) {
-                               return job.retried_as ? std::nullopt : std::optional(How::kRetry);
-                             });
+  FanOut nodes(target_, timeout);
+  return control::retry_jobs(nodes, filter);
 }
 
 }  // namespace headrace

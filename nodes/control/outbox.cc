@@ -10,12 +10,19 @@ namespace {
 using OutboxChange = call::ChangeOutbox::How;
 
 template <typename Shown>
-Result<Shown> view_outbox(const control::Line& ask, call::ViewOutbox call) {
+Result<Shown> read_outbox_view(const Bytes& body) {
+  if (Shown shown; call::from_body(body, shown)) return shown;
+  return fail(Code::kProtocol, "the node's answer cannot be read");
+}
+
+call::ViewOutbox fit_destination(call::ViewOutbox call) {
   call.destination = fit_text(call.destination, limits::kTopicBytes);
-  return ask(std::move(call)).and_then([](const Bytes& body) -> Result<Shown> {
-    if (Shown shown; call::from_body(body, shown)) return shown;
-    return fail(Code::kProtocol, "the node's answer cannot be read");
-  });
+  return call;
+}
+
+template <typename Shown>
+Result<Shown> view_outbox(const control::Line& ask, call::ViewOutbox call) {
+  return ask(fit_destination(std::move(call))).and_then(read_outbox_view<Shown>);
 }
 
 Result<std::uint64_t> change_outbox(const control::Line& ask, OutboxChange how,
@@ -39,6 +46,14 @@ void uncounted(std::uint64_t) {}
 Result<OutboxInfo> control::outbox_info(const Line& ask, const NodeId& at,
                                         const std::string& destination) {
   return view_outbox<OutboxInfo>(ask, {.destination = destination, .at = at});
+}
+
+void control::ask_outbox_info(FanOut& nodes, const NodeId& at, const std::string& destination,
+                              Then<OutboxInfo> use) {
+  nodes.ask(at, fit_destination({.destination = destination, .at = at}),
+            [use = std::move(use)](const Result<Bytes>& body) {
+              use(body.and_then(read_outbox_view<OutboxInfo>));
+            });
 }
 
 Result<std::vector<OutboxRow>> control::outbox_rows(const Line& ask, const NodeId& at,

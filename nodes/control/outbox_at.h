@@ -7,11 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "nodes/control/owners.h"
+#include "nodes/control/fan_out.h"
 
 namespace headrace::control {
 
 Result<OutboxInfo> outbox_info(const Line& ask, const NodeId& at, const std::string& destination);
+// The same as a call of a round. This function does not wait for the answer.
+void ask_outbox_info(FanOut& nodes, const NodeId& at, const std::string& destination,
+                     Then<OutboxInfo> use);
 Result<std::vector<OutboxRow>> outbox_rows(const Line& ask, const NodeId& at,
                                            const RowFilter& filter);
 // Returns the number of rows that the change has affected.

@@ -1,5 +1,6 @@
 #include "nodes/control/owners.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -29,41 +30,10 @@ Result<std::vector<NodeId>> workers_named(const Line& ask, const std::string& na
   return nodes;
 }
 
-// Searches the node's own owner for its local queues, and all owners for the cluster queues. A job
-// of a cluster queue may be on its way to the home node, or may have finished at an earlier home.
-Result<Uncovered> with_cluster_queues(const Line& ask, const JobFilter& filter, JobQuery query,
-                                      const std::function<Result<void>(JobQuery)>& use) {
-  // Release 0.1 has no cluster queues, and would not answer a call about queues.
-  const auto probe = ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief}});
-  if (!probe) return fail(probe.error());
-  const auto known = probe->end == 0 ? QueueView{} : ask(call::ViewQueues{});
-  if (!known) return fail(known.error());
-  const auto& owners = known->owners;
-  if (owners.size() <= 1) return use(query).map([] { return Uncovered{}; });
-  const auto view = ask(call::ViewQueues{call::ViewQueues::Part::kQueues});
-  if (!view) return fail(view.error());
-  std::set<std::string> homes;
-  for (const auto& queue : view->queues) {
-    if (queue.home.empty() || (!filter.queue.empty() && filter.queue != queue.name)) continue;
-    query.queues.push_back(queue.name);
-    homes.insert(queue.home);
-  }
-  Uncovered uncovered{.partial = filter.queue.empty() || homes.empty()};
-  query.other_queues = true;
-  if (auto used = uncovered.partial ? use(query) : Result<void>{}; !used) return fail(used.error());
-  if (homes.empty()) return uncovered;
-  query.other_queues = false;
-  if (!filter.queue.empty()) query.queues.clear();
-  for (OwnerInfo owner : owners) {
-    query.owner = owner.id;
-    if (const auto used = owner.away ? Result<void>{} : use(query); !used) {
-      if (!is_unanswered(used.error())) return fail(used.error());
-      owner.away = true;
-    }
-    if (owner.away && homes.contains(owner.name)) uncovered.away.push_back(owner);
-  }
-  return uncovered;
-}
+// Finds up to the filter's limit of jobs, in as many calls as that takes, and advances `query` past
+// them. `first` is the answer to the first call, if that call has been made already.
+Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query,
+                          std::optional<FoundJobs> first = {});
 
 // An owner of release 0.2 ignores the conditions of is_refined(), and a node of that release drops
 // them when it forwards the call. The caller then reads all candidates and applies the conditions.
@@ -94,45 +64,11 @@ Result<FoundJobs> find_and_refine(const Line& ask, const JobFilter& filter, JobQ
   return fail(Code::kTimeout, "the wait was interrupted");
 }
 
-}  // namespace
-
-Result<Uncovered> each_query(const Line& ask, const JobFilter& filter,
-                             const std::function<Result<void>(JobQuery)>& use) {
-  auto workers = workers_named(ask, filter.worker);
-  if (!workers) return fail(workers.error());
-  JobQuery query{.workers = std::move(*workers)};
-  if (filter.cluster_queues && !filter.everywhere)
-    return with_cluster_queues(ask, filter, std::move(query), use);
-  auto away = each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) {
-    query.owner = owner.id;
-    return use(query);
-  });
-  if (!away) return fail(away.error());
-  return Uncovered{std::move(*away)};
-}
-
-Result<std::vector<OwnerInfo>> each_owner(
-    const Line& ask, bool everywhere, const std::function<Result<void>(const OwnerInfo&)>& use) {
-  auto view = everywhere ? ask(call::ViewQueues{}) : QueueView{.owners = {OwnerInfo{}}};
-  if (!view) return fail(view.error());
-  std::vector<OwnerInfo> away;
-  Error last{Code::kUnreachable, "no node with a data directory is reachable"};
-  for (auto& owner : view->owners) {
-    if (const auto used = owner.away ? Result<void>{} : use(owner); !used) {
-      last = used.error();
-      if (!is_unanswered(last)) return fail(last);
-      owner.away = true;
-    }
-    if (owner.away) away.push_back(owner);
-  }
-  if (away.size() == view->owners.size()) return fail(last);
-  return away;
-}
-
-Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query) {
+Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query,
+                          std::optional<FoundJobs> first) {
   spell_out_failed(filter);
-  for (FoundJobs all;;) {
-    auto page = ask(call::FindJobs{filter, query});
+  for (FoundJobs all;; first.reset()) {
+    auto page = first ? Result<FoundJobs>(std::move(*first)) : ask(call::FindJobs{filter, query});
     if (!page) return page;
     if (page->end == 0 && (is_beyond_release(filter) || query.detail != JobQuery::Detail::kAll ||
                            !query.takes_queue(job::kDefaultQueue))) {
@@ -157,6 +93,109 @@ Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query) {
   }
 }
 
+// An owner with a zero ID is the node's own owner. Only the first call goes to all owners at once.
+Result<void> search_at(FanOut& nodes, const OwnerSearch& search, const JobQuery& common,
+                       std::vector<OwnerInfo>& owners) {
+  JobFilter filter = search.filter;
+  spell_out_failed(filter);
+  const auto query_for = [&](const OwnerInfo& owner) {
+    JobQuery query = common;
+    query.owner = owner.id;
+    search.prepare(query);
+    return query;
+  };
+  return ask_owners(
+      nodes, owners,
+      [&](const OwnerInfo& owner) {
+        return call::FindJobs{filter, query_for(owner)};
+      },
+      [&](const OwnerInfo& owner, Result<Answer> first) -> Result<void> {
+        if (!first) return fail(first.error());
+        JobQuery query = query_for(owner);
+        auto found =
+            find_at(nodes.line(), search.filter, query, std::get<FoundJobs>(std::move(*first)));
+        if (!found) return fail(found.error());
+        return search.use(query, std::move(*found));
+      });
+}
+
+// Searches the node's own owner for its local queues, and all owners for the cluster queues. A job
+// of a cluster queue may be on its way to the home node, or may have finished at an earlier home.
+Result<Uncovered> with_cluster_queues(FanOut& nodes, const OwnerSearch& search, JobQuery query) {
+  const Line& ask = nodes.line();
+  const JobFilter& filter = search.filter;
+  // Release 0.1 has no cluster queues, and would not answer a call about queues.
+  const auto probe = ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief}});
+  if (!probe) return fail(probe.error());
+  const auto known = probe->end == 0 ? QueueView{} : ask(call::ViewQueues{});
+  if (!known) return fail(known.error());
+  std::vector<OwnerInfo> own(1), owners = known->owners;
+  if (owners.size() <= 1)
+    return search_at(nodes, search, query, own).map([] { return Uncovered{}; });
+  const auto view = ask(call::ViewQueues{call::ViewQueues::Part::kQueues});
+  if (!view) return fail(view.error());
+  std::set<std::string> homes;
+  for (const auto& queue : view->queues) {
+    if (queue.home.empty() || (!filter.queue.empty() && filter.queue != queue.name)) continue;
+    query.queues.push_back(queue.name);
+    homes.insert(queue.home);
+  }
+  Uncovered uncovered{.partial = filter.queue.empty() || homes.empty()};
+  query.other_queues = true;
+  if (uncovered.partial) {
+    if (auto done = search_at(nodes, search, query, own); !done) return fail(done.error());
+  }
+  if (homes.empty()) return uncovered;
+  query.other_queues = false;
+  if (!filter.queue.empty()) query.queues.clear();
+  if (auto done = search_at(nodes, search, query, owners); !done && !is_unanswered(done.error()))
+    return fail(done.error());
+  std::erase_if(owners, [&](const OwnerInfo& owner) { return !homes.contains(owner.name); });
+  uncovered.away = away_among(std::move(owners));
+  return uncovered;
+}
+
+}  // namespace
+
+Result<void> ask_owners(FanOut& nodes, std::vector<OwnerInfo>& owners,
+                        const std::function<call::Any(const OwnerInfo&)>& call_for,
+                        const std::function<Result<void>(const OwnerInfo&, Result<Answer>)>& use) {
+  Error last{Code::kUnreachable, "no node with a data directory is reachable"};
+  bool failed = false;
+  for (OwnerInfo& owner : owners) {
+    if (owner.away) continue;
+    nodes.ask_any(owner.id, call_for(owner), [&](Result<Answer> answer) {
+      const auto used = failed ? Result<void>{} : use(owner, std::move(answer));
+      if (used) return;
+      last = used.error();
+      failed = !is_unanswered(last);
+      owner.away = !failed;
+    });
+  }
+  nodes.wait();
+  if (failed || std::ranges::all_of(owners, &OwnerInfo::away)) return fail(last);
+  return {};
+}
+
+std::vector<OwnerInfo> away_among(std::vector<OwnerInfo> owners) {
+  std::erase_if(owners, [](const OwnerInfo& owner) { return !owner.away; });
+  return owners;
+}
+
+Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search) {
+  const JobFilter& filter = search.filter;
+  auto workers = workers_named(nodes.line(), filter.worker);
+  if (!workers) return fail(workers.error());
+  JobQuery query{.workers = std::move(*workers)};
+  if (filter.cluster_queues && !filter.everywhere)
+    return with_cluster_queues(nodes, search, std::move(query));
+  auto view =
+      filter.everywhere ? nodes.line()(call::ViewQueues{}) : QueueView{.owners = {OwnerInfo{}}};
+  if (!view) return fail(view.error());
+  if (auto done = search_at(nodes, search, query, view->owners); !done) return fail(done.error());
+  return Uncovered{away_among(std::move(view->owners))};
+}
+
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choose choose,
                          JobTally& tally) {
   std::map<How, std::vector<std::uint64_t>> numbers;
@@ -174,25 +213,32 @@ Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choo
   return {};
 }
 
-Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
+Result<JobTally> change_all(FanOut& nodes, JobFilter filter, Choose choose) {
+  const Line& ask = nodes.line();
   filter.limit = limits::kChangedJobs;
   filter.newest = false;
   if (auto good = check_filter(filter); !good) return fail(good.error());
   if (!filter.after.empty())
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   JobTally tally;
-  auto uncovered = each_query(ask, filter, [&](JobQuery query) -> Result<void> {
-    for (query.detail = JobQuery::Detail::kBrief; !runtime::interrupted();) {
+  // The round only finds where the matching jobs of each owner begin. The jobs are read again just
+  // before the change, because the round may have waited long for a silent owner.
+  OwnerSearch search{filter, [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; }, {}};
+  search.filter.limit = 1;
+  search.use = [&](JobQuery& query, const FoundJobs& first) -> Result<void> {
+    query.above = (first.jobs.empty() ? first.end : first.jobs.front().number) - 1;
+    while (!runtime::interrupted()) {
       const auto page = find_at(ask, filter, query);
       if (!page) return fail(page.error());
-      query.below =
-          std::min(query.below, page->end);  // else new lives that fail at once would keep it going
+      // Otherwise retried jobs that fail at once would keep the loop going.
+      query.below = std::min(query.below, page->end);
       if (auto changed = change_page(ask, page->jobs, choose, tally);
           !changed || page->jobs.size() < filter.limit)
         return changed;
     }
     return fail(Code::kTimeout, "the wait was interrupted");
-  });
+  };
+  auto uncovered = search_owners(nodes, search);
   if (!uncovered && tally.count == 0) return fail(uncovered.error());
   if (!uncovered)
     return fail(Code::kOutcomeUnknown, "failed after changing " + std::to_string(tally.count) +

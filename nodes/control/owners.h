@@ -1,31 +1,23 @@
-// What JobControl and Queues ask of the owners of a cluster, one after the other, on the caller's thread.
+// Asks the owner nodes of a cluster, for JobControl and Queues. Each function blocks the caller's
+// thread.
 #pragma once
 
 #include <functional>
 
-#include "nodes/control/call_target.h"
+#include "nodes/control/fan_out.h"
 
 namespace headrace::control {
 
-// To the node.
-struct Line {
-  std::weak_ptr<CallTarget> target;
-  Millis timeout;
+// Asks all `owners` that are not away, in one round. `use` gets each answer or error, and may make
+// further calls to that owner. If `use` returns kTimeout or kUnreachable, the owner is marked as
+// away. Fails with any other error of `use`, and if all owners are away.
+Result<void> ask_owners(FanOut& nodes, std::vector<OwnerInfo>& owners,
+                        const std::function<call::Any(const OwnerInfo&)>& call_for,
+                        const std::function<Result<void>(const OwnerInfo&, Result<Answer>)>& use);
+std::vector<OwnerInfo> away_among(std::vector<OwnerInfo> owners);
 
-  template <typename Call>
-  Result<typename Call::Answer> operator()(Call call) const {
-    const auto alive = target.lock();
-    if (!alive) return fail(Code::kClosed, "the node is closed");
-    return ask(*alive, std::move(call), timeout);
-  }
-};
-
-// Gives those that are away, or did not answer `use` while another did. Not `everywhere`: the node's own, with an id of
-// zero.
-Result<std::vector<OwnerInfo>> each_owner(const Line& ask, bool everywhere,
-                                          const std::function<Result<void>(const OwnerInfo&)>& use);
-
-// The online node with a store that has this name or ID. kNotFound, kUnreachable, kInvalid.
+// Returns the online node with a store that has this name or ID. Fails with kNotFound,
+// kUnreachable or kInvalid.
 Result<NodeId> owner_named(const Line& ask, const std::string& name);
 
 // Which owner nodes a search has not covered. See JobPage.
@@ -33,22 +25,26 @@ struct Uncovered {
   std::vector<OwnerInfo> away{};
   bool partial = false;
 };
-// Calls `use` with a query for each owner node that the filter covers. The query has no `detail` yet.
-Result<Uncovered> each_query(const Line& ask, const JobFilter& filter,
-                             const std::function<Result<void>(JobQuery)>& use);
-
-// Up to the filter's limit, in as many calls as that takes. `query` is left behind the last of them.
-Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query);
+// Finds the jobs that match `filter` at each owner node that the filter covers, up to the filter's
+// limit for each owner. `prepare` completes the query for one owner. `use` gets the jobs and the
+// query, which has advanced past these jobs.
+struct OwnerSearch {
+  JobFilter filter;
+  std::function<void(JobQuery&)> prepare;
+  std::function<Result<void>(JobQuery&, FoundJobs)> use;
+};
+Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search);
 
 using How = call::ChangeJobs::How;
-// What is to be done with a job, if anything.
+// Returns the change for a job, or nothing to leave the job as it is.
 using Choose = std::optional<How> (*)(const JobInfo& job);
 // Changes 1 to limits::kChangedJobs jobs of one owner node, and adds the outcome to `tally`.
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choose choose,
                          JobTally& tally);
-Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose);
+Result<JobTally> change_all(FanOut& nodes, JobFilter filter, Choose choose);
 
-// kNotFound if nothing was `found` in a queue that is not there; one that was removed may have a history.
+// kNotFound if no job was `found` and the filter's queue does not exist. A queue that was removed
+// may still have finished jobs.
 Result<void> check_queue(const Line& ask, const JobFilter& filter, bool found);
 
 }  // namespace headrace::control

@@ -1,4 +1,5 @@
 #include "headrace/queues.h"
+#include "core/base/answer_time.h"
 
 #include <algorithm>
 #include <set>
@@ -8,6 +9,7 @@
 #include "core/queue/queue_table.h"
 #include "headrace/limits/fields.h"
 #include "headrace/settings.h"
+#include "nodes/control/fan_out_calls.h"
 #include "nodes/control/owners.h"
 #include "nodes/threads/interrupt.h"
 
@@ -18,7 +20,6 @@ using QueueChange = call::ChangeQueue::How;
 using Part = call::ViewQueues::Part;
 
 constexpr Millis kDrainLook{100};
-constexpr Millis kConsumerAnswers{500};
 
 Result<ParamSet> change_queue(const control::Line& ask, QueueChange how, std::string name,
                               ParamSet options) {
@@ -74,16 +75,32 @@ struct QueueTotal {
   }
 };
 
-Result<QueueReport> gather(const control::Line& ask, const std::string& only) {
+// Asks each owner for its part of the queue `only`, or of all queues. Returns the owners that are away.
+Result<std::vector<OwnerInfo>> view_all_owners(
+    control::FanOut& nodes, const std::string& only,
+    const std::function<Result<void>(const OwnerInfo&, QueueView&)>& use) {
+  auto known = nodes.line()(call::ViewQueues{});
+  if (!known) return fail(known.error());
+  const auto done = control::ask_owners(
+      nodes, known->owners,
+      [&](const OwnerInfo& owner) {
+        return call::ViewQueues{Part::kQueues, owner.id, only};
+      },
+      [&](const OwnerInfo& owner, Result<Answer> view) -> Result<void> {
+        if (view) return use(owner, std::get<QueueView>(*view));
+        // An owner may not have heard of the queue yet.
+        return view.error().code == Code::kNotFound ? Result<void>{} : fail(view.error());
+      });
+  return done.map([&] { return control::away_among(std::move(known->owners)); });
+}
+
+Result<QueueReport> gather(control::FanOut& nodes, const std::string& only) {
   std::map<std::string, QueueTotal> totals;
   QueueReport report;
-  auto away = control::each_owner(ask, true, [&](const OwnerInfo& owner) -> Result<void> {
-    auto view = ask(call::ViewQueues{Part::kQueues, owner.id, only});
-    // One may not have heard of it yet.
-    if (!view) return view.error().code == Code::kNotFound ? Result<void>{} : fail(view.error());
-    for (const auto& queue : view->queues) totals[queue.name].add(owner, queue);
-    report.suspended_nodes = std::move(view->suspended_nodes);
-    return {};
+  auto away = view_all_owners(nodes, only, [&](const OwnerInfo& owner, QueueView& view) {
+    for (const auto& queue : view.queues) totals[queue.name].add(owner, queue);
+    report.suspended_nodes = std::move(view.suspended_nodes);
+    return Result<void>{};
   });
   if (!away) return fail(away.error());
   if (totals.empty()) return fail(job::no_such_queue(only));
@@ -93,13 +110,17 @@ Result<QueueReport> gather(const control::Line& ask, const std::string& only) {
   return report;
 }
 
-void ask_consumers(const control::Line& ask, std::vector<QueueConsumer>& consumers) {
-  NodeId asked;
-  QueueView view;
+void ask_consumers(control::FanOut& nodes, std::vector<QueueConsumer>& consumers) {
+  std::map<NodeId, QueueView> views;
+  for (const auto& consumer : consumers) views.try_emplace(consumer.node);
+  for (auto& [node, view] : views) {
+    nodes.ask(
+        node, call::ViewQueues{Part::kConsumers, node},
+        [&kept = view](const Result<QueueView>& answer) { kept = answer.value_or(QueueView{}); });
+  }
+  nodes.wait();
   for (auto& consumer : consumers) {
-    if (std::exchange(asked, consumer.node) != consumer.node)
-      view = ask(call::ViewQueues{Part::kConsumers, asked}).value_or(QueueView{});
-    for (const auto& load : view.consumers) {
+    for (const auto& load : views[consumer.node].consumers) {
       if (load.number != consumer.number) continue;
       std::tie(consumer.hwm, consumer.lwm, consumer.held, consumer.running) =
           std::tie(load.hwm, load.lwm, load.held, load.running);
@@ -108,6 +129,15 @@ void ask_consumers(const control::Line& ask, std::vector<QueueConsumer>& consume
 }
 
 }  // namespace
+
+Result<QueueReport> control::list_queues(FanOut nodes) { return gather(nodes, {}); }
+
+Result<QueueReport> control::show_queue(FanOut nodes, const std::string& name) {
+  auto report = job::check_queue_name(name).and_then([&] { return gather(nodes, name); });
+  nodes.set_strict_timeout(kLeastAnswerTime);
+  if (report) ask_consumers(nodes, report->queues.front().consumers);
+  return report;
+}
 
 Result<ParamSet> Queues::set(std::string name, ParamSet options, Millis timeout) {
   return change_queue({target_, timeout}, QueueChange::kSet, std::move(name), std::move(options));
@@ -151,7 +181,8 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
   for (;;) {
     std::this_thread::sleep_for(
         kDrainLook);  // before the first look, too: the other owners hear of it meanwhile
-    auto report = gather(ask, name);
+    control::FanOut nodes(target_, ask.timeout);
+    auto report = gather(nodes, name);
     if (!report && report.error().code == Code::kNotFound) return fail(report.error());
     if (!report) return fail(report.error().code, report.error().message + continues);
     const auto left = report->figures.queued + report->figures.delayed + report->figures.active;
@@ -166,13 +197,13 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
 }
 
 Result<JobTally> Queues::purge(const std::string& name, Millis timeout) {
-  const control::Line ask{target_, timeout};
+  control::FanOut nodes(target_, timeout);
   const auto there = job::check_queue_name(name).and_then([&] {
-    return ask(call::ViewQueues{Part::kQueues, {}, name});
+    return nodes.line()(call::ViewQueues{Part::kQueues, {}, name});
   });
   if (!there) return fail(there.error());
   return control::change_all(
-      ask,
+      nodes,
       {.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive},
        .queue = name,
        .everywhere = true},
@@ -199,35 +230,30 @@ Result<void> Queues::resume_node(const std::string& node, Millis timeout) {
 
 // An owner is asked only about the consumers that it reports. Released owners report none.
 Result<std::size_t> Queues::resume_workers(const std::vector<NodeId>& nodes, Millis timeout) {
-  const control::Line ask{target_, timeout};
+  control::FanOut owners(target_, timeout);
   std::size_t resumed = 0;
-  const auto asked = control::each_owner(ask, true, [&](const OwnerInfo& owner) -> Result<void> {
-    const auto view = ask(call::ViewQueues{Part::kQueues, owner.id});
-    if (!view) return fail(view.error());
+  const auto resume_at = [&](const OwnerInfo& owner, const QueueView& view) -> Result<void> {
     std::set<NodeId> failing;
-    for (const auto& queue : view->queues) {
+    for (const auto& queue : view.queues) {
       for (const auto& consumer : queue.failing) failing.insert(consumer.node);
     }
     for (const auto& node : nodes) {
       if (!failing.contains(node)) continue;
-      const auto answer = ask(call::ResumeWorkers{owner.id, node});
+      const auto answer = owners.line()(call::ResumeWorkers{owner.id, node});
       if (!answer) return fail(answer.error());
       if (call::ResumeWorkers::Resumed done; call::from_bytes(*answer, done)) resumed += done.count;
     }
     return {};
-  });
-  return asked.map([&](const auto&) { return resumed; });
+  };
+  return view_all_owners(owners, {}, resume_at).map([&](const auto&) { return resumed; });
 }
 
-Result<QueueReport> Queues::list(Millis timeout) const { return gather({target_, timeout}, {}); }
+Result<QueueReport> Queues::list(Millis timeout) const {
+  return control::list_queues({target_, timeout});
+}
 
 Result<QueueReport> Queues::show(const std::string& name, Millis timeout) const {
-  auto report = job::check_queue_name(name).and_then([&] {
-    return gather({target_, timeout}, name);
-  });
-  if (report)
-    ask_consumers({target_, std::min(timeout, kConsumerAnswers)}, report->queues.front().consumers);
-  return report;
+  return control::show_queue({target_, timeout}, name);
 }
 
 }  // namespace headrace

@@ -83,9 +83,7 @@ ReplicaChange::ReplicaChange(std::weak_ptr<CallTarget> target, Millis timeout, P
       progress_(std::move(progress)) {}
 
 Result<void> ReplicaChange::look() {
-  const auto target = target_.lock();
-  if (!target) return fail(Code::kClosed, "the node is closed");
-  auto survey = survey_replicas(*target, kChangeAnswersWithin);
+  auto survey = survey_replicas({target_, kChangeAnswersWithin});
   if (!survey) return fail(survey.error());
   survey_ = std::move(*survey);
   if (const SurveyedSet* set = survey_.set(set_.info.id)) {

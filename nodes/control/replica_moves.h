@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/call/move_report.h"
-#include "nodes/control/owners.h"
+#include "nodes/control/call_target.h"
 #include "nodes/control/replica_survey.h"
 
 namespace headrace::control {

@@ -1,14 +1,12 @@
 #include "nodes/control/replica_survey.h"
 
 #include <algorithm>
-#include <future>
 #include <tuple>
 
 #include "core/base/shell_word.h"
 #include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
-#include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
 namespace {
@@ -20,36 +18,6 @@ constexpr const char* kSetNodeTag = "replica_set";
 constexpr Millis kHostClocksAgreeWithin{2'000};
 // A backup under load trails by up to one window.
 constexpr std::uint64_t kBackupIsBehindBytes = 2 * limits::kReplicaWindowBytes;
-
-std::future<Result<Answer>> begin_view(CallTarget& target, const NodeId& node, Millis timeout) {
-  const call::ViewReplica call{node};
-  // A node reports the answers to try_ask() on its worker threads, which may all be busy.
-  if (target.is_node()) {
-    return std::async(std::launch::async,
-                      [&target, call, timeout] { return target.ask(call, timeout); });
-  }
-  const auto promise = std::make_shared<std::promise<Result<Answer>>>();
-  auto future = promise->get_future();
-  const auto done = [promise](Result<Answer> answer) { promise->set_value(std::move(answer)); };
-  if (!target.try_ask(call, timeout, done).value_or(false)) done(fail(Code::kFull, ""));
-  return future;
-}
-
-void collect_views(CallTarget& target, ReplicaSurvey& survey, Millis timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  std::map<NodeId, std::future<Result<Answer>>> asked;
-  for (const Member& member : survey.members) {
-    if (is_live(member) && member.has_store && !is_set_node(member) && !predates_replicas(member))
-      asked.emplace(member.id, begin_view(target, member.id, timeout));
-  }
-  for (auto& [node, future] : asked) {
-    runtime::let_go_to_wait();
-    if (future.wait_until(deadline) != std::future_status::ready) continue;
-    const auto answer = future.get();
-    if (ReplicaView view; answer && call::from_bytes(std::get<Bytes>(*answer), view))
-      survey.views.emplace(node, std::move(view));
-  }
-}
 
 auto recency_of(const ReplicaView& view) {
   return std::tuple(view.generation, view.term, view.state == ViewState::kPrimary, view.last_index);
@@ -225,13 +193,13 @@ SurveyedSet describe_set(const ReplicaSurvey& survey, const ReplicaView& latest)
 // Adds the sets of which no host answers, and drops dissolved sets. The node of a dissolved set stays
 // in the list of members for a while, and a host that has missed the end keeps its view for a while.
 // But that node is no longer an owner.
-void compare_with_set_nodes(CallTarget& target, ReplicaSurvey& survey, Millis timeout) {
-  std::optional<Result<QueueView>> known;
+void compare_with_set_nodes(const Line& ask, ReplicaSurvey& survey,
+                            std::optional<Result<QueueView>> known) {
   for (const Member& member : survey.members) {
     if (!is_set_node(member)) continue;
     const SurveyedSet* set = survey.set(member.id);
     if (set != nullptr && (set->has_primary() || member.state != "left")) continue;
-    if (!known) known = ask(target, call::ViewQueues{}, timeout);
+    if (!known) known = ask(call::ViewQueues{});
     const bool exists = *known ? std::ranges::count((*known)->owners, member.id, &OwnerInfo::id) > 0
                                : member.state != "left";
     if (!exists) {
@@ -282,12 +250,19 @@ std::string listed_names(const std::vector<std::string>& names) {
   return text;
 }
 
-Result<ReplicaSurvey> survey_replicas(CallTarget& target, Millis timeout) {
-  auto members = ask(target, call::ListMembers{}, timeout);
-  if (!members) return fail(members.error());
-  ReplicaSurvey survey{std::move(*members)};
-  timeout = std::min(timeout, kReplicaAnswersWithin);
-  collect_views(target, survey, timeout);
+void ask_for_replica_views(FanOut& nodes, ReplicaSurvey& survey) {
+  for (const Member& member : survey.members) {
+    if (!is_live(member) || !member.has_store || is_set_node(member) || predates_replicas(member))
+      continue;
+    nodes.ask(member.id, call::ViewReplica{member.id}, [&](const Result<Bytes>& body) {
+      if (ReplicaView view; body && call::from_bytes(*body, view))
+        survey.views.emplace(member.id, std::move(view));
+    });
+  }
+}
+
+void find_replica_sets(const Line& ask, ReplicaSurvey& survey,
+                       std::optional<Result<QueueView>> known) {
   std::map<NodeId, const ReplicaView*> latest;
   for (const auto& [node, view] : survey.views) {
     if (view.state == ViewState::kNone || view.set.is_zero()) continue;
@@ -295,13 +270,23 @@ Result<ReplicaSurvey> survey_replicas(CallTarget& target, Millis timeout) {
     if (best == nullptr || recency_of(view) > recency_of(*best)) best = &view;
   }
   for (const auto& [id, view] : latest) survey.sets.push_back(describe_set(survey, *view));
-  compare_with_set_nodes(target, survey, timeout);
+  compare_with_set_nodes(ask, survey, std::move(known));
   std::ranges::stable_sort(survey.sets, {}, [](const SurveyedSet& set) { return set.info.name; });
+}
+
+Result<ReplicaSurvey> survey_replicas(FanOut nodes) {
+  auto members = nodes.line()(call::ListMembers{});
+  if (!members) return fail(members.error());
+  ReplicaSurvey survey{std::move(*members)};
+  nodes.set_strict_timeout(std::min(nodes.line().timeout, kReplicaAnswersWithin));
+  ask_for_replica_views(nodes, survey);
+  nodes.wait();
+  find_replica_sets(nodes.line(), survey);
   return survey;
 }
 
-Result<std::vector<ReplicaSetInfo>> list_replica_sets(CallTarget& target, Millis timeout) {
-  auto survey = survey_replicas(target, timeout);
+Result<std::vector<ReplicaSetInfo>> list_replica_sets(FanOut nodes) {
+  auto survey = survey_replicas(std::move(nodes));
   if (!survey) return fail(survey.error());
   std::vector<ReplicaSetInfo> sets;
   for (SurveyedSet& set : survey->sets) sets.push_back(std::move(set.info));

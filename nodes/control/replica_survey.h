@@ -2,13 +2,14 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "headrace/member.h"
 #include "headrace/replicas.h"
-#include "nodes/control/call_target.h"
+#include "nodes/control/fan_out.h"
 
 namespace headrace::control {
 
@@ -40,10 +41,16 @@ bool predates_replicas(const Member& member);
 // "a", "a and b", or "a, b and c".
 std::string listed_names(const std::vector<std::string>& names);
 
-// Asks all live members with a store at once. Fails only if the node of `target` does not answer
-// within `timeout`, or refuses the caller.
-Result<ReplicaSurvey> survey_replicas(CallTarget& target, Millis timeout);
+// Asks all live members with a store at once. Fails only if the target's own node does not answer,
+// or refuses the caller.
+Result<ReplicaSurvey> survey_replicas(FanOut nodes);
 // The sets of such a survey.
-Result<std::vector<ReplicaSetInfo>> list_replica_sets(CallTarget& target, Millis timeout);
+Result<std::vector<ReplicaSetInfo>> list_replica_sets(FanOut nodes);
+
+// The two steps of a survey, for a caller that has the members and asks other questions in the same
+// round. Call nodes.wait() between the steps. `known` is the list of owners, if it has been asked for.
+void ask_for_replica_views(FanOut& nodes, ReplicaSurvey& survey);
+void find_replica_sets(const Line& ask, ReplicaSurvey& survey,
+                       std::optional<Result<QueueView>> known = {});
 
 }  // namespace headrace::control

@@ -16,9 +16,7 @@ Result<ReplicaSetInfo> Replicas::create_with(const std::string& name,
 }
 
 Result<std::vector<ReplicaSetInfo>> Replicas::list(Millis timeout) const {
-  const auto target = target_.lock();
-  if (!target) return fail(Code::kClosed, "the node is closed");
-  return control::list_replica_sets(*target, timeout);
+  return control::list_replica_sets({target_, timeout});
 }
 
 Result<ReplicaSetInfo> Replicas::add(const std::string& name, const std::string& host,

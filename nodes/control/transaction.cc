@@ -5,7 +5,6 @@
 #include "core/call/event_row.h"
 #include "headrace/limits/durable.h"
 #include "headrace/outbox.h"
-#include "nodes/control/owners.h"
 
 namespace headrace {
 

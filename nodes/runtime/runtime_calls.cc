@@ -85,6 +85,22 @@ Result<bool> Runtime::try_ask(call::Any call, Millis timeout, Then<Answer> done)
   return node_closed();
 }
 
+Result<void> Runtime::begin_ask(call::Any call, Millis timeout, Then<Answer> done) {
+  if (auto ours = usable(); !ours) return ours;
+  const auto bytes = call::bytes_of(call);
+  const auto deadline = deadline_after(mono_now(), time_to_answer(timeout));
+  if (auto place = places_.take(bytes, deadline, in_callback()); !place) return place;
+  Waiter waiter;
+  waiter.callback = [this, bytes, done = std::move(done)](Result<Answer> answer) {
+    places_.give_back(1, bytes);
+    done(std::move(answer));
+  };
+  waiter.adds = call::changes(call);
+  if (loop_->call(std::move(waiter), begin(std::move(call), deadline))) return {};
+  places_.give_back(1, bytes);
+  return node_closed();
+}
+
 Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>)> done) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   if (in_callback()) {

@@ -19,6 +19,11 @@ namespace {
 
 WallTime activity_time() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
 
+// A member that was silent only because its disk hangs has a report, and answers these calls.
+control::FanOut activity_fan_out(const Request& request) {
+  return {request.target(), request.timeout(), control::FanOut::Timeout::kStrict};
+}
+
 // A node that has just started would report a huge rate for its first event.
 double recent_rate(std::uint64_t count, Millis span) {
   return static_cast<double>(count) / std::max(std::chrono::duration<double>(span).count(), 1.0);
@@ -30,7 +35,8 @@ Result<Json> answer_history(const Request& request) {
     return fail(Code::kInvalid, "invalid parameter step: use 10, 30, 60 or 300 seconds");
   const auto survey = request.survey().value();
   const auto now = activity_time();
-  auto all = ask_members<call::NodeHistory>(request, *survey, call::ReadHistory{});
+  auto nodes = activity_fan_out(request);
+  auto all = collect_answers<call::NodeHistory>(nodes, *survey, call::ReadHistory{});
   HistorySeries series(now, std::chrono::floor<std::chrono::seconds>(step));
   Json partial = Json::array();
   for (const auto& [member, history] : all.answers) {
@@ -118,29 +124,26 @@ Json cluster_links_json(const status::Survey& survey,
 
 Result<Json> answer_cluster(const Request& request) {
   const auto survey = request.survey().value();
-  const auto target = request.target();
+  auto asked = activity_fan_out(request);
   // Nodes of release 0.2 answer this call too.
-  std::map<NodeId, status::Question<call::ViewQueues>> windows;
+  std::map<NodeId, Json> windows;
   std::vector<const Member*> members;
   for (const status::SurveyedNode& node : survey->nodes) {
     members.push_back(&node.member);
     if (!is_live(node.member) || node.silent) continue;
     if (is_known_to_lack(node.member.protocol_level, Feature::kQueues)) continue;
     const call::ViewQueues call{call::ViewQueues::Part::kConsumers, node.member.id};
-    windows.try_emplace(node.member.id, *target, call, request.session().survey_timeout);
+    asked.ask(node.member.id, call, [&](const Result<QueueView>& view) {
+      if (view) windows[node.member.id] = consumer_windows_json(view->consumers);
+    });
   }
-  auto all = ask_members<call::NodeActivity>(request, *survey, call::ReadActivity{});
+  auto all = collect_answers<call::NodeActivity>(asked, *survey, call::ReadActivity{});
   std::ranges::sort(members, {}, [](const Member* member) {
     return std::tie(member->host, member->name, member->id);
   });
   Json nodes = Json::array();
-  for (const Member* member : members) {
-    Json consumers;
-    if (const auto asked = windows.find(member->id); asked != windows.end()) {
-      if (const auto view = asked->second.get()) consumers = consumer_windows_json(view->consumers);
-    }
-    nodes.push_back(cluster_node_json(*member, std::move(consumers)));
-  }
+  for (const Member* member : members)
+    nodes.push_back(cluster_node_json(*member, std::move(windows[member->id])));
   return Json{{"time", format_rfc3339(activity_time())},
               {"node", survey->asked.hex()},
               {"nodes", std::move(nodes)},
@@ -204,7 +207,9 @@ bool serves_durable_registration(const RegistrationInfo& registration, const Row
 
 Result<Json> answer_topics(const Request& request) {
   const auto survey = request.survey().value();
-  auto all = ask_members<call::NodeActivity>(request, *survey, call::ReadActivity{.topics = true});
+  auto nodes = activity_fan_out(request);
+  auto all =
+      collect_answers<call::NodeActivity>(nodes, *survey, call::ReadActivity{.topics = true});
   auto durable = durable_registration_rows(*survey);
   std::map<std::string, TopicRates> rates;
   RowsByTopic registrations;

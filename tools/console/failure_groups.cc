@@ -28,8 +28,8 @@ void keep_summary_only(JobInfo& job) {
 
 }  // namespace
 
-Result<Failures> read_failures(const JobControl& jobs, const FailureFilter& filter,
-                               const cli::JobNodeNames& names, Millis timeout) {
+Result<Failures> read_failures(control::FanOut nodes, const FailureFilter& filter,
+                               const cli::JobNodeNames& names) {
   constexpr std::size_t kPageJobs = 500;
   JobFilter query = filter.jobs;
   query.failed = query.everywhere = query.newest = true;
@@ -37,7 +37,7 @@ Result<Failures> read_failures(const JobControl& jobs, const FailureFilter& filt
   Failures failures;
   std::uint64_t read = 0;
   do {
-    auto page = jobs.search(query, timeout);
+    auto page = control::search_jobs(nodes, query);
     if (!page) return fail(page.error());
     read += page->jobs.size();
     for (auto& job : page->jobs) {
@@ -51,7 +51,7 @@ Result<Failures> read_failures(const JobControl& jobs, const FailureFilter& filt
     query.after = std::move(page->cursor);
   } while (!query.after.empty() && read < limits::kConsoleFailures);
   if (!std::exchange(query.after, {}).empty()) {
-    const auto all = jobs.count(query, timeout);
+    const auto all = control::count_jobs(nodes, query);
     if (!all) return fail(all.error());
     failures.unread = all->count - std::min(all->count, read);
   }

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "headrace/job_control.h"
+#include "nodes/control/fan_out_calls.h"
 #include "tools/cli/jobs/job_report.h"
 
 namespace headrace::console {
@@ -26,8 +26,8 @@ struct Failures {
   std::uint64_t unread = 0;  // The older failed jobs beyond limits::kConsoleFailures.
 };
 
-Result<Failures> read_failures(const JobControl& jobs, const FailureFilter& filter,
-                               const cli::JobNodeNames& names, Millis timeout);
+Result<Failures> read_failures(control::FanOut nodes, const FailureFilter& filter,
+                               const cli::JobNodeNames& names);
 
 enum class GroupBy : std::uint8_t { kError, kWorker };
 

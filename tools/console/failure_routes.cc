@@ -32,7 +32,7 @@ Result<Failures> requested_failures(const Request& request) {
   if (const auto age = request.duration("since").value()) {
     filter.since = std::chrono::floor<Micros>(std::chrono::system_clock::now()) - *age;
   }
-  return read_failures(request.client().jobs(), filter, member_names(request), kLongCallTimeout);
+  return read_failures({request.target(), kLongCallTimeout}, filter, member_names(request));
 }
 
 // The most frequent values of one field in the group, with their counts.

@@ -5,6 +5,7 @@
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "headrace/limits/console.h"
+#include "nodes/control/fan_out_calls.h"
 #include "tools/cli/cluster/host_command.h"
 #include "tools/console/routes.h"
 
@@ -39,7 +40,8 @@ Result<Scanned<JobPage>> active_jobs_of_host(const Request& request, const statu
       return request.client().jobs().search(filter, kLongCallTimeout);
     });
   }
-  return request.client().jobs().search(filter, request.timeout()).map([](JobPage page) {
+  auto nodes = request.fan_out(survey);
+  return control::search_jobs(nodes, filter).map([](JobPage page) {
     return Scanned<JobPage>{std::make_shared<const JobPage>(std::move(page))};
   });
 }

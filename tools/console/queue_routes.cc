@@ -1,28 +1,30 @@
 // The routes for queues.
+#include "nodes/control/fan_out_calls.h"
 #include "tools/console/job_routes.h"
 
 namespace headrace::console {
 namespace {
 
 // These owner nodes report 0 for the figures that their release lacks.
-Json owners_of_older_releases(const Request& request) {
+Json owners_of_older_releases(const status::Survey& survey) {
   Json names = Json::array();
-  const auto survey = request.survey().value();
-  for (const auto& node : survey->nodes) {
+  for (const auto& node : survey.nodes) {
     if (node.queues && !node.report && !node.silent) names.push_back(node.member.name);
   }
   return names;
 }
 
 Result<Json> list_all_queues(const Request& request) {
-  auto json = cli::to_json(to_value(request.client().queues().list(request.timeout()).value()));
-  json["older_owners"] = owners_of_older_releases(request);
+  const auto survey = request.survey().value();
+  auto json = cli::to_json(to_value(control::list_queues(request.fan_out(*survey)).value()));
+  json["older_owners"] = owners_of_older_releases(*survey);
   return json;
 }
 
 Result<Json> show_one_queue(const Request& request) {
   const auto name = request.required("name").value();
-  const auto found = request.client().queues().show(name, request.timeout()).value();
+  const auto survey = request.survey().value();
+  const auto found = control::show_queue(request.fan_out(*survey), name).value();
   auto report = cli::to_json(to_value(found));
   auto json = std::move(report["queues"][0]);
   json["away"] = std::move(report["away"]);
@@ -31,7 +33,7 @@ Result<Json> show_one_queue(const Request& request) {
   for (const auto& consumer : found.queues.front().consumers) {
     json["names"][consumer.node.hex()] = names.of(consumer.node);
   }
-  json["older_owners"] = owners_of_older_releases(request);
+  json["older_owners"] = owners_of_older_releases(*survey);
   return json;
 }
 

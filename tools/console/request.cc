@@ -75,6 +75,14 @@ Result<std::shared_ptr<const status::Survey>> Request::survey() const {
       "survey", [this] { return status::take_survey(target(), session_->survey_timeout); });
 }
 
+control::FanOut Request::fan_out(const status::Survey& survey) const {
+  control::FanOut nodes(target(), timeout());
+  for (const status::SurveyedNode& node : survey.nodes) {
+    if (node.silent) nodes.skip(node.member.id);
+  }
+  return nodes;
+}
+
 Result<std::shared_ptr<const status::Status>> Request::status() const {
   return survey().map([this](const auto& taken) {
     return std::make_shared<const status::Status>(status::assess(*taken, session_->criteria));

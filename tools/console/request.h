@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "headrace/client.h"
+#include "nodes/control/fan_out.h"
 #include "nodes/daemon/status/status.h"
 #include "tools/cli/json.h"
 #include "tools/console/cache.h"
@@ -68,6 +69,8 @@ class Request final {
   // All routes and pages share one survey. The status is assessed from that survey.
   Result<std::shared_ptr<const status::Survey>> survey() const;
   Result<std::shared_ptr<const status::Status>> status() const;
+  // For further calls with timeout(). Skips the members that were silent in `survey`.
+  control::FanOut fan_out(const status::Survey& survey) const;
 
  private:
   Json parameters_;

@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "headrace/limits/console.h"
+#include "nodes/control/fan_out_calls.h"
 #include "tools/cli/jobs/tag_wait.h"
 #include "tools/console/job_routes.h"
 
@@ -35,7 +36,7 @@ TagSeconds pace_of(const std::vector<TagRun>& runs, bool from_first_job) {
 }
 
 // The estimate uses the times in the jobs' records, so the first answer already has it.
-std::optional<TagSeconds> remaining_time_of(const JobControl& jobs, const std::string& tag,
+std::optional<TagSeconds> remaining_time_of(control::FanOut& nodes, const std::string& tag,
                                             const cli::TagCounts& counts) {
   if (counts.unfinished() == 0 || counts.succeeded == 0 || !counts.offline.empty()) return {};
   const JobFilter newest{.state = JobState::kSucceeded,
@@ -43,7 +44,7 @@ std::optional<TagSeconds> remaining_time_of(const JobControl& jobs, const std::s
                          .newest = true,
                          .tag = tag,
                          .everywhere = true};
-  const auto page = jobs.search(newest, kLongCallTimeout);
+  const auto page = control::search_jobs(nodes, newest);
   if (!page) return {};
   std::vector<TagRun> runs;
   for (const auto& job : page->jobs) {
@@ -63,10 +64,10 @@ std::optional<TagSeconds> remaining_time_of(const JobControl& jobs, const std::s
 
 Result<Json> show_tag_progress(const Request& request) {
   const auto tag = request.required("name").value();
-  const auto jobs = request.client().jobs();
-  const auto counts = cli::count_tag(request.client(), tag, kLongCallTimeout).value();
-  const auto remaining = remaining_time_of(jobs, tag, counts);
-  const auto why = counts.complete() ? "" : cli::why_tag_waits(jobs, tag, counts, kLongCallTimeout);
+  control::FanOut nodes(request.target(), kLongCallTimeout);
+  const auto counts = cli::count_tag(nodes, tag).value();
+  const auto remaining = remaining_time_of(nodes, tag, counts);
+  const auto why = counts.complete() ? "" : cli::why_tag_waits(nodes, tag, counts);
   return Json{{"tag", tag},
               {"total", counts.total()},
               {"waiting", counts.waiting},

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "headrace/version.h"
+#include "nodes/control/fan_out.h"
 #include "nodes/daemon/http/readiness.h"
 #include "nodes/daemon/http/scrape.h"
 
@@ -57,7 +58,7 @@ HttpResponse Monitor::respond(const HttpRequest& request) {
 HttpResponse Monitor::metrics(const State& state) const {
   const auto target = state.target.lock();
   if (!target) return readiness(state);
-  const auto scrape = read_scrape(*target, state.self, kMonitorTimeout);
+  const auto scrape = read_scrape(target, state.self, kMonitorTimeout);
   if (!scrape) return unavailable(scrape.error().message);
   return {200, prometheus_text(*scrape), "text/plain; version=0.0.4; charset=utf-8"};
 }
@@ -68,7 +69,8 @@ HttpResponse Monitor::health(const State& state) {
   if (!state.trouble.empty()) return unavailable(state.trouble);
   const auto target = state.target.lock();
   if (target && state.phase == State::Phase::kRunning) {
-    const auto greeting = ask_without_hanging(*target, call::Hello{}, kMonitorTimeout);
+    // Unlike a blocking call, a FanOut also returns if the event loop is stuck.
+    const auto greeting = control::FanOut(target, kMonitorTimeout).ask_and_wait(call::Hello{});
     if (!greeting && greeting.error().code == Code::kTimeout)
       return unavailable("the node's event loop does not answer");
   }
@@ -82,7 +84,7 @@ HttpResponse Monitor::readiness(const State& state) const {
   const auto target = state.target.lock();
   if (!target || state.phase == State::Phase::kStopping)
     return unavailable("the " + program_ + " is shutting down");
-  if (const auto ready = check_readiness(*target, kMonitorTimeout); !ready)
+  if (const auto ready = check_readiness(target, kMonitorTimeout); !ready)
     return unavailable(ready.error().message);
   return {200, "ok\n"};
 }

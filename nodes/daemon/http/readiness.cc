@@ -5,12 +5,12 @@
 
 #include "core/base/words.h"
 #include "core/peer/disk_verdict.h"
-#include "nodes/daemon/question.h"
+#include "nodes/control/fan_out.h"
 #include "nodes/threads/clock.h"
 
 namespace headrace::daemon {
 
-Result<void> check_readiness(CallTarget& target, Millis timeout) {
+Result<void> check_readiness(const std::shared_ptr<CallTarget>& target, Millis timeout) {
   constexpr Millis kFirstPause{2}, kLongestPause{100};
   const MonoTime deadline = runtime::mono_now() + timeout;
   NodeId node;  // Zero until the add would be forwarded.
@@ -18,7 +18,8 @@ Result<void> check_readiness(CallTarget& target, Millis timeout) {
     const std::string where = node.is_zero() ? "" : "at the owner of this node's jobs: ";
     const auto left = std::chrono::ceil<Millis>(deadline - runtime::mono_now());
     const call::ReadReport question{node, call::ReadReport::Probe::kAdd};
-    const auto body = status::Question(target, question, std::max(left, kLongestPause)).get();
+    control::FanOut own(target, std::max(left, kLongestPause), control::FanOut::Timeout::kStrict);
+    const auto body = own.ask_and_wait(question);
     if (!body) return fail(body.error().code, where + body.error().message);
     call::NodeReport report;
     call::ProgressReport facts;

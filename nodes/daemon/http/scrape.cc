@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <future>
 #include <memory>
 #include <string_view>
 #include <utility>
 
 #include "core/base/words.h"
-#include "nodes/daemon/question.h"
+#include "nodes/control/fan_out.h"
 
 namespace headrace::daemon {
 namespace {
@@ -173,26 +172,16 @@ bool is_about_work(const Metric& metric) {
          name == "headrace_store_held";
 }
 
-// The questions to the node of a replica set, which run beside the question to its host.
-class SetQuestions final {
- public:
-  SetQuestions(CallTarget& target, const NodeId& set, Millis timeout)
-      : metrics_(target, call::ReadMetrics{set}, timeout),
-        queues_(target, call::ReadQueueMetrics{set}, timeout) {}
-
-  std::optional<SetScrape> get() {
-    SetScrape set;
-    const auto metrics = metrics_.get();
-    const auto body = queues_.get();
-    if (!metrics || !body || !call::from_bytes(*body, set.queues)) return std::nullopt;
-    std::ranges::copy_if(*metrics, std::back_inserter(set.metrics), is_about_work);
-    return set;
-  }
-
- private:
-  status::Question<call::ReadMetrics> metrics_;
-  status::Question<call::ReadQueueMetrics> queues_;
-};
+// Both calls must be answered, or else `scrape` is left empty.
+void ask_set_node(control::FanOut& nodes, const NodeId& set, std::optional<SetScrape>& scrape) {
+  nodes.ask(set, call::ReadMetrics{set}, [&](const Result<std::vector<Metric>>& metrics) {
+    if (metrics)
+      std::ranges::copy_if(*metrics, std::back_inserter(scrape.emplace().metrics), is_about_work);
+  });
+  nodes.ask(set, call::ReadQueueMetrics{set}, [&](const Result<Bytes>& body) {
+    if (scrape && !(body && call::from_bytes(*body, scrape->queues))) scrape.reset();
+  });
+}
 
 // An idle store cannot know that its disk hangs. The next scrape shows the outcome.
 void probe_store(CallTarget& target, const NodeId& node, Millis timeout) {
@@ -200,11 +189,10 @@ void probe_store(CallTarget& target, const NodeId& node, Millis timeout) {
   static_cast<void>(target.try_ask(probe, timeout, [](const Result<Answer>&) {}));
 }
 
-Result<call::ReplicaView> read_hosted_set(CallTarget& target, const Scrape& scrape,
-                                          Millis timeout) {
+Result<call::ReplicaView> read_hosted_set(control::FanOut& nodes, const Scrape& scrape) {
   call::ReplicaView view;
   if (std::ranges::count(scrape.metrics, "headrace_replica_hosts", &Metric::name) == 0) return view;
-  const auto body = status::Question(target, call::ViewReplica{scrape.id}, timeout).get();
+  const auto body = nodes.ask_and_wait(call::ViewReplica{scrape.id});
   if (!body) return fail(body.error());
   if (!call::from_bytes(*body, view))
     return fail(Code::kInternal, "the node's description of its replica set is malformed");
@@ -213,39 +201,27 @@ Result<call::ReplicaView> read_hosted_set(CallTarget& target, const Scrape& scra
 
 }  // namespace
 
-Result<Answer> ask_without_hanging(CallTarget& target, call::Any call, Millis timeout) {
-  // The event loop enforces the call's own timeout, and its error says more. So wait a bit longer.
-  constexpr Millis kGrace{500};
-  const auto promise = std::make_shared<std::promise<Result<Answer>>>();
-  auto future = promise->get_future();
-  const auto begun = target.try_ask(std::move(call), timeout, [promise](Result<Answer> answer) {
-    promise->set_value(std::move(answer));
-  });
-  if (!begun) return fail(begun.error());
-  if (!*begun) return fail(Code::kFull, "the node has too many calls in progress");
-  if (future.wait_for(timeout + kGrace) == std::future_status::ready) return future.get();
-  return fail(Code::kTimeout, "the node did not answer within " + format_duration(timeout));
-}
-
-Result<Scrape> read_scrape(CallTarget& target, const Member& member, Millis timeout) {
-  auto metrics = ask_without_hanging(target, call::ReadMetrics{member.id}, timeout);
+Result<Scrape> read_scrape(const std::shared_ptr<CallTarget>& target, const Member& member,
+                           Millis timeout) {
+  control::FanOut nodes(target, timeout);
+  auto metrics = nodes.ask_and_wait(call::ReadMetrics{member.id});
   if (!metrics) return fail(metrics.error());
-  Scrape scrape{member.id, member.name, member.version,
-                std::get<std::vector<Metric>>(std::move(*metrics))};
-  const auto hosted = read_hosted_set(target, scrape, timeout);
+  Scrape scrape{member.id, member.name, member.version, std::move(*metrics)};
+  nodes.set_strict_timeout(timeout);
+  const auto hosted = read_hosted_set(nodes, scrape);
   if (!hosted) return fail(hosted.error());
   scrape.replica_set = hosted->name;
   scrape.runs_set = hosted->open;
-  std::optional<SetQuestions> of_set;
-  if (hosted->open) of_set.emplace(target, hosted->set, timeout);
+  if (hosted->open) ask_set_node(nodes, hosted->set, scrape.set);
   scrape.queues.emplace();
   if (member.has_store) {
-    const auto body = status::Question(target, call::ReadQueueMetrics{member.id}, timeout).get();
-    if (!body || !call::from_bytes(*body, *scrape.queues)) scrape.queues.reset();
+    nodes.ask(member.id, call::ReadQueueMetrics{member.id}, [&](const Result<Bytes>& body) {
+      if (!body || !call::from_bytes(*body, *scrape.queues)) scrape.queues.reset();
+    });
   }
-  if (of_set) scrape.set = of_set->get();
-  if (member.has_store) probe_store(target, member.id, timeout);
-  if (of_set) probe_store(target, hosted->set, timeout);
+  nodes.wait();
+  if (member.has_store) probe_store(*target, member.id, timeout);
+  if (hosted->open) probe_store(*target, hosted->set, timeout);
   return scrape;
 }
 

@@ -31,12 +31,10 @@ struct Scrape {
   std::optional<SetScrape> set{};
 };
 
-// Like CallTarget::ask(), but also returns kTimeout if the event loop of the target is stuck.
-Result<Answer> ask_without_hanging(CallTarget& target, call::Any call, Millis timeout);
-
 // Asks `member` through `target`. Of the member, only id, name, version and has_store are used.
 // Blocks for up to two times `timeout`, or three times for a host of a replica set. Any thread.
-Result<Scrape> read_scrape(CallTarget& target, const Member& member, Millis timeout);
+Result<Scrape> read_scrape(const std::shared_ptr<CallTarget>& target, const Member& member,
+                           Millis timeout);
 
 // Version 0.0.4 of the text format.
 std::string prometheus_text(const Scrape& scrape);

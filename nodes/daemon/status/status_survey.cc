@@ -7,55 +7,68 @@
 #include "core/wire/protocol_level.h"
 #include "headrace/schedules.h"
 #include "nodes/control/replica_survey.h"
-#include "nodes/daemon/question.h"
 
 namespace headrace::status {
 namespace {
 
+using control::FanOut;
 using ViewPart = call::ViewQueues::Part;
 
 // Limits the second question to an owner, whose answer can hold 1,000 topics for each queue.
 constexpr std::size_t kDetailedQueues = 16;
 
-struct NodeQuestions {
-  SurveyedNode* node;
-  Question<call::ReadReport> report;
-  std::optional<Question<call::ViewQueues>> queues;
-};
+void ask_for_report(FanOut& nodes, SurveyedNode& node) {
+  const call::ReadReport call{node.member.id, call::ReadReport::Probe::kWrite};
+  nodes.ask(node.member.id, call, [&node](const Result<Bytes>& body) {
+    if (!body) {
+      node.silent |= body.error().code == Code::kTimeout ||
+                     supports(node.member.protocol_level, Feature::kStatusReports);
+    } else if (call::NodeReport report; call::from_bytes(*body, report)) {
+      if (!call::from_body(report.outbox, node.outbox)) node.outbox = {};
+      if (!call::from_bytes(report.progress, node.progress.emplace())) node.progress.reset();
+      node.report = std::move(report);
+    }
+  });
+}
 
-void collect_answers(NodeQuestions& asked) {
-  SurveyedNode& node = *asked.node;
-  if (const auto body = asked.report.get(); !body) {
-    node.silent = body.error().code == Code::kTimeout ||
-                  supports(node.member.protocol_level, Feature::kStatusReports);
-  } else if (call::NodeReport report; call::from_bytes(*body, report)) {
-    if (!call::from_body(report.outbox, node.outbox)) node.outbox = {};
-    if (!call::from_bytes(report.progress, node.progress.emplace())) node.progress.reset();
-    node.report = std::move(report);
-  }
-  if (!asked.queues) return;
-  if (auto view = asked.queues->get()) {
-    node.queues = std::move(view->queues);
-  } else if (view.error().code == Code::kTimeout) {
-    node.silent = true;
+void ask_for_unconsumed_topics(FanOut& nodes, const NodeId& owner, std::vector<QueueInfo>& queues) {
+  std::size_t count = 0;
+  for (QueueInfo& queue : queues) {
+    if (queue.figures.unconsumed == 0 || ++count > kDetailedQueues) continue;
+    const call::ViewQueues call{ViewPart::kQueues, owner, queue.name};
+    nodes.ask(owner, call, [&queue](Result<QueueView> view) {
+      if (view && view->queues.size() == 1) queue = std::move(view->queues.front());
+    });
   }
 }
 
-void add_unconsumed_topics(CallTarget& target, Survey& survey, Millis timeout) {
-  std::vector<std::pair<QueueInfo*, Question<call::ViewQueues>>> asked;
-  for (SurveyedNode& node : survey.nodes) {
-    if (!node.queues) continue;
-    std::size_t count = 0;
-    for (QueueInfo& queue : *node.queues) {
-      if (queue.figures.unconsumed == 0 || ++count > kDetailedQueues) continue;
-      const call::ViewQueues call{ViewPart::kQueues, node.member.id, queue.name};
-      asked.emplace_back(&queue, Question(target, call, timeout));
+void ask_for_queues(FanOut& nodes, SurveyedNode& node) {
+  const NodeId& id = node.member.id;
+  nodes.ask(id, call::ViewQueues{ViewPart::kQueues, id}, [&](Result<QueueView> view) {
+    if (!view) {
+      node.silent |= view.error().code == Code::kTimeout;
+      return;
     }
+    ask_for_unconsumed_topics(nodes, id, node.queues.emplace(std::move(view->queues)));
+  });
+}
+
+// A node of release 0.2 does not say which members have a store, so its list of owners must tell.
+void add_unlisted_stores(FanOut& nodes, Survey& survey) {
+  for (SurveyedNode& node : survey.nodes) {
+    Member& member = node.member;
+    if (member.has_store || std::ranges::count(survey.owners, member.id, &OwnerInfo::id) == 0)
+      continue;
+    member.has_store = true;
+    if (is_live(member)) ask_for_queues(nodes, node);
   }
-  for (auto& [queue, question] : asked) {
-    auto view = question.get();
-    if (view && view->queues.size() == 1) *queue = std::move(view->queues.front());
-  }
+}
+
+void read_schedules(const std::shared_ptr<CallTarget>& target, Millis timeout, Survey& survey) {
+  auto schedules = Schedules(target).list(timeout);
+  if (!schedules) return;
+  survey.schedules = std::move(*schedules);
+  survey.homes = read_queue_homes(target, timeout);
 }
 
 // Only a store knows the last reports of offline owners. Without one, the members must do.
@@ -69,9 +82,10 @@ std::vector<OwnerInfo> owners_among(const std::vector<Member>& members) {
 
 }  // namespace
 
-QueueHomes read_queue_homes(CallTarget& target, Millis timeout) {
+QueueHomes read_queue_homes(const std::shared_ptr<CallTarget>& target, Millis timeout) {
   const std::string prefix = "$home.";  // PlacementTable writes these records.
-  const auto records = Question(target, call::ReadSettings{prefix, true}, timeout).get();
+  FanOut own(target, timeout, FanOut::Timeout::kStrict);
+  const auto records = own.ask_and_wait(call::ReadSettings{prefix, true});
   QueueHomes homes;
   if (!records) return homes;
   for (const Setting& record : *records) {
@@ -92,44 +106,44 @@ bool is_home_of(const OwnerInfo& owner, const std::string& queue, const std::str
 
 Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis timeout,
                            bool with_sets) {
-  Question hello(*target, call::Hello{}, timeout);
-  Question list_members(*target, call::ListMembers{}, timeout);
-  Question list_owners(*target, call::ViewQueues{}, timeout);
-  const auto greeting = hello.get();
+  FanOut nodes(target, timeout, FanOut::Timeout::kStrict);
+  Result<Greeting> greeting;
+  nodes.ask({}, call::Hello{}, [&](Result<Greeting> answer) { greeting = std::move(answer); });
+  auto members = nodes.ask_and_wait(call::ListMembers{});
   if (!greeting) return fail(greeting.error());
-  const auto members = list_members.get();
   if (!members) return fail(members.error());
-  auto owners = list_owners.get();
 
   Survey survey{greeting->cluster, greeting->id};
-  survey.owners = owners ? std::move(owners->owners) : owners_among(*members);
   for (const Member& member : *members) survey.nodes.push_back({member});
-  std::vector<NodeQuestions> asked;
+  control::ReplicaSurvey replicas{std::move(*members)};
+  // A node without a store forwards this call to its owner, which may be frozen.
+  Result<QueueView> known;
+  nodes.ask({}, call::ViewQueues{}, [&](Result<QueueView> view) {
+    known = std::move(view);
+    survey.owners = known ? known->owners : owners_among(replicas.members);
+    add_unlisted_stores(nodes, survey);
+  });
   for (SurveyedNode& node : survey.nodes) {
-    Member& member = node.member;
-    // A node of release 0.2 does not say which members have a store.
-    member.has_store |= std::ranges::count(survey.owners, member.id, &OwnerInfo::id) > 0;
-    if (!is_live(member)) continue;
-    const call::ReadReport read_report{member.id, call::ReadReport::Probe::kWrite};
-    asked.push_back({&node, {*target, read_report, timeout}, {}});
-    if (member.has_store)
-      asked.back().queues.emplace(*target, call::ViewQueues{ViewPart::kQueues, member.id}, timeout);
+    if (!is_live(node.member)) continue;
+    ask_for_report(nodes, node);
+    if (node.member.has_store) ask_for_queues(nodes, node);
   }
-  if (auto replicas =
-          with_sets ? control::survey_replicas(*target, timeout) : control::ReplicaSurvey{}) {
-    for (auto& set : replicas->sets) survey.replica_sets.push_back(std::move(set.info));
-    for (SurveyedNode& node : survey.nodes) {
-      if (const auto* view = replicas->view(node.member.id)) node.set_aside = view->set_aside;
-    }
-  }
+  if (with_sets) control::ask_for_replica_views(nodes, replicas);
+  // The schedules may also come from a frozen owner, so they are read while the round is under way.
+  const bool lists_stores = std::ranges::any_of(replicas.members, &Member::has_store);
+  if (lists_stores) read_schedules(target, timeout, survey);
+  nodes.wait();
   if (survey.owners.empty()) {
     survey.schedules.emplace();
-  } else if (owners) {
-    if (auto schedules = Schedules(target).list(timeout)) survey.schedules = std::move(*schedules);
-    if (survey.schedules) survey.homes = read_queue_homes(*target, timeout);
+  } else if (!lists_stores) {
+    read_schedules(target, timeout, survey);
   }
-  for (NodeQuestions& questions : asked) collect_answers(questions);
-  add_unconsumed_topics(*target, survey, timeout);
+
+  if (with_sets) control::find_replica_sets(nodes.line(), replicas, std::move(known));
+  for (auto& set : replicas.sets) survey.replica_sets.push_back(std::move(set.info));
+  for (SurveyedNode& node : survey.nodes) {
+    if (const auto* view = replicas.view(node.member.id)) node.set_aside = view->set_aside;
+  }
   survey.time = std::chrono::floor<Micros>(std::chrono::system_clock::now());
   return survey;
 }

@@ -43,7 +43,7 @@ struct SurveyedNode {
 using QueueHomes = std::map<std::string, NodeId>;
 
 // Empty if the node of `target` does not answer in time.
-QueueHomes read_queue_homes(CallTarget& target, Millis timeout);
+QueueHomes read_queue_homes(const std::shared_ptr<CallTarget>& target, Millis timeout);
 // Compares the names if `homes` lacks the queue.
 bool is_home_of(const OwnerInfo& owner, const std::string& queue, const std::string& home_name,
                 const QueueHomes& homes);

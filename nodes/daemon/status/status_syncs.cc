@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "core/peer/disk_verdict.h"
-#include "nodes/daemon/question.h"
+#include "nodes/control/fan_out.h"
 #include "nodes/threads/clock.h"
 
 namespace headrace::status {
@@ -16,8 +16,7 @@ bool is_undecided(const SurveyedNode& node) {
          node.progress && progress::judge_disk(*node.progress) == progress::Disk::kUnknown;
 }
 
-void update_progress(SurveyedNode& node, Question<call::ReadReport>& question) {
-  const auto body = question.get();
+void update_progress(SurveyedNode& node, const Result<Bytes>& body) {
   call::NodeReport report;
   call::ProgressReport facts;
   if (!body || !call::from_bytes(*body, report) || !call::from_bytes(report.progress, facts)) {
@@ -30,20 +29,21 @@ void update_progress(SurveyedNode& node, Question<call::ReadReport>& question) {
 
 }  // namespace
 
-void await_syncs(CallTarget& target, Survey& survey, Millis timeout) {
+void await_syncs(const std::shared_ptr<CallTarget>& target, Survey& survey, Millis timeout) {
+  control::FanOut nodes(target, timeout, control::FanOut::Timeout::kStrict);
   constexpr Millis kFirstPause{1}, kLongestPause{100};
   const MonoTime deadline = runtime::mono_now() + progress::kShortestStall + timeout;
   for (Millis pause{0}; runtime::mono_now() < deadline;
        pause = std::clamp(2 * pause, kFirstPause, kLongestPause)) {
     if (std::ranges::none_of(survey.nodes, is_undecided)) return;
     std::this_thread::sleep_for(pause);
-    std::vector<std::pair<SurveyedNode*, Question<call::ReadReport>>> asked;
     for (SurveyedNode& node : survey.nodes) {
+      if (!is_undecided(node)) continue;
       // This kind of probe asks for the sync at once.
-      const call::ReadReport probe{node.member.id, call::ReadReport::Probe::kAdd};
-      if (is_undecided(node)) asked.emplace_back(&node, Question(target, probe, timeout));
+      nodes.ask(node.member.id, call::ReadReport{node.member.id, call::ReadReport::Probe::kAdd},
+                [&node](const Result<Bytes>& body) { update_progress(node, body); });
     }
-    for (auto& [node, question] : asked) update_progress(*node, question);
+    nodes.wait();
   }
 }
 

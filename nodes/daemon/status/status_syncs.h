@@ -10,6 +10,6 @@ namespace headrace::status {
 
 // Updates the facts about progress in `survey`. Takes one sync if all disks work, and otherwise up
 // to progress::kShortestStall. `timeout` applies to each question.
-void await_syncs(CallTarget& target, Survey& survey, Millis timeout);
+void await_syncs(const std::shared_ptr<CallTarget>& target, Survey& survey, Millis timeout);
 
 }  // namespace headrace::status

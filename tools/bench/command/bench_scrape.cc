@@ -98,7 +98,7 @@ Result<ScrapeResult> measure_scrape(const ScrapeOptions& options, const Progress
   // The loop may still run after it has answered, so the samples follow each other without a gap.
   for (double before = clocks_in_us(clocks); loop_us.size() < options.scrapes;) {
     const auto began = std::chrono::steady_clock::now();
-    const auto scrape = daemon::read_scrape(*target, self, Millis{30'000});
+    const auto scrape = daemon::read_scrape(target, self, Millis{30'000});
     if (!scrape) return fail(scrape.error());
     if (!scrape->queues || scrape->queues->queues.size() != options.queues + 1)
       return fail(Code::kInternal, "a scrape lacks the metrics of a queue");

@@ -12,7 +12,7 @@
 #include "core/settings/shared_settings.h"
 #include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
-#include "nodes/control/owners.h"
+#include "nodes/control/fan_out.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_survey.h"
 
@@ -24,8 +24,8 @@ using DaemonView = call::ViewDaemon::View;
 constexpr Millis kHostAnswersWithin{10'000};
 constexpr Millis kHostMemberAnswersWithin{2'000};
 
-control::Line host_line(const Client& client, Millis timeout = kHostAnswersWithin) {
-  return {client::connection_of(client), timeout};
+control::Line host_line(const Client& client) {
+  return {client::connection_of(client), kHostAnswersWithin};
 }
 
 std::string drain_record(const std::string& host) {
@@ -78,8 +78,7 @@ bool is_only_a_set(std::vector<Member> members, const std::string& host) {
   return !members.empty() && std::ranges::all_of(members, control::is_set_node);
 }
 
-bool has_confirmed_drain(const Client& client, const Member& owner, const std::string& host) {
-  const auto seen = host_line(client, kHostMemberAnswersWithin)(call::ListMembers{owner.id});
+bool confirms_drain(const Result<std::vector<Member>>& seen, const std::string& host) {
   return seen && std::ranges::all_of(*seen, [&](const Member& member) {
            return member.host != host || member.draining;
          });
@@ -133,7 +132,7 @@ Result<OwnerInfo> find_offline_owner(Client& client, const std::string& name) {
 
 // A replica set would keep counting a host that has gone. Forgetting a set ends its replicas.
 Result<void> check_no_replica_set_needs(const Client& client, const NodeId& node) {
-  const auto sets = control::list_replica_sets(*client::connection_of(client), kHostAnswersWithin);
+  const auto sets = control::list_replica_sets({client::connection_of(client), kHostAnswersWithin});
   if (!sets) return fail(sets.error());
   for (const ReplicaSetInfo& set : *sets) {
     const auto name = shell_word(set.name);
@@ -185,24 +184,25 @@ Result<HostLoad> load_of_host(Client& client, const std::string& host) {
   const auto members = client.members();
   if (!members) return fail(members.error());
   HostLoad load;
+  control::FanOut nodes(client::connection_of(client), kHostMemberAnswersWithin);
   // The owners come first, because a node that holds no job can get one until they all know.
   for (const Member& member : *members) {
-    if (is_live(member) && member.has_store && !has_confirmed_drain(client, member, host)) {
-      load.awaited.push_back(member.name);
-    }
+    if (!is_live(member) || !member.has_store) continue;
+    nodes.ask(member.id, call::ListMembers{member.id}, [&](const auto& seen) {
+      if (!confirms_drain(seen, host)) load.awaited.push_back(member.name);
+    });
   }
+  nodes.wait();
   for (const Member& member : *members) {
     if (!is_live(member) || member.host != host) continue;
-    const auto view = host_line(client, kHostMemberAnswersWithin)(
-        call::ViewQueues{call::ViewQueues::Part::kConsumers, member.id});
-    if (!view) {
-      load.awaited.push_back(display_name(member));
-      continue;
-    }
-    for (const auto& consumer : view->consumers) {
-      load.jobs += std::max(consumer.held, consumer.running);
-    }
+    const call::ViewQueues call{call::ViewQueues::Part::kConsumers, member.id};
+    nodes.ask(member.id, call, [&](const Result<QueueView>& view) {
+      if (!view) return load.awaited.push_back(display_name(member));
+      for (const auto& consumer : view->consumers)
+        load.jobs += std::max(consumer.held, consumer.running);
+    });
   }
+  nodes.wait();
   return load;
 }
 
@@ -269,7 +269,7 @@ Result<HostLosses> losses_of_host(Client& client, const std::string& name) {
   HostLosses losses{std::move(*owner)};
   const auto queues = host_line(client)(call::ViewQueues{call::ViewQueues::Part::kQueues});
   if (!queues) return fail(queues.error());
-  const auto homes = status::read_queue_homes(*client::connection_of(client), kHostAnswersWithin);
+  const auto homes = status::read_queue_homes(client::connection_of(client), kHostAnswersWithin);
   for (const QueueInfo& queue : queues->queues) {
     if (status::is_home_of(losses.owner, queue.name, queue.home, homes))
       losses.home_of.push_back(queue.name);

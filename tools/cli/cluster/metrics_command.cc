@@ -37,10 +37,10 @@ std::string metrics_as_table(const std::vector<Metric>& metrics) {
 // An empty `name` means the node that the client is connected to.
 Result<std::string> metrics_for_prometheus(Client& client, const std::string& name) {
   constexpr Millis kTimeout{5000};
-  client::Connection& node = *client::connection_of(client);
+  const auto& node = client::connection_of(client);
   const auto members = client.members();
   if (!members) return fail(members.error());
-  const auto member = find_member(*members, name.empty() ? node.greeting().id.hex() : name);
+  const auto member = find_member(*members, name.empty() ? node->greeting().id.hex() : name);
   if (!member) return fail(member.error());
   return daemon::read_scrape(node, *member, kTimeout).map(daemon::prometheus_text);
 }

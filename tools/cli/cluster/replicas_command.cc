@@ -210,7 +210,7 @@ int run_replicas_list(const Arguments& arguments) {
   const auto client = reach(options);
   if (!client) return ended(options, client.error());
   auto asked = std::async(std::launch::async, [&] { return survey_stores(*client, false); });
-  const auto survey = control::survey_replicas(*client::connection_of(*client), *timeout);
+  const auto survey = control::survey_replicas({client::connection_of(*client), *timeout});
   if (!survey) return failure(survey.error());
   const auto only = names.empty() ? nullptr : control::find_set(*survey, names.front());
   if (!only) return failure(only.error());

@@ -54,7 +54,7 @@ Result<status::Status> read_status(const Options& options, const StatusPlan& pla
     return fail(survey.error());
   }
   // A watch shows the outcome on a later screen.
-  if (!options.has("watch")) status::await_syncs(*target, *survey, plan.timeout);
+  if (!options.has("watch")) status::await_syncs(target, *survey, plan.timeout);
   return status::assess(*survey, plan.criteria);
 }
 

@@ -120,7 +120,7 @@ void print_destinations(const Options& options, const Table& rows, const std::st
 }
 
 int list_all_outboxes(const Options& options, Client& client, const std::string& destination) {
-  const auto all = survey_outboxes(options, client, destination);
+  const auto all = survey_outboxes(client, destination);
   if (!all) return ended(options, all.error());
   Json nodes = Json::array();
   auto rows = destination_table(true);

@@ -3,29 +3,10 @@
 #include <algorithm>
 
 #include "core/rows/hosts.h"
-#include "tools/cli/security_options.h"
+#include "nodes/client/connection.h"
+#include "nodes/control/outbox_at.h"
 
 namespace headrace::cli {
-namespace {
-
-Result<OutboxInfo> outbox_of_member(const Options& options, const Client& client,
-                                    const Member& member, const std::string& destination) {
-  if (member.id == client.node()) return client.outbox().info(destination);
-  if (!is_live(member)) return fail(Code::kUnreachable, "it is offline");
-  auto credential = credential_path(options);
-  if (!credential) return fail(credential.error());
-  const auto other = Client::connect({.endpoint = member.endpoint,
-                                      .credential = std::move(*credential),
-                                      .migrate = options.has("migrate"),
-                                      .insecure = options.has("insecure")});
-  if (!other) return fail(other.error());
-  if (other->node() != member.id) {
-    return fail(Code::kUnreachable, "another node answers at " + member.endpoint);
-  }
-  return other->outbox().info(destination);
-}
-
-}  // namespace
 
 Json node_outbox_json(const NodeOutbox& outbox) {
   const auto& [node, info] = outbox;
@@ -35,18 +16,24 @@ Json node_outbox_json(const NodeOutbox& outbox) {
           {"error", info ? Json() : Json(info.error().message)}};
 }
 
-Result<std::vector<NodeOutbox>> survey_outboxes(const Options& options, Client& client,
-                                                const std::string& destination) {
+Result<std::vector<NodeOutbox>> survey_outboxes(Client& client, const std::string& destination) {
+  constexpr Millis kOutboxAnswersWithin{5'000};
   auto members = client.members();
   if (!members) return fail(members.error());
   std::ranges::stable_sort(*members, {}, &Member::name);
   std::vector<NodeOutbox> all;
   for (const auto& member : *members) {
     if (!member.has_store) continue;
-    auto info = outbox_of_member(options, client, member, destination);
-    if (!info && info.error().code == Code::kNotFound) info = OutboxInfo{};
-    all.push_back({member, std::move(info)});
+    all.push_back({member, fail(Code::kUnreachable, "it is offline")});
   }
+  control::FanOut nodes(client::connection_of(client), kOutboxAnswersWithin);
+  for (NodeOutbox& one : all) {
+    if (!is_live(one.node)) continue;
+    control::ask_outbox_info(nodes, one.node.id, destination, [&](Result<OutboxInfo> info) {
+      one.info = !info && info.error().code == Code::kNotFound ? OutboxInfo{} : std::move(info);
+    });
+  }
+  nodes.wait();
   return all;
 }
 

@@ -135,9 +135,9 @@ Result<wire::KeptRegistration> find_registration(const std::vector<wire::KeptReg
 }
 
 // The events that the reachable nodes keep for one of the daemon's durable registrations.
-std::uint64_t events_kept_for(const Options& options, Client& client, const std::string& name) {
+std::uint64_t events_kept_for(Client& client, const std::string& name) {
   std::uint64_t events = 0;
-  for (const auto& node : survey_outboxes(options, client, name).value_or(std::vector<NodeOutbox>())) {
+  for (const auto& node : survey_outboxes(client, name).value_or(std::vector<NodeOutbox>())) {
     for (const auto& one : node.info.value_or(OutboxInfo{}).destinations) {
       if (one.node == client.node()) events += one.pending + one.dead;
     }
@@ -256,7 +256,7 @@ int run_register_remove(const Arguments& arguments) {
   if (!row) return ended(options, row.error());
   const auto durable = daemon::durable_name(row->text);
   const bool may_ask = !durable.empty() && !options.has("yes");
-  if (const auto events = may_ask ? events_kept_for(options, *client, durable) : 0; events > 0) {
+  if (const auto events = may_ask ? events_kept_for(*client, durable) : 0; events > 0) {
     const auto deed = "remove " + cell(durable) + " and delete its waiting events (" +
                       std::to_string(events) + ")";
     if (const auto code = confirm(options, deed)) return *code;

@@ -12,27 +12,28 @@ namespace {
 struct JobChange {
   std::string verb, done, summary;
   Result<JobId> (*one)(JobControl& jobs, JobId id);  // gives the id to print
-  Result<JobTally> (JobControl::*all)(const JobFilter&, Millis);
+  Result<JobTally> (*all)(control::FanOut& nodes, const JobFilter& filter);
   std::vector<JobState> usual_states{};
   std::vector<std::string> examples{};
 
-  bool retries() const { return all == &JobControl::retry_all; }
+  bool retries() const { return all == &control::retry_jobs; }
 };
 
 int change_by_id(const Options& options, const Client& client, const JobChange& change) {
   auto jobs = client.jobs();
+  auto nodes = job_fan_out(client);
   int code = kDone;
   for (const auto& text : options.all("id")) {
     const auto id =
-        resolve_id(client, text).and_then([&](JobId found) { return change.one(jobs, found); });
+        resolve_id(nodes, text).and_then([&](JobId found) { return change.one(jobs, found); });
     if (id) std::cout << (options.json() ? line({{"id", id->hex()}}) : id->hex()) << '\n';
     if (!id) code = ended(options, id.error());
   }
   return code;
 }
 
-bool has_other_owners(const Client& client) {
-  const auto page = client.jobs().search({.limit = 0, .cluster_queues = true});
+bool has_other_owners(control::FanOut& nodes) {
+  const auto page = control::search_jobs(nodes, {.limit = 0, .cluster_queues = true});
   return page && page->partial;
 }
 
@@ -49,21 +50,22 @@ int change_by_filter(const Options& options, Client& client, const JobChange& ch
   if (!options.has("state") && !filter.failed) filter.states = change.usual_states;
   // A command that destroys work reaches other nodes only with --everywhere.
   filter.cluster_queues = change.retries();
+  auto nodes = job_fan_out(client);
   const auto tell = [&](Result<JobTally> tally) {
     if (tally && !filter.cluster_queues && !filter.everywhere)
-      tally->partial = has_other_owners(client);
+      tally->partial = has_other_owners(nodes);
     if (tally && tally->count + tally->refused == 0) explain_no_match(client, filter);
     return tell_filter_tally(options, filter, tally, change.done);
   };
   if (!options.has("yes")) {
     auto counted = filter;
     if (change.retries()) counted.retried = false;
-    const auto found = client.jobs().count(counted);
+    const auto found = control::count_jobs(nodes, counted);
     if (!found || found->count == 0) return tell(found);
     if (const auto code = confirm(options, change.verb + " up to " + count_of_jobs(found->count)))
       return *code;
   }
-  return tell((client.jobs().*change.all)(filter, Millis{30000}));
+  return tell(change.all(nodes, filter));
 }
 
 int run_change(const Arguments& arguments, const JobChange& change) {
@@ -111,7 +113,7 @@ int run_job_stop(const Arguments& arguments) {
        "becomes STOPPED when its handler returns.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        stop_one,
-       &JobControl::stop_all,
+       &control::stop_jobs,
        {JobState::kQueued, JobState::kDelayed, JobState::kActive},
        {"headrace job stop 3fa1c07e", "headrace job stop --tag intro --everywhere"}});
 }
@@ -128,7 +130,7 @@ int run_job_remove(const Arguments& arguments) {
        "stopped and becomes DROPPED.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        one,
-       &JobControl::remove_all,
+       &control::remove_jobs,
        {},
        {"headrace job remove --failed --until 2d --everywhere"}});
 }
@@ -146,7 +148,7 @@ int run_job_retry(const Arguments& arguments) {
        "--all is the same as --failed. The options cover the jobs that "
        "this node owns and the jobs of all cluster queues.",
        one,
-       &JobControl::retry_all,
+       &control::retry_jobs,
        {JobState::kGivenUp},
        {"headrace job retry 3fa1c07e", "headrace job retry --failed --worker cedar --everywhere"}});
 }

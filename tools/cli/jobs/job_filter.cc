@@ -10,6 +10,7 @@
 #include "core/base/words.h"
 #include "core/call/new_job.h"
 #include "core/rows/hosts.h"
+#include "nodes/client/connection.h"
 #include "tools/cli/events/selector_hints.h"
 #include "tools/cli/json.h"
 #include "tools/cli/table.h"
@@ -121,10 +122,19 @@ Result<void> check_id_part(const std::string& text) {
                                   ": give all 32 hex digits, or at least the first or last four");
 }
 
+control::FanOut job_fan_out(const Client& client, Millis timeout) {
+  return {client::connection_of(client), timeout};
+}
+
 Result<JobId> resolve_id(const Client& client, const std::string& text) {
+  auto nodes = job_fan_out(client);
+  return resolve_id(nodes, text);
+}
+
+Result<JobId> resolve_id(control::FanOut& nodes, const std::string& text) {
   if (auto whole = JobId::parse(plain_name(text))) return whole;
   const auto page =
-      client.jobs().search({.limit = 2, .id_part = plain_name(text), .everywhere = true});
+      control::search_jobs(nodes, {.limit = 2, .id_part = plain_name(text), .everywhere = true});
   if (!page) return fail(page.error());
   const auto& jobs = page->jobs;
   if (jobs.size() == 1) return jobs.front().id;

@@ -1,6 +1,7 @@
 // How commands name jobs: by an id or a part of it, or by the options of a filter; and how they tell of many.
 #pragma once
 
+#include "nodes/control/fan_out_calls.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 
@@ -16,6 +17,10 @@ Result<void> read_states(const std::vector<std::string>& lists, JobFilter& filte
 Result<void> check_id_part(const std::string& text);
 // kNotFound; kInvalid if several jobs begin or end so.
 Result<JobId> resolve_id(const Client& client, const std::string& text);
+Result<JobId> resolve_id(control::FanOut& nodes, const std::string& text);
+
+// For all searches and changes of one command. The default timeout is that of JobControl.
+control::FanOut job_fan_out(const Client& client, Millis timeout = Millis{30'000});
 
 // On a terminal it asks, elsewhere it wants --yes. Nothing: go on; else the exit code.
 std::optional<int> confirm(const Options& options, const std::string& deed);

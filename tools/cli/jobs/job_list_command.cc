@@ -35,8 +35,8 @@ Result<std::vector<JobInfo>> newest_of_all(Client& client, JobFilter filter) {
 }
 
 // With a cursor only if there are more; "?" if that can't be told.
-Result<JobPage> find(Client& client, JobFilter filter) {
-  auto page = client.jobs().search(filter);
+Result<JobPage> find(Client& client, control::FanOut& nodes, JobFilter filter) {
+  auto page = control::search_jobs(nodes, filter);
   if (!page || page->jobs.empty()) return page;
   if (!page->jobs.front().added_by) {  // by release 0.1
     const auto limit = std::exchange(filter.limit, std::min(filter.limit + 1, limits::kFindLimit));
@@ -49,15 +49,15 @@ Result<JobPage> find(Client& client, JobFilter filter) {
   if (page->cursor.empty()) return page;
   filter.after = page->cursor;
   filter.limit = 1;
-  if (const auto next = client.jobs().search(filter); next && next->jobs.empty()) page->cursor.clear();
+  if (const auto next = control::search_jobs(nodes, filter); next && next->jobs.empty()) page->cursor.clear();
   return page;
 }
 
 // The order for a terminal: unfinished jobs before finished jobs, and the newest first in each part.
 // Such a list cannot be continued, so its cursor is "?" if there are more jobs.
-Result<JobPage> find_for_terminal(Client& client, JobFilter filter) {
+Result<JobPage> find_for_terminal(Client& client, control::FanOut& nodes, JobFilter filter) {
   filter.newest = true;
-  auto page = find(client, filter);
+  auto page = find(client, nodes, filter);
   if (!page) return page;
   const auto unfinished = [](const JobInfo& job) { return !is_terminal(job.state); };
   std::stable_partition(page->jobs.begin(), page->jobs.end(), unfinished);
@@ -66,7 +66,7 @@ Result<JobPage> find_for_terminal(Client& client, JobFilter filter) {
   if (filter.state || !filter.states.empty() || filter.failed || !page->jobs.front().added_by)
     return page;
   filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
-  auto older = client.jobs().search(filter);
+  auto older = control::search_jobs(nodes, filter);
   if (!older) return older;
   // A job that has finished between the two searches stays in the list as the first one saw it.
   std::erase_if(older->jobs, [&](const JobInfo& job) {
@@ -171,7 +171,9 @@ int run_job_list(const Arguments& arguments) {
   if (!client) return ended(options, client.error());
   const bool by_time = options.json() || !stdout_is_terminal() || options.has("newest") ||
                        options.has("oldest") || options.has("after");
-  const auto page = by_time ? find(*client, *filter) : find_for_terminal(*client, *filter);
+  auto nodes = job_fan_out(*client);
+  const auto page =
+      by_time ? find(*client, nodes, *filter) : find_for_terminal(*client, nodes, *filter);
   if (!page) return ended(options, page.error());
   if (options.json()) {
     print_jobs_as_json(options, *page);

@@ -9,8 +9,9 @@
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
-#include "headrace/replicas.h"
+#include "nodes/control/replica_survey.h"
 #include "tools/cli/command.h"
+#include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/json.h"
 #include "tools/cli/table.h"
 
@@ -84,10 +85,10 @@ int report_tag(const TagWait& wait, const TagCounts& counts) {
 
 // Any other owner may have accepted jobs after its last report. But a host of a replica set stores
 // new jobs in its set, which is an owner of its own.
-std::string first_with_hidden_jobs(const Client& client, const std::vector<OwnerInfo>& offline,
-                                   Millis timeout) {
+std::string first_with_hidden_jobs(const control::FanOut& nodes,
+                                   const std::vector<OwnerInfo>& offline) {
   if (offline.empty()) return {};
-  const auto sets = client.replicas().list(timeout).value_or(std::vector<ReplicaSetInfo>());
+  const auto sets = control::list_replica_sets(nodes).value_or(std::vector<ReplicaSetInfo>());
   for (const OwnerInfo& owner : offline) {
     const auto works_without_it = [&](const ReplicaSetInfo& set) {
       return (set.state == "healthy" || set.state == "degraded") &&
@@ -100,15 +101,14 @@ std::string first_with_hidden_jobs(const Client& client, const std::vector<Owner
 
 }  // namespace
 
-Result<TagCounts> count_tag(const Client& client, const std::string& tag, Millis timeout) {
-  const auto jobs = client.jobs();
+Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag) {
   TagCounts counts;
   std::vector<OwnerInfo> offline;
   Result<void> good;
   const auto count = [&](std::vector<JobState> states, bool without_retried = false) {
     JobFilter filter{.states = std::move(states), .tag = tag, .everywhere = true};
     if (without_retried) filter.retried = false;
-    const auto tally = good.and_then([&] { return jobs.count(filter, timeout); });
+    const auto tally = good.and_then([&] { return control::count_jobs(nodes, filter); });
     if (!tally) good = fail(tally.error());
     if (tally) offline.insert(offline.end(), tally->away.begin(), tally->away.end());
     return tally ? tally->count : 0;
@@ -123,24 +123,22 @@ Result<TagCounts> count_tag(const Client& client, const std::string& tag, Millis
   if (left == 0) left = count(unfinished);
   counts.active = std::min(counts.active, left);
   counts.waiting = left - counts.active;
-  if (good) counts.offline = first_with_hidden_jobs(client, offline, timeout);
+  if (good) counts.offline = first_with_hidden_jobs(nodes, offline);
   return good.map([&] { return counts; });
 }
 
-std::string why_tag_waits(const JobControl& jobs, const std::string& tag, const TagCounts& counts,
-                          Millis timeout) {
+std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const TagCounts& counts) {
   if (!counts.offline.empty()) {
     return "owner " + counts.offline + " is offline, and may have jobs with this tag";
   }
   if (counts.active > 0) return {};
-  const auto page = jobs.search(
-      {.state = JobState::kQueued, .limit = 1, .tag = tag, .everywhere = true}, timeout);
+  const auto page = control::search_jobs(
+      nodes, {.state = JobState::kQueued, .limit = 1, .tag = tag, .everywhere = true});
   return page && !page->jobs.empty() ? page->jobs.front().why : "";
 }
 
 int wait_for_tag(const Client& client, const TagWait& wait) {
   constexpr Millis kShortestPause{200}, kLongestPause{5000}, kQuiet{2000};
-  const auto jobs = client.jobs();
   const auto began = TagClock::now();
   const auto deadline = began + wait.timeout.value_or(kLongestDuration);
   TagDisplay display(wait.tag);
@@ -149,7 +147,8 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
     const auto asked = TagClock::now();
     const auto timeout =
         std::clamp(std::chrono::ceil<Millis>(deadline - asked), Millis{5000}, Millis{30000});
-    const auto counts = count_tag(client, wait.tag, timeout);
+    auto nodes = job_fan_out(client, timeout);
+    const auto counts = count_tag(nodes, wait.tag);
     const Code code = counts ? Code::kTimeout : counts.error().code;
     if (!counts && (!last || (code != Code::kUnreachable && code != Code::kTimeout))) {
       display.clear();
@@ -165,7 +164,7 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
     const auto now = TagClock::now();
     if (!counts) display.note(counts.error().message);
     if (counts && (now - began >= kQuiet || now >= deadline)) {
-      display.note(why_tag_waits(jobs, wait.tag, *last, timeout));
+      display.note(why_tag_waits(nodes, wait.tag, *last));
     }
     if (now >= deadline) break;
     display.show(*last);

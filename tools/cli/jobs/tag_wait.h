@@ -6,6 +6,7 @@
 #include <string>
 
 #include "headrace/client.h"
+#include "nodes/control/fan_out.h"
 
 namespace headrace::cli {
 
@@ -21,10 +22,9 @@ struct TagCounts {
 };
 
 // Counts the jobs with the tag on all owner nodes, which read each of their jobs to answer.
-Result<TagCounts> count_tag(const Client& client, const std::string& tag, Millis timeout);
+Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag);
 // Says why none of the tag's jobs runs, or which owner node is offline. Empty if there is no reason.
-std::string why_tag_waits(const JobControl& jobs, const std::string& tag, const TagCounts& counts,
-                          Millis timeout);
+std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const TagCounts& counts);
 
 struct TagWait {
   std::string tag;

@@ -190,7 +190,7 @@ Result<Client> reach_recovered_set(const Options& options, Client reached,
                                    const KeptReplica::Summary& kept) {
   const auto name = "the replica set " + printable(kept.name);
   const auto survey =
-      control::survey_replicas(*client::connection_of(reached), kSalvageAnswersWithin);
+      control::survey_replicas({client::connection_of(reached), kSalvageAnswersWithin});
   if (!survey) return fail(survey.error());
   const control::SurveyedSet* set = survey->set(kept.set);
   if (set == nullptr) {

@@ -1,0 +1,42 @@
+// A CallTarget without a node. The test decides the outcome of each call of a FanOut.
+#pragma once
+
+#include <functional>
+#include <utility>
+
+#include "headrace/jobs.h"
+#include "headrace/node.h"
+#include "nodes/control/call_target.h"
+
+namespace headrace::test {
+
+class ScriptedTarget final : public CallTarget {
+ public:
+  using Script = std::function<Result<void>(const call::Any&, Millis timeout, Then<Answer> done)>;
+
+  explicit ScriptedTarget(Script script) : script_(std::move(script)) {}
+
+  Result<void> begin_ask(call::Any call, Millis timeout, Then<Answer> done) override {
+    return script_(call, timeout, std::move(done));
+  }
+
+  Result<Answer> ask(call::Any, Millis) override { return unused(); }
+  Result<bool> try_ask(call::Any, Millis, Then<Answer>) override { return unused(); }
+  Result<void> add_async(NewJob, Then<JobHandle>) override { return unused(); }
+  Result<JobInfo> wait(const JobId&, std::optional<Millis>) override { return unused(); }
+  Result<void> wait_async(const JobId&, Then<JobInfo>, std::stop_token) override {
+    return unused();
+  }
+  Result<std::vector<Reply>> request(const OutgoingEvent&, bool) override { return unused(); }
+  Result<bool> try_request(const OutgoingEvent&, bool, Then<std::vector<Reply>>,
+                           std::stop_token) override {
+    return unused();
+  }
+
+ private:
+  static tl::unexpected<Error> unused() { return fail(Code::kInternal, "not scripted"); }
+
+  Script script_;
+};
+
+}  // namespace headrace::test
