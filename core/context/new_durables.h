@@ -4,7 +4,7 @@
 // node's own wait_listener() does. So for a short time each publish names the newest record of each
 // advert, and the owner keeps events unrouted until it has those records.
 //
-// Owned by the CallRouter and called by its thread. Plain state.
+// Owned by the OwnerRouting and called by its thread. Plain state.
 #pragma once
 
 #include <map>

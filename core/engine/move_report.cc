@@ -83,7 +83,7 @@ void report_events(const StoreParts& parts, call::MoveReport& report) {
 
 call::MoveReport report_move(const StoreParts& parts) {
   const Now& now = parts.node.turn;
-  call::MoveReport report{.to = parts.router.owner_of_new_jobs()};
+  call::MoveReport report{.to = parts.router.routing().owner_of_new_jobs()};
   if (is_node_name(parts.node.config.owner))
     report.named_owner = fit_text(parts.node.config.owner, limits::kNameBytes);
   if (report.to == parts.node.config.id) report.to = {};

@@ -59,7 +59,7 @@ schedule::Port ScheduleService::make_port() {
   port.has_consumer = [this](const std::string& topic) { return has_consumer(topic); };
   port.find_zone = node_.config.find_zone;
   port.new_home = [this] {
-    const NodeId owner = router_.owner_of_new_jobs();
+    const NodeId owner = router_.routing().owner_of_new_jobs();
     return owner.is_zero() ? node_.config.id : owner;
   };
   port.is_set = [this](const NodeId& node) {

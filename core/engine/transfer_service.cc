@@ -96,7 +96,7 @@ void TransferService::follow_hand_over(const StorePort& store) {
   }
   if (const NodeId set = router_.used_set().take_ended(); !set.is_zero())
     parts_.job_transfer->await_jobs_of(node_.turn, set);
-  const NodeId owner = router_.owner_of_new_jobs();
+  const NodeId owner = router_.routing().owner_of_new_jobs();
   parts_.job_transfer->keep_jobs_at(owner == node_.config.id ? NodeId{} : owner);
   const bool holds =
       parts_.job_transfer->holds_adds() || (node_.closing && parts_.job_transfer->has_heir());

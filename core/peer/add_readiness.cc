@@ -39,7 +39,7 @@ std::string refusal_on_the_way(const NodeContext& node, const Greeting& way,
 void report_readiness(const NodeContext& node, CallRouter& router, const StoreParts* store,
                       call::ProgressReport& report) {
   Greeting way;
-  router.describe_owner({}, way);
+  router.routing().describe_owner({}, way);
   if (store != nullptr && store->generation.is_held()) {
     report.refusal =
         "the node holds its jobs back, because its data directory was copied; if this lasts, read "

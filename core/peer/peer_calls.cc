@@ -50,7 +50,7 @@ Result<Answer> Peer::answer(const Caller&, call::Hello& call) {
                     .security = std::string(trust::mode_name(config.security)),
                     .admitted_users = config.admitted_users,
                     .stated_level = kProtocolLevel};
-  router_.describe_owner(call.set, greeting);
+  router_.routing().describe_owner(call.set, greeting);
   return greeting;
 }
 

@@ -153,8 +153,8 @@ void Peer::publish_advert() {
   if (engine_) {
     advert.succeeds = engine_->succeeds();
     advert.role.is_set = config.is_replica_set;
-    advert.role.uses = router_.wanted_owner();
-    advert.role.handed_over = engine_->has_handed_over(router_.owner_of_new_jobs());
+    advert.role.uses = router_.routing().choice().wanted();
+    advert.role.handed_over = engine_->has_handed_over(router_.routing().owner_of_new_jobs());
     host_report_.describe(advert.role);
     node_.owners.set(config.id, advert.role);
     router_.on_advert(config.id, advert);

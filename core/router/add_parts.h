@@ -1,7 +1,8 @@
-// An add that is too large for one message goes to its owner in parts, each when the one before has arrived.
-// The owner puts them together in memory, and adds all or none.
+// An add that is too large for one message goes to its owner in parts. Each part is sent when the
+// previous part has arrived. The owner joins the parts in memory, and adds all jobs or none.
 //
-// Limits: limits::kPartsBytes of all callers together; who sends no part for half a minute begins anew.
+// All callers together may have limits::kPartsBytes waiting. A caller that sends no part for half a
+// minute must start again.
 #pragma once
 
 #include <map>
@@ -21,7 +22,8 @@ Bytes whole_add_answer(const Added& added);
 
 class AddParts final {
  public:
-  // How many jobs of its add are here now. If that is all, they are in `part`. kFull, kInvalid.
+  // Returns how many jobs of the add have arrived. Once all have arrived, they are moved into `part`.
+  // Fails with kFull or kInvalid.
   Result<std::size_t> take(MonoTime now, const Caller& caller, call::AddPart& part);
   void forget_silent(MonoTime now);
 
@@ -31,7 +33,7 @@ class AddParts final {
     std::size_t bytes = 0;
     MonoTime heard{};
   };
-  using Adds = std::map<std::pair<Bytes, std::uint64_t>, Begun>;  // by source and call
+  using Adds = std::map<std::pair<Bytes, std::uint64_t>, Begun>;  // By source and call.
   Adds::iterator erase(Adds::iterator add);
 
   Adds adds_;

@@ -15,30 +15,32 @@ namespace headrace {
 struct AnswerCall {
   CallNumber call = 0;
   Result<Answer> answer;
-  bool changes = false;         // the call did: call::changes()
-  std::vector<JobId> unsure{};  // the jobs of an add that ended while it waited for its commit
+  bool changes = false;         // As call::changes().
+  std::vector<JobId> unsure{};  // The jobs of an add that ended before its commit was reported.
 };
 
-// A client wants events: Peer::client_event() passes them on. Register and unregister them like a program's own.
+// A client subscribes. Register the subscription like one of the program's own, and pass its events
+// to Peer::client_event().
 struct ClientSubscribe {
-  std::uint64_t subscription = 0;  // Peer's number
-  Wanted wanted;                   // valid
+  std::uint64_t subscription = 0;  // The Peer's number for the subscription.
+  Wanted wanted;                   // Has been validated.
 };
-// A client publishes; or calls what the daemon around the Peer answers, only with PeerConfig::daemon. Report with
-// Peer::served.
+// A client publishes an event. Report the outcome with Peer::served().
 struct ClientPublish {
   std::uint64_t ticket = 0;
   call::Publish event;
 };
+// A client makes a call that only the daemon answers. This action needs PeerConfig::daemon. Report
+// the outcome with Peer::served().
 struct ServeCall {
   std::uint64_t ticket = 0;
   call::Any call;
   bool other_user = false;  // See CallerIdentity::other_user.
 };
 
-// What is told of an add that nobody knows the outcome of.
+// The error for an add whose outcome is not known.
 Error unknown_outcome(const std::vector<JobId>& ids, const std::string& why);
-// Likewise of any other change.
+// The error for any other change whose outcome is not known.
 Error unknown_change(const std::string& why);
 
 template <typename Large>

@@ -153,7 +153,7 @@ template <>
 void CallRouter::pass_on(Ticket ticket, call::Transact& call, const NodeId&) {
   if (auto items = read_items(call.items, limits::kTransactionItems); !items)
     return close_call(ticket, fail(items.error()));
-  if (call.announced.empty()) call.announced = new_durables_.announce(turn_.mono);
+  if (call.announced.empty()) call.announced = routing_.announce_durables();
   forward(ticket, std::move(call));
 }
 
@@ -198,13 +198,15 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
     if (here && server == call::Server::kNode) return server_.serve(ticket, call);
     if (here && store_ != nullptr) {
       const PendingCalls::Entry& open = pending_calls_.at(ticket);
-      if (!to.is_zero() || !goes_to_owner(open.caller, call)) return store_->serve(ticket, call);
+      if (!to.is_zero() || !routing_.goes_to_owner(open.caller, call))
+        return store_->serve(ticket, call);
       const bool waits = std::holds_alternative<call::WaitJob>(call);
       if (open.deadline == kNever && !waits)
         pending_calls_.set_deadline(ticket, turn_.mono + kOwnerAnswers);
       return pass_on(ticket, which, to);
     }
-    const NodeId next = to.is_zero() && server == call::Server::kAnyStore ? any_owner(call) : to;
+    const NodeId next =
+        to.is_zero() && server == call::Server::kAnyStore ? routing_.any_owner(call) : to;
     if (const auto* need = call::need_of(call); need != nullptr && !need->only_to_forward)
       refuse_if_unsupported(ticket, next, *need);
     pass_on(ticket, which, next);

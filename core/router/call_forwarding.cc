@@ -5,6 +5,7 @@
 #include "core/context/node_advert.h"
 #include "core/router/add_parts.h"
 #include "core/router/call_router.h"
+#include "core/router/lookup_hint.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
@@ -26,31 +27,13 @@ bool is_known_when_repeated(const call::Any& call) {
 
 }  // namespace
 
-// For what each of them knows: zero, this node's own, unless another can answer and that can't.
-NodeId CallRouter::any_owner(const call::Any& call) {
-  const auto own = owner_choice_.choose();
-  const auto lacks_queues = [this](const NodeId& node) {
-    return is_known_to_lack(node_.level_of(node), Feature::kQueues);
-  };
-  if (!own || (node_.is_live(*own) && !lacks_queues(*own))) return {};
-  // A new schedule gets its home from the store that records it, so that store must use the set.
-  const bool needs_user =
-      std::holds_alternative<call::ChangeSchedule>(call) && node_.owners.is_set(*own);
-  if (needs_user && is_schedule_by_hand(call)) return {};
-  for (const auto& member : node_.membership.members()) {
-    if (needs_user && node_.owners.role(member.id()).uses != *own) continue;
-    if (member.live() && member.about().has_store && !lacks_queues(member.id())) return member.id();
-  }
-  return {};
-}
-
 // A node asks one that has a store, which passes the call on only to its own owner.
 void CallRouter::forward(Ticket ticket, call::Any question, const NodeId& to) {
   PendingCalls::Entry& call = pending_calls_.at(ticket);
   if (call.caller.kind == Caller::Kind::kNode && (store_ == nullptr || !to.is_zero()))
     return close_call(ticket, fail(has_no_store()));
-  if (to.is_zero() && !owner_choice_.choose() && !owner_choice_.may_find_owner()) {
-    return close_call(ticket, fail(why_not_asked(call)));
+  if (to.is_zero() && !routing_.choice().choose() && !routing_.choice().may_find_owner()) {
+    return close_call(ticket, fail(routing_.why_not_asked(call)));
   }
   if (call.caller.kind != Caller::Kind::kProgram && call::adds(question))
     pending_calls_.count_forwarded(ticket, call::bytes_of(question));
@@ -66,34 +49,10 @@ void CallRouter::forward(Ticket ticket, call::Any question, const NodeId& to) {
   ask_owner(ticket);
 }
 
-Error CallRouter::why_not_asked(const PendingCalls::Entry& call) const {
-  if (const auto trouble = owner_trouble(call); !trouble.empty()) {
-    return {Code::kUnreachable,
-            fit_text("the call was not sent, because " + trouble, limits::kErrorBytes)};
-  }
-  if (owner_choice_.knows_nobody()) {
-    return {Code::kNoStore,
-            "this node has no data directory and knows no node that has one: "
-            "give it `data`, or `join` a node that has one"};
-  }
-  const auto& owner = owner_choice_.chosen();
-  if (!owner) {
-    return {Code::kUnreachable,
-            "no node with a data directory was found in time: check that the "
-            "node named in `join` is running, has a data directory and uses the same cluster name"};
-  }
-  const auto* member = node_.membership.find(*owner);
-  return {Code::kUnreachable,
-          "the call was not sent, because this node's owner, node " +
-              (member != nullptr ? member->about().name : owner->hex()) +
-              ", is offline or has not answered earlier calls: check that it runs, and try again, "
-              "or choose an owner that stays up with `join` or `owner`"};
-}
-
 // The node that a call names.
 void CallRouter::is_away(Ticket ticket) {
   const PendingCalls::Entry& call = pending_calls_.at(ticket);
-  if (waits_for_set(call)) return;
+  if (routing_.waits_for_set(call)) return;
   const auto* member = node_.membership.find(call.to);
   const auto why =
       "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is offline";
@@ -108,11 +67,11 @@ void CallRouter::is_away(Ticket ticket) {
 }
 
 void CallRouter::send_adds() {
-  const auto& owner = owner_choice_.chosen();
-  if (!owner || !node_.is_live(*owner) || awaits_hand_over()) return;
+  const auto& owner = routing_.choice().chosen();
+  if (!owner || !node_.is_live(*owner) || routing_.awaits_hand_over()) return;
   while (const auto next = pending_calls_.adds().next(turn_.mono)) {
     PendingCalls::Entry& add = pending_calls_.at(next->number);
-    if (add.joined && !takes_joined_.contains(*owner)) {
+    if (add.joined && !routing_.takes_joined_adds(*owner)) {
       split_for_released_owner(next->number);
       continue;
     }
@@ -122,33 +81,27 @@ void CallRouter::send_adds() {
 }
 
 void CallRouter::on_advert(const NodeId& node, const NodeAdvert& advert) {
-  if (!supports(advert.level(), Feature::kJoinedAdds)) {
-    takes_joined_.erase(node);
-  } else {
-    takes_joined_.insert(node);
-  }
+  routing_.on_advert(node, advert);
   // A store learns this from the shared records.
   if (store_ == nullptr) node_.jobs_travel |= advert.jobs_travel;
-  if (forwards_adds()) new_durables_.heard(turn_.mono, node, advert.durables);
 }
 
 void CallRouter::note_known_by(const NodeId& sender, Incarnation life) {
   const auto* member = forwards_adds() ? node_.membership.find(sender) : nullptr;
-  if (member != nullptr && member->about().has_store && owner_choice_.is_known_by(sender, life))
+  if (member != nullptr && member->about().has_store && routing_.choice().is_known_by(sender, life))
     on_reachable(sender);
 }
 
 // A call leaves as soon as its node can take it, not at its next repeat.
 void CallRouter::end_turn(bool members_changed) {
-  const bool discovered = owner_choice_.end_discovery(turn_.mono);
+  const bool discovered = routing_.choice().end_discovery(turn_.mono);
   const bool more_is_known =
       discovered || members_changed ||
       std::exchange(had_view_, node_.membership.has_view()) != node_.membership.has_view();
   if (more_is_known) review_owner();
-  if (owner_choice_.next()) change_owner();
-  if (std::exchange(awaited_hand_over_, awaits_hand_over()) && !awaited_hand_over_)
-    on_reachable(owner_of_new_jobs());
-  const bool may_choose = more_is_known && store_ == nullptr && !owner_choice_.chosen();
+  if (routing_.choice().next()) change_owner();
+  if (routing_.notice_end_of_hand_over()) on_reachable(routing_.owner_of_new_jobs());
+  const bool may_choose = more_is_known && store_ == nullptr && !routing_.choice().chosen();
   if (may_choose || !newly_reachable_.empty()) resume_calls();
   if (!pending_calls_.adds().empty()) send_adds();
 }
@@ -157,15 +110,15 @@ void CallRouter::resume_calls() {
   auto reachable = std::exchange(newly_reachable_, {});
   const auto tickets = pending_calls_.forwarded();
   if (tickets.empty()) return;
-  const auto& owner = owner_choice_.chosen();
-  if (store_ == nullptr && !owner && owner_choice_.choose()) reachable.insert(*owner);
+  const auto& owner = routing_.choice().chosen();
+  if (store_ == nullptr && !owner && routing_.choice().choose()) reachable.insert(*owner);
   if (owner && reachable.contains(*owner)) pending_calls_.adds().start_over();
   for (const auto ticket : tickets) {
     const PendingCalls::Entry* call = pending_calls_.find(ticket);
     if (call == nullptr || call->seeks_anew) continue;
     const NodeId to = call->to.is_zero() ? owner.value_or(NodeId{}) : call->to;
-    if (to.is_zero() && !owner_choice_.may_find_owner()) {
-      close_call(ticket, fail(why_not_asked(*call)));
+    if (to.is_zero() && !routing_.choice().may_find_owner()) {
+      close_call(ticket, fail(routing_.why_not_asked(*call)));
     } else if (reachable.contains(to) && node_.is_live(to) && !pending_calls_.adds().has(ticket)) {
       ask_owner(ticket);
     }
@@ -177,17 +130,10 @@ void CallRouter::ask_owner(Ticket ticket) {
   send_call(ticket);
 }
 
-// Such a call leaves when the owner is reported as reachable again.
-bool CallRouter::is_held_back(const PendingCalls::Entry& call) const {
-  if (!call.to.is_zero() || !call.changes || call.state != PendingCalls::State::kToAsk)
-    return false;
-  return owner_choice_.is_changing() || (call::adds(*call.question) && awaits_hand_over());
-}
-
 void CallRouter::send_call(Ticket ticket) {
   PendingCalls::Entry& call = pending_calls_.at(ticket);
-  if (is_held_back(call)) return;
-  const auto owner = call.to.is_zero() ? owner_choice_.choose() : call.to;
+  if (routing_.is_held_back(call)) return;
+  const auto owner = call.to.is_zero() ? routing_.choice().choose() : call.to;
   // Its own is not met, or away: asked again until the deadline.
   if (!owner || !node_.is_live(*owner)) return call.to.is_zero() ? void() : is_away(ticket);
   if (std::exchange(call.asked_of, *owner) != *owner && call.changes &&
@@ -246,16 +192,17 @@ void CallRouter::ask_again(Ticket ticket) {
   if (std::exchange(call.seeks_anew, false)) {
     return seek_on(ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
   }
-  if (store_ != nullptr && call.to.is_zero() && !owner_is_alive() &&
+  if (store_ != nullptr && call.to.is_zero() && !routing_.owner_is_alive() &&
       (!call.changes || call.state == PendingCalls::State::kToAsk) &&
       !(call.searched && call.searched->contains(node_.config.id)) &&
-      route_of(call.caller, *call.question) == Route::kOwnerIfAlive)
+      routing_.route_of(call.caller, *call.question) == OwnerRouting::Route::kOwnerIfAlive)
     return serve_here(ticket);
-  const auto owner = call.to.is_zero() ? owner_choice_.chosen() : call.to;
+  const auto owner = call.to.is_zero() ? routing_.choice().chosen() : call.to;
   const bool comes =
       owner && !call.adds && payloads_.is_arriving(Bytes(owner->raw()), turn_.mono - kAskAgain);
   const bool guessed = call.searched && !call.waits && !call.to.is_zero() &&
-                       !has_made(call.to, job_of(*call.question)) && !is_undissolved_set(call.to);
+                       !has_made(call.to, job_of(*call.question)) &&
+                       !routing_.is_undissolved_set(call.to);
   if (guessed && !comes && ++call.asked >= kAskInSearch) {
     call.searched->insert(call.to);
     return seek_on(ticket,
@@ -285,7 +232,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   PendingCalls::Entry* call = pending_calls_.find(reply.call);
   if (call == nullptr || call->question == nullptr) return;
   const NodeId from = NodeId::from_raw(source);
-  if (from != (call->to.is_zero() ? owner_choice_.chosen() : call->to))
+  if (from != (call->to.is_zero() ? routing_.choice().chosen() : call->to))
     return;  // of one that was asked before
   if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
     call->searched->insert(from);
@@ -298,7 +245,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
     // The set has been dissolved and has not done the call, which waits for the successor.
     call->state = PendingCalls::State::kToAsk;
     if (call->part) call->part = 0;
-    return owner_choice_.await_successor();
+    return routing_.choice().await_successor();
   }
   if (reply.code != 0) {
     pending_calls_.adds().answered(turn_.mono, reply.call);

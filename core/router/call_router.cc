@@ -66,7 +66,7 @@ CallRouter::CallRouter(NodeContext& node, NodePort& server) : node_(node), serve
 
 void CallRouter::open(StorePort* store, UsedSet::Start start) {
   store_ = store;
-  owner_choice_.open(store, std::move(start), turn_.mono);
+  routing_.open(store, std::move(start));
 }
 
 void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline) {
@@ -200,8 +200,8 @@ void CallRouter::admit(Ticket ticket, call::Any& call) {
   if (!allowed) return close_call(ticket, fail(allowed.error()));
   if (store_ == nullptr || !store_->hold(ticket, call)) dispatch(ticket, call);
   // A client with a short timeout gives up before its first repeat could learn the cause.
-  const auto& owner = owner_choice_.chosen();
-  if (!owner || owner_is_alive() || !node_.owners.is_set(*owner)) return;
+  const auto& owner = routing_.choice().chosen();
+  if (!owner || routing_.owner_is_alive() || !node_.owners.is_set(*owner)) return;
   const PendingCalls::Entry* waiting = pending_calls_.find(ticket);
   if (waiting != nullptr && waiting->caller.kind == Caller::Kind::kClient)
     tell_wait_cause(*waiting);
@@ -305,7 +305,7 @@ void CallRouter::tick() {
 
 MonoTime CallRouter::next_timer() const {
   return std::min(
-      {pending_calls_.next_timer(), subscriptions_.next_timer(), owner_choice_.next_timer()});
+      {pending_calls_.next_timer(), subscriptions_.next_timer(), routing_.choice().next_timer()});
 }
 
 void CallRouter::metrics(MetricList& out) const {
@@ -321,7 +321,7 @@ void CallRouter::overdue(Ticket ticket) {
   const PendingCalls::Entry& call = pending_calls_.at(ticket);
   const bool asked = call.state == PendingCalls::State::kAsked;
   if (call.state == PendingCalls::State::kToAsk)
-    return close_call(ticket, fail(why_not_asked(call)));
+    return close_call(ticket, fail(routing_.why_not_asked(call)));
   if (call.joined && call.ids.size() > 1)
     return close_call(ticket, unknown_outcomes(call.ids, no_answer(call)));
   if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, no_answer(call))));
@@ -330,8 +330,8 @@ void CallRouter::overdue(Ticket ticket) {
   }
   // A set that lacks a host may work. Any answer would also tell a client that this node works.
   const bool asks_again =
-      call.waits && call.caller.kind != Caller::Kind::kProgram && owner_is_alive();
-  if (!asks_again && !owner_trouble(call).empty())
+      call.waits && call.caller.kind != Caller::Kind::kProgram && routing_.owner_is_alive();
+  if (!asks_again && !routing_.owner_trouble(call).empty())
     return close_call(ticket, fail(Code::kUnreachable, no_answer(call)));
   if (!call.waits) return close_call(ticket, fail(Code::kTimeout, no_answer(call)));
   const auto job = *call.waits;
@@ -370,7 +370,7 @@ void CallRouter::abandon(const Error& why, std::vector<AnswerCall>& answers) {
 
 std::string CallRouter::wait_cause(const PendingCalls::Entry& call) const {
   if (call.state != PendingCalls::State::kHere) {
-    const auto trouble = owner_trouble(call);
+    const auto trouble = routing_.owner_trouble(call);
     return trouble.empty() ? call.wait_cause : fit_text(trouble, limits::kErrorBytes / 2);
   }
   const auto why = store_ != nullptr && call.changes ? store_->why_not_ready() : std::string();

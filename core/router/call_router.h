@@ -1,8 +1,9 @@
-// CallRouter: takes every call that reaches a node, and sees to it that the call gets one answer.
+// CallRouter: takes every call that reaches a node, and ensures that the call gets one answer.
 //
 // A call comes from the node's own program, from a client or from another node. The router drops
 // repeats, authorizes the call and tracks its deadline. Then dispatch() hands the call to the node,
-// hands it to the node's store, or forwards it to another node.
+// hands it to the node's store, or forwards it to another node. OwnerRouting decides what goes to
+// the node's owner.
 //
 // Owned by the Peer and called by its thread. Nothing blocks.
 #pragma once
@@ -11,31 +12,28 @@
 #include <set>
 
 #include "core/base/metric_list.h"
-#include "core/context/new_durables.h"
 #include "core/context/node_context.h"
 #include "core/router/call_actions.h"
 #include "core/router/change_log.h"
 #include "core/router/client_subscriptions.h"
 #include "core/router/large_payloads.h"
-#include "core/router/owner_choice.h"
+#include "core/router/owner_routing.h"
 #include "core/router/pending_calls.h"
 #include "core/router/ports.h"
 
 namespace headrace {
 
-struct NodeAdvert;
-
 class CallRouter final {
  public:
   // Both arguments must outlive the router.
   CallRouter(NodeContext& node, NodePort& server);
-  // Once, first. `store` is null if the node has none.
+  // Call this first, and once. `store` is null if the node has none.
   void open(StorePort* store, UsedSet::Start start);
 
   // --- Calls that arrive.
   // A call of the node's own program.
   void ask(CallNumber number, call::Any call, MonoTime deadline);
-  // A call that the node makes for its own sake. `then` is not called if the call fails.
+  // A call that the node makes for itself. `then` is not called if the call fails.
   void ask_own(call::Any call, std::function<void(const Answer&)> then);
   // Asks a member what it supports. `then` is not called if the member does not answer.
   void greet(const NodeId& member, std::function<void(const Greeting&)> then);
@@ -59,18 +57,13 @@ class CallRouter final {
   std::vector<OwnerInfo> owners() const;
   void metrics(MetricList& out) const;
 
-  // --- The node's owner. Implemented in owner_routing.cc.
+  // --- The node's owner.
   // Call when the hosted set or the retired stores have changed.
   void review_owner();
-  bool forwards_adds() const { return owner_choice_.is_elsewhere(); }
-  // The node that this node's store has been told to use, or zero.
-  NodeId wanted_owner() const { return owner_choice_.wanted(); }
-  // The node that stores the jobs which are added here from now on. Zero if that is not known yet.
-  NodeId owner_of_new_jobs() const;
-  NodeId choose_owner();  // The same, but it chooses an owner first if it can.
-  // Fills in the fields about the owner. `set` is that of call::Hello.
-  void describe_owner(const NodeId& set, Greeting& greeting);
-  UsedSet& used_set() { return owner_choice_.used_set(); }
+  bool forwards_adds() const { return routing_.choice().is_elsewhere(); }
+  UsedSet& used_set() { return routing_.choice().used_set(); }
+  OwnerRouting& routing() { return routing_; }
+  const OwnerRouting& routing() const { return routing_; }
 
   PendingCalls& pending_calls() { return pending_calls_; }
   const PendingCalls& pending_calls() const { return pending_calls_; }
@@ -79,16 +72,14 @@ class CallRouter final {
 
   // --- What membership finds out.
   void on_reachable(const NodeId& node) { newly_reachable_.insert(node); }
-  void on_forgotten(const NodeId& node) {
-    owner_choice_.forget(node);
-    takes_joined_.erase(node);
-  }
-  void on_advert(const NodeId& node, const NodeAdvert& advert);  // also the own store's
-  // A message from `sender` was addressed to this very life, so `sender` knows this node.
+  void on_forgotten(const NodeId& node) { routing_.forget(node); }
+  void on_advert(const NodeId& node, const NodeAdvert& advert);  // Also for this node's own store.
+  // A message from `sender` was addressed to this incarnation, so `sender` knows this node.
   void note_known_by(const NodeId& sender, Incarnation life);
 
   void tick();
-  // Once a turn, after membership. `members_changed` includes that the node has become ready.
+  // Call this once in each turn, after membership. `members_changed` is also true when the node has
+  // just become ready.
   void end_turn(bool members_changed);
   MonoTime next_timer() const;
   // The store has failed. Ends all calls, and appends the answers for the node's own program.
@@ -129,37 +120,21 @@ class CallRouter final {
 
   // call_forwarding.cc
   void forward(Ticket ticket, call::Any question, const NodeId& to = {});
-  NodeId any_owner(const call::Any& call);
-  Error why_not_asked(const PendingCalls::Entry& call) const;
   void send_adds();
   void resume_calls();
   void ask_owner(Ticket ticket);
-  bool is_held_back(const PendingCalls::Entry& call) const;
   void send_call(Ticket ticket);
   void is_away(Ticket ticket);
   void ask_again(Ticket ticket);
   void part_arrived(Ticket ticket, BytesView body);
   void on_reply(wire::Reader& in, const Bytes& source);
 
-  // owner_routing.cc
-  enum class Route : std::uint8_t { kOwnStore, kOwner, kOwnerIfAlive };
-  Route route_of(const Caller& caller, const call::Any& call) const;
-  static bool is_schedule_by_hand(const call::Any& call);
-  bool has_stored_all(const std::vector<NewJob>& jobs) const;
-  bool looks_in_set_first(const JobId& job) const;
-  bool goes_to_owner(const Caller& caller, const call::Any& call) const;
-  bool owner_is_alive() const;
-  bool awaits_hand_over() const;
+  // owner_change.cc
   void change_owner();
   void serve_forwarded_calls_here();
   void serve_here(Ticket ticket);
-  bool waits_for_set(const PendingCalls::Entry& call) const;
-  bool is_undissolved_set(const NodeId& node) const;
-  std::string owner_trouble(const PendingCalls::Entry& call) const;
 
   // job_lookup.cc
-  static const JobId& job_of(const call::Any& question);
-  static bool has_made(const NodeId& owner, const JobId& job);
   void seek(Ticket ticket, call::Any question);
   void take_hint(PendingCalls::Entry& call, BytesView body);
   void note_that_jobs_travel();
@@ -177,13 +152,10 @@ class CallRouter final {
   ChangeLog changes_{node_};
   LargePayloads payloads_;
   ClientSubscriptions subscriptions_{turn_, payloads_};
-  OwnerChoice owner_choice_{node_};
-  NewDurables new_durables_;          // for publishes that go to an owner
-  std::set<NodeId> newly_reachable_;  // in this turn: calls to them are sent again
-  std::set<NodeId> takes_joined_;     // The nodes whose adverts show that they know joined adds.
+  OwnerRouting routing_{node_};
+  std::set<NodeId> newly_reachable_;  // The calls to these nodes are sent again in this turn.
   bool had_view_ = false;
-  bool awaited_hand_over_ = false;   // at the end of the last turn
-  std::uint64_t calls_refused_ = 0;  // by authorize() and authorize_job()
+  std::uint64_t calls_refused_ = 0;  // By authorize() and authorize_job().
 };
 
 }  // namespace headrace

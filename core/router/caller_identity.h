@@ -1,4 +1,4 @@
-// CallerIdentity: who a client is, as verified by whoever feeds the Peer. authorize() decides what
+// CallerIdentity: who a client is, as verified by the node's loop. authorize() decides what
 // the identity may do.
 //
 // A node that forwards a call of a limited identity sends the identity along, in a CallOnBehalf

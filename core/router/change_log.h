@@ -38,7 +38,7 @@ class ChangeLog final {
 
   NodeContext& node_;
   std::map<Ticket, Change> open_;
-  std::map<Bytes, std::string> users_;  // What the most recent clients have said of themselves.
+  std::map<Bytes, std::string> users_;  // The user names that the most recent clients have stated.
   std::deque<Bytes> clients_;           // The keys of `users_`, oldest first.
 };
 

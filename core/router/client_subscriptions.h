@@ -21,7 +21,7 @@ class ClientSubscriptions final {
   // Both arguments must outlive this object.
   ClientSubscriptions(Turn& turn, LargePayloads& payloads) : turn_(turn), payloads_(payloads) {}
 
-  // A repeated call changes nothing. kInvalid, kFull.
+  // A repeated call changes nothing. Fails with kInvalid or kFull.
   Result<void> subscribe(const Bytes& routing_id, call::Subscribe& call);
   void unsubscribe(const Bytes& routing_id, const call::Unsubscribe& call);
   // `subscription` is the number that ClientSubscribe has given.
@@ -38,13 +38,13 @@ class ClientSubscriptions final {
  private:
   struct Client {
     MonoTime heard{};
-    std::map<std::uint64_t, std::uint64_t> subscriptions;  // the client's number to ours
+    std::map<std::uint64_t, std::uint64_t> subscriptions;  // From the client's number to ours.
   };
 
   Turn& turn_;
   LargePayloads& payloads_;
   std::map<Bytes, Client> clients_;
-  // ours to client and its number
+  // From our number to the client and the client's number.
   std::unordered_map<std::uint64_t, std::pair<Bytes, std::uint64_t>> subscriptions_;
   std::uint64_t last_subscription_ = 0;
   MonoTime next_client_check_ = kNever;

@@ -57,7 +57,7 @@ void CallRouter::invariants() const {
   subscriptions_.invariants();
   HEADRACE_INVARIANT(!node_.config.is_replica_set || !forwards_adds(),
                      "A replica set uses no other node as its owner.");
-  HEADRACE_INVARIANT(owner_choice_.chosen() != node_.config.id,
+  HEADRACE_INVARIANT(routing_.choice().chosen() != node_.config.id,
                      "A node forwards no call to itself.");
 }
 

@@ -24,16 +24,6 @@ bool has_successor(const Membership& members, const NodeId& owner) {
 
 }  // namespace
 
-const JobId& CallRouter::job_of(const call::Any& question) {
-  const auto* get = std::get_if<call::GetJob>(&question);
-  return get != nullptr ? get->id : std::get<call::WaitJob>(question).id;
-}
-
-// A store has the id of the node that made it, and the ids that it makes begin like that.
-bool CallRouter::has_made(const NodeId& owner, const JobId& job) {
-  return owner.high() == job.high();
-}
-
 std::vector<OwnerInfo> CallRouter::owners() const {
   std::map<NodeId, OwnerInfo> all;
   for (const auto& member : node_.membership.members()) {
@@ -55,7 +45,7 @@ void CallRouter::seek(Ticket ticket, call::Any question) {
   const auto& members = node_.membership.members();
   const auto maker = std::find_if(members.begin(), members.end(),
                                   [&](const auto& one) { return has_made(one.id(), job); });
-  const auto own = owner_choice_.choose();  // comes first: a caller may have given it any id
+  const auto own = routing_.choice().choose();  // comes first: a caller may have given it any id
   const bool other = maker != members.end() && maker->live() && maker->about().has_store && own &&
                      !node_.is_live(*own);
   forward(ticket, std::move(question), other ? maker->id() : NodeId{});
@@ -117,7 +107,7 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
   const auto left = owners_to_search(call);
   // A set, or the owner of a node with a store, has most jobs and is asked first. If it is away,
   // the call waits for it after all other owners have been asked.
-  const NodeId own = owner_choice_.chosen().value_or(NodeId{});
+  const NodeId own = routing_.choice().chosen().value_or(NodeId{});
   const bool asks_own = !own.is_zero() && (store_ != nullptr || node_.owners.is_set(own)) &&
                         !call.searched->contains(own);
   if (asks_own && node_.is_live(own)) return forward(ticket, std::move(*call.question));
@@ -131,10 +121,11 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
     meets_soon |= call.unmet.contains(owner.id) && turn_.mono < call.met_by;
     away += (away.empty() ? "; it may be stored at an owner that is offline: " : ", ") + owner.name;
   }
-  if ((asks_own && is_undissolved_set(own)) || (store_ != nullptr && owner_choice_.awaits_name()))
+  if ((asks_own && routing_.is_undissolved_set(own)) ||
+      (store_ != nullptr && routing_.choice().awaits_name()))
     return forward(ticket, std::move(*call.question));
   for (const auto& owner : left) {
-    if (owner.away && !call.searched->contains(owner.id) && is_undissolved_set(owner.id) &&
+    if (owner.away && !call.searched->contains(owner.id) && routing_.is_undissolved_set(owner.id) &&
         (node_.jobs_travel || has_made(owner.id, job)))
       return forward(ticket, std::move(*call.question), owner.id);
   }

@@ -1,8 +1,8 @@
 // LargePayloads: puts together the payloads that arrive in pieces, ahead of the message that names
 // them (core/wire/blob.h). A source is the ID of a node or the routing ID of a client.
 //
-// Owned by the CallRouter. One thread. What exceeds the memory limits is dropped, and its sender
-// repeats it.
+// Owned by the CallRouter. One thread. A payload that exceeds the memory limits is dropped, and
+// its sender repeats it.
 #pragma once
 
 #include <map>
@@ -27,10 +27,10 @@ class LargePayloads final {
  private:
   struct Pieces {
     wire::BlobAssembler blobs;
-    MonoTime piece_at{};  // the last one came
+    MonoTime piece_at{};  // When the last piece arrived.
   };
 
-  std::map<Bytes, Pieces> blobs_;  // by source
+  std::map<Bytes, Pieces> blobs_;  // By source.
 };
 
 }  // namespace headrace

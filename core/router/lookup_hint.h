@@ -6,6 +6,7 @@
 
 #include <vector>
 
+#include "core/call/calls.h"
 #include "core/context/node_context.h"
 
 namespace headrace {
@@ -20,5 +21,14 @@ struct LookupHint {
 
   void fields(auto& f) { f.flag(jobs_travel).ids(owners, kOwners); }
 };
+
+// The job that a GetJob or a WaitJob asks for.
+inline const JobId& job_of(const call::Any& question) {
+  const auto* get = std::get_if<call::GetJob>(&question);
+  return get != nullptr ? get->id : std::get<call::WaitJob>(question).id;
+}
+
+// The job IDs that a store makes begin with the first half of its node's ID.
+inline bool has_made(const NodeId& owner, const JobId& job) { return owner.high() == job.high(); }
 
 }  // namespace headrace

@@ -9,7 +9,7 @@
 // The change has two steps. First the change is pending, and no new call is sent. When the old
 // owner has answered the open calls, the router ends the change.
 //
-// Owned by the CallRouter and called by its thread. `node` must outlive this object.
+// Owned by the OwnerRouting and called by its thread. `node` must outlive this object.
 #pragma once
 
 #include <map>
@@ -26,12 +26,12 @@ namespace headrace {
 class OwnerChoice final {
  public:
   explicit OwnerChoice(NodeContext& node) : node_(node), used_set_(node) {}
-  // Once, first. `store` is null if the node has none.
+  // Call this first, and once. `store` is null if the node has none.
   void open(const StorePort* store, UsedSet::Start start, MonoTime now);
   UsedSet& used_set() { return used_set_; }
   const UsedSet& used_set() const { return used_set_; }
 
-  // True once, when beacons can bring no more news of a store.
+  // Returns true once, when the time for finding a store through beacons is over.
   bool end_discovery(MonoTime now);
   MonoTime next_timer() const { return discovery_ends_; }
 
@@ -44,7 +44,7 @@ class OwnerChoice final {
   bool awaits_name() const { return !name_.empty() && named_.is_zero(); }
   // The program has named no node, and no store has been found.
   bool knows_nobody() const;
-  // Only then is it worth waiting for an owner.
+  // Whether it is worth waiting for an owner.
   bool may_find_owner() const { return !knows_nobody() || discovery_ends_ != kNever; }
 
   // Call when the members, their adverts or the hosted set have changed.
@@ -80,7 +80,7 @@ class OwnerChoice final {
   UsedSet used_set_;
   std::string name_;  // PeerConfig::owner, unless that is an endpoint.
   NodeId named_;
-  MonoTime discovery_ends_ = kNever;  // kNever: it is over, or there is no beacon.
+  MonoTime discovery_ends_ = kNever;  // kNever if discovery is over, or is turned off.
   std::optional<NodeId> chosen_, next_;
   bool awaits_successor_ = false;
   std::map<NodeId, Incarnation> known_by_;

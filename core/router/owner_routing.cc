@@ -1,14 +1,50 @@
-// Whether a node with a store serves a call itself or sends it to its owner, and how the open calls
-// get through a change of the owner.
+#include "core/router/owner_routing.h"
+
 #include <algorithm>
 
-#include "core/router/call_router.h"
+#include "core/base/utf8.h"
+#include "core/context/node_advert.h"
+#include "core/router/lookup_hint.h"
 #include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
+namespace {
 
-// The one place that decides it. `call` has no addressee.
-CallRouter::Route CallRouter::route_of(const Caller& caller, const call::Any& call) const {
+// A schedule that a program declares must not wait for a set. The program may be a host that the
+// set needs for its quorum. The own store then records the schedule, with the set as its home.
+bool is_schedule_by_hand(const call::Any& call) {
+  const auto* change = std::get_if<call::ChangeSchedule>(&call);
+  return change != nullptr && change->how == call::ChangeSchedule::How::kSet &&
+         change->by.kind == DeclaredBy::kPerson;
+}
+
+}  // namespace
+
+void OwnerRouting::open(const StorePort* store, UsedSet::Start start) {
+  store_ = store;
+  choice_.open(store, std::move(start), node_.turn.mono);
+}
+
+void OwnerRouting::on_advert(const NodeId& node, const NodeAdvert& advert) {
+  if (supports(advert.level(), Feature::kJoinedAdds)) {
+    takes_joined_.insert(node);
+  } else {
+    takes_joined_.erase(node);
+  }
+  if (choice_.is_elsewhere()) new_durables_.heard(node_.turn.mono, node, advert.durables);
+}
+
+void OwnerRouting::forget(const NodeId& node) {
+  choice_.forget(node);
+  takes_joined_.erase(node);
+}
+
+bool OwnerRouting::notice_end_of_hand_over() {
+  return std::exchange(awaited_hand_over_, awaits_hand_over()) && !awaited_hand_over_;
+}
+
+OwnerRouting::Route OwnerRouting::route_of(const Caller& caller, const call::Any& call) const {
   if (const auto* add = std::get_if<call::AddJobs>(&call))
     return add->repeat && has_stored_all(add->jobs) ? Route::kOwnStore : Route::kOwner;
   if (const auto* transaction = std::get_if<call::Transact>(&call)) {
@@ -33,17 +69,9 @@ CallRouter::Route CallRouter::route_of(const Caller& caller, const call::Any& ca
   return of_shared_records ? Route::kOwnerIfAlive : Route::kOwnStore;
 }
 
-// A schedule that a program declares must not wait for a set. The program may be a host that the
-// set needs for its quorum. The own store then records the schedule, with the set as its home.
-bool CallRouter::is_schedule_by_hand(const call::Any& call) {
-  const auto* change = std::get_if<call::ChangeSchedule>(&call);
-  return change != nullptr && change->how == call::ChangeSchedule::How::kSet &&
-         change->by.kind == DeclaredBy::kPerson;
-}
-
 // Such jobs were added before this node had an owner, and may have finished here. A call that also
 // has new jobs goes to the owner, so that no new job is acknowledged on this node's disk alone.
-bool CallRouter::has_stored_all(const std::vector<NewJob>& jobs) const {
+bool OwnerRouting::has_stored_all(const std::vector<NewJob>& jobs) const {
   return !jobs.empty() && std::ranges::all_of(jobs, [this](const NewJob& job) {
     return job.id && store_->has_added_lately(*job.id);
   });
@@ -51,36 +79,34 @@ bool CallRouter::has_stored_all(const std::vector<NewJob>& jobs) const {
 
 // A result must not depend on this node's disk, which may hang. Jobs move only from this store to
 // the set. So a lookup may ask the set first once no job is left to move.
-bool CallRouter::looks_in_set_first(const JobId& job) const {
-  return node_.owners.is_set(owner_choice_.chosen().value_or(NodeId{})) &&
+bool OwnerRouting::looks_in_set_first(const JobId& job) const {
+  return node_.owners.is_set(choice_.chosen().value_or(NodeId{})) &&
          !has_made(node_.config.id, job) && !store_->has_added_lately(job) &&
          !store_->has_unfinished_jobs();
 }
 
-bool CallRouter::goes_to_owner(const Caller& caller, const call::Any& call) const {
-  if (!owner_choice_.is_elsewhere()) return false;
+bool OwnerRouting::goes_to_owner(const Caller& caller, const call::Any& call) const {
+  if (!choice_.is_elsewhere()) return false;
   const Route route = route_of(caller, call);
   return route == Route::kOwner || (route == Route::kOwnerIfAlive && owner_is_alive());
 }
 
-bool CallRouter::owner_is_alive() const {
-  const auto& owner = owner_choice_.chosen();
+bool OwnerRouting::owner_is_alive() const {
+  const auto& owner = choice_.chosen();
   const auto* member = owner ? node_.membership.find(*owner) : nullptr;
-  return member != nullptr && member->state == MemberState::kAlive && !owner_choice_.is_changing();
+  return member != nullptr && member->state == MemberState::kAlive && !choice_.is_changing();
 }
 
-NodeId CallRouter::owner_of_new_jobs() const {
-  const NodeId own = owner_choice_.is_elsewhere() ? NodeId{} : node_.config.id;
-  return owner_choice_.next().value_or(owner_choice_.chosen().value_or(own));
+NodeId OwnerRouting::owner_of_new_jobs() const {
+  const NodeId own = choice_.is_elsewhere() ? NodeId{} : node_.config.id;
+  return choice_.next().value_or(choice_.chosen().value_or(own));
 }
 
-NodeId CallRouter::choose_owner() { return owner_choice_.choose().value_or(owner_of_new_jobs()); }
-
-void CallRouter::describe_owner(const NodeId& set, Greeting& greeting) {
+void OwnerRouting::describe_owner(const NodeId& set, Greeting& greeting) {
   const PeerConfig& config = node_.config;
-  const NodeId owner = greeting.owner = choose_owner();
+  const NodeId owner = greeting.owner = choice_.choose().value_or(owner_of_new_jobs());
   greeting.set_is_gone =
-      !set.is_zero() && (used_set().is_gone(set) || owner_choice_.successor_of(set));
+      !set.is_zero() && (choice_.used_set().is_gone(set) || choice_.successor_of(set));
   if (owner.is_zero()) return;
   greeting.owner_is_set = node_.owners.is_set(owner);
   greeting.outside_set = node_.owners.is_outside_sets(owner);
@@ -96,88 +122,34 @@ void CallRouter::describe_owner(const NodeId& set, Greeting& greeting) {
 
 // The jobs that this node has stored must reach the owner before newer jobs do. During a change
 // of the owner, the old owner gets only repeats.
-bool CallRouter::awaits_hand_over() const {
-  const auto& owner = owner_choice_.chosen();
-  return store_ != nullptr && owner && !owner_choice_.next() && !store_->has_handed_over(*owner);
-}
-
-void CallRouter::review_owner() {
-  const NodeId wanted = owner_choice_.wanted();
-  const auto before = owner_choice_.chosen();
-  const bool was_elsewhere = owner_choice_.is_elsewhere();
-  const bool was_changing = owner_choice_.is_changing();
-  owner_choice_.review();
-  if (wanted != owner_choice_.wanted()) node_.renew_advert();
-  if (was_elsewhere && !owner_choice_.is_elsewhere()) return serve_forwarded_calls_here();
-  const auto& owner = owner_choice_.chosen();
-  if (owner && (owner != before || (was_changing && !owner_choice_.is_changing())))
-    on_reachable(*owner);
-}
-
-void CallRouter::change_owner() {
-  const NodeId old = *owner_choice_.chosen();
-  const auto is_open_there = [&](Ticket ticket) {
-    const PendingCalls::Entry& call = pending_calls_.at(ticket);
-    return call.to.is_zero() && call.changes && call.state == PendingCalls::State::kAsked;
-  };
-  const bool may_answer =
-      node_.is_live(old) && (node_.owners.is_set(old) || !owner_choice_.successor_of(old));
-  if (may_answer && std::ranges::any_of(pending_calls_.forwarded(), is_open_there)) return;
-  owner_choice_.end_change();
-  if (const auto& owner = owner_choice_.chosen()) return on_reachable(*owner);
-  serve_forwarded_calls_here();
-}
-
-void CallRouter::serve_forwarded_calls_here() {
-  for (const auto ticket : pending_calls_.forwarded()) {
-    const PendingCalls::Entry* call = pending_calls_.find(ticket);
-    if (call == nullptr || !call->to.is_zero() || call->seeks_anew) continue;
-    if (call->changes && call->state == PendingCalls::State::kAsked) {
-      overdue(ticket);  // The previous owner may have done it.
-    } else {
-      serve_here(ticket);
-    }
-  }
-}
-
-void CallRouter::serve_here(Ticket ticket) {
-  PendingCalls::Entry& call = pending_calls_.at(ticket);
-  const auto question = std::move(call.question);
-  pending_calls_.adds().give_up(ticket);
-  pending_calls_.count_forwarded(ticket, 0);
-  pending_calls_.wait_no_longer(ticket);
-  pending_calls_.ask_at(ticket, kNever);
-  call.state = PendingCalls::State::kHere;
-  call.part.reset();
-  call.searched.reset();
-  if (auto may = store_->accepts(*question); !may) return close_call(ticket, fail(may.error()));
-  store_->serve(ticket, *question);
+bool OwnerRouting::awaits_hand_over() const {
+  const auto& owner = choice_.chosen();
+  return store_ != nullptr && owner && !choice_.next() && !store_->has_handed_over(*owner);
 }
 
 // A set's node comes back at another host, so a call that only the set can answer waits for it.
-bool CallRouter::waits_for_set(const PendingCalls::Entry& call) const {
+bool OwnerRouting::waits_for_set(const PendingCalls::Entry& call) const {
   const bool needs_it =
       call.searched || call.changes || std::holds_alternative<call::FindJobs>(*call.question);
   return needs_it && is_undissolved_set(call.to);
 }
 
-bool CallRouter::is_undissolved_set(const NodeId& node) const {
-  return node_.owners.is_set(node) && !owner_choice_.successor_of(node);
+bool OwnerRouting::is_undissolved_set(const NodeId& node) const {
+  return node_.owners.is_set(node) && !choice_.successor_of(node);
 }
 
-// Empty if the call waits for no set, or if the set seems to be in order.
-std::string CallRouter::owner_trouble(const PendingCalls::Entry& call) const {
+std::string OwnerRouting::owner_trouble(const PendingCalls::Entry& call) const {
   if (call.state == PendingCalls::State::kHere) return {};
-  const NodeId to = call.to.is_zero() ? owner_choice_.chosen().value_or(NodeId{}) : call.to;
+  const NodeId to = call.to.is_zero() ? choice_.chosen().value_or(NodeId{}) : call.to;
   auto trouble = node_.owners.trouble_of(to);
-  const auto& used = owner_choice_.used_set().get();
+  const auto& used = choice_.used_set().get();
   if (!trouble.empty() && used && used->id == to && !node_.config.hosted) {
     trouble += "; node " + node_.config.name +
                " is no host, and uses its own disk alone if you start it with --owner " +
                node_.config.name;
   }
   if (!trouble.empty() || !call.to.is_zero()) return trouble;
-  if (owner_choice_.awaits_name()) {
+  if (choice_.awaits_name()) {
     return "the owner " + node_.config.owner +
            " was not found: check that a node with a data directory or a replica set has this name "
            "or ID, and that it runs in the same cluster";
@@ -187,6 +159,53 @@ std::string CallRouter::owner_trouble(const PendingCalls::Entry& call) const {
            node_.owners.name_of(to) + ": " + store_->why_not_handed_over();
   }
   return {};
+}
+
+NodeId OwnerRouting::any_owner(const call::Any& call) {
+  const auto own = choice_.choose();
+  const auto lacks_queues = [this](const NodeId& node) {
+    return is_known_to_lack(node_.level_of(node), Feature::kQueues);
+  };
+  if (!own || (node_.is_live(*own) && !lacks_queues(*own))) return {};
+  // A new schedule gets its home from the store that records it, so that store must use the set.
+  const bool needs_user =
+      std::holds_alternative<call::ChangeSchedule>(call) && node_.owners.is_set(*own);
+  if (needs_user && is_schedule_by_hand(call)) return {};
+  for (const auto& member : node_.membership.members()) {
+    if (needs_user && node_.owners.role(member.id()).uses != *own) continue;
+    if (member.live() && member.about().has_store && !lacks_queues(member.id())) return member.id();
+  }
+  return {};
+}
+
+bool OwnerRouting::is_held_back(const PendingCalls::Entry& call) const {
+  if (!call.to.is_zero() || !call.changes || call.state != PendingCalls::State::kToAsk)
+    return false;
+  return choice_.is_changing() || (call::adds(*call.question) && awaits_hand_over());
+}
+
+Error OwnerRouting::why_not_asked(const PendingCalls::Entry& call) const {
+  if (const auto trouble = owner_trouble(call); !trouble.empty()) {
+    return {Code::kUnreachable,
+            fit_text("the call was not sent, because " + trouble, limits::kErrorBytes)};
+  }
+  if (choice_.knows_nobody()) {
+    return {Code::kNoStore,
+            "this node has no data directory and knows no node that has one: "
+            "give it `data`, or `join` a node that has one"};
+  }
+  const auto& owner = choice_.chosen();
+  if (!owner) {
+    return {Code::kUnreachable,
+            "no node with a data directory was found in time: check that the "
+            "node named in `join` is running, has a data directory and uses the same cluster name"};
+  }
+  const auto* member = node_.membership.find(*owner);
+  return {Code::kUnreachable,
+          "the call was not sent, because this node's owner, node " +
+              (member != nullptr ? member->about().name : owner->hex()) +
+              ", is offline or has not answered earlier calls: check that it runs, and try again, "
+              "or choose an owner that stays up with `join` or `owner`"};
 }
 
 }  // namespace headrace

@@ -1,7 +1,9 @@
-// PendingCalls: the calls under way at a node. It knows who asked and is to be answered, until when, whether a call is
-// a repeat, and which job or which other node it waits for; what a call is about, the CallRouter knows.
+// PendingCalls: the calls in progress at a node. For each call, it records the caller, the deadline,
+// and the job or node that the call waits for. It also recognizes repeats. Only the CallRouter
+// interprets the content of a call.
 //
-// Owned by the CallRouter; one thread. Limits: limits::kClientCalls of one caller, limits::kPendingCalls of all.
+// Owned by the CallRouter and called by its thread. One caller may have limits::kClientCalls calls,
+// and all callers together limits::kPendingCalls.
 #pragma once
 
 #include <cstdint>
@@ -27,9 +29,9 @@ namespace headrace {
 class PendingCalls final {
  public:
   enum class State : std::uint8_t {
-    kHere,   // this node answers it
-    kToAsk,  // another one, which has not been met
-    kAsked,  // ... and may have done it
+    kHere,   // This node answers the call.
+    kToAsk,  // Another node will answer, but the call has not been sent yet.
+    kAsked,  // The call was sent to another node, which may have carried it out.
   };
   struct Split {
     Added answer;
@@ -37,48 +39,49 @@ class PendingCalls final {
   };
   struct Entry {
     Caller caller{};
-    bool changes = false;  // call::changes()
+    bool changes = false;  // As call::changes().
     State state = State::kHere;
     MonoTime deadline = kNever;
     bool adds = false;
-    std::vector<JobId> ids{};               // of an add, as far as they are known
-    std::size_t bytes = 0;                  // of another's add
-    std::size_t forwarded_bytes = 0;        // of another's add that is kept for repeats
-    bool joined = false;                    // call::AddJobs::joined
-    std::unique_ptr<Split> split{};         // of a joined add whose jobs have tickets of their own
-    Ticket part_of = 0;                     // of such a job: the joined add
-    std::optional<JobId> waits{};           // for this job's end
-    std::unique_ptr<call::Any> question{};  // for the node that answers it
-    std::optional<std::size_t> part{};  // of an add that goes in parts: the first job of the next
-    bool last_part = false;             // of another's add, which it makes whole
-    NodeId to{};                        // the node that answers it; zero: this one's owner
-    std::optional<std::set<NodeId>>
-        searched{};             // owners that don't have the job, if it is sought at all of them
+    std::vector<JobId> ids{};               // The IDs of an add's jobs, as far as they are known.
+    std::size_t bytes = 0;                  // The size of a remote caller's add.
+    std::size_t forwarded_bytes = 0;        // The same, while the add is kept for repeats.
+    bool joined = false;                    // As call::AddJobs::joined.
+    std::unique_ptr<Split> split{};         // Set if a joined add's jobs have tickets of their own.
+    Ticket part_of = 0;                     // For such a job, the ticket of the joined add.
+    std::optional<JobId> waits{};           // The call waits until this job has finished.
+    std::unique_ptr<call::Any> question{};  // The call that is forwarded.
+    std::optional<std::size_t> part{};      // For an add in parts, the first job of the next part.
+    bool last_part = false;                 // The call completes a remote caller's add in parts.
+    NodeId to{};                            // The node that answers. Zero means this node's owner.
+    // Set during a search for a job at all owners. These owners do not have the job.
+    std::optional<std::set<NodeId>> searched{};
     std::set<NodeId> denied{};  // The owners that were searched in earlier rounds.
-    NodeId asked_of{};          // last
-    NodeId went_to{};           // the job, as its last owner has said
-    std::set<NodeId> unmet{};   // owners that are online according to a LookupHint, but not here
-    MonoTime met_by = kNever;   // the end of the wait for them
-    bool seeks_anew = false;    // at `ask_at`
-    MonoTime ask_at = kNever;   // again
-    unsigned asked = 0;         // times, of `to`
-    bool repeated = false;      // It was sent again, so an earlier copy may have been served.
-    unsigned put_off = 0;       // repeats, for a large answer that comes
-    std::string wait_cause{};   // as the node that answers it has last told
-    std::function<void(const Answer&)> then{};  // of a call that the node makes itself
+    NodeId asked_of{};          // The node to which the call was last sent.
+    NodeId went_to{};           // The job has moved here, according to its last owner.
+    std::set<NodeId> unmet{};   // Owners that a LookupHint calls online, but this node does not.
+    MonoTime met_by = kNever;   // The wait for those owners ends at this time.
+    bool seeks_anew = false;    // The search starts again at `ask_at`.
+    MonoTime ask_at = kNever;   // The time of the next repeat.
+    unsigned asked = 0;         // How often `to` has been asked in a search.
+    bool repeated = false;      // The call was sent again, so an earlier copy may have been served.
+    unsigned put_off = 0;       // The repeats that were postponed while a large answer arrived.
+    std::string wait_cause{};   // The last cause of delay that the answering node has reported.
+    std::function<void(const Answer&)> then{};  // For a call that the node makes itself.
   };
 
-  // Whether one more can be taken of this caller. kFull.
+  // Fails with kFull if this caller may not start another call.
   Result<void> has_room(const Caller& caller) const;
-  // The answer is on its way to the same question, asked before.
+  // The ticket of the call in progress that this call repeats, if any.
   std::optional<Ticket> repeated(const Caller& caller) const;
-  // A change that was refused stays so: a repeat that is under way must not do what its caller is told was not done.
+  // Remembers that a change was refused. Otherwise a late repeat could make a change of which the
+  // caller has been told that it was not made.
   // `part` counts the jobs of a joined add from 1, and 0 stands for the whole call.
   void refuse(const Caller& caller, const Error& why, std::size_t part = 0);
   const Error* refused(const Caller& caller, std::size_t part = 0) const;
   bool has_refused_part(const Caller& caller) const;
 
-  // False for an add that has overtaken an earlier one of its caller, who will repeat both.
+  // False for an add that has overtaken an earlier one of its caller, which will repeat both.
   bool is_in_order(const Caller& caller, call::Any& call);
 
   // A joined add reserves the tickets after its own for its `parts` jobs.
@@ -87,9 +90,9 @@ class PendingCalls final {
   void split(Ticket ticket);
   // The first unanswered job of a joined add that was split, or else the call itself.
   const Entry& first_part(Ticket ticket) const;
-  Entry* find(Ticket ticket);  // null: it is over
+  Entry* find(Ticket ticket);  // Null if the call has ended.
   Entry& at(Ticket ticket) { return calls_.at(ticket); }
-  // To be answered by who closes it. Nothing: it is over.
+  // Removes the call, which the caller of this function must answer. Empty if the call has ended.
   std::optional<Entry> close(Ticket ticket);
   void close_of_program(std::uint64_t number);
   std::vector<Entry> close_all();
@@ -110,7 +113,7 @@ class PendingCalls final {
 
   void set_deadline(Ticket ticket, MonoTime deadline);
   void ask_at(Ticket ticket, MonoTime when);
-  // Whose time has come, each once for each time that was set.
+  // These two return the calls that are due. A call is returned once for each time that was set.
   std::vector<Ticket> take_overdue(MonoTime now);
   std::vector<Ticket> take_to_ask(MonoTime now);
   MonoTime next_timer() const;
@@ -124,11 +127,11 @@ class PendingCalls final {
   Ticket last_ = 0;
   std::unordered_map<Ticket, Entry> calls_;
   std::unordered_map<std::uint64_t, Ticket> of_program_;  // By the number of the program's call.
-  std::map<Bytes, std::unordered_map<std::uint64_t, Ticket>>
-      open_;  // of others, by source and their number
+  // The calls of remote callers, by source and by the caller's own number.
+  std::map<Bytes, std::unordered_map<std::uint64_t, Ticket>> open_;
   using Refused = std::map<std::tuple<Bytes, std::uint64_t, std::size_t>, Error>;
   Refused refused_;
-  std::deque<Refused::iterator> refusals_;  // the newest limits::kClientCalls
+  std::deque<Refused::iterator> refusals_;  // Oldest first, and at most limits::kClientCalls.
   call::AddGate add_gate_;
   call::AddOrder adds_;
   std::size_t forwarded_bytes_ = 0;

@@ -26,7 +26,7 @@ class UsedSet final {
 
   // `node` must outlive this object.
   explicit UsedSet(NodeContext& node) : node_(node) {}
-  // Once, first, and only at a node with a store. `store` must outlive this object.
+  // Call this first, once, and only at a node with a store. `store` must outlive this object.
   void open(const StorePort& store, Start start);
 
   const std::optional<HostedSet>& get() const { return set_; }
@@ -34,7 +34,8 @@ class UsedSet final {
   bool is_undecided() const { return is_undecided_; }
   // Whether an operator has dissolved or forgotten the set, or is dissolving it.
   bool is_gone(const NodeId& set) const;
-  // The set that this node has stopped using because the set is gone, once. Otherwise zero.
+  // Returns the set that this node has stopped using because the set is gone. Returns it only once,
+  // and otherwise zero.
   NodeId take_ended() { return std::exchange(ended_, {}); }
 
   // Call when the members, their adverts, the hosted set or the retired stores have changed.
