@@ -8,7 +8,8 @@
 
 namespace headrace::control {
 
-// `get` looks for the job once, within the time that it is given. kNotFound after `timeout`.
+// `get` looks for the job once, within the time that it is given. Fails with kNotFound after
+// `timeout`.
 Result<JobInfo> await_arrival(const std::function<Result<JobInfo>(Millis)>& get, Millis timeout);
 
 }  // namespace headrace::control

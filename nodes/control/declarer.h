@@ -1,11 +1,12 @@
-// Who this process is, to whoever looks at a schedule that it has set.
+// Describes this process as the declarer of a schedule.
 #pragma once
 
 #include "headrace/schedule.h"
 
 namespace headrace::control {
 
-// For a file, `path`; for a program, its own, or that of its script; for a person, user@host.
+// A file is described by `path`, a program by its own path or that of its script, and a person by
+// user@host.
 Declarer this_declarer(DeclaredBy kind, std::string_view path = {});
 
 // A hash of this program and of ScheduleSpec::handler. It is the same for all instances of one

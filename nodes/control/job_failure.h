@@ -1,4 +1,4 @@
-// What whoever wants the result of a job, or a plain list of jobs, is told if there is none.
+// The errors for a caller that cannot get a job's result, or a complete list of jobs.
 #pragma once
 
 #include <string>
@@ -8,13 +8,13 @@
 
 namespace headrace {
 
-// Of a job that has ended, but did not succeed.
+// For a job that has finished without success.
 inline Error failure_of(const JobInfo& job) {
   return {Code::kJobFailed, "job " + job.id.hex() + " ended " + std::string(to_string(job.state)) +
                                 (job.error.empty() ? "" : ": " + job.error)};
 }
 
-// A list can't say that some are missing.
+// Fails if an owner is missing from the page, because a plain list cannot show that.
 inline Result<std::vector<JobInfo>> whole_list(Result<JobPage> page) {
   if (!page) return fail(page.error());
   if (page->away.empty()) return std::move(page->jobs);

@@ -21,7 +21,7 @@ class ReplicaChange final {
     std::string what{};
     std::uint64_t moved = 0, total = 0;  // While the hosts move their work into the set.
   };
-  // Is told after each survey what the change waits for, and gets no text when a move is over.
+  // Is called after each survey with what the change waits for. The text is empty when a move ends.
   using Progress = std::function<void(const Waiting&)>;
 
   ReplicaChange(std::weak_ptr<CallTarget> target, Millis timeout, Progress progress = {});
@@ -68,7 +68,7 @@ class ReplicaChange final {
   MoveWatch move_;
   std::string seed_warning_;
   SurveyedSet set_;               // As of the last survey that found the set.
-  std::uint64_t generation_ = 0;  // That a recovery ends.
+  std::uint64_t generation_ = 0;  // The generation that a recovery ends.
   bool accepted_ = false;         // A host has accepted the call that begins the change.
 };
 

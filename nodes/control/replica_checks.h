@@ -8,17 +8,17 @@ namespace headrace::control {
 // Whether `text` is this name, this ID, or at least the first 8 digits of this ID.
 bool is_called(const std::string& text, const std::string& name, const NodeId& id);
 
-// kNotFound, or kInvalid if several sets match. The pointer leads into the survey.
+// Returns a pointer into the survey. Fails with kNotFound, or with kInvalid if several sets match.
 Result<const SurveyedSet*> find_set(const ReplicaSurvey& survey, const std::string& name);
-// A host of the set, also if a newer node has the same name. kNotFound, kInvalid.
+// A host of the set, even if a newer node has the same name. Fails with kNotFound or kInvalid.
 Result<ReplicaInfo> find_set_host(const ReplicaSetInfo& set, const std::string& name);
-// A running node with a data directory. kNotFound, kInvalid, kUnreachable, kNoStore.
+// A running node with a data directory. Fails with kNotFound, kInvalid, kUnreachable or kNoStore.
 Result<Member> find_running_store(const ReplicaSurvey& survey, const std::string& name);
-// A node that may host the set `set`, which is zero for a new set. Also kInUse.
+// A node that may host the set `set`, which is zero for a new set. May also fail with kInUse.
 Result<Member> find_new_host(const ReplicaSurvey& survey, const std::string& name,
                              const NodeId& set);
 
-// kInvalid.
+// Fails with kInvalid.
 Result<void> check_new_set(const std::string& name, const std::vector<std::string>& hosts);
 // kInUse if a member, a set or one of the `owners` has the name.
 Result<void> check_set_name_is_free(const ReplicaSurvey& survey,

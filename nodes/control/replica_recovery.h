@@ -14,7 +14,7 @@ struct RecoveryPlan {
 };
 
 // `name` is the operator's choice. If it is empty, the survivor with the most recent log is chosen.
-// kNotFound, kInvalid, kUnreachable.
+// Fails with kNotFound, kInvalid or kUnreachable.
 Result<RecoveryPlan> plan_recovery(const ReplicaSurvey& survey, const SurveyedSet& set,
                                    const std::string& name);
 

@@ -1,4 +1,4 @@
-// One durable event as a call, and its answer: for nodes and clients alike.
+// Turns one durable event into a call, and reads the answer. Nodes and clients both use this.
 #pragma once
 
 #include "nodes/control/call_target.h"

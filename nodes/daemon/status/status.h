@@ -88,7 +88,7 @@ struct Status {
 struct Criteria {
   // Jobs and durable events that cannot proceed are a trouble once they have waited this long.
   Millis max_wait{60'000};
-  std::optional<Millis> max_backup_age{};  // Empty: an old backup is no trouble.
+  std::optional<Millis> max_backup_age{};  // If empty, an old backup is no trouble.
   std::string node{};  // If not empty, the remedies that any node can serve get this --node.
 };
 

@@ -35,7 +35,7 @@ struct SurveyedNode {
   // consumers.
   std::optional<std::vector<QueueInfo>> queues{};
   std::string set_aside{};                         // As in call::ReplicaView.
-  std::optional<call::ProgressReport> progress{};  // Decoded from the report. Empty: not known.
+  std::optional<call::ProgressReport> progress{};  // Decoded from the report, if it has one.
 };
 
 // The ID of the home node of each cluster queue. QueueInfo has only the home's name, which a host

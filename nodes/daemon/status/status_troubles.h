@@ -11,7 +11,7 @@ namespace headrace::status {
 std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<QueueStatus>& queues,
                                    const Criteria& criteria);
 
-const SurveyedNode* find_node(const Survey& survey, const NodeId& id);  // Null: not a member.
+const SurveyedNode* find_node(const Survey& survey, const NodeId& id);  // Null if not a member.
 bool is_replica_set(const Survey& survey, const NodeId& id);
 job::QueueSpec spec_of(const QueueInfo& queue);
 inline std::uint64_t unfinished_in(const JobFigures& figures) {
