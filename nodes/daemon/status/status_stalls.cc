@@ -103,6 +103,17 @@ Trouble trouble_of(const Survey& survey, const Criteria& criteria, const Member&
   return trouble("host.stranded", true, node, {show_queue});
 }
 
+Trouble unchecked_store(const Criteria& criteria, const Member& member) {
+  const std::string node = display_name(member);
+  return {"store.unchecked",
+          Severity::kWarning,
+          node,
+          "It is not known whether " + node +
+              " can store jobs, because it has not finished a test write in time. Its disk may be "
+              "slow, or may have just begun to hang.",
+          {{"To check again", "headrace status" + node_option(criteria)}}};
+}
+
 void note_unknown_progress(const Survey& survey, const Criteria& criteria, Status& status) {
   std::vector<std::string> names;
   for (const SurveyedNode& node : survey.nodes) {
@@ -125,6 +136,7 @@ void note_unknown_progress(const Survey& survey, const Criteria& criteria, Statu
 void add_stalls(const Survey& survey, const Criteria& criteria, Status& status) {
   std::vector<Trouble> found;
   for (const SurveyedNode& node : survey.nodes) {
+    if (node.sync_unconfirmed) found.push_back(unchecked_store(criteria, node.member));
     if (!node.progress) continue;
     for (const Stall& stall : progress::find_stalls(*node.progress, criteria.max_wait)) {
       if (!is_explained(status, node.member, stall))

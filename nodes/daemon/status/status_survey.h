@@ -36,6 +36,8 @@ struct SurveyedNode {
   std::optional<std::vector<QueueInfo>> queues{};
   std::string set_aside{};                         // As in call::ReplicaView.
   std::optional<call::ProgressReport> progress{};  // Decoded from the report, if it has one.
+  // Set by await_syncs() for a store that has shown neither a sync nor a stall in time.
+  bool sync_unconfirmed = false;
 };
 
 // The ID of the home node of each cluster queue. QueueInfo has only the home's name, which a host

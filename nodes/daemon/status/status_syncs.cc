@@ -16,32 +16,40 @@ bool is_undecided(const SurveyedNode& node) {
          node.progress && progress::judge_disk(*node.progress) == progress::Disk::kUnknown;
 }
 
-void update_progress(SurveyedNode& node, const Result<Bytes>& body) {
+// `waited` is the time from the start of the wait to the question.
+void update_progress(SurveyedNode& node, const Result<Bytes>& body, Micros waited) {
   call::NodeReport report;
   call::ProgressReport facts;
   if (!body || !call::from_bytes(*body, report) || !call::from_bytes(report.progress, facts)) {
     node.silent = true;
+    node.sync_unconfirmed = false;
     return;
   }
+  // Any sync during the wait proves the disk, even if slow rounds have let that sync grow old.
+  const bool has_synced = facts.last_sync && *facts.last_sync < waited;
   node.report->disk.full = report.disk.full;
   node.progress = std::move(facts);
+  node.sync_unconfirmed = !has_synced && is_undecided(node);
 }
 
 }  // namespace
 
-void await_syncs(const std::shared_ptr<CallTarget>& target, Survey& survey, Millis timeout) {
-  control::FanOut nodes(target, timeout, control::FanOut::Timeout::kStrict);
+void await_syncs(const std::shared_ptr<CallTarget>& target, Survey& survey, Millis timeout,
+                 Millis stall_after) {
   constexpr Millis kFirstPause{1}, kLongestPause{100};
-  const MonoTime deadline = runtime::mono_now() + progress::kShortestStall + timeout;
-  for (Millis pause{0}; runtime::mono_now() < deadline;
+  control::FanOut nodes(target, timeout, control::FanOut::Timeout::kStrict);
+  const MonoTime start = runtime::mono_now();
+  for (SurveyedNode& node : survey.nodes) node.sync_unconfirmed = is_undecided(node);
+  for (Millis pause{0}; runtime::mono_now() < start + stall_after + timeout;
        pause = std::clamp(2 * pause, kFirstPause, kLongestPause)) {
-    if (std::ranges::none_of(survey.nodes, is_undecided)) return;
+    if (std::ranges::none_of(survey.nodes, &SurveyedNode::sync_unconfirmed)) return;
     std::this_thread::sleep_for(pause);
+    const auto waited = std::chrono::floor<Micros>(runtime::mono_now() - start);
     for (SurveyedNode& node : survey.nodes) {
-      if (!is_undecided(node)) continue;
+      if (!node.sync_unconfirmed) continue;
       // This kind of probe asks for the sync at once.
       nodes.ask(node.member.id, call::ReadReport{node.member.id, call::ReadReport::Probe::kAdd},
-                [&node](const Result<Bytes>& body) { update_progress(node, body); });
+                [&](const Result<Bytes>& body) { update_progress(node, body, waited); });
     }
     nodes.wait();
   }
