@@ -15,7 +15,6 @@ constexpr Millis kHeldUp{500};         // later than that it was not the others 
 constexpr unsigned kTicksPutOff = 20;  // turns for which a flood of frames may delay the timers
 constexpr Millis kOwnerAnswers{30'000};  // for the adds of a node without a store
 constexpr Millis kConditionEvery{10};  // conditions may depend on other threads
-constexpr Millis kHostsEvery{5'000};   // at the addresses of this machine
 // libzmq reads so many bytes at once, and leaves small frames there: who keeps one keeps them all. So
 // those are copied, as events may wait for long.
 constexpr std::size_t kReadAtOnce = 8192;
@@ -25,10 +24,11 @@ constexpr std::size_t kReadAtOnce = 8192;
 Loop::Loop(LoopParts parts)
     : parts_(std::move(parts)),
       inbox_([this] { parts_.transport.wake(); }),
-      place_(parts_.setup.place),
-      discovery_(discovery_options(), discovery_hooks(), new_seed()),
+      network_(parts_.transport, parts_.setup.place, parts_.note),
+      discovery_(discovery_options(parts_), discovery_hooks(), new_seed()),
       identities_(!parts_.setup.protection.security.admitted_users.empty(), parts_.note),
-      calls_(parts_.done) {}
+      calls_(parts_.done),
+      jobs_(parts_.setup.identity.id, now_, peer_, calls_) {}
 
 Loop::~Loop() { join(Millis{0}); }
 
@@ -48,7 +48,7 @@ Result<void> Loop::open(std::unique_ptr<Storage> storage, Incarnation incarnatio
 
 Result<void> Loop::start() {
   discovery_.start(now_.mono);
-  if (parts_.transport.control_endpoint().is_wildcard()) look_at_ = now_.mono + kHostsEvery;
+  network_.start(now_.mono);
   for (auto& thread : threads_) {
     auto started = start_thread("hr-loop", [this] { run(); });
     if (!started) return fail(started.error());
@@ -125,7 +125,7 @@ void Loop::wait_for_input() {
   const bool rest = !std::exchange(again_, false) && inbox_.sleep();
   const bool asleep = parts_.plane.before_sleep() && rest;
   due_ = asleep ? std::max(next_deadline(), slept_at_) : slept_at_;
-  pauses_->on_loop(slept_at_, due_);
+  jobs_.pauses().on_loop(slept_at_, due_);
   awake_ = false;
   parts_.transport.watch(discovery_.fds());
   const auto turn =
@@ -157,7 +157,7 @@ void Loop::see_to_input() {
     return;
   }
   flush();
-  if (peer_ && peer_->intake().overrun()) follow_overrun(*peer_->intake().overrun());
+  again_ |= jobs_.follow_overrun();
   if (life_ends_) live_on();
   check_conditions();
 }
@@ -170,7 +170,7 @@ void Loop::send_events() {
 }
 
 MonoTime Loop::next_deadline() const {
-  auto next = std::min({parts_.plane.next_timer(), open_again_at_, discovery_.next(), look_at_});
+  auto next = std::min({parts_.plane.next_timer(), open_again_at_, discovery_.next(), network_.next_timer()});
   if (peer_) next = std::min({next, peer_->next_timer(now_), peer_->next_sample(), links_->next_sweep()});
   if (hosting_) next = std::min(next, hosting_->next_timer());
   if (!conditions_.empty()) next = std::min(next, now_.mono + kConditionEvery);
@@ -184,7 +184,7 @@ void Loop::woke_up() {
   if (std::exchange(awake_, true)) return;
   parts_.plane.after_sleep();
   now_ = now();
-  pauses_->on_loop(now_.mono, now_.mono);
+  jobs_.pauses().on_loop(now_.mono, now_.mono);
   if (peer_ && now_.mono > due_ && now_.mono - due_ > kHeldUp) {
     peer_->held_up(now_, now_.mono - due_);
     parts_.board.held_up(now_.mono - due_);
@@ -267,7 +267,7 @@ void Loop::begin_later() {
 }
 
 void Loop::take(JobEnded& ended) {
-  if (peer_) runs_.ended(now_, *peer_, std::move(ended));
+  if (peer_) jobs_.runs().ended(now_, *peer_, std::move(ended));
 }
 
 void Loop::take(Committed& committed) {
@@ -297,38 +297,7 @@ void Loop::tick() {
   if (now_.mono >= parts_.plane.next_timer()) parts_.plane.tick(now_.mono);
   if (links_) links_->sweep(now_.mono);
   discovery_.tick(now_.mono, peer_ ? peer_->live_members() : 1);
-  if (now_.mono >= look_at_) look_around();
-  note_starvation();
-}
-
-// A machine gets another address by a new lease, a cable, or another network.
-void Loop::look_around() {
-  look_at_ = now_.mono + kHostsEvery;
-  const auto& transport = parts_.transport;
-  auto place = place_of(transport.control_endpoint(), transport.data_endpoint());
-  if (place == place_) return;
-  auto lost = place_.hosts;
-  std::erase_if(lost, [&](const auto& host) {
-    return std::find(place.hosts.begin(), place.hosts.end(), host) != place.hosts.end();
-  });
-  if (!lost.empty()) parts_.transport.lost_addresses(lost);
-  if (place.control_endpoint != place_.control_endpoint) {
-    parts_.note(LogCode::info("network.address_changed"),
-                "others reach this node at " + place.control_endpoint + " now");
-  }
-  place_ = std::move(place);
-  if (peer_) peer_->on_moved(now_, place_);
-}
-
-void Loop::note_starvation() {
-  const auto starved = parts_.transport.stats().starved;
-  if (starved_ == 0 && starved > 0) {
-    parts_.note(
-        LogCode::warning("network.out_of_descriptors"),
-        "out of file descriptors: closing the least recently used connections to open new ones; "
-        "raise the limit of open files (ulimit -n)");
-  }
-  starved_ = starved;
+  if (network_.tick(now_.mono) && peer_) peer_->on_moved(now_, network_.place());
 }
 
 void Loop::metrics(MetricList& out) const {
@@ -376,24 +345,6 @@ void Loop::finish() {
 
 // --- For tasks.
 
-void Loop::add_consumer(std::shared_ptr<const ConsumerEntry> consumer) {
-  runs_.add(now_, peer_.get(), std::move(consumer));
-}
-
-void Loop::stop_consumer(std::uint64_t key) { runs_.stop(now_, peer_.get(), key); }
-
-void Loop::follow_overrun(const job::Overrun& overrun) {
-  if (!std::exchange(overrun_begun_, true)) {
-    stop_consuming();
-    again_ = true;
-  }
-  if (overrun.kill_now) kill_own_process();
-}
-
-void Loop::stop_consuming() { runs_.stop_consuming(now_, peer_.get()); }
-
-void Loop::stop_running() { runs_.stop_all(StopReason::kClosing); }
-
 void Loop::resign() {
   if (hosting_) hosting_->resign();
 }
@@ -403,21 +354,9 @@ void Loop::leave() {
   if (peer_) peer_->leave(now_);
 }
 
-void Loop::job_waits(std::uint64_t era, job::RunId run, bool waiting) {
-  if (peer_) runs_.waits(*peer_, era, run, waiting);
-}
-
-void Loop::job_awaits(std::uint64_t era, job::RunId run, const JobId& awaited) {
-  if (peer_) runs_.awaits(*peer_, era, run, awaited);
-}
-
 void Loop::cancel_call(CallNumber call) {
   if (peer_) peer_->forget_call(call);
   calls_.answer({call, fail(Code::kClosed, "the call was cancelled")});
-}
-
-void Loop::job_has_notes(std::uint64_t era, job::RunId run) {
-  if (peer_) runs_.take_notes(now_, *peer_, era, run);
 }
 
 void Loop::registrations_changed(Bytes registrations) {

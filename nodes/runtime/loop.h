@@ -29,14 +29,15 @@
 #include "nodes/events/clients.h"
 #include "nodes/events/durable_callbacks.h"
 #include "nodes/events/event_plane.h"
-#include "nodes/handlers/runs.h"
 #include "nodes/runtime/board.h"
 #include "nodes/runtime/calls.h"
 #include "nodes/runtime/client_identities.h"
 #include "nodes/runtime/discovery.h"
 #include "nodes/runtime/hosting.h"
+#include "nodes/runtime/job_runner.h"
 #include "nodes/runtime/links.h"
 #include "nodes/runtime/member_news.h"
+#include "nodes/runtime/network_watch.h"
 #include "nodes/runtime/setup.h"
 #include "nodes/storage/storage.h"
 #include "nodes/threads/inbox.h"
@@ -61,6 +62,8 @@ struct LoopParts {
 
 // For each life of a node that keeps anything. As LevelDbStore::open.
 Result<std::unique_ptr<Storage>> open_storage(const Setup& setup);
+std::uint64_t new_seed();
+DiscoveryOptions discovery_options(const LoopParts& parts);
 
 class Loop final : private transport::TransportEvents {
  public:
@@ -92,20 +95,13 @@ class Loop final : private transport::TransportEvents {
   void join(Millis flush);
 
   // --- On hr-loop: for tasks and conditions.
-  void add_consumer(std::shared_ptr<const ConsumerEntry> consumer);
-  void stop_consumer(std::uint64_t key);
-  void stop_consuming();  // for good
-  void stop_running();    // tells the handlers
-  void job_waits(std::uint64_t era, job::RunId run, bool waiting);
-  void job_awaits(std::uint64_t era, job::RunId run, const JobId& awaited);
+  JobRunner& jobs() { return jobs_; }
   void cancel_call(CallNumber call);  // Answers the call with kClosed, if it is still open.
-  void job_has_notes(std::uint64_t era, job::RunId run);
   void follow_durable(const std::string& name);  // whether it has a callback
   void shut_events() { parts_.plane.refuse_events(); }
   void resign();  // as the primary of a replica set
   bool has_resigned() const { return !hosting_ || hosting_->has_resigned(); }
   void leave();
-  bool jobs_idle() const { return !peer_ || (runs_.idle() && peer_->idle()); }  // and answered
   // Also waits until the node can tell whether it strands jobs.
   bool relayed() const { return !peer_ || (peer_->relayed(now_) && peer_->knows_consumers(now_)); }
   bool inboxes_empty() const { return !peer_ || peer_->inboxes_empty(now_); }
@@ -166,8 +162,6 @@ class Loop final : private transport::TransportEvents {
   void take(Task& task) { task(*this); }
   void take_own_frames();
   void tick();
-  void look_around();
-  void note_starvation();
   void check_conditions();
   void metrics(MetricList& out) const;  // of all parts outside the Peer
   void begin_later();
@@ -184,7 +178,6 @@ class Loop final : private transport::TransportEvents {
 
   // loop_actions.cc: what a turn asks for.
   void carry_out(TurnOutput output);
-  void follow_overrun(const job::Overrun& overrun);
   void submit_reads();
   void end_hosting_turn();
   void act(Send& action);
@@ -192,11 +185,6 @@ class Loop final : private transport::TransportEvents {
   void act(SendClient& action);
   void act(Reach& action);
   void act(Unreach& action);
-  void act(StartJob& action);
-  void act(StopJob& action);
-  void act(WithdrawJobs& action);
-  void act(JobNoted& action) { runs_.noted(action); }
-  void act(WaitRefused& action);
   void act(SystemEvent& action) { parts_.plane.publish_system(action.topic, action.params); }
   void act(HandleRows& action);
   void act(DurableEnded& action);
@@ -217,8 +205,6 @@ class Loop final : private transport::TransportEvents {
   void show_members();
 
   // loop_life.cc: the lives of the Peer.
-  static std::uint64_t new_seed();
-  DiscoveryOptions discovery_options() const;
   DiscoveryHooks discovery_hooks();
   Result<void> begin_life(Incarnation incarnation);
   Storage::Reports reports();
@@ -260,16 +246,13 @@ class Loop final : private transport::TransportEvents {
   MonoTime open_again_at_ = kNever;
   Millis open_again_pause_{0};
 
-  wire::Description place_;  // where others reach this node
-  MonoTime look_at_ = kNever;
+  NetworkWatch network_;
   Discovery discovery_;
-  std::uint64_t starved_ = 0;  // dials without descriptors that were noted
   ClientIdentities identities_;
   std::size_t revocations_applied_ = parts_.setup.protection.security.revoked.size();
   std::size_t revocations_saved_ = revocations_applied_;
-  Runs runs_;
-  const std::shared_ptr<Pauses> pauses_ = std::make_shared<Pauses>();
   Calls calls_;
+  JobRunner jobs_;
   std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();
   Bytes registrations_;
   std::vector<Condition> conditions_;
@@ -282,7 +265,6 @@ class Loop final : private transport::TransportEvents {
   bool awake_ = false;
   bool more_ = false;   // the last wait left input behind
   bool again_ = false;  // there is something to do already: no wait
-  bool overrun_begun_ = false;
   bool lent_ = false;   // to a callback, after which the loop goes on without being woken
   unsigned ticks_put_off_ = 0;
   bool members_changed_ = true;

@@ -12,11 +12,21 @@ namespace {
 
 constexpr Millis kShowMembersEvery{1000};
 
+template <typename Action>
+concept JobAction = requires(JobRunner& jobs, Action& action) { jobs.act(action); };
+
 }  // namespace
 
 void Loop::carry_out(TurnOutput output) {
+  const auto act_one = [this]<typename What>(What& what) {
+    if constexpr (JobAction<What>) {
+      again_ |= jobs_.act(what);
+    } else {
+      act(what);
+    }
+  };
   const auto act_all = [&] {
-    for (auto& action : output.actions) std::visit([this](auto& what) { act(what); }, action);
+    for (auto& action : output.actions) std::visit(act_one, action);
     output.actions.clear();
   };
   if (!output.commits.empty()) {
@@ -77,30 +87,6 @@ void Loop::act(Reach& action) {
 }
 
 void Loop::act(Unreach& action) { links_->unreach(action.node); }
-
-void Loop::act(StartJob& action) {
-  const job::HeldJob& held = *action.job;
-  // This node's own store is paused with its handlers, so it gives no job away meanwhile.
-  auto check = held.from.node == parts_.setup.identity.id
-                   ? StartCheck{}
-                   : StartCheck(pauses_, held.arrived, held.terms->lease);
-  again_ |= !runs_.start(now_, *peer_, std::move(action), std::move(check));
-}
-
-void Loop::act(StopJob& action) { runs_.stop(action); }
-
-void Loop::act(WithdrawJobs& action) {
-  runs_.withdraw(now_, *peer_, action.consumer);
-  again_ = true;
-}
-
-void Loop::act(WaitRefused& action) {
-  runs_.refuse_wait(action);
-  const auto call = runs_.waiting_call(action.run, action.awaited);
-  if (call == 0) return;
-  peer_->forget_call(call);
-  calls_.answer({call, fail(wait_refused(action.awaited))});
-}
 
 void Loop::act(HandleRows& action) {
   parts_.callbacks.push([this, era = era_, rows = std::move(action)] {
@@ -186,7 +172,7 @@ void Loop::flush() {
     again_ = true;
   }
   gone_clients_.clear();
-  runs_.flush();
+  jobs_.runs().flush();
   calls_.flush();
 }
 

@@ -59,15 +59,15 @@ Result<std::unique_ptr<Storage>> open_storage(const Setup& setup) {
   return LocalStorage::open(setup.options.data, setup.internal.store);
 }
 
-std::uint64_t Loop::new_seed() {
+std::uint64_t new_seed() {
   std::uint64_t seed = 0;
   randombytes_buf(&seed, sizeof seed);
   return seed;
 }
 
-DiscoveryOptions Loop::discovery_options() const {
-  const auto& setup = parts_.setup;
-  const auto& bound = parts_.transport.control_endpoint();
+DiscoveryOptions discovery_options(const LoopParts& parts) {
+  const auto& setup = parts.setup;
+  const auto& bound = parts.transport.control_endpoint();
   DiscoveryOptions options;
   options.self.cluster = setup.cluster;
   options.self.node = setup.identity.id;
@@ -102,10 +102,10 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.seed = new_seed();
   config.name = setup.options.name;
   config.cluster = setup.options.cluster;
-  config.control_endpoint = place_.control_endpoint;
-  config.data_endpoint = place_.data_endpoint;
-  config.hosts = place_.hosts;
-  config.loopback = place_.loopback;
+  config.control_endpoint = network_.place().control_endpoint;
+  config.data_endpoint = network_.place().data_endpoint;
+  config.hosts = network_.place().hosts;
+  config.loopback = network_.place().loopback;
   config.tags = setup.options.tags;
   config.seeds = setup.options.join;
   config.owner = setup.options.owner;
@@ -198,7 +198,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
     });
   }
   links_.emplace(parts_.transport,
-                 Links::Self{setup.cluster, setup.identity.id, incarnation, place_.loopback});
+                 Links::Self{setup.cluster, setup.identity.id, incarnation, network_.place().loopback});
   const wire::FrameHead to_self{.cluster = setup.cluster,
                                 .sender = setup.identity.id,
                                 .sender_incarnation = incarnation,
@@ -218,7 +218,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
   if (storage_) {
     if (auto started = storage_->start(reports()); !started) return started;
   }
-  runs_.bind(now_, *peer_, era_);
+  jobs_.runs().bind(now_, *peer_, era_);
   for (const auto& name : parts_.durables.names()) follow_durable(name);
   if (!registrations_.empty()) peer_->set_registrations(now_, registrations_);
   members_changed_ = true;
@@ -231,7 +231,7 @@ void Loop::end_life(const Error& why) {
   life_ends_.reset();
   down_ = Error{Code::kStore, why.message};
   calls_.end(peer_ ? peer_->abandon(why) : std::vector<AnswerCall>{}, why);
-  runs_.stop_all(StopReason::kLost);
+  jobs_.runs().stop_all(StopReason::kLost);
   apply_revocations();  // The Peer may have learned of one in its last turn.
   waiting_reads_.clear();
   clients_.reset();
@@ -253,7 +253,8 @@ void Loop::live_on() {
     open_again_pause_ = Millis{0};
     life_ended_ = now_.mono;
   }
-  if (runs_.in_grace(now_.mono - life_ended_)) {  // owners take a new life for proof that nothing of the last runs
+  // owners take a new life for proof that nothing of the last runs
+  if (jobs_.runs().in_grace(now_.mono - life_ended_)) {
     open_again_at_ = now_.mono + Millis{10};
     return;
   }

@@ -249,14 +249,14 @@ std::vector<std::string> Runtime::running() {
 // In this order: what began may end, then nothing begins, then what was done is written and said.
 void Runtime::wind_down(MonoTime drained_by) {
   loop_->post([](Loop& loop) {
-    loop.stop_consuming();
-    loop.stop_running();
+    loop.jobs().stop_consuming();
+    loop.jobs().runs().stop_all(StopReason::kClosing);
   });
   if (!durables_.names().empty()) {
     loop_->wait_until([](Loop& loop) { return loop.inboxes_empty(); }, std::min(drained_by, mono_now() + kInboxesWithin));
   }
   durables_.close();
-  loop_->wait_until([](Loop& loop) { return loop.jobs_idle(); }, drained_by);
+  loop_->wait_until([](Loop& loop) { return loop.jobs().is_idle(); }, drained_by);
   places_.shut();
   plane_->shut();
   loop_->post([](Loop& loop) { loop.shut_events(); });

@@ -189,12 +189,12 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
       config.parallel,
       Lending{setup_.identity.id, most, [this](const RunningJobState& run, bool waiting) {
                 loop_->post([era = run.era, id = run.run, waiting](Loop& loop) {
-                  loop.job_waits(era, id, waiting);
+                  loop.jobs().job_waits(era, id, waiting);
                 });
               },
               [this](const RunningJobState& run, const JobId& awaited) {
                 loop_->post([era = run.era, id = run.run, awaited](Loop& loop) {
-                  loop.job_awaits(era, id, awaited);
+                  loop.jobs().job_awaits(era, id, awaited);
                 });
               }},
       one_thread);
@@ -202,7 +202,7 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
   const std::shared_ptr<const ConsumerEntry> entry(
       new ConsumerEntry{key, std::move(config), std::move(handler), std::move(*threads), slots,
                         [this](std::uint64_t era, job::RunId run) {
-                          loop_->post([era, run](Loop& loop) { loop.job_has_notes(era, run); });
+                          loop_->post([era, run](Loop& loop) { loop.jobs().job_has_notes(era, run); });
                         },
                         log(),
                         [this](std::function<void()> task) {
@@ -231,13 +231,13 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
                                  " consumers, and each topic in a list counts as one; use a "
                                  "wildcard pattern to consume several topics with one consumer");
   }
-  if (!loop_->post([entry](Loop& loop) { loop.add_consumer(entry); })) return node_closed();
+  if (!loop_->post([entry](Loop& loop) { loop.jobs().add_consumer(entry); })) return node_closed();
   return handle;
 }
 
 void Runtime::stop_consumer(std::uint64_t key, std::size_t patterns) {
   if (!usable()) return;
-  loop_->post([key](Loop& loop) { loop.stop_consumer(key); });
+  loop_->post([key](Loop& loop) { loop.jobs().stop_consumer(key); });
   consumers_ -= patterns;
 }
 
