@@ -1,20 +1,25 @@
 #!/usr/bin/env python3
-"""Checks what the compiler does not: includes, lengths of files, what the README promises.
+"""Checks what the compiler does not: includes, sizes, and what the README promises.
 
 structure.py CHECK [ROOT]     one of the checks below; prints each violation
 structure.py --self-check     plants a violation of each check and sees that it is caught
 """
 
 import ast
+import collections
 import pathlib
 import re
 import sys
 import tempfile
 from typing import Callable, Dict, Iterator, List, Set, Tuple
 
+from class_methods import cpp_classes, python_classes
+
 # Each may include itself and what stands before it.
 LAYERS = ["core", "transport", "nodes", "tools"]
 LINES, TEST_LINES = 600, 800
+METHODS, FILES_IN_FOLDER = 90, 50
+FOLDERS_OF_ANY_SIZE = ("tests/fuzz/corpus/", "tests/golden/released/")
 SOURCE_SUFFIXES = {".h", ".cc", ".py", ".pyi", ".sh", ".cmake", ".in", ".toml", ".txt"}
 PROGRAMS = {"headrace", "headrace-sim"}
 
@@ -170,6 +175,30 @@ def files_are_short(root: Root) -> Violations:
                     yield f"{path.relative_to(root)}: {lines} lines, more than {limit}"
 
 
+def classes_are_small(root: Root) -> Violations:
+    readers = {".h": cpp_classes, ".cc": cpp_classes, ".py": python_classes, ".pyi": python_classes}
+    for folder in LAYERS + ["bindings"]:
+        for path in sorted((root / folder).rglob("*")):
+            if path.suffix not in readers:
+                continue
+            for name, count in readers[path.suffix](path.read_text()):
+                if count > METHODS:
+                    yield f"{path.relative_to(root)}: {name} has {count} methods, more than {METHODS}"
+
+
+def folders_are_small(root: Root) -> Violations:
+    files = collections.Counter(
+        f"{path.parent.relative_to(root).as_posix()}/"
+        for folder in LAYERS + ["bindings", "tests", "cmake"]
+        for path in (root / folder).rglob("*")
+        if path.is_file()
+    )
+    for folder, count in sorted(files.items()):
+        is_cache = "/__pycache__/" in folder or "/." in folder
+        if count > FILES_IN_FOLDER and not is_cache and not folder.startswith(FOLDERS_OF_ANY_SIZE):
+            yield f"{folder}: {count} files, more than {FILES_IN_FOLDER}"
+
+
 def readme_is_true(root: Root) -> Violations:
     text = (root / "README.md").read_text()
     for path in sorted(set(re.findall(r"(?<![\w/.-])(?:tools|docs|\.ci)/[\w./-]*\w", text))):
@@ -215,10 +244,43 @@ CHECKS: Dict[str, Callable[[Root], Violations]] = {
         folders_form_no_cycle,
         python_imports_form_no_cycle,
         files_are_short,
+        classes_are_small,
+        folders_are_small,
         readme_is_true,
         tests_use_the_harness,
     )
 }
+
+# Ten methods in different forms, among declarations that are no methods of this class.
+TEN_METHODS = """
+ public:
+  explicit A(int n = {}) : a_{n}, b_(1'000), c_{} { run("} ("); }
+  ~A() override;
+  A& operator=(const A&) = delete;
+  bool operator<(const A&) const { return '}' < 0; }
+  template <typename T, class U = int>
+  [[nodiscard]] std::function<void(T)> f(T t = T{1}) const;  // g();
+  struct Inner { void h(); void i() {} } inner_;
+  enum class Kind : int { kA = f(1) };
+  using Done = std::function<void(int)>;
+  friend void swap(A&, A&) {}
+ private:
+  static auto j() -> int { struct Local { void k(); }; return [] { return 1; }(); }
+  virtual void l() = 0;
+  void m(int);
+  void n() HEADRACE_REQUIRES(mutex_);
+  explicit operator bool() const;
+  std::function<void(int)> done_;
+  void (*pointer_)(int);
+  int a_ HEADRACE_GUARDED_BY(mutex_) = f(1), b_{f(2)};
+"""
+FULL_CLASS = "class A final : public B<int> {" + TEN_METHODS * (METHODS // 10)
+FULL_PYTHON_CLASS = "class A:\n  class B:\n    def f(): ...\n" + "  def f(): ...\n" * METHODS
+
+
+def folder_with(folder: str, count: int) -> Dict[str, str]:
+    return {f"{folder}/{number}.txt": "" for number in range(count)}
+
 
 # What each check must catch, as files of a tree, and a neighbour that it must let pass.
 PLANTED: List[Tuple[str, Dict[str, str]]] = [
@@ -282,6 +344,11 @@ PLANTED: List[Tuple[str, Dict[str, str]]] = [
     ("files_are_short", {"core/base/a.cc": "int a;\n" * (LINES + 1)}),
     ("files_are_short", {"tests/unit/a_test.cc": "int a;\n" * (TEST_LINES + 1)}),
     ("files_are_short", {"tools/run": "#!/bin/sh\n" * (LINES + 1)}),
+    ("classes_are_small", {"core/job/a.h": FULL_CLASS + "void z(); };"}),
+    ("classes_are_small", {"tools/a.cc": "struct B::A {" + "void f() {}" * (METHODS + 1) + "};"}),
+    ("classes_are_small", {"bindings/a.py": FULL_PYTHON_CLASS + "  async def z(): ...\n"}),
+    ("folders_are_small", folder_with("core/job/owner", FILES_IN_FOLDER + 1)),
+    ("folders_are_small", folder_with("tests/unit", FILES_IN_FOLDER + 1)),
     ("readme_is_true", {"README.md": "```\ntools/fly\n```\n"}),
     ("readme_is_true", {"README.md": "```\ntools/setup\n```\n", "tools/setup": "#!/bin/sh\n"}),
     ("readme_is_true", {"README.md": "`build/release/bin/flightrace`\n"}),
@@ -309,6 +376,11 @@ CLEAN = {
     "tests/unit/a_test.cc": "int a;\n" * TEST_LINES,
     "tests/python/a/test_a.py": "from waiting import wait_for\nPROGRAM = 'subprocess.Popen([])'\n",
     "tests/python/support/waiting.py": "def wait_for(holds): ...\n",
+    "nodes/full.h": FULL_CLASS + "};",
+    "bindings/full.py": FULL_PYTHON_CLASS,
+    **folder_with("core/full", FILES_IN_FOLDER),
+    **folder_with("core/full/below", 1),
+    **folder_with("tests/fuzz/corpus/frame", FILES_IN_FOLDER + 1),
 }
 
 
