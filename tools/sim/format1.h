@@ -1,4 +1,5 @@
-// Writes jobs as release 0.1 did, a row for each, and ends the upgrade of such a store at any commit.
+// Writes jobs as release 0.1 did, with one row for each job. Can also interrupt the upgrade of such a
+// store at any commit.
 #pragma once
 
 #include "core/job_store/rows.h"
@@ -46,7 +47,7 @@ inline void put_format1(WriteBatch& batch, const job::Job& job, std::uint32_t to
         .u64(to->deliveries)
         .time(to->started);
     put(keys::Key(old::kActive).u64(job.number));
-  } else {  // of the indexes only the letter matters to the upgrade
+  } else {  // The upgrade looks only at the first byte of an index row's key.
     put(keys::Key(is_terminal(job.state) ? old::kHistory
                   : job.due              ? old::kDelayed
                                          : old::kReady)
@@ -58,7 +59,7 @@ inline void put_format1(WriteBatch& batch, const job::Job& job, std::uint32_t to
   meta::set_format_version(batch, 1);
 }
 
-// A store whose process ends after so many writes.
+// A store whose process ends after a given number of writes.
 class ShortLived final : public Store {
  public:
   ShortLived(Store& store, std::uint64_t writes) : store_(store), left_(writes) {}

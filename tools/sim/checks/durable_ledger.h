@@ -1,7 +1,8 @@
-// DurableLedger: the checkers of durable events. It goes through each store's commits one by one as
-// they become certain, and holds them against those of the others and what programs did and were told.
+// DurableLedger: the checks of durable events. It applies each store's commits in order, once a
+// power loss can no longer undo them. It compares each commit with the commits of the other stores,
+// and with the calls and answers of the programs.
 //
-// It asks no Peer. It takes each turn for one commit, so none may write 4 MiB. One thread.
+// The ledger asks no Peer. It assumes one commit for each turn, so no turn may write 4 MiB.
 #pragma once
 
 #include "tools/sim/checks/ledger.h"
@@ -25,23 +26,23 @@ class DurableLedger final {
 
   // --- Programs, messages and the end: durable_verdict.cc
   void acknowledged(const Bundle& bundle, const Committed& answer);
-  void ran(const Bundle& bundle);  // one of its jobs
+  void ran(const Bundle& bundle);  // One of the bundle's jobs has run.
   void may_drop(MachineNumber at, const std::string& name) { stores_[at].drops.insert(name); }
   void ack_sent(MachineNumber at, const NodeId& to, const outbox::Ack& ack);
-  void acts(MachineNumber at);  // sends or handles rows
+  void acts(MachineNumber at);  // The machine sends or handles entries.
   void called(MachineNumber at, const std::string& name, BytesView row, std::uint64_t failed,
               bool succeeds);
-  std::string undrained() const;  // a line, if any
+  std::string undrained() const;  // Names a queue that is not empty, if there is one.
   void finish(MachineNumber at, const Snapshot& store);
 
-  // How often each thing happened that the checks are about.
+  // How often each checked situation has occurred.
   const std::map<std::string, std::uint64_t>& seen() const { return seen_; }
 
  private:
   using Kind = outbox::LineName::Kind;
-  struct Callback {  // within one process
+  struct Callback {  // The state of a callback within one process.
     outbox::Number next = 1;
-    std::uint64_t failed = 0;  // attempts at that one
+    std::uint64_t failed = 0;  // The failed attempts at entry `next`.
   };
   struct Disk {
     NodeId id;
@@ -51,18 +52,18 @@ class DurableLedger final {
     MonoTime held_until{};
     std::set<std::string> drops{};
     std::map<std::string, Callback> callbacks{};
-    std::map<std::string, outbox::Number> running_to{};  // as last submitted
+    std::map<std::string, outbox::Number> running_to{};  // As of the last submitted commit.
   };
-  // Of an event to a destination, whatever was restored.
+  // The way of one event to one destination. A restore does not reset it.
   struct Journey {
-    std::map<std::uint64_t, bool> places;  // in its publisher's order; true: as a retry
+    std::map<std::uint64_t, bool> places;  // Positions in the publisher's order; true: a retry.
     unsigned routed = 0;
     bool arrived = false;
   };
   struct Place {
     MachineNumber at;
     Kind kind;
-    const Destination* to;  // null: unrouted
+    const Destination* to;  // Null for the queue of unrouted events.
     LineHistory::Line& line;
     std::string label() const;
   };
@@ -95,7 +96,7 @@ class DurableLedger final {
   std::set<Serial> ever_taken_;
   std::map<std::pair<const Destination*, Serial>, Journey> journeys_;
   std::uint64_t places_ = 0;
-  // Of a row of a stream: the sender's life and round of each.
+  // For each entry of a stream, the sender's epoch and round at each refusal.
   std::map<std::tuple<MachineNumber, const Destination*, outbox::Number>,
            std::set<std::pair<outbox::Epoch, std::uint64_t>>>
       refusals_;

@@ -1,5 +1,5 @@
-// LineHistory: all that the lines of one store have ever held, from the commits that no power cut can take
-// back. A value: a copy of a store has a copy of its story.
+// LineHistory: every entry that the durable queues of one store have ever held, according to the
+// commits that a power loss cannot undo. It is a plain value, which is copied with a store's backup.
 #pragma once
 
 #include <deque>
@@ -15,29 +15,29 @@ struct LineHistory {
   struct Row {
     Serial event = 0;
     bool dead = false;
-    bool handled = false;  // these two: as its callback knows
+    bool handled = false;  // This field and the next are what the callback has seen.
     unsigned failures = 0;
   };
   struct Line {
     outbox::Head head;
-    std::vector<Row> rows;                           // the first has number 1
-    std::map<Serial, unsigned> came;                 // how often, but for its own retries
-    std::map<MachineNumber, std::uint64_t> reached;  // of an inbox: in the order of each publisher
+    std::vector<Row> rows;                           // The first row has the number 1.
+    std::map<Serial, unsigned> came;                 // Arrivals of each event, without retries.
+    std::map<MachineNumber, std::uint64_t> reached;  // An inbox's position for each publisher.
   };
 
   std::deque<Commit> unsure;
   std::map<outbox::LineName, Line> lines;
   std::map<std::pair<NodeId, std::string>, outbox::Number> marks;
-  std::set<Serial> taken;  // published here
+  std::set<Serial> taken;  // The events that were published at this store.
   Shadow jobs{{}};
 };
 
-// What one commit does to lines and marks. Looks into its batch.
+// What one commit does to durable queues and marks. The views point into the batch.
 struct Changes {
   struct Line {
     std::optional<outbox::Head> head;
     std::vector<BytesView> appended;
-    std::map<outbox::Number, std::uint64_t> died;  // with their attempts
+    std::map<outbox::Number, std::uint64_t> died;  // The number of attempts of each.
     std::vector<outbox::Number> revived;
   };
 

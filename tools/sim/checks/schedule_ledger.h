@@ -1,5 +1,5 @@
-// ScheduleLedger: the checkers of schedules. It goes by what machines write and run, and works out
-// the times by itself: all its schedules are intervals. Owned by SchedulePrograms.
+// ScheduleLedger: the checks of schedules. It watches what the machines write and run. All simulated
+// schedules are intervals, so the ledger computes the due times itself. Owned by SchedulePrograms.
 #pragma once
 
 #include "core/schedule/marks.h"
@@ -12,12 +12,13 @@ struct SchedulePlan {
   MachineNumber home = 0;
   Millis every{};
   ScheduleDefinition definition{};
-  WallTime asked{}, answered{};  // it was first declared between these, by the clock of its home
+  // The schedule was first declared between these two times, by the clock of its home node.
+  WallTime asked{}, answered{};
 };
 
 class ScheduleLedger final {
  public:
-  // `in_touch`: all that run hear each other.
+  // `in_touch`: all running machines can always reach each other.
   ScheduleLedger(Ledger& ledger, const std::vector<std::unique_ptr<Machine>>& machines,
                  const std::vector<SchedulePlan>& plans, bool in_touch)
       : ledger_(ledger),
@@ -30,8 +31,8 @@ class ScheduleLedger final {
   void submitted(MachineNumber at, const WriteBatch& batch);
   void looks_at_clock(MachineNumber at);
   void begins(const job::HeldJob& job);
-  // When none fires any more, all have ended and all stores have had time to talk. Up to `until` all
-  // clocks had come before that.
+  // Call this function when no schedule fires any more, all jobs have finished, and the stores have
+  // exchanged their marks. Every clock had reached `until` before the schedules stopped.
   void finish(WallTime until);
   std::map<std::string, schedule::Mark> marks_at(MachineNumber at) const;
   const std::map<std::string, std::uint64_t>& seen() const { return seen_; }
@@ -39,18 +40,18 @@ class ScheduleLedger final {
  private:
   struct Made {
     MonoTime at{};
-    WallTime highest{};  // that the machine's clock had shown
+    WallTime highest{};  // The latest time that the machine's clock had shown.
   };
   struct Time {
     const SchedulePlan* plan = nullptr;
     WallTime due{};
-    std::map<MachineNumber, Made> made{};  // last; its commit may have been lost
+    std::map<MachineNumber, Made> made{};  // The last firing. Its commit may have been lost.
   };
   struct Site {
     MonoTime started{};
     WallTime highest{};
-    std::map<std::string, std::vector<std::pair<MonoTime, WallTime>>>
-        through{};  // of its marks, in this life
+    // How each schedule's mark has advanced since the machine started.
+    std::map<std::string, std::vector<std::pair<MonoTime, WallTime>>> through{};
   };
 
   static std::string named(const Time& time);
@@ -66,7 +67,7 @@ class ScheduleLedger final {
   const bool in_touch_;
   std::vector<Site> sites_;
   std::map<JobId, Time> times_;
-  WallTime listed_{};  // they are, up to here
+  WallTime listed_{};  // `times_` holds all due times up to this one.
   std::map<std::string, std::uint64_t> seen_;
 };
 

@@ -1,4 +1,4 @@
-// The two seams at which a Machine takes part in a replica set. See replica_set.h.
+// The two interfaces through which a Machine takes part in a replica set. See replica_set.h.
 #pragma once
 
 #include "core/context/replica_port.h"
@@ -6,7 +6,7 @@
 
 namespace headrace::sim {
 
-// What lives in the process of a machine that can host a set, and shares the fate of that process.
+// The replica in a host's process. It starts, pauses and ends with that process.
 class HostedReplica : public ReplicaPort {
  public:
   virtual std::optional<HostedSet> hosted() const = 0;
@@ -16,7 +16,7 @@ class HostedReplica : public ReplicaPort {
   virtual void resumed(bool told) = 0;
 };
 
-// What the set's node has instead of a disk and a process of its own.
+// The set's node has no disk and no process of its own, and uses those of its host instead.
 class SetNodeHost {
  public:
   virtual ~SetNodeHost() = default;

@@ -1,6 +1,8 @@
-// Program: what runs on all machines of a world beside their Peers, and sees what these write and send.
+// Program: a workload that runs on all machines beside their Peers, and sees what the Peers write
+// and send.
 //
-// Called from within a Machine: what ends a process has to go through the EventQueue.
+// A Machine calls these functions during its turn. To end a process, a function must therefore
+// schedule an event in the EventQueue.
 #pragma once
 
 #include "core/job/consumer/job_intake.h"
@@ -18,12 +20,12 @@ class Program {
   virtual void submitted(MachineNumber at, const Commit& commit) = 0;
   // A write or a sync is over, and the Peer has not heard of it yet.
   virtual void wrote(MachineNumber at, CommitNumber synced) = 0;
-  // False: it is lost.
+  // Returns false if the message is to be lost.
   virtual bool sends(MachineNumber at, Send& send) = 0;
   virtual void handle(MachineNumber at, const HandleRows& rows) = 0;
   virtual void removed(MachineNumber at, const std::string& name) = 0;
   virtual void begins(const job::HeldJob&) {}
-  // What a run that ends has published and added.
+  // Returns the encoded events and jobs that a finishing run has published and added.
   virtual Bytes outputs(const job::HeldJob& job, bool succeeds) = 0;
 };
 

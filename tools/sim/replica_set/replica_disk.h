@@ -45,7 +45,7 @@ class ReplicaDisk final {
   std::uint64_t life_ = 0;
 
   std::vector<Commit> pending_;
-  WriteBatch unwritten_;          // Of the commits in progress.
+  WriteBatch unwritten_;          // The rows of the commits in progress.
   CommitNumber in_progress_ = 0;  // The last of those commits, or 0.
   CommitNumber synced_ = 0;
   MonoTime copy_busy_until_{};

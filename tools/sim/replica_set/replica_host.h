@@ -95,12 +95,12 @@ class ReplicaHost final : public HostedReplica, public SetNodeHost {
   bool turn_due_ = false;
   MonoTime timer_ = kNever;
 
-  replica::Term term_ = 0;  // In which the set's node opens or runs here.
+  replica::Term term_ = 0;  // The term in which the set's node opens or runs here.
   std::optional<Opening> opening_;
   std::deque<std::pair<replica::Index, CommitNumber>> proposed_;
   unsigned opened_ = 0, closed_ = 0;
   replica::Dissolution dissolution_;
-  bool may_retire_ = false, has_retired_ = false;  // The set's node.
+  bool may_retire_ = false, has_retired_ = false;  // Both concern the set's node.
   bool room_ = true;                               // As the set's node was last told.
 };
 

@@ -64,13 +64,14 @@ class ReplicaSet final {
   const Scenario& scenario_;
   const std::vector<std::unique_ptr<Machine>>& machines_;
   const Crash crash_;
-  std::vector<std::unique_ptr<ReplicaHost>> hosts_;  // Of machines 1 and up.
+  std::vector<std::unique_ptr<ReplicaHost>> hosts_;  // The first host is machine 1.
   std::map<std::string, std::uint64_t> seen_;
   const Machine* leaving_ = nullptr;  // The operator has to repeat the request to remove this host.
 
   bool has_retired_ = false;  // The last host of the set's node may lose this with its power.
   unsigned seconds_unserved_ = 0;
-  std::map<wire::Token, unsigned> seconds_unheld_;  // Of the dispatches on record.
+  // For each stored dispatch, how long no worker has held the job.
+  std::map<wire::Token, unsigned> seconds_unheld_;
 };
 
 }  // namespace headrace::sim

@@ -1,4 +1,4 @@
-// Host: a machine with a clock and a disk, and the driver of its Replica, as replica.h asks for.
+// Host: a machine with a clock and a disk, which drives a Replica as replica.h specifies.
 #pragma once
 
 #include <deque>
@@ -56,12 +56,12 @@ class Host final {
   // The lease of the last turn, unless it has run out by this host's clock.
   std::optional<replica::Lease> lease() const;
   std::uint64_t acknowledged() const { return acknowledged_; }
-  // Nothing if the host has no usable replica.
+  // Empty if the host has no usable replica.
   std::optional<Standing> standing() const;
   bool is_harmed() const { return harmed_; }
   MonoTime copied_at() const { return copied_at_; }  // When the last copy became complete.
   Rows rows() const { return shared_rows(*snapshot()); }
-  const Rows& kept_rows() const { return kept_rows_; }  // Of a replica that had diverged.
+  const Rows& kept_rows() const { return kept_rows_; }  // The rows of a diverged replica.
 
   // These two return the first Config of a generation. The host must be stopped.
   replica::Config found(std::vector<replica::Member> hosts);
@@ -74,7 +74,7 @@ class Host final {
   void back_up();
   // Brings the last backup back, if there is one. `in_place`: the directory looks unchanged.
   void restore(bool in_place);
-  void damage_log();  // One byte of one entry.
+  void damage_log();  // Changes one byte of one entry.
 
   void receive(const NodeId& from, Bytes message);
   void propose(WriteBatch rows);

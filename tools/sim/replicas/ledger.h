@@ -1,5 +1,5 @@
 // Ledger: what the replicas of one generation of a set have written, promised and committed.
-// Each function throws a Violation if its news contradicts the earlier ones.
+// Each function throws a Violation if its input contradicts an earlier input.
 #pragma once
 
 #include <map>
@@ -48,7 +48,7 @@ class Ledger final {
   struct Committed {
     Term term = 0;
     Term known_in = 0;         // The term of the first replica that knew it to be committed.
-    std::uint64_t digest = 0;  // Of all rows after this entry.
+    std::uint64_t digest = 0;  // The hash of all rows after this entry.
   };
   struct Promises {
     Term vote_term = 0;

@@ -13,8 +13,8 @@ namespace headrace::sim::raft {
 
 inline constexpr const char* kScenario = "raft";
 
-// A mistake of the world, which the checks must find. tests/sim/replica_plants.py has the mistakes
-// of the code.
+// A bug in the simulated world, which the checks must find. tests/sim/replica_plants.py plants bugs
+// in the product's code.
 enum class Plant : std::uint8_t { kNone, kLyingDisk };
 
 struct Outcome {

@@ -1,4 +1,5 @@
-// What simulated programs register and publish durably, and what they were told of it. Plain state.
+// The durable registrations and events of simulated programs, and the answers that the programs have
+// received. These are plain values.
 #pragma once
 
 #include "core/call/durable_codec.h"
@@ -7,13 +8,14 @@
 
 namespace headrace::sim {
 
-using Serial = std::uint64_t;  // of an event, from 0; the low half of its id
+using Serial = std::uint64_t;  // Numbers the events from 0, and is the low half of an event's ID.
 
 struct Destination {
   MachineNumber at = 0;
   std::string name{};
   DurableRecord record{};
-  bool fickle = false;  // it comes late and is removed; the others are known to all from the start
+  // The registration is made late and is removed again. All nodes know the others from the start.
+  bool fickle = false;
 
   bool wants(const std::string& topic) const {
     return record.wanted.topic == topic || record.wanted.topic.ends_with('>');
@@ -24,8 +26,8 @@ struct RowPlan {
   EventId id{};
   std::size_t bundle = 0;
   DurableEvent event{};
-  unsigned fails = 0;   // attempts of its callbacks
-  bool poison = false;  // it ends the process of the first destination
+  unsigned fails = 0;   // So many attempts of each callback fail.
+  bool poison = false;  // The event crashes the process of its first destination.
 };
 
 // What commits together: one publish, a transaction, or the outputs of one run of a job.
@@ -36,13 +38,13 @@ struct Bundle {
   std::vector<Tag> jobs{};
   Tag parent = 0;
 
-  MonoTime born{};  // bundles are numbered in the order in which they were first asked for
+  MonoTime born{};  // The time of the first call. Bundles are numbered in this order.
   MonoTime acknowledged = kNever;
   unsigned asks = 0;
   bool open = false;
-  bool refused = false;       // for certain, or its run has failed
-  bool may_be_lost = false;   // by its level, or with its owner's store
-  bool at_latecomer = false;  // whose store may know no registration when it answers
+  bool refused = false;       // The call has definitely failed, or the run has.
+  bool may_be_lost = false;   // Its durability level or a restore of the owner allows a loss.
+  bool at_latecomer = false;  // The owner has just started, and may know no registration yet.
 };
 
 struct DurablePlan {

@@ -1,7 +1,7 @@
-// DurablePrograms: the programs of a world that register, publish and handle durable events, their
-// operators, and the faults that only they meet.
+// DurablePrograms: the programs that register for, publish and handle durable events. The class also
+// plays their operators, and causes the faults that concern only durable events.
 //
-// Owned by a World, which calls prepare(), plan(), and when faults are over drain() and finish().
+// Owned by a World, which calls prepare() and plan(), and after the faults drain() and finish().
 #pragma once
 
 #include "tools/sim/checks/durable_ledger.h"
@@ -15,9 +15,9 @@ class DurablePrograms final : public Program {
                   const std::vector<std::unique_ptr<Machine>>& machines,
                   std::function<JobPlan()> plan_job);
 
-  void prepare();  // runs until all stores know the registrations that stay
+  void prepare();  // Runs until all stores know the permanent registrations.
   void plan();
-  bool is_latecomer(MachineNumber at) const;  // a store that the World must not start
+  bool is_latecomer(MachineNumber at) const;  // The World must not start such a store.
   void drain();
   void finish();
   const std::map<std::string, std::uint64_t>& seen() const { return ledger_.seen(); }
@@ -26,7 +26,7 @@ class DurablePrograms final : public Program {
   using How = call::ChangeOutbox::How;
   struct Site {
     std::uint64_t life = 0;
-    MonoTime no_records_until{};  // what it is told of shared records is lost
+    MonoTime no_records_until{};  // Until then, the machine receives no shared records.
     std::optional<std::pair<WriteBatch, LineHistory>> copy;
   };
 
@@ -73,8 +73,8 @@ class DurablePrograms final : public Program {
   DurablePlan plan_;
   DurableLedger ledger_;
   std::vector<Site> sites_;
-  std::map<Tag, std::size_t> bundles_;  // of jobs
-  unsigned repeats_ = 0;                // that wait
+  std::map<Tag, std::size_t> bundles_;  // The index of each job's bundle.
+  unsigned repeats_ = 0;                // The number of calls that wait to be repeated.
   MonoTime declare_from_{};
   bool prepared_ = false;
 };

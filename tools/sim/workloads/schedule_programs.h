@@ -1,7 +1,7 @@
-// SchedulePrograms: the programs of a world that declare schedules, again and again, and the
-// crashes at the commits of those who fire them.
+// SchedulePrograms: the programs that declare schedules repeatedly. The class also crashes the nodes
+// that fire the schedules, at the beginning or the end of a commit.
 //
-// Owned by a World, which calls prepare(), and when faults are over stop() and finish().
+// Owned by a World, which calls prepare(), and after the faults stop() and finish().
 #pragma once
 
 #include "tools/sim/checks/schedule_ledger.h"
@@ -15,9 +15,9 @@ class SchedulePrograms final : public Program {
   SchedulePrograms(Surroundings world, const Scenario& scenario,
                    const std::vector<std::unique_ptr<Machine>>& machines, Crash crash);
 
-  void prepare();  // runs until all stores know them
-  void stop();     // ... until all have caught up, and are suspended
-  void finish();   // ... until they are removed
+  void prepare();  // Runs until all stores know the schedules.
+  void stop();     // Runs until all schedules have caught up and are suspended.
+  void finish();   // Runs until the schedules are removed.
   void clock_jumps(MachineNumber at) { ledger_.looks_at_clock(at); }
   std::map<std::string, std::uint64_t> seen() const;
 
@@ -46,7 +46,7 @@ class SchedulePrograms final : public Program {
   std::vector<SchedulePlan> plans_;
   ScheduleLedger ledger_;
   bool prepared_ = false;
-  std::uint64_t boundaries_ = 0;  // of the first machine's commits
+  std::uint64_t boundaries_ = 0;  // Counts the beginnings and ends of the first machine's commits.
   WallTime until_{};
 };
 

@@ -1,8 +1,8 @@
-// StallFaults: makes work stand still, and checks the product's rule for stalls against the truth.
+// StallFaults: stalls work on purpose, and checks that the nodes report exactly these stalls.
 //
 // In a scenario with `standstills`, each kind of Standstill lasts for one period, in random order.
 // A fault must be reported as a stall of its part, and the stall must end soon after the fault.
-// Waiting that somebody has asked for must never be reported. In the other scenarios, a node may
+// A wait that a user has asked for must never be reported. In the other scenarios, a node may
 // report a stall only if the scenario has faults.
 //
 // Owned by a World. One thread. The arguments must outlive this object.
@@ -36,7 +36,7 @@ class StallFaults final {
   const Scenario& scenario_;
   const std::vector<std::unique_ptr<Machine>>& machines_;
   Standstill current_ = Standstill::kNone;  // It stays for a while after the fault has ended.
-  std::set<progress::Part> reported_;       // During `current_`.
+  std::set<progress::Part> reported_;       // The parts that have stalled during `current_`.
   std::set<call::WaitingWork::Cause> seen_;
 };
 
