@@ -1,6 +1,7 @@
 // What happens to a simulated world.
 #include <algorithm>
 
+#include "tools/sim/clients/client_programs.h"
 #include "tools/sim/replica_set/replica_set.h"
 #include "tools/sim/workloads/schedule_programs.h"
 #include "tools/sim/world.h"
@@ -50,6 +51,7 @@ void World::end(MachineNumber number, bool power) {
     victim.lose_power();
   else
     victim.kill();
+  if (clients_ && !power) clients_->on_killed(number);
   for (MachineNumber other = 0; other < machines_.size() && !power; ++other) {
     if (other == number || !network_.reaches(other, number) || random_.chance(0.2)) continue;
     events_.after(Millis{random_.between(1, 200)}, [this, other, number] {

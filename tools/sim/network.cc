@@ -29,7 +29,7 @@ void Network::carry(MonoTime when, MachineNumber from, MachineNumber to, wire::L
       ++lost_;
       return;
     }
-    deliver_(to, lane, frame);
+    deliver_(from, to, lane, frame);
   });
 }
 

@@ -32,7 +32,8 @@ struct Weather {
 class Network final {
  public:
   using Deliver =
-      std::function<void(MachineNumber to, wire::Lane lane, const std::shared_ptr<const Bytes>&)>;
+      std::function<void(MachineNumber from, MachineNumber to, wire::Lane lane,
+                         const std::shared_ptr<const Bytes>&)>;
 
   Network(EventQueue& events, Random& random, Deliver deliver)
       : events_(events), random_(random), deliver_(std::move(deliver)) {}

@@ -19,6 +19,7 @@ Scenario lossy() {
   Scenario s;
   s.name = "lossy";
   s.line = "lanes lose runs of frames, control frames come twice and late";
+  s.clients = 2;
   s.owners = 2;
   s.owners_consume = true;
   s.weather = {Micros{100}, Millis{5}, 0.03, Millis{150}, 0.05};
@@ -31,6 +32,7 @@ Scenario consumer_crash() {
   Scenario s;
   s.name = "consumer-crash";
   s.line = "consumers are killed at any moment and start again";
+  s.clients = 2;
   s.consumer_kills = 6;
   s.span = std::chrono::seconds{40};
   s.hanging = 0.01;
@@ -41,6 +43,7 @@ Scenario owner_crash() {
   Scenario s;
   s.name = "owner-crash";
   s.line = "owners are killed and start again; their consumers stay: nothing runs twice";
+  s.clients = 2;
   s.owners = 2;
   s.owner_kills = 5;
   s.os = 0.2;
@@ -54,6 +57,7 @@ Scenario power_loss() {
   Scenario s;
   s.name = "power-loss";
   s.line = "machines of owners lose power, disks stall, writes fail";
+  s.clients = 2;
   s.owners = 2;
   s.owners_consume = true;
   s.power_cuts = 5;
@@ -69,6 +73,7 @@ Scenario upgrade() {
   Scenario s = power_loss();
   s.name = "upgrade";
   s.line = "owners begin on stores of format 1, and lose power while they move the jobs and after";
+  s.clients = 0;
   s.inherited = s.jobs = 50;
   return s;
 }
@@ -98,6 +103,7 @@ Scenario partition() {
   Scenario s;
   s.name = "partition";
   s.line = "machines cannot reach each other for a while, in one direction or both";
+  s.clients = 2;
   s.owners = 2;
   s.owners_consume = true;
   s.cuts = 6;
@@ -110,6 +116,7 @@ Scenario stalls() {
   Scenario s;
   s.name = "stalls";
   s.line = "processes stand still for up to a lease and a half, disks stall, handlers hang";
+  s.clients = 2;
   s.owners = 2;
   s.owners_consume = true;
   s.pauses = 6;
@@ -174,6 +181,7 @@ Scenario storeless_producer() {
   Scenario s;
   s.name = "storeless-producer";
   s.line = "nodes without a store add through their owner, which is killed now and then";
+  s.clients = 2;
   s.owners = 2;
   s.through_owner = true;
   s.owner_kills = 3;
@@ -222,6 +230,7 @@ Scenario chaos() {
   Scenario s;
   s.name = "chaos";
   s.line = "everything at once";
+  s.clients = 2;
   s.nodes = 6;
   s.owners = 3;
   s.owners_consume = true;
@@ -333,6 +342,7 @@ Scenario quick_limits() {
   Scenario s = homes();
   s.name = "quick-limits";
   s.line = "quick jobs start without asking and share the places of a limit, while machines fail, pause and are cut off";
+  s.clients = 0;
   s.owners = 2;
   s.nodes = 5;
   s.jobs = 400;
@@ -394,6 +404,7 @@ Scenario broken_queues() {
   Scenario s = queues();
   s.name = "broken-queues";
   s.line = "two machines can run no job, while queues change, jobs are stopped and machines fail";
+  s.clients = 0;
   s.jobs = 60;
   s.span = std::chrono::seconds{20};
   s.broken = 2;
@@ -404,6 +415,7 @@ Scenario broken_homes() {
   Scenario s = homes();
   s.name = "broken-homes";
   s.line = "two machines can run no job, while a queue of the cluster moves and machines fail";
+  s.clients = 0;
   s.jobs = 50;
   s.span = std::chrono::seconds{20};
   s.broken = 2;

@@ -63,6 +63,10 @@ struct Scenario {
   bool has_set() const { return most_hosts > 0; }
   MachineNumber first_program() const { return has_set() ? 1 : 0; }  // the set's node has none
 
+  // Clients with several endpoints, which add a quarter of the jobs. See client_programs.h.
+  unsigned clients = 0;
+  unsigned client_jobs() const { return clients > 0 ? jobs / 4 : 0; }
+
   // The faults, how often each happens to some machine.
   unsigned late = 0;  // machines that start later
   unsigned broken = 0;  // machines that can run no job, just before the last; with these, some jobs run nowhere

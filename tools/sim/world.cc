@@ -4,6 +4,7 @@
 
 #include "core/job/owner/job_owner.h"
 #include "headrace/limits/fields.h"
+#include "tools/sim/clients/client_programs.h"
 #include "tools/sim/workloads/durable_programs.h"
 #include "tools/sim/replica_set/replica_set.h"
 #include "tools/sim/workloads/schedule_programs.h"
@@ -38,9 +39,11 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
       random_(seed),
       trace_(trace),
       network_(events_, random_,
-               [this](MachineNumber to, wire::Lane lane, const auto& frame) {
+               [this](MachineNumber from, MachineNumber to, wire::Lane lane, const auto& frame) {
+                 if (to >= kClientAddresses) return clients_->receive(to, *frame);
                  if (plant_ == Plant::kDeafMachine && to + 1 == scenario_.nodes) return;
                  Machine& at = machine(to < kPortStep ? to : 0);
+                 if (from >= kClientAddresses) return at.receive_from_client(from, lane, frame);
                  if (at.address() == to) at.receive(lane, frame);
                }),
       ledger_(scenario.exact),
@@ -61,6 +64,9 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
   if (scenario_.schedules > 0) {
     schedules_ = std::make_unique<SchedulePrograms>(around, scenario_, machines_,
                                                     [this](MachineNumber at, bool power) { end(at, power); });
+  }
+  if (scenario_.clients > 0) {
+    clients_ = std::make_unique<ClientPrograms>(around, scenario_, machines_, [this] { return plan_job(); });
   }
   if (scenario_.publishes == 0) return;
   durable_ = std::make_unique<DurablePrograms>(around, scenario_, machines_, [this] { return plan_job(); });
@@ -150,6 +156,7 @@ Report World::run() {
   if (travels()) prepare_travel();
   plan_inherited();
   durable_ ? durable_->plan() : plan_adds();
+  if (clients_) clients_->plan();
   plan_changes();
   plan_operations();
   plan_faults();
@@ -163,6 +170,7 @@ Report World::run() {
     gone_[0] = true;
     ledger_.retired.insert(machine(0).id());
   }
+  if (clients_) clients_->settle();
   if (durable_) durable_->drain();
   if (schedules_) schedules_->stop();
   settle();
@@ -173,6 +181,7 @@ Report World::run() {
   finish();
   if (durable_) durable_->finish();
   if (set_) set_->finish();
+  if (clients_) clients_->finish();
   return report();
 }
 
@@ -273,6 +282,7 @@ void World::finish() {
     if (travels() && ended_at_retired(*tracked.id)) continue;
     const MachineNumber first_owner = scenario_.dissolves ? 1 : 0;
     const auto owner = travels() ? first_owner : tracked.owner.value_or(tracked.adder);
+    if (owner >= machines_.size()) continue;  // No machine has this job of a client.
     if (!machine(owner).up() || !machine(owner).plan().has_store) continue;
     ask_finally(owner, tracked.plan.tag);
   }
@@ -321,6 +331,7 @@ Report World::report() const {
   figures.callbacks = event_ledger_.deliveries();
   figures.durable = durable_ ? durable_->seen() : schedules_ ? schedules_->seen() : ledger_.travelled();
   if (set_) figures.durable.insert(set_->seen().begin(), set_->seen().end());
+  if (clients_) figures.durable.insert(clients_->seen().begin(), clients_->seen().end());
   figures.stalls = standstills_->seen();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();

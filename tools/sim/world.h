@@ -14,6 +14,7 @@
 
 namespace headrace::sim {
 
+class ClientPrograms;
 class DurablePrograms;
 class ReplicaSet;
 class SchedulePrograms;
@@ -128,6 +129,7 @@ class World final {
   std::unique_ptr<DurablePrograms> durable_;  // if the scenario has any
   std::unique_ptr<SchedulePrograms> schedules_;  // likewise
   std::unique_ptr<ReplicaSet> set_;              // likewise
+  std::unique_ptr<ClientPrograms> clients_;      // likewise
   std::unique_ptr<StallFaults> standstills_;
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;

@@ -54,7 +54,10 @@ const char* name_of(Check check) {
                                                               "a quorum keeps the set running",
                                                               "an active job has a worker",
                                                               "replicas are equal at rest",
-                                                              "stalls are reported, and only stalls"};
+                                                              "stalls are reported, and only stalls",
+                                                              "a client's acknowledged adds are kept",
+                                                              "a client's adds are stored once",
+                                                              "a client's adds keep their order"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -207,7 +210,7 @@ void Ledger::ack_sent(MachineNumber owner, const wire::JobDoneAck& ack) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " is accepted and never ended");
     } else if (end->second != JobEnd::Kind::kFail && end->second != JobEnd::Kind::kHandBack && !tracked.plan.repeats) {
       tracked.ends.insert(token);
-      if (tracked.ends.size() > 1 && !tracked.may_be_lost) {
+      if (tracked.ends.size() > 1 && !tracked.may_be_lost && !tracked.may_be_doubled) {
         broken(Check::kOneOutcome, named(tracked.plan.tag) + " of level " +
                                        std::string(to_string(level)) +
                                        " has two accepted ends, the second is " + named(token));
@@ -323,7 +326,7 @@ void Ledger::final_rows() {
   for (std::size_t i = 0; i < shadows_.size(); ++i) {
     std::set<JobId> seen;
     for (const auto& [number, row] : shadows_[i]->written().jobs) {
-      if (!row.moved && !seen.insert(row.id).second) {
+      if (!row.moved && !seen.insert(row.id).second && !may_be_doubled(row.id)) {
         broken(Check::kOneOutcome,
                row.id.hex() + " is stored twice on machine " + std::to_string(i));
       }

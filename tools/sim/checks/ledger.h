@@ -58,8 +58,11 @@ enum class Check : unsigned {
   kHasWorker,      // no job of the set stays ACTIVE without a worker
   kReplicasEqual,  // all replicas have the same rows at rest
   kStalls,         // work that stands still is reported as a stall, unless somebody has asked for the wait
+  kClientKept,     // these three: see client_ledger.h
+  kClientOnce,
+  kClientOrder,
 };
-inline constexpr std::size_t kChecks = 38;
+inline constexpr std::size_t kChecks = 41;
 const char* name_of(Check check);
 
 class Ledger final {
@@ -74,6 +77,7 @@ class Ledger final {
     std::optional<MachineNumber> owner;
     Level added_level = Level::kMemory;
     bool may_be_lost = false;  // by the level that was asked for
+    bool may_be_doubled = false;  // A client may have repeated the add after a dissolution.
     bool disturbed = false;    // was in the hands of somebody who ended or was out of touch
     unsigned runs = 0;
     unsigned lone_crashes = 0;
@@ -171,6 +175,7 @@ class Ledger final {
   };
   bool is_shared(const Tracked& tracked) const;
   bool is_promised(const Tracked& tracked) const;
+  bool may_be_doubled(const JobId& id) const;
   void check_limits(MachineNumber owner);
   void check_shared(const Tracked& tracked);
   void check_order_of_adder(const Tracked& tracked);

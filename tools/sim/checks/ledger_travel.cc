@@ -15,6 +15,11 @@ bool Ledger::is_promised(const Tracked& tracked) const {
   return is_shared(tracked) && !travel_->forced;
 }
 
+bool Ledger::may_be_doubled(const JobId& id) const {
+  return std::ranges::any_of(
+      jobs_, [&](const Tracked& tracked) { return tracked.may_be_doubled && tracked.id == id; });
+}
+
 // A job gives up its order once a hand-over has put it into a transfer batch, even if that transfer batch never leaves.
 void Ledger::rows_stored(const WriteBatch& batch) {
   if (!travel_) return;
@@ -73,6 +78,7 @@ void Ledger::check_shared(const Tracked& tracked) {
 
 // Of a job that begins, and is not yet among the runs.
 void Ledger::check_order_of_adder(const Tracked& tracked) {
+  if (tracked.may_be_doubled) return;  // Its two copies would count as two jobs of one adder.
   const auto is_in_line = [&](const Tracked& other) {
     return other.plan.key == tracked.plan.key && other.adder == tracked.adder;
   };
@@ -91,7 +97,7 @@ void Ledger::final_places() {
   std::map<JobId, unsigned> places;
   for (const Shadow* shadow : shadows_) {
     for (const auto& [number, row] : shadow->written().jobs) {
-      if (!row.moved && ++places[row.id] == 2)
+      if (!row.moved && ++places[row.id] == 2 && !may_be_doubled(row.id))
         broken(Check::kOneOutcome, row.id.hex() + " is at two owners");
     }
   }

@@ -237,6 +237,15 @@ void Machine::receive(wire::Lane lane, const std::shared_ptr<const Bytes>& frame
   });
 }
 
+void Machine::receive_from_client(MachineNumber address, wire::Lane lane,
+                                  const std::shared_ptr<const Bytes>& frame) {
+  if (!up()) return;
+  world_.trace.mix(*frame);
+  input([address, lane, frame](Peer& peer, const Now& at) {
+    peer.on_frame(at, lane, std::to_string(address), *frame, frame);
+  });
+}
+
 void Machine::refused(const NodeId& node) {
   if (!up()) return;
   input([node](Peer& peer, const Now& at) { peer.on_refused(at, node); });

@@ -78,6 +78,9 @@ enum class Plant : std::uint8_t {
   kSpoilsReplica,     // one replica has a row that the others lack
   kLeavesSetEarly,    // a host uses its own store as soon as a dissolution begins
   kHidesStalls,       // no node reports a stall
+  kPresumesStored,    // a client reports an add with an unknown outcome as stored
+  kTrustsAnyOwner,    // a client that moves takes its next node's owner for the previous one
+  kUnchainsAdds,      // a client's adds do not name the adds that they follow
 };
 
 // Ways in which work stands still although all processes run: see stall_faults.h.
@@ -166,6 +169,7 @@ class Machine final {
   void set_consumes(bool consumes) { consumes_ = consumes; }
 
   void receive(wire::Lane lane, const std::shared_ptr<const Bytes>& frame);
+  void receive_from_client(MachineNumber address, wire::Lane lane, const std::shared_ptr<const Bytes>& frame);
   void refused(const NodeId& node);
 
   // --- A program's calls; `answered` is not called if the process ends first.
@@ -250,7 +254,7 @@ class Machine final {
   void carry_out(TurnOutput output);
   void act(Send& action);
   void act(SendEndpoint& action);
-  void act(SendClient&) {}
+  void act(SendClient& action);
   void act(Reach& action);
   void act(Unreach& action);
   void act(StartJob& action);

@@ -100,6 +100,15 @@ void Machine::act(SendEndpoint& action) {
                       frame.take());
 }
 
+// The routing ID of a simulated client is its address.
+void Machine::act(SendClient& action) {
+  wire::FrameBuilder frame(
+      {wire::kProtocolVersion, wire::cluster_hash("default"), id_, incarnation_, {}, 0});
+  frame.append(action.message);
+  world_.network.send(address_, static_cast<MachineNumber>(std::stoul(action.routing_id)),
+                      wire::Lane::kControl, frame.take());
+}
+
 void Machine::act(Reach& action) {
   const auto link = process_->links.find(action.node);
   if (link != process_->links.end() && link->second.reach.incarnation == action.incarnation &&

@@ -12,6 +12,7 @@ Scenario with_hosts(unsigned least, unsigned most, unsigned stores) {
   s.nodes = s.owners + 2;
   s.through_owner = true;
   s.jobs = 60;
+  s.clients = 2;
   s.span = std::chrono::seconds{40};
   s.owner_kills = s.power_cuts = 2;
   return s;
@@ -70,6 +71,7 @@ Scenario set_durable() {
   s.span = std::chrono::seconds{30};
   s.owner_kills = s.power_cuts = s.pauses = s.full_disks = 1;
   s.jobs = 20;
+  s.clients = 1;
   s.publishes = 40;
   s.outbox_operations = 8;
   s.commit_crashes = 0.002;
@@ -83,6 +85,7 @@ Scenario set_schedules() {
   s.nodes = s.owners + 1;
   s.owner_kills = s.power_cuts = s.pauses = s.clock_jumps = 1;
   s.jobs = 5;
+  s.clients = 1;
   s.schedules = 4;
   s.commit_crashes = 0.002;
   return s;

@@ -242,6 +242,7 @@ Bytes DurablePrograms::items_of(const Bundle& bundle) const {
 
 Bytes DurablePrograms::outputs(const job::HeldJob& job, bool succeeds) {
   const Tag tag = tag_of(job.params);
+  if (!bundles_.contains(tag)) return {};  // A client has added this job.
   const Bundle& origin = plan_.bundles[bundles_.at(tag)];
   ledger_.ran(origin);
   if (origin.parent != 0) return {};

@@ -80,7 +80,7 @@ void World::plan_adds() {
     const Millis later{random_.between(0, 20)};
     return bursts[random_.below(bursts.size())] + later;
   };
-  for (unsigned left = scenario_.jobs; left > 0;) {
+  for (unsigned left = scenario_.jobs - scenario_.client_jobs(); left > 0;) {
     const auto group = std::min<unsigned>(
         left, random_.chance(0.8) ? 1 : 1 + static_cast<unsigned>(random_.below(12)));
     left -= group;

@@ -83,6 +83,7 @@ void World::cancel_move(MachineNumber asked) {
 void World::repeat_some_add() {
   if (ledger_.jobs().empty()) return;
   const auto& tracked = ledger_.jobs().at(random_.below(ledger_.jobs().size()));
+  if (tracked.adder >= machines_.size()) return;  // A client has added this job.
   Machine& at = machine(tracked.adder);
   if (tracked.call != Ledger::AddState::kAdded || !at.plan().has_store || !at.up()) return;
   NewJob job = new_job(tracked.plan, {});

@@ -1,0 +1,198 @@
+#include "tools/sim/clients/client_programs.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/metric_list.h"
+#include "core/base/random_id.h"
+
+namespace headrace::sim {
+namespace {
+
+constexpr std::chrono::minutes kClientsRecoverWithin{5};
+constexpr std::chrono::seconds kNodesGiveUpWithin{35};  // A node keeps a client's call for 30 s.
+constexpr Millis kLookAgain{250};
+
+bool has_pending_calls(const std::unique_ptr<Machine>& machine) {
+  MetricList metrics;
+  if (machine->up()) machine->peer()->metrics(metrics);
+  return std::ranges::any_of(metrics.all(), [](const Metric& metric) {
+    return metric.name == "headrace_calls_pending" && metric.value > 0;
+  });
+}
+
+// The error of an add with an unknown outcome names the job first, as "job ID".
+JobId job_named_in(const Error& error) {
+  const auto at = error.message.starts_with("job ") ? 0 : error.message.rfind(": job ") + 2;
+  return JobId::parse(error.message.substr(at + 4, JobId{}.hex().size())).value();
+}
+
+}  // namespace
+
+ClientPrograms::ClientPrograms(const Surroundings& world, const Scenario& scenario,
+                               const std::vector<std::unique_ptr<Machine>>& machines,
+                               std::function<JobPlan()> plan_job)
+    : world_(world),
+      scenario_(scenario),
+      machines_(machines),
+      plan_job_(std::move(plan_job)),
+      ledger_(world.ledger, machines) {
+  for (unsigned number = 1; number <= scenario.clients; ++number) {
+    const auto site = static_cast<MachineNumber>(
+        world.random.between(scenario.first_program(), scenario.nodes - 1));
+    programs_.push_back(
+        {std::make_unique<ClientDriver>(world, machines, number, site, choose_endpoints(), seen_)});
+  }
+}
+
+// Two to four machines, with or without a store. One of them is the first store, which never leaves.
+std::vector<MachineNumber> ClientPrograms::choose_endpoints() {
+  std::vector<MachineNumber> nodes{scenario_.first_program()};
+  const auto count = std::min<std::size_t>(2 + world_.random.below(3),
+                                           scenario_.nodes - scenario_.first_program());
+  while (nodes.size() < count) {
+    const auto node = static_cast<MachineNumber>(
+        world_.random.between(scenario_.first_program(), scenario_.nodes - 1));
+    if (std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
+  }
+  std::swap(nodes.front(), nodes[world_.random.below(nodes.size())]);
+  return nodes;
+}
+
+void ClientPrograms::plan() {
+  for (unsigned left = scenario_.client_jobs(); left > 0;) {
+    const auto jobs = std::min(left, 1 + static_cast<unsigned>(world_.random.below(6)));
+    left -= jobs;
+    plan_burst(static_cast<unsigned>(world_.random.below(programs_.size())), jobs);
+  }
+}
+
+void ClientPrograms::plan_burst(unsigned client, unsigned jobs) {
+  Random& random = world_.random;
+  const Millis timeout{random.between(1000, 30'000)};
+  const bool joins = random.chance(0.8), own_ids = random.chance(0.2);
+  MonoTime when = world_.events.now() + Millis{random.between(1, Millis{scenario_.span}.count())};
+  // A lookup makes the client connect before the adds, which are joined only while it is online.
+  world_.events.at(when - Millis{500}, [this, client] {
+    programs_[client].driver->begin({.call = call::GetJob{},
+                                     .deadline = world_.events.now() + Millis{500},
+                                     .done = [](const Result<Answer>&) {}});
+  });
+  if (random.chance(0.6)) {
+    world_.events.at(when + Micros{random.between(-100, 1000)},
+                     [this, client] { disturb(*programs_[client].driver); });
+  }
+  for (unsigned i = 0; i < jobs; ++i) {
+    ++programs_[client].open_adds;
+    world_.events.at(when, [=, this] { add(client, timeout, joins, own_ids); });
+    if (random.chance(0.4)) when += Micros{random.between(1, 1000)};
+  }
+}
+
+void ClientPrograms::disturb(ClientDriver& driver) {
+  const MonoTime until = world_.events.now() + Millis{world_.random.between(1, 6000)};
+  switch (world_.random.below(4)) {
+    case 0: return driver.break_connection();
+    case 1: return driver.lose_next_add();
+    case 2: return driver.lose_answers_until(until);
+    default: return driver.delay_calls_until(until);
+  }
+}
+
+void ClientPrograms::add(unsigned client, Millis timeout, bool joins, bool own_id) {
+  JobPlan plan = plan_job_();
+  // The World would repeat a job with a planned ID at a machine. The checks need each job on disk.
+  plan.id.reset();
+  plan.unique.clear();
+  plan.level = Level::kDisk;
+  const Tag tag = world_.ledger.track(std::move(plan)).plan.tag;
+  // The Ledger expects an order among the jobs of one adder even at different owners. A client that
+  // moves keeps no such order, so each job has an adder of its own.
+  world_.ledger.asked(tag, kClientAddresses + tag);
+  call::AddJobs jobs{own_id};
+  jobs.jobs.push_back(new_job(world_.ledger.job(tag).plan, machines_.back()->now().wall));
+  if (own_id) world_.ledger.job(tag).id = jobs.jobs.front().id = random_id<JobId>(world_.random);
+  // After a dissolution, a former host stores a repeated add although the set may have the job.
+  world_.ledger.job(tag).may_be_doubled = scenario_.dissolves;
+  ClientDriver* driver = programs_[client].driver.get();
+  const auto done = [=, this, repeats = driver->repeats()](const Result<Answer>& answer) {
+    if (driver->repeats() == repeats) world_.ledger.job(tag).may_be_doubled = false;
+    on_answer(client, tag, answer);
+  };
+  driver->begin({.call = std::move(jobs),
+                 .deadline = world_.events.now() + timeout,
+                 .done = done,
+                 .joins = joins});
+}
+
+void ClientPrograms::on_answer(unsigned client, Tag tag, const Result<Answer>& answer) {
+  --programs_[client].open_adds;
+  world_.trace.detail(world_.events.now(), "client " + std::to_string(client + 1) + " adds job " +
+                                               std::to_string(tag) + ": " +
+                                               (answer ? "stored" : answer.error().message));
+  if (answer) return acknowledge(client, tag, std::get<Added>(*answer).ids.at(0));
+  if (answer.error().code != Code::kOutcomeUnknown) {
+    ++seen_["client adds failed"];
+    return world_.ledger.refused(tag);
+  }
+  const JobId id = job_named_in(answer.error());
+  if (world_.plant == Plant::kPresumesStored) return acknowledge(client, tag, id);
+  ++seen_["client adds with an unknown outcome"];
+  world_.ledger.unknown(tag);
+  if (!world_.ledger.job(tag).id) world_.ledger.job(tag).id = id;
+  ledger_.outcome_unknown(tag, id);
+}
+
+void ClientPrograms::acknowledge(unsigned client, Tag tag, const JobId& id) {
+  ++seen_["client adds acknowledged"];
+  programs_[client].has_added_since_calm |= world_.calm;
+  world_.ledger.added(tag, id, Level::kDisk, true);
+  ledger_.acknowledged(client, tag, id);
+}
+
+void ClientPrograms::settle() {
+  const MonoTime latest = world_.events.now() + kClientsRecoverWithin;
+  for (bool all_closed = false; !all_closed;) {
+    all_closed = true;
+    for (unsigned client = 0; client < programs_.size(); ++client) {
+      Program& program = programs_[client];
+      if (program.open_adds == 0 && program.has_added_since_calm) {
+        program.driver->close();
+        continue;
+      }
+      all_closed = false;
+      if (program.open_adds > 0) continue;
+      ++program.open_adds;
+      add(client, Millis{10'000}, true, false);
+    }
+    if (world_.events.now() >= latest)
+      return world_.ledger.broken(Check::kAllDone, "a client cannot add a job after the faults");
+    if (!all_closed) world_.events.run_until(world_.events.now() + kLookAgain);
+  }
+  await_late_adds();
+}
+
+// An add that its client has given up can still be stored, which would disturb the checks at rest.
+void ClientPrograms::await_late_adds() {
+  for (const Program& program : programs_)
+    world_.events.run_until(program.driver->delays_end() + kLookAgain);
+  const MonoTime latest = world_.events.now() + kNodesGiveUpWithin;
+  while (std::ranges::any_of(machines_, has_pending_calls) && world_.events.now() < latest)
+    world_.events.run_until(world_.events.now() + kLookAgain);
+}
+
+void ClientPrograms::finish() {
+  ledger_.finish();
+  seen_["client adds compared for order"] = ledger_.pairs_compared();
+}
+
+void ClientPrograms::receive(MachineNumber address, BytesView frame) {
+  world_.trace.mix(frame);
+  programs_.at(address / kClientAddresses - 1).driver->receive(address, frame);
+}
+
+void ClientPrograms::on_killed(MachineNumber machine) {
+  for (Program& program : programs_) program.driver->on_killed(machine);
+}
+
+}  // namespace headrace::sim
