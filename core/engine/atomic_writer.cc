@@ -6,7 +6,7 @@ using schedule::Port;
 
 AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay)
     : turn_(turn), owner_(owner), relay_(relay) {
-  owner_.publish_by([this](Turn&, const std::vector<BytesView>& events) {
+  owner_.outcomes().publish_by([this](Turn&, const std::vector<BytesView>& events) {
     return relay_.publish(turn_, events, true).map([&](const auto&) { return relay_.seal(turn_); });
   });
 }
@@ -36,7 +36,7 @@ void AtomicWriter::commit(Items items, Level level, bool look_up, job::Origin fr
     done(Committed{std::move(events->stored), std::move(added->ids)}, Level::kDisk);
   };
   for (NewJob& job : items.jobs) job.level = Level::kDisk;
-  owner_.add(turn_, std::move(items.jobs), look_up, std::move(admitted), from, beside);
+  owner_.admission().add(turn_, std::move(items.jobs), look_up, std::move(admitted), from, beside);
 }
 
 void AtomicWriter::fire(schedule::FiringOutput made, bool look_up, const Port::Beside& mark,
@@ -47,7 +47,7 @@ void AtomicWriter::fire(schedule::FiringOutput made, bool look_up, const Port::B
       return Port::Run{{one.ids.front(), false, one.existed(0)}, one.repeats > 0};
     }));
   };
-  owner_.add(turn_, {std::move(*made.job)}, look_up, admitted, {}, mark);
+  owner_.admission().add(turn_, {std::move(*made.job)}, look_up, admitted, {}, mark);
 }
 
 Result<Port::Run> AtomicWriter::fire_event(BytesView event, const Port::Beside& mark) {

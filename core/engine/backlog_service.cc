@@ -56,8 +56,8 @@ void BacklogService::end_turn() {
     if (!oldest || !parts_.room || seen_ != state()) seen_.reset();  // Look again.
     tell_backlog();
   };
-  parts_.owner->find(turn_, {*job::Filter::make(first, {JobQuery::Detail::kBrief}), SIZE_MAX,
-                             [] { return true; }, found});
+  parts_.owner->queries().find(turn_, {*job::Filter::make(first, {JobQuery::Detail::kBrief}),
+                                       SIZE_MAX, [] { return true; }, found});
 }
 
 void BacklogService::tell_backlog() {

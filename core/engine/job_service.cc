@@ -1,6 +1,5 @@
 #include "core/engine/job_service.h"
 
-#include "core/job/owner/job_news.h"
 #include "core/router/authorize.h"
 #include "core/rows/hosts.h"
 #include "core/topic/system_topics.h"
@@ -34,7 +33,7 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
     parts_.for_adds.take(entry.bytes);
   }
   if (call.hears && entry.caller.kind == Caller::Kind::kNode)
-    parts_.owner->set_listening(entry.caller.node, true);
+    parts_.owner->notifier().set_listening(entry.caller.node, true);
   const auto admitted = [this, ticket](Result<Added> added) {
     const auto* open = pending_calls_.find(ticket);
     if (open == nullptr) return;  // the program's, which has waited long enough
@@ -45,8 +44,10 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
     router_.close_call(ticket, std::move(*added), after);
   };
   const auto from = origin_of(entry.caller);
-  call.joined ? parts_.owner->add_joined(turn_, std::move(call.jobs), call.repeat, admitted, from)
-              : parts_.owner->add(turn_, std::move(call.jobs), call.repeat, admitted, from);
+  call.joined
+      ? parts_.owner->admission().add_joined(turn_, std::move(call.jobs), call.repeat, admitted,
+                                             from)
+      : parts_.owner->admission().add(turn_, std::move(call.jobs), call.repeat, admitted, from);
 }
 
 void JobService::serve(Ticket ticket, call::AddPart& call) {
@@ -70,30 +71,32 @@ void JobService::serve(Ticket ticket, call::GetJob& call) {
 
 void JobService::serve(Ticket ticket, call::FindJobs& call) {
   // The caller knows only the workers that are still members.
-  for (const NodeId& node : parts_.owner->worker_names().matching(call.filter.worker))
+  for (const NodeId& node : parts_.owner->queries().worker_names().matching(call.filter.worker))
     call.query.workers.push_back(node);
   auto filter = job::Filter::make(std::move(call.filter), call.query);
   if (!filter) return router_.close_call(ticket, fail(filter.error()));
   const bool own = pending_calls_.at(ticket).caller.kind == Caller::Kind::kProgram;
-  parts_.owner->find(turn_, {std::move(*filter), own ? SIZE_MAX : limits::kReplyBytes,
-                             [this, ticket] { return pending_calls_.find(ticket) != nullptr; },
-                             [this, ticket](Turn& later, Result<FoundJobs> found) {
-                               router_.close_call(ticket, std::move(found), later.visible());
-                             }});
+  parts_.owner->queries().find(turn_,
+                               {std::move(*filter), own ? SIZE_MAX : limits::kReplyBytes,
+                                [this, ticket] { return pending_calls_.find(ticket) != nullptr; },
+                                [this, ticket](Turn& later, Result<FoundJobs> found) {
+                                  router_.close_call(ticket, std::move(found), later.visible());
+                                }});
 }
 
 void JobService::serve(Ticket ticket, call::ChangeJobs& call) {
   pending_calls_.set_deadline(ticket, kNever);  // the store knows in the end
-  parts_.owner->change(turn_, call, adder_of(pending_calls_.at(ticket).caller),
-                       [this, ticket](ChangedJobs changed, const After& after) {
-                         router_.close_call(ticket, std::move(changed), after);
-                       });
+  parts_.owner->changer().change(turn_, call, adder_of(pending_calls_.at(ticket).caller),
+                                 [this, ticket](ChangedJobs changed, const After& after) {
+                                   router_.close_call(ticket, std::move(changed), after);
+                                 });
 }
 
 void JobService::serve(Ticket ticket, call::WaitJob& call) {
   pending_calls_.wait_for(ticket, call.id);
   // A caller that may not see the job is refused now, and not when the job finishes.
-  if (is_limited(pending_calls_.at(ticket).caller.identity) || !parts_.owner->surely_runs(call.id))
+  if (is_limited(pending_calls_.at(ticket).caller.identity) ||
+      !parts_.owner->queries().surely_runs(call.id))
     look_at(ticket, call.id);
 }
 
@@ -101,7 +104,8 @@ void JobService::serve(Ticket ticket, call::WaitJob& call) {
 // stored even if the disk is nearly full, as the outputs of a job are.
 void JobService::raise_alarm(const job::Job& job) {
   if (parts_.relay && parts_.relay->registrations().size() == 0) return;
-  auto news = decode_params(job::news_of(job, parts_.owner->viewpoint(turn_))).value_or(ParamSet{});
+  auto news = decode_params(job::notification_params(job, parts_.owner->viewpoint(turn_)))
+                  .value_or(ParamSet{});
   news.set("owner_name", node_.config.name);
   const auto* worker = job.consumer ? node_.membership.find(*job.consumer) : nullptr;
   if (worker != nullptr) {
@@ -138,14 +142,14 @@ void JobService::ended(const job::Job& job) {
       look_at(ticket, job.id);  // too large to be read and copied on this thread
     } else {
       auto info = job::to_info(job, parts_.owner->viewpoint(turn_));
-      parts_.owner->name_workers(info);
+      parts_.owner->queries().name_workers(info);
       router_.close_call(ticket, std::move(info), turn_.after(job.level));
     }
   }
 }
 
 void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
-  using Look = job::JobOwner::Look;
+  using Look = job::JobQueries::Look;
   const auto seen = [this, ticket, id, payload](Result<JobInfo> info) {
     auto* call = pending_calls_.find(ticket);
     if (call == nullptr) return;
@@ -153,17 +157,17 @@ void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
       return;
     if (info) return router_.close_call(ticket, std::move(*info), turn_.visible());
     if (info.error().code != Code::kNotFound || call->caller.kind == Caller::Kind::kNode ||
-        (parts_.owner->made(id) && !node_.jobs_travel && !router_.forwards_adds())) {
+        (parts_.owner->queries().made(id) && !node_.jobs_travel && !router_.forwards_adds())) {
       return router_.close_call(ticket, fail(info.error()));
     }
     call::Any question = call::GetJob{.id = id, .payload = payload};
     if (call->waits) question = call::WaitJob{id};
     router_.seek_elsewhere(ticket, std::move(question), info.error());
   };
-  parts_.owner->look(turn_, id, seen,
-                     pending_calls_.at(ticket).waits ? Look::kAwaited
-                     : payload                       ? Look::kWithPayload
-                                                     : Look::kPlain);
+  parts_.owner->queries().look(turn_, id, seen,
+                               pending_calls_.at(ticket).waits ? Look::kAwaited
+                               : payload                       ? Look::kWithPayload
+                                                               : Look::kPlain);
 }
 
 // --- Messages.
@@ -177,19 +181,21 @@ bool JobService::receive(const NodeId& from, Incarnation life, wire::Kind kind, 
       wire::WindowState state;
       decode(in, window);
       decode(in, state);
-      if (in.ok()) owner.on_state(turn_, from, life, window, state);
+      if (in.ok()) owner.consumers().on_state(turn_, from, life, window, state);
       return true;
     }
-    case Kind::kJobDone: on_done(from, life, in); return true;
+    case Kind::kJobDone: on_done(from, in); return true;
     case Kind::kJobHandBack:
-      if (wire::JobHandBack back; decode(in, back)) owner.on_hand_back(turn_, from, back);
+      if (wire::JobHandBack back; decode(in, back))
+        owner.consumers().on_hand_back(turn_, from, back);
       return true;
     case Kind::kJobClaims:
-      if (wire::JobClaims claims; decode(in, claims)) owner.on_claims(turn_, from, life, claims);
+      if (wire::JobClaims claims; decode(in, claims))
+        owner.consumers().on_claims(turn_, from, life, claims);
       return true;
     case Kind::kJobReport:
       if (job::Report report; read_message(in, report))
-        owner.on_report(turn_, from, std::move(report));
+        owner.reports().on_report(turn_, from, std::move(report));
       return true;
     case Kind::kJobFence:
       if (job::Fence fence; read_message(in, fence)) parts_.job_transfer->on_fence(turn_, fence);
@@ -198,7 +204,7 @@ bool JobService::receive(const NodeId& from, Incarnation life, wire::Kind kind, 
   }
 }
 
-void JobService::on_done(const NodeId& from, Incarnation life, wire::Reader& in) {
+void JobService::on_done(const NodeId& from, wire::Reader& in) {
   wire::JobDone done;
   if (!decode(in, done)) return;
   std::optional<Bytes> result;
@@ -212,7 +218,7 @@ void JobService::on_done(const NodeId& from, Incarnation life, wire::Reader& in)
   if (!in.ok() || (for_results_.used_up() && done.result.size() > job::kResultInStanding)) return;
   for_results_.take(done.result.size());
   for_results_.hand_on(done.result.size());
-  parts_.owner->on_done(turn_, from, life, done);
+  parts_.owner->completions().on_done(turn_, from, done);
 }
 
 }  // namespace headrace

@@ -33,7 +33,7 @@ class JobService final : public Service {
  private:
   void ended(const job::Job& job);
   void raise_alarm(const job::Job& job);
-  void on_done(const NodeId& from, Incarnation life, wire::Reader& in);
+  void on_done(const NodeId& from, wire::Reader& in);
 
   std::vector<Bytes> alarms_;  // EventRows that wait for the Relay to open.
   AddParts partial_adds_;

@@ -27,7 +27,7 @@ Result<void> JobTransfer::open(const Snapshot& store) {
       static_cast<job::Standing&>(job) = *here;
       job.payload_bytes = job.payload.size();
       job.drop_bulk();
-      parts_.owner.send(job);
+      parts_.owner.exporter().on_sent(job);
       sent.jobs.push_back(std::make_shared<job::Job>(std::move(job)));
     }
   }
@@ -63,7 +63,7 @@ void JobTransfer::advance(Turn& turn, const std::string& queue, Route& route) {
       return set_home(turn, queue, home);
     }
   }
-  const auto step = parts_.owner.advance(route.order, *route.queue, route.end);
+  const auto step = parts_.owner.exporter().advance(route.order, *route.queue, route.end);
   if (step == Step::kList) {
     send_at_ = turn.mono;
   } else if (step != Step::kCaughtUp) {
@@ -94,13 +94,14 @@ void JobTransfer::pack(Turn& turn, const Route& route) {
   // Several fit into a queue of limited length.
   const auto most =
       std::clamp<std::uint64_t>(route.queue->spec.max_length / 4, 1, limits::kParcelJobs);
-  parts_.owner.pack(turn, route.order.next(served_, most),
-                    [this](Turn& later, Result<job::TransferSelection> packing) {
-                      if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
-                      Route& served = routes_.at(served_);
-                      if (!packing) return put_off(later, served, packing.error().message);
-                      packed(later, served, std::move(*packing));
-                    });
+  parts_.owner.exporter().pack(turn, route.order.next(served_, most),
+                               [this](Turn& later, Result<job::TransferSelection> packing) {
+                                 if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
+                                 Route& served = routes_.at(served_);
+                                 if (!packing)
+                                   return put_off(later, served, packing.error().message);
+                                 packed(later, served, std::move(*packing));
+                               });
 }
 
 // Those of the jobs that wait again go ahead of their keys. When none is left, their places are free.
@@ -117,7 +118,7 @@ void JobTransfer::send_held_jobs(Turn& turn, const std::string& queue,
     holds_.release(served_, route.aim.to, packing->listed);
     route.order = {};  // One of them may have changed during the read.
   };
-  parts_.owner.pack(turn, {.queue = queue, .listed = std::move(jobs)}, done);
+  parts_.owner.exporter().pack(turn, {.queue = queue, .listed = std::move(jobs)}, done);
 }
 
 void JobTransfer::send_for_mover(Turn& turn, const job::TransferLabel& label, const Bytes& row) {
@@ -132,7 +133,7 @@ void JobTransfer::send_for_mover(Turn& turn, const job::TransferLabel& label, co
 void JobTransfer::finish_move(Turn& turn, const std::string& queue, Route& route) {
   const Home home = where().home(queue);
   const auto below = home.first_late != 0 ? home.first_late : route.end;
-  auto keys = parts_.owner.pack_keys(turn, queue, route.last_key, below);
+  auto keys = parts_.owner.exporter().pack_keys(turn, queue, route.last_key, below);
   if (keys.empty()) return set_home(turn, queue, {.node = route.aim.to, .forces = home.forces});
   route.last_key = keys.back().name;
   route.before_transfer = route.order;
@@ -161,14 +162,14 @@ void JobTransfer::send(Turn& turn, Route& route, std::vector<job::PackedJob> job
   label.ahead = ahead;
   const auto first_late = home.node == self_ && home.first_late != 0 ? home.first_late : UINT64_MAX;
   for (const auto& one : jobs) {
-    if (parts_.owner.lacks_key(turn, *one.job, first_late))
+    if (parts_.owner.exporter().lacks_key(turn, *one.job, first_late))
       label.keyless.push_back(one.job->number);
   }
   std::ranges::sort(label.keyless);
   parts_.relay.transfers_to(route.aim.to)
       .append_transfer(turn, job::transfer_row(std::move(label), jobs), jobs.size());
   for (auto& one : jobs) {
-    parts_.owner.send(*one.job);
+    parts_.owner.exporter().on_sent(*one.job);
     at->second.jobs.push_back(std::move(one.job));
   }
   route.open = false;
@@ -209,9 +210,9 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
   if (!refusal) {
     for (const auto& job : jobs) parts_.left(*job, to);
     count_handed_over(jobs);
-    return parts_.owner.part_with(turn, jobs, to);
+    return parts_.owner.exporter().on_accepted(turn, jobs, to);
   }
-  parts_.owner.keep(turn, jobs);
+  parts_.owner.exporter().on_refused(turn, jobs);
   if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
   if (rewound || jobs.empty()) return;
   for (auto& [queue, route] : routes_) {  // any of them may take these jobs by now

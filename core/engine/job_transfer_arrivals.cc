@@ -29,7 +29,7 @@ void JobTransfer::on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) {
     if (const auto at = arrivals_.find(from); at != arrivals_.end() && at->second.number == number)
       deliver(later, from, arrivals_.extract(at).mapped().rows, std::move(rest));
   };
-  parts_.owner.drop_duplicates(turn, std::move(*transfer), is_unscheduled, screened);
+  parts_.owner.importer().drop_duplicates(turn, std::move(*transfer), is_unscheduled, screened);
 }
 
 void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows,
@@ -41,7 +41,7 @@ void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& ro
   // The jobs and the stream's mark are written in one batch.
   auto taken = std::exchange(taken_, {});
   if (!taken) return;
-  parts_.owner.receive(turn, std::move(*taken), parts_.relay.seal(turn));
+  parts_.owner.importer().receive(turn, std::move(*taken), parts_.relay.seal(turn));
 }
 
 std::optional<outbox::Refusal> JobTransfer::take_transfer(Turn& turn, BytesView row) {
@@ -77,7 +77,7 @@ std::string JobTransfer::why_refused(const Now& now, const job::TransferBatch& t
   if (label.purpose == Purpose::kMove)
     return home.node == label.from && home.next == self_ ? "" : "it does not know of this move";
   if (home.node != self_ || !home.takes_jobs_in()) return "it is not the queue's home node";
-  return parts_.owner.has_room_for(now, transfer) ? "" : kRefusedAtMaxLength;
+  return parts_.owner.admission().has_room_for(now, transfer) ? "" : kRefusedAtMaxLength;
 }
 
 }  // namespace headrace

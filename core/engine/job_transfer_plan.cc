@@ -85,8 +85,9 @@ void JobTransfer::follow(Turn& turn, const job::QueueSpec& queue) {
     trouble = "the disk of node " + where().name_of(aim.to) + " is full";
   }
   if (!trouble.empty()) aim.halt += (aim.halt.empty() ? "" : "; ") + trouble;
-  parts_.owner.set_departing(queue, !aim.to.is_zero() || (home.node == self_ && home.gathers));
-  parts_.owner.halt(turn, queue, fit_text(aim.halt, limits::kErrorBytes), home.version);
+  parts_.owner.exporter().set_departing(queue,
+                                        !aim.to.is_zero() || (home.node == self_ && home.gathers));
+  parts_.owner.exporter().halt(turn, queue, fit_text(aim.halt, limits::kErrorBytes), home.version);
 }
 
 void JobTransfer::set_home(Turn& turn, const std::string& queue, const Home& home) {
@@ -128,7 +129,7 @@ Home JobTransfer::mend_home(Turn& turn, const job::QueueSpec& queue) {
     bequeathed_.erase(queue.name);
   }
   if (const job::Queue& here = parts_.owner.queue(queue); mended.untouched && here.running > 0) {
-    mended.gathers = parts_.owner.awaits_absent_job(here);
+    mended.gathers = parts_.owner.exporter().awaits_absent_job(here);
     plan_at_ = std::min(plan_at_, turn.mono + kLookAtWaits);
   }
   if (home.node == self_ && home.next == mended.next && home.gathers == mended.gathers &&

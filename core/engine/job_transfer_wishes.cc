@@ -252,7 +252,7 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   if (!settings.share_with(turn.mono, leaving.heir, leaving.records))
     return "node " + where().name_of(leaving.heir) + " has not received all cluster settings yet";
   leaving.begun = true;
-  if (call.step == call::HandOver::Step::kPress) parts_.owner.revoke_runs(turn);
+  if (call.step == call::HandOver::Step::kPress) parts_.owner.exporter().revoke_runs(turn);
   if (!left.empty() || !call.retire) return left;
   return parts_.where.retire(leaving.heir, parts_.relay.receipts()).map([] {
     return std::string("it is retiring");

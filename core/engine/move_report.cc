@@ -39,7 +39,7 @@ void report_queue(const StoreParts& parts, const job::Queue& queue, call::MoveRe
   }
   if (queue.running == 0) return;
   const bool holds_others = departure.state != State::kMoving && departure.state != State::kStalled;
-  auto running = parts.owner->running_jobs(queue);
+  auto running = parts.owner->exporter().running_jobs(queue);
   report.stays.push_back(name_running_jobs(running) + " of " + name +
                          (holds_others && queue.length() > 0
                               ? ", and " + waiting + " that will move when the runs have ended"
@@ -92,12 +92,13 @@ call::MoveReport report_move(const StoreParts& parts) {
     report_queue(parts, parts.owner->queue(spec), report);
   StoreMover& mover = parts.job_transfer->mover();
   if (parts.job_transfer->keys_must_follow(now))
-    add_moving(report, std::max<std::uint64_t>(parts.owner->keys_with_window(), 1), "unique keys");
+    add_moving(report, std::max<std::uint64_t>(parts.owner->exporter().keys_with_window(), 1),
+               "unique keys");
   report_events(parts, report);
   const auto failures = mover.failures_left(now);
   add_moving(report, failures, "failed jobs");
   if (!mover.trouble().empty()) report.awaited += ": " + mover.trouble();
-  if (const auto kept = parts.owner->failures(now).kept; kept > failures) {
+  if (const auto kept = parts.owner->exporter().failures(now).kept; kept > failures) {
     report.stays.push_back(count_of(kept - failures, "failed job") +
                            (mover.target().takes_failures
                                 ? " whose data is damaged"

@@ -129,8 +129,9 @@ void OrderWaits::release_queues(Turn& turn, OrderWait wait, Watch& watch) {
   std::vector<std::string> queues;
   for (const auto& [name, spec] : owner_.queues().all()) {
     const job::Queue& queue = owner_.queue(spec);
-    if (!applies_to(wait, spec) || !owner_.has_grouped_jobs_below(queue, watch.below)) continue;
-    if (!owner_.awaits_absent_job(queue)) {
+    if (!applies_to(wait, spec) || !owner_.exporter().has_grouped_jobs_below(queue, watch.below))
+      continue;
+    if (!owner_.exporter().awaits_absent_job(queue)) {
       queues.push_back(name);
     } else if (!std::exchange(watch.has_warned, true)) {
       warn_of_overtaking(turn, "a job of queue " + name + " waits for a job at another node");

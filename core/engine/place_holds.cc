@@ -64,8 +64,8 @@ MonoTime PlaceHolds::apply(const Now& now, const std::vector<Hold>& holds, bool 
   }
   for (const auto& [name, queue] : owner_.queues().all()) {
     const auto places = taken.find(name);
-    owner_.set_places_elsewhere(queue,
-                                places != taken.end() ? places->second : job::PlacesElsewhere{});
+    owner_.exporter().set_places_elsewhere(
+        queue, places != taken.end() ? places->second : job::PlacesElsewhere{});
   }
   return next;
 }
@@ -84,7 +84,7 @@ void PlaceHolds::review(Own& own, const NodeId& heir) {
   const job::QueueSpec* spec = owner_.queues().find(hold.queue);
   if (spec == nullptr) return void(write(own, {self_, hold.at, hold.queue}));
   const job::Queue& queue = owner_.queue(*spec);
-  const auto running = owner_.running_jobs(queue);
+  const auto running = owner_.exporter().running_jobs(queue);
   for (Hold::Run& run : hold.runs) {
     const auto at = std::ranges::lower_bound(running, run.job, {}, &job::RunningJob::number);
     run.lends = at != running.end() && at->number == run.job && at->lends;
@@ -100,7 +100,7 @@ bool PlaceHolds::cover(const Now& now, const job::Queue& queue, const NodeId& at
   const auto known = own_.find(name);
   Hold hold = known != own_.end() ? known->second.hold : Hold{self_, at, queue.spec.name};
   const auto held = hold.runs.size();
-  for (const job::RunningJob& run : owner_.running_jobs(queue)) {
+  for (const job::RunningJob& run : owner_.exporter().running_jobs(queue)) {
     if (!run.limited || find_run(hold, run.number) != nullptr) continue;
     hold.runs.insert(std::ranges::lower_bound(hold.runs, run.number, {}, &Hold::Run::job),
                      {run.number, run.grouped, run.group, run.lends});
@@ -128,7 +128,7 @@ std::vector<std::uint64_t> PlaceHolds::ended_runs(const job::Queue& queue, const
   if (own == own_.end()) return {};
   std::set<std::uint64_t> running;
   std::set<std::string> busy_groups;
-  for (const job::RunningJob& run : owner_.running_jobs(queue)) {
+  for (const job::RunningJob& run : owner_.exporter().running_jobs(queue)) {
     if (find_run(own->second.hold, run.number) == nullptr) continue;
     running.insert(run.number);
     if (run.grouped) busy_groups.insert(run.group);

@@ -107,20 +107,20 @@ void QueueService::make_change(Ticket ticket, const call::ChangeQueue& call) {
 }
 
 void QueueService::serve(Ticket ticket, call::ReadQueueMetrics& /*call*/) {
-  parts_.owner->measure_queues(turn_, [this, ticket](call::QueueMetrics metrics) {
+  parts_.owner->statistics().measure_queues(turn_, [this, ticket](call::QueueMetrics metrics) {
     router_.close_call(ticket, call::to_bytes(std::move(metrics)));
   });
 }
 
 void QueueService::serve(Ticket ticket, call::ResumeWorkers& call) {
-  const auto count = parts_.owner->resume_workers(turn_, call.worker);
+  const auto count = parts_.owner->health().resume_workers(turn_, call.worker);
   router_.close_call(ticket, call::to_bytes(call::ResumeWorkers::Resumed{count}));
 }
 
 void QueueService::serve(Ticket ticket, call::ViewQueues& call) {
   if (call.part == call::ViewQueues::Part::kOwners)
     return router_.close_call(ticket, QueueView{.owners = router_.owners()});
-  parts_.owner->view(turn_, call.name, [this, ticket](Result<QueueView> view) {
+  parts_.owner->statistics().view(turn_, call.name, [this, ticket](Result<QueueView> view) {
     if (!view) return router_.close_call(ticket, fail(view.error()));
     for (QueueInfo& info : view->queues) {
       const job::QueueSpec* queue = parts_.owner->queues().find(info.name);

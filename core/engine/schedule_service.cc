@@ -44,7 +44,7 @@ schedule::Port ScheduleService::make_port() {
   port.write = [this](Turn&, const WriteBatch& rows) { parts_.writer->write(rows); };
   port.stop = [this](const JobId& job) { stop_anywhere(job); };
   port.drop = [this](const JobId& job, std::function<void()> done) {
-    parts_.owner->give_way(job, std::move(done));
+    parts_.owner->changer().give_way(job, std::move(done));
   };
   port.successor = [this](const NodeId& node) {
     return parts_.job_transfer->where().successor(node);

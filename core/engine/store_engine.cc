@@ -61,7 +61,7 @@ Result<void> StoreEngine::open(const Snapshot& store) {
       .and_then([&] { return generation_.open(store); })
       .and_then([&] { return jobs_.open(store, queues_.read_queues()); })
       .map([&] {
-        parts_.owner->find_contacts_by(
+        parts_.owner->reachability().find_contacts_by(
             [this](const NodeId& node) { return contact_of(node_.membership, node); });
       })
       .and_then([&] { return durables_.open(store); })
@@ -162,12 +162,13 @@ void StoreEngine::on_member(const NodeId& member, Liveness change) {
   if (change == Liveness::kDown) return parts_.owner->on_dead(turn_, member);
   remember_peers();
   // A node that is met for the first time in this life may have begun anew since the last one.
-  parts_.owner->on_restarted(turn_, member, node_.membership.find(member)->life->incarnation);
-  parts_.owner->on_alive(turn_, member);
+  parts_.owner->consumers().on_restarted(turn_, member,
+                                         node_.membership.find(member)->life->incarnation);
+  parts_.owner->consumers().on_alive(turn_, member);
 }
 
 void StoreEngine::on_restarted(const MemberRestarted& restart) {
-  parts_.owner->on_restarted(turn_, restart.id, restart.now, restart.reopened);
+  parts_.owner->consumers().on_restarted(turn_, restart.id, restart.now, restart.reopened);
   schedules_.follow_member(restart.id, true);
   parts_.settings.restarted(turn_.mono, restart.id);
   parts_.relay->meet(restart.id, node_.is_live(restart.id));
@@ -178,9 +179,9 @@ void StoreEngine::on_advert(const NodeId& member, const NodeAdvert& advert) {
   const auto& about = known.about();
   schedules_.follow_member(member);
   if (advert.role != OwnerRole{}) parts_.job_transfer->reconsider();
-  parts_.owner->set_consumers(turn_, member, known.life->incarnation, advert.consumers,
-                              {about.name, about.tags, advert.cores, advert.level()});
-  parts_.owner->set_listening(member, advert.hears_jobs);
+  parts_.owner->consumers().set_consumers(turn_, member, known.life->incarnation, advert.consumers,
+                                          {about.name, about.tags, advert.cores, advert.level()});
+  parts_.owner->notifier().set_listening(member, advert.hears_jobs);
   if (about.has_store) expect_durables(parts_.settings, turn_.mono, member, advert);
 }
 
@@ -206,12 +207,12 @@ void StoreEngine::set_room(bool room) {
   const Error full{Code::kFull, "the disk of node " + node_.config.name +
                                     " is full: free some space and add again; nothing that was "
                                     "stored is lost"};
-  parts_.owner->refuse_adds(room ? std::nullopt : std::optional(full));
+  parts_.owner->admission().refuse_adds(room ? std::nullopt : std::optional(full));
 }
 
 void StoreEngine::held_up(Nanos duration) {
   parts_.generation.held_up(duration);
-  parts_.owner->held_up(duration);
+  parts_.owner->consumers().held_up(duration);
   parts_.settings.held_up(duration);
 }
 

@@ -39,7 +39,7 @@ class StoreEngine final : public StorePort {
   bool is_superseded() const override { return parts_.generation.is_superseded(); }
   bool has_unfinished_jobs() const override { return parts_.owner->counts().unfinished > 0; }
   bool has_added_lately(const JobId& job) const override {
-    return parts_.owner->has_added_lately(job);
+    return parts_.owner->queries().has_added_lately(job);
   }
   bool has_handed_over(const NodeId& owner) const override {
     return parts_.job_transfer->has_handed_over(owner);

@@ -29,7 +29,7 @@ void StoreMover::restart_keys() {
 
 bool StoreMover::has_keys(const Now& now) {
   if (target_.node.is_zero() || keys_done_) return false;
-  if (keys_.empty()) keys_ = owner_.pack_next_keys(now, last_key_);
+  if (keys_.empty()) keys_ = owner_.exporter().pack_next_keys(now, last_key_);
   keys_done_ = keys_.empty();
   return !keys_done_;
 }
@@ -44,7 +44,7 @@ std::string StoreMover::what_precedes_adds(const Now& now) {
 
 std::uint64_t StoreMover::failures_left(const Now& now) {
   if (!target_.takes_failures) return 0;
-  const auto failures = owner_.failures(now);
+  const auto failures = owner_.exporter().failures(now);
   const bool passed = pass_from_ >= pass_end_ && failures_before_pass_ == failures.so_far;
   return passed ? failures_.size() : failures.kept;
 }
@@ -84,7 +84,7 @@ void StoreMover::pack_failures(Turn& turn) {
   if (pass_from_ >= pass_end_) {
     pass_from_ = 0;
     pass_end_ = owner_.next_number();
-    failures_before_pass_ = owner_.failures(turn).so_far;
+    failures_before_pass_ = owner_.exporter().failures(turn).so_far;
   }
   reading_ = true;
   const auto packed = [this, target = target_](Turn& later,
@@ -95,13 +95,14 @@ void StoreMover::pack_failures(Turn& turn) {
     pass_from_ = packing->end;
     if (packing->jobs.empty()) return;
     for (const job::PackedJob& one : packing->jobs) {
-      owner_.send_failure(*one.job);
+      owner_.exporter().on_failure_sent(*one.job);
       failures_.push_back(one.job);
     }
     const job::TransferLabel label{self_, Purpose::kFailures};
     send_(later, label, job::transfer_row(label, packing->jobs));
   };
-  owner_.pack(turn, {.queue = {}, .from = pass_from_, .end = pass_end_, .failures = true}, packed);
+  owner_.exporter().pack(
+      turn, {.queue = {}, .from = pass_from_, .end = pass_end_, .failures = true}, packed);
 }
 
 void StoreMover::put_off(const Now& now, std::string why) {
@@ -122,7 +123,7 @@ void StoreMover::restore(job::TransferBatch transfer, job::JobReader& reader) {
   for (const job::Job& sent : transfer.jobs) {
     const auto here = reader.standing(sent.number).value_or(nullptr);
     if (!here || here->purged || !here->unhandled()) continue;
-    owner_.send_failure(*here);
+    owner_.exporter().on_failure_sent(*here);
     failures_.push_back(here);
   }
 }
@@ -136,12 +137,12 @@ void StoreMover::settled(Turn& turn, const NodeId& to, const job::TransferLabel&
     if (!refusal) relay_.part_with_events(turn, events);
     if (refusal || to != target_.node) relay_.keep_events();
   } else if (label.purpose == Purpose::kFailures) {
-    owner_.settle_failures(turn, std::exchange(failures_, {}), refusal ? NodeId{} : to);
+    owner_.exporter().settle_failures(turn, std::exchange(failures_, {}), refusal ? NodeId{} : to);
     if (refusal) pass_from_ = 0;
   } else if (refusal) {
     restart_keys();
   } else {
-    if (!keeps_keys_) owner_.forget_keys(turn, label.keys);
+    if (!keeps_keys_) owner_.exporter().forget_keys(turn, label.keys);
     // The transfer batch may be from before a restart or for an earlier target, and hold other keys.
     const auto packed = keys_.find(label.queue);
     const auto name = &job::TransferredKey::name;

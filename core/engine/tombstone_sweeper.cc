@@ -10,7 +10,7 @@ constexpr Millis kKeptWithoutAnswer = job::Retention{}.other_age;
 }  // namespace
 
 MonoTime TombstoneSweeper::next_timer(const Now& now) const {
-  return reading_ || !inquiries_.empty() ? answer_by_ : owner_.next_tombstones(now);
+  return reading_ || !inquiries_.empty() ? answer_by_ : owner_.exporter().next_tombstones(now);
 }
 
 void TombstoneSweeper::end_turn(Turn& turn) {
@@ -20,7 +20,7 @@ void TombstoneSweeper::end_turn(Turn& turn) {
     return proceed(turn);
   }
   reading_ = true;
-  owner_.read_tombstones(turn, [this](Turn& later, std::vector<job::Job> tombstones) {
+  owner_.exporter().read_tombstones(turn, [this](Turn& later, std::vector<job::Job> tombstones) {
     reading_ = false;
     begin(later, std::move(tombstones));
   });
@@ -49,7 +49,7 @@ void TombstoneSweeper::proceed(Turn& turn) {
   while (!inquiries_.empty()) {
     Inquiry& inquiry = inquiries_.back();
     if (inquiry.tombstones.empty() || inquiry.to_ask.empty()) {
-      owner_.erase_tombstones(turn, std::move(inquiry.tombstones));
+      owner_.exporter().erase_tombstones(turn, std::move(inquiry.tombstones));
       inquiries_.pop_back();
     } else if (silent_until_.contains(inquiry.to_ask.back())) {
       go_without_answer(turn);

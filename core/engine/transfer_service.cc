@@ -54,7 +54,7 @@ void TransferService::follow_placement() {
   if (std::exchange(succeeds_, succeeds) != succeeds) node_.renew_advert();
   if (parts_.retired || !settings_.has_retired_itself(node_.config.id)) return;
   parts_.retired = true;
-  parts_.owner->refuse_adds(has_retired());
+  parts_.owner->admission().refuse_adds(has_retired());
   if (parts_.owner->counts().unfinished > 0)  // a copy from before
     turn_.note(LogCode::warning("node.retired"), has_retired().message);
 }
@@ -120,7 +120,7 @@ bool TransferService::knows_consumers(const Now& now) const {
 
 void TransferService::warn_of_stranded_jobs() {
   if (parts_.retired || parts_.generation.is_superseded()) return;
-  const auto jobs = parts_.owner->unfinished_for_others();
+  const auto jobs = parts_.owner->consumer_nodes().unfinished_for_others();
   if (jobs == 0) return;
   turn_.note(
       LogCode::warning("job.stranded"),

@@ -234,45 +234,63 @@ void Waits::invariants() const {
 void JobOwner::invariants() const {
   queues_.invariants();
   dispatcher_.invariants();
-  at_hand_.invariants();
-  waits_.invariants();
-  memory_jobs_.invariants();
-  journal_.segments().history().invariants();
-  for (const DelayedSet* set : {&by_wall_, &by_store_clock_, &expiring_}) set->invariants();
-  for (const auto& [number, active] : active_) dispatch_invariants(number, active);
-  stage_invariants();
-  place_invariants();
-  unfinished_invariants();
-  worker_invariants();
+  storage_.invariants();
+  active_.invariants();
+  waiting_.invariants();
+  health_.invariants();
 }
 
-void JobOwner::dispatch_invariants(std::uint64_t number, const Active& active) const {
+void JobStorage::invariants() const {
+  memory_jobs_.invariants();
+  journal_.segments().history().invariants();
+}
+
+void Leases::invariants() const {
+  for (const auto& [whose, until] : deadlines_) {
+    HEADRACE_INVARIANT(next_check_ <= until,
+                       "The lease timer fires by the deadline of each detached dispatch.");
+  }
+  for (const auto& [number, job] : lapsed_) {
+    HEADRACE_INVARIANT(!is_terminal(job->state) && job->extended->lapsed.token != wire::Token{},
+                       "A lapsed dispatch is remembered with its token, for an unfinished job.");
+  }
+}
+
+void ActiveJobs::invariants() const {
+  leases_.invariants();
+  waits_.invariants();
+  for (const auto& [number, active] : jobs_) dispatch_invariants(number, active);
+  stage_invariants();
+  place_invariants();
+}
+
+void ActiveJobs::dispatch_invariants(std::uint64_t number, const ActiveJob& active) const {
   const Job& job = *active.job;
   HEADRACE_INVARIANT(job.number == number && job.dispatch && !is_terminal(job.state),
                      "An active job is unfinished and has a dispatch.");
   HEADRACE_INVARIANT(
       std::ranges::count_if(job.delivery_log->entries, &JobDelivery::counted) <= job.attempts,
       "Each logged delivery that counts is one of the job's failed attempts.");
-  const bool detached = active.stage == Stage::kDetached;
+  const bool detached = active.stage == ActiveJob::Stage::kDetached;
   HEADRACE_INVARIANT(detached == (active.window == nullptr),
                      "A dispatch has a window unless it is detached.");
   if (detached) {
-    HEADRACE_INVARIANT(detached_.contains({job.dispatch->consumer, number}),
-                       "A detached dispatch has a deadline.");
+    HEADRACE_INVARIANT(leases_.has_deadline(job), "A detached dispatch has a deadline.");
   } else {
     const Window& window = *active.window;
     HEADRACE_INVARIANT(
-        job.dispatch->token.life == life_ && job.dispatch->consumer_incarnation == window.life &&
+        job.dispatch->token.life == token_life_ &&
+            job.dispatch->consumer_incarnation == window.life &&
             job.dispatch->consumer_number == window.key.consumer,
         "A dispatch in a window was made in this life, and names that window's consumer.");
   }
-  if (active.stage < Stage::kSent) {
+  if (active.stage < ActiveJob::Stage::kSent) {
     HEADRACE_INVARIANT(!active.may_run, "A job that was not sent cannot be running.");
   } else {
     HEADRACE_INVARIANT(active.may_run || job.extended->asks(),
                        "A job that has left may run, unless it must ask the owner first.");
   }
-  HEADRACE_INVARIANT(!active.early || active.stage != Stage::kLeaving,
+  HEADRACE_INVARIANT(!active.early || active.stage != ActiveJob::Stage::kLeaving,
                      "An early dispatch does not wait for its commit.");
   HEADRACE_INVARIANT(!active.revoked || (detached && active.may_run),
                      "Only a detached job that may be running is revoked.");
@@ -281,56 +299,53 @@ void JobOwner::dispatch_invariants(std::uint64_t number, const Active& active) c
 }
 
 // What each stage holds, against the counts of the owner and its windows.
-void JobOwner::stage_invariants() const {
+void ActiveJobs::stage_invariants() const {
   std::vector<WindowTotals> windows;
   windows.reserve(dispatcher_.all().size());
   for (const auto& [key, window] : dispatcher_.all()) windows.push_back({&window});
   std::size_t detached = 0, leaving_bytes = 0;
-  for (const auto& [number, active] : active_) {
-    if (active.stage == Stage::kDetached) {
+  for (const auto& [number, active] : jobs_) {
+    if (active.stage == ActiveJob::Stage::kDetached) {
       ++detached;
       continue;
     }
     const auto totals = std::ranges::find(windows, active.window, &WindowTotals::window);
     HEADRACE_INVARIANT(totals != windows.end(), "A window lasts as long as its dispatches.");
-    if (active.stage == Stage::kSent) {
+    if (active.stage == ActiveJob::Stage::kSent) {
       ++totals->sent;
       continue;
     }
     totals->bytes += active.bytes;
-    ++(active.stage == Stage::kLeaving ? totals->leaving : totals->recorded);
-    if (active.stage == Stage::kLeaving) leaving_bytes += active.bytes;
+    ++(active.stage == ActiveJob::Stage::kLeaving ? totals->leaving : totals->recorded);
+    if (active.stage == ActiveJob::Stage::kLeaving) leaving_bytes += active.bytes;
   }
   for (const WindowTotals& totals : windows) compare_window(totals);
   HEADRACE_INVARIANT(leaving_bytes_ == leaving_bytes,
                      "The owner counts the bytes of the jobs that wait for a commit or a read.");
-  HEADRACE_INVARIANT(detached_.size() == detached, "Only detached dispatches have a deadline.");
-  for (const auto& [whose, until] : detached_) {
-    HEADRACE_INVARIANT(next_lease_ <= until,
-                       "The lease timer fires by the deadline of each detached dispatch.");
-  }
+  HEADRACE_INVARIANT(leases_.detached_count() == detached,
+                     "Only detached dispatches have a deadline.");
   for (const auto number : ordered_) {
-    HEADRACE_INVARIANT(active_.contains(number) && orders_at_ != kNever,
+    HEADRACE_INVARIANT(contains(number) && orders_at_ != kNever,
                        "Orders are repeated by a timer, and only for active jobs.");
   }
 }
 
 // The places that dispatches take under the limits of their queues and nodes.
-void JobOwner::place_invariants() const {
+void ActiveJobs::place_invariants() const {
   std::uint64_t running = 0, borrowers = 0, sharers = 0;
   for (const Queue& queue : queues_.all()) {
     running += queue.running;
     borrowers += queue.borrowers;
     sharers += queue.sharers;
   }
-  HEADRACE_INVARIANT(running == active_.size(), "The queues count each active job as running.");
+  HEADRACE_INVARIANT(running == jobs_.size(), "The queues count each active job as running.");
   std::map<std::uint64_t, std::uint64_t> in_place;
-  for (const auto& [number, active] : active_) {
+  for (const auto& [number, active] : jobs_) {
     if (active.shared_place != 0) ++in_place[active.shared_place];
   }
-  HEADRACE_INVARIANT(in_place.size() == places_.all().size(),
+  HEADRACE_INVARIANT(in_place.size() == shared_places_.all().size(),
                      "A shared place lasts as long as its jobs.");
-  for (const auto& [id, place] : places_.all()) {
+  for (const auto& [id, place] : shared_places_.all()) {
     HEADRACE_INVARIANT(place.jobs == in_place[id], "A shared place counts its jobs.");
     sharers -= place.queue != nullptr ? place.jobs - 1 : 0;
   }
@@ -338,17 +353,17 @@ void JobOwner::place_invariants() const {
                      "The queues count all but one job of each shared place as sharers.");
   std::vector<const Share*> lent;
   for (const auto& [run, wait] : waits_.all()) {
-    HEADRACE_INVARIANT(active_.contains(run) && (wait.runner == 0 || active_.contains(wait.runner)),
+    HEADRACE_INVARIANT(jobs_.contains(run) && (wait.runner == 0 || jobs_.contains(wait.runner)),
                        "A waiting run and its runner are active jobs.");
     borrowers -= wait.lends_in_queue ? 1 : 0;
-    if (wait.lends_at_node) lent.push_back(active_.at(wait.runner).share);
+    if (wait.lends_at_node) lent.push_back(jobs_.at(wait.runner).share);
   }
   for (const auto run : waits_.waiters())
-    HEADRACE_INVARIANT(active_.contains(run), "Only an active job keeps a slot.");
+    HEADRACE_INVARIANT(jobs_.contains(run), "Only an active job keeps a slot.");
   HEADRACE_INVARIANT(borrowers == 0, "The queues count one borrower for each lent place.");
   for (const auto& [whose, share] : dispatcher_.shares()) {
     std::uint64_t held = 0;
-    for (const auto& [number, active] : active_) held += active.share == &share ? 1 : 0;
+    for (const auto& [number, active] : jobs_) held += active.share == &share ? 1 : 0;
     HEADRACE_INVARIANT(
         share.held + static_cast<std::uint64_t>(std::ranges::count(lent, &share)) == held,
         "A node's share of a queue counts the node's dispatches, except in borrowed places.");
@@ -357,20 +372,28 @@ void JobOwner::place_invariants() const {
   HEADRACE_INVARIANT(running == 0, "A share lasts as long as its dispatches.");
 }
 
-// No job waits for a worker that will never be asked, and no pause lasts for ever.
-void JobOwner::worker_invariants() const {
-  for (const auto& [queue, jobs] : rerouted_) {
+void OutgoingJobs::invariants() const {
+  std::uint64_t sent = 0;
+  for (const auto& [lane, jobs] : by_lane_) sent += jobs;
+  HEADRACE_INVARIANT(sent == jobs_.size(), "Each transferred job is counted for its lane.");
+}
+
+void JobTimers::invariants() const {
+  for (const DelayedSet* set : {&by_wall_, &by_store_clock_, &expiring_}) set->invariants();
+}
+
+// No job waits for a worker that will never be asked.
+void ReroutedJobs::invariants() const {
+  for (const auto& [queue, jobs] : by_queue_) {
     HEADRACE_INVARIANT(
         jobs.size() <= limits::kReroutedJobs &&
             (jobs.empty() || queues_.all()[queue].halted.empty()),
         "A queue has a limited number of rerouted jobs, and none while it is halted.");
     for (const auto& [number, job] : jobs) {
-      HEADRACE_INVARIANT(
-          !active_.contains(number) && !aside_.contains(number) && !job.tried.empty(),
-          "A rerouted job was tried, and is neither active nor set aside.");
+      HEADRACE_INVARIANT(!job.tried.empty(), "A rerouted job was tried.");
     }
     if (jobs.empty() || reviews_due_.contains(queue)) continue;
-    const Rerouted& first = jobs.begin()->second;
+    const Entry& first = jobs.begin()->second;
     const auto will_be_asked = [&, number = queue](const auto& one) {
       const Window& window = one.second;
       const bool may_try = first.refused < window.repaired_at || !has_tried(first.tried, window);
@@ -379,6 +402,39 @@ void JobOwner::worker_invariants() const {
     HEADRACE_INVARIANT(std::ranges::any_of(dispatcher_.all(), will_be_asked),
                        "A worker that has not tried a rerouted job is asked for credit.");
   }
+}
+
+// Each unfinished job is in exactly one of the owner's tables.
+void WaitingJobs::invariants() const {
+  cache_.invariants();
+  timers_.invariants();
+  rerouted_.invariants();
+  outgoing_.invariants();
+  std::uint64_t found =
+      queues_.waiting() + active_.all().size() + timers_.delayed_jobs() + rerouted_.size();
+  for (const auto& [number, left_lane] : outgoing_.all()) {
+    HEADRACE_INVARIANT(!active_.contains(number), "A job that is being transferred is not active.");
+    found += left_lane ? 1 : 0;
+  }
+  for (const auto& [number, active] : active_.all()) {
+    HEADRACE_INVARIANT(!timers_.is_set_aside(number), "A job that is set aside is not active.");
+  }
+  std::uint64_t unfinished = 0;
+  for (const Queue& queue : queues_.all()) {
+    unfinished += queue.unfinished;
+    if (rerouted_.of(queue) == nullptr) continue;
+    for (const auto& [number, job] : *rerouted_.of(queue)) {
+      HEADRACE_INVARIANT(!active_.contains(number) && !timers_.is_set_aside(number),
+                         "A rerouted job is neither active nor set aside.");
+    }
+  }
+  HEADRACE_INVARIANT(
+      unfinished == found,
+      "Each unfinished job is waiting, active, delayed, rerouted or being transferred.");
+}
+
+// No pause lasts for ever.
+void HealthMonitor::invariants() const {
   for (const auto& [key, window] : dispatcher_.all()) {
     HEADRACE_INVARIANT(!window.slowdown.active() || next_resume_ != kNever,
                        "The pause timer reviews each slowed worker.");
@@ -387,31 +443,6 @@ void JobOwner::worker_invariants() const {
                        "The pause timer fires by the end of each pause.");
     HEADRACE_INVARIANT(window.health.failures_in_a_row() >= limits::kFailuresBeforePause,
                        "A paused worker has failed many jobs in a row.");
-  }
-}
-
-// Each unfinished job is in exactly one of the owner's tables.
-void JobOwner::unfinished_invariants() const {
-  std::uint64_t found =
-      queues_.waiting() + active_.size() + by_wall_.size() + by_store_clock_.size();
-  for (const auto& [queue, jobs] : rerouted_) found += jobs.size();
-  for (const auto& [number, left_lane] : sent_) {
-    HEADRACE_INVARIANT(!active_.contains(number), "A job that is being transferred is not active.");
-    found += left_lane ? 1 : 0;
-  }
-  std::uint64_t unfinished = 0, sent = 0;
-  for (const Queue& queue : queues_.all()) unfinished += queue.unfinished;
-  HEADRACE_INVARIANT(
-      unfinished == found,
-      "Each unfinished job is waiting, active, delayed, rerouted or being transferred.");
-  for (const auto& [lane, jobs] : sent_by_lane_) sent += jobs;
-  HEADRACE_INVARIANT(sent == sent_.size(), "Each transferred job is counted for its lane.");
-  for (const auto& [number, timer] : aside_) {
-    HEADRACE_INVARIANT(!active_.contains(number), "A job that is set aside is not active.");
-  }
-  for (const auto& [number, job] : lapsed_) {
-    HEADRACE_INVARIANT(!is_terminal(job->state) && job->extended->lapsed.token != wire::Token{},
-                       "A lapsed dispatch is remembered with its token, for an unfinished job.");
   }
 }
 

@@ -26,7 +26,7 @@ struct Terms {
   std::string key{}, last_error{};
   Notes notes{};           // of earlier attempts
   std::uint64_t home = 0;  // the version by which its owner is its queue's
-  // Not 0: the consumer's report with this `sent` counts as answered for this job (job_quick.cc).
+  // Not 0: the consumer's report with this `sent` counts as answered for this job (job_sender.cc).
   std::uint64_t granted = 0;
   std::uint64_t place = 0;  // Not 0: jobs with this number run one at a time (shared_places.h).
 

@@ -83,14 +83,14 @@ struct ExtendedState {
   bool moved = false;      // ... since another owner has it
   bool ahead = false;      // came with its queue, and goes before what waited here
   bool gives_way = false;  // to another owner's of its id, if it comes back without an outcome
-  // A dispatch that was taken back while its consumer may still run it (core/job/owner/job_lapse.cc).
+  // A dispatch that was taken back while its consumer may still run it (see RunReports).
   // Only its token, consumer and incarnation are stored. A zero token means that there is none.
   Dispatch lapsed{};
-  std::uint32_t hand_backs =
-      0;  // by its handlers, or free kills of its process, since its last attempt
+  // Since the job's last attempt: the hand-backs by its handlers, plus the kills of its process
+  // that did not count as lost workers (see LostRuns).
+  std::uint32_t hand_backs = 0;
   TransferState travel{};
-  std::vector<std::uint64_t>
-      tried{};                   // the workers that cannot run it (core/job/owner/job_reroute.cc)
+  std::vector<std::uint64_t> tried{};  // The workers that cannot run it (see ReroutedJobs).
   std::string worker{}, host{};  // Of a job that failed: the names of its last node and its host.
 
   bool asks() const { return fenced || alone; }

@@ -89,7 +89,7 @@ void Peer::on_job_notes(const Now& now, job::RunId run, job::Notes newer, std::u
 
 void Peer::on_refused(const Now& now, const NodeId& node) {
   node_.membership.link_refused(now.mono, node);
-  if (engine_) engine_->parts().owner->on_refused(now, node);
+  if (engine_) engine_->parts().owner->consumers().on_refused(now, node);
 }
 
 void Peer::on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint) {
@@ -138,7 +138,7 @@ void Peer::follow_listening() {
   const bool hears = node_.events.hears_jobs();
   if (std::exchange(node_.hears_jobs, hears) == hears) return;
   node_.renew_advert();
-  if (engine_) engine_->parts().owner->set_listening(node_.config.id, hears);
+  if (engine_) engine_->parts().owner->notifier().set_listening(node_.config.id, hears);
 }
 
 void Peer::send_event_control(const NodeId& to, Bytes message) {

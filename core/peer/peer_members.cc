@@ -161,7 +161,7 @@ void Peer::publish_advert() {
   }
   node_.membership.set_advert(turn_.mono, encode_advert(advert));
   if (!engine_) return;
-  engine_->parts().owner->set_consumers(turn_, config.id, config.incarnation, advert.consumers, {config.name, config.tags, config.cores, advert.level()});
+  engine_->parts().owner->consumers().set_consumers(turn_, config.id, config.incarnation, advert.consumers, {config.name, config.tags, config.cores, advert.level()});
 }
 
 std::vector<Member> Peer::members(const Now& now) const {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/base/words.h"
-#include "core/job/owner/queue_inspector.h"
 
 namespace headrace::progress {
 namespace {
@@ -61,8 +60,7 @@ void ProgressWatch::look() {
     measure(Part::kHost,
             {.cause = Work::Cause::kWrittenOff, .count = store_->owner->counts().unfinished}, {});
   }
-  for (auto& wait : job::QueueInspector(*store_->owner).waits(node_.turn))
-    look_at_queue(std::move(wait));
+  for (auto& wait : store_->owner->inspector().waits(node_.turn)) look_at_queue(std::move(wait));
   look_at_destinations();
   look_at_schedules();
   earlier_clocks_.clear();

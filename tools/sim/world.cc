@@ -22,7 +22,7 @@ bool nothing_unstored(const Machine& machine) {
   if (owner == nullptr) return true;
   JobFilter all;
   all.limit = limits::kFindLimit;
-  const auto found = owner->find_in_memory(machine.now(), all);
+  const auto found = owner->queries().find_in_memory(machine.now(), all);
   return std::all_of(found.begin(), found.end(),
                      [](const auto& info) { return is_terminal(info.state); });
 }

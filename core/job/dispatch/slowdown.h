@@ -6,7 +6,7 @@
 // A slowed consumer holds one job at a time, and rests after each failure. The rests double. They
 // stay short until another consumer has succeeded, because the jobs may just be bad.
 //
-// The owner slows a consumer only while another consumer is at work (job_health.cc). Owned by a
+// The owner slows a consumer only while another consumer is at work (HealthMonitor). Owned by a
 // Window, and called by the owner's thread.
 #pragma once
 

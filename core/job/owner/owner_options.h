@@ -1,4 +1,4 @@
-// What can be chosen of an owner of jobs.
+// The options of a JobOwner.
 #pragma once
 
 #include "core/job_store/retention.h"
@@ -7,9 +7,9 @@ namespace headrace::job {
 
 struct OwnerOptions {
   Retention retention{};
-  std::size_t bytes_at_hand = 20 << 20;  // of jobs just added, and as much of those read ahead
-  std::size_t timers = 100'000;          // of delayed jobs, by each clock: 64 bytes each
-  bool early_dispatch = true;            // see job_dispatch.cc
+  std::size_t bytes_at_hand = 20 << 20;  // For each of the two caches of ReadAhead.
+  std::size_t timers = 100'000;          // For delayed jobs, on each clock. One takes 64 bytes.
+  bool early_dispatch = true;            // See JobSender::may_send_early.
 };
 
 }  // namespace headrace::job

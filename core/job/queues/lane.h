@@ -107,7 +107,7 @@ struct Queue {
   std::map<Place, Lane*> oldest{};  // only with drop_oldest: the first head of each lane set
   HourCount recent_successes{};
   call::QueueTotals totals{};
-  // As of the last scan for the metrics (job_metrics.cc).
+  // As of the last scan for the metrics (QueueStatistics).
   std::uint64_t unconsumed = 0;
   Micros oldest_wait{};
   // These tell whether the queue makes progress (queue_inspector.h).

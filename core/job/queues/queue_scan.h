@@ -2,7 +2,7 @@
 //
 // The cost is constant for each lane set, however many keys the lane set has. A scan of very many
 // topics takes one slice of several turns. The figures of different topics then stem from slightly
-// different moments. Owned by JobOwner; one thread.
+// different moments. Owned by QueueStatistics; one thread.
 #pragma once
 
 #include <map>

@@ -10,7 +10,7 @@
 #include <functional>
 
 #include "core/job/by_number.h"
-#include "core/job/owner/memory_jobs.h"
+#include "core/job/owner/tables/memory_jobs.h"
 #include "core/job/queues/queues.h"
 #include "core/turn/turn.h"
 

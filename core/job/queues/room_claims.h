@@ -6,7 +6,7 @@
 // for the transfer batch that has waited longest is reserved. Once that transfer batch is in, the home's producers
 // may add as many jobs before a reservation binds them again.
 //
-// Owned by the JobOwner. One thread. It holds at most one claim for each queue and node.
+// Owned by JobAdmission. One thread. It holds at most one claim for each queue and node.
 #pragma once
 
 #include <map>

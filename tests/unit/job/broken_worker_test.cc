@@ -36,7 +36,8 @@ JobId end_run(OwnerWorld& w, TestConsumer& consumer, RunEnd how, Micros took = S
 
 QueueInfo default_queue(OwnerWorld& w) {
   QueueView seen;
-  w.owner->view(w.now, "default", [&](Result<QueueView> view) { seen = view.value(); });
+  w.owner->statistics().view(w.now, "default",
+                             [&](Result<QueueView> view) { seen = view.value(); });
   w.settle();
   return seen.queues.at(0);
 }
@@ -87,8 +88,8 @@ TEST_CASE_METHOD(BrokenFarm, "a job waits for an untried worker while later jobs
   CHECK(queue.topics.at(0).figures.queued == 1);
   CHECK(queue.topics.at(0).figures.oldest == queue.figures.oldest);
   call::QueueMetricsRow scraped;
-  w.owner->measure_queues(w.now,
-                          [&](const call::QueueMetrics& all) { scraped = all.queues.at(0); });
+  w.owner->statistics().measure_queues(
+      w.now, [&](const call::QueueMetrics& all) { scraped = all.queues.at(0); });
   w.settle();
   CHECK(scraped.queued == 1);
   CHECK(scraped.delayed == 0);
@@ -131,14 +132,14 @@ TEST_CASE_METHOD(BrokenFarm, "a job that waits for an untried worker follows wha
   const JobId id = add_refused();
   SECTION("a worker joins") { CHECK(w.consumer(4, "*", kOneAtATime).job().item.id == id); }
   SECTION("the last untried worker leaves") {
-    w.owner->set_consumers(w.now, well.node, well.life, {});
+    w.owner->consumers().set_consumers(w.now, well.node, well.life, {});
     w.settle();
     CHECK(end_run(w, broken, RunEnd::kCannotRun) == id);
     CHECK(w.state(id) == JobState::kGivenUp);
   }
   SECTION("the job is stopped") {
-    w.owner->change(w.now, {{}, call::ChangeJobs::How::kStop, {w.info(id)->number}}, {},
-                    [](const ChangedJobs&, const After&) {});
+    w.owner->changer().change(w.now, {{}, call::ChangeJobs::How::kStop, {w.info(id)->number}}, {},
+                              [](const ChangedJobs&, const After&) {});
     w.settle();
     CHECK(w.state(id) == JobState::kStopped);
     end_run(w, well, RunEnd::kSucceeds);
@@ -146,10 +147,10 @@ TEST_CASE_METHOD(BrokenFarm, "a job that waits for an untried worker follows wha
   }
   SECTION("the queue is halted") {
     const QueueSpec& queue = *w.owner->queues().find("default");
-    w.owner->halt(w.now, queue, "it moves", 0);
+    w.owner->exporter().halt(w.now, queue, "it moves", 0);
     end_run(w, well, RunEnd::kSucceeds);
     CHECK(w.info(id)->why == "it moves");
-    w.owner->halt(w.now, queue, "", 0);
+    w.owner->exporter().halt(w.now, queue, "", 0);
     w.settle();
     CHECK(well.job().item.id == id);
   }
@@ -218,8 +219,8 @@ TEST_CASE_METHOD(BrokenFarm, "a worker is paused when another one runs what it c
     CHECK(default_queue(w).failing.at(0).paused_until == w.now.wall + std::chrono::minutes{2});
   }
   SECTION("the pause is lifted") {
-    CHECK(w.owner->resume_workers(w.now, well.node) == 0);
-    CHECK(w.owner->resume_workers(w.now, broken.node) == 1);
+    CHECK(w.owner->health().resume_workers(w.now, well.node) == 0);
+    CHECK(w.owner->health().resume_workers(w.now, broken.node) == 1);
     w.settle();
     CHECK(default_queue(w).failing.empty());
     // The repaired worker also takes the jobs that it could not run before.
@@ -228,7 +229,7 @@ TEST_CASE_METHOD(BrokenFarm, "a worker is paused when another one runs what it c
     CHECK(w.owner->counts().waiting == 0);
   }
   SECTION("jobs say why they wait when only the paused worker is left") {
-    w.owner->set_consumers(w.now, well.node, well.life, {});
+    w.owner->consumers().set_consumers(w.now, well.node, well.life, {});
     w.settle();
     CHECK_THAT(w.info(waiting)->why, Catch::Contains("is paused"));
     CHECK(w.state(waiting) == JobState::kQueued);
@@ -283,13 +284,13 @@ TEST_CASE_METHOD(BrokenFarm, "a worker that fails at once is slowed down beside 
     CHECK(fail_at_once() == limits::kFailuresBeforePause);
   }
   SECTION("a resumed host returns to full speed") {
-    w.owner->resume_workers(w.now, broken.node);
+    w.owner->health().resume_workers(w.now, broken.node);
     w.settle();
     CHECK(fail_at_once() == limits::kFailuresBeforePause);
   }
   SECTION("the worker is not slowed down once it is alone") {
     CHECK(fail_for(std::chrono::seconds{7}) == 3);
-    w.owner->set_consumers(w.now, well.node, well.life, {});
+    w.owner->consumers().set_consumers(w.now, well.node, well.life, {});
     CHECK(fail_for(std::chrono::seconds{1}) >= 67);
   }
   SECTION("bad jobs do not wait when the other worker fails them too") {

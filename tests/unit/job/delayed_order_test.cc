@@ -62,8 +62,8 @@ TEST_CASE("A job that waits its turn behind overdue jobs can be stopped") {
   pass_unnoticed(w, 2s);
   const auto stopped = w.add(of_the_key());
   const auto last = w.add(of_the_key());
-  w.owner->change(w.now, {{}, call::ChangeJobs::How::kStop, {w.info(stopped)->number}}, {},
-                  [](const auto&...) {});
+  w.owner->changer().change(w.now, {{}, call::ChangeJobs::How::kStop, {w.info(stopped)->number}},
+                            {}, [](const auto&...) {});
   w.settle();
   CHECK(run_all(w) == std::vector{first, last});
   CHECK(w.owner->counts().unfinished == 0);

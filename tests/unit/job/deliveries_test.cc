@@ -11,8 +11,9 @@ using LogLines = std::vector<std::string>;
 TestConsumer& named_worker(OwnerWorld& w, std::uint64_t node, const std::string& name) {
   auto& consumer = *w.consumers.emplace_back(
       std::make_unique<TestConsumer>(node_id(node), 1000, 1, Marks{1, 0}));
-  w.owner->set_consumers(w.now, consumer.node, consumer.life, {{consumer.number, "*", 1}},
-                         {.name = name, .cores = 1, .level = kProtocolLevel});
+  w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life,
+                                     {{consumer.number, "*", 1}},
+                                     {.name = name, .cores = 1, .level = kProtocolLevel});
   w.settle();
   return consumer;
 }
@@ -61,7 +62,7 @@ TEST_CASE("Each delivery is listed with its worker, its outcome and its own erro
   w.finish(first, 0, JobEnd::Kind::kHandBack);
   fail_attempt(w, first, "two");
   first.deaf = true;
-  w.owner->on_restarted(w.now, first.node, first.life + 1);
+  w.owner->consumers().on_restarted(w.now, first.node, first.life + 1);
   auto& second = named_worker(w, 3, "cedar");
   w.settle();
   w.finish(second, 0, JobEnd::Kind::kCancel, "three");
@@ -81,7 +82,7 @@ TEST_CASE("A job that comes back is listed only if its handler had started") {
   const bool started = GENERATE(false, true);
   worker.deaf = true;
   const auto& item = worker.job().item;
-  w.owner->on_hand_back(w.now, worker.node, {{{item.job_number, item.token}}, started});
+  w.owner->consumers().on_hand_back(w.now, worker.node, {{{item.job_number, item.token}}, started});
   w.settle();
   w.reopen();
   CHECK(delivery_lines(w, id) ==
@@ -116,13 +117,13 @@ TEST_CASE("A delivery stays lost if its worker returns without a run") {
   w.owner->on_dead(w.now, worker.node);
   w.settle();
   w.reopen();
-  w.owner->on_alive(w.now, worker.node);
+  w.owner->consumers().on_alive(w.now, worker.node);
   w.settle();
   REQUIRE(delivery_lines(w, id) == LogLines{"birch active"});
   if (GENERATE(false, true)) {
-    w.owner->on_hand_back(w.now, worker.node, {{claim}});
+    w.owner->consumers().on_hand_back(w.now, worker.node, {{claim}});
   } else {
-    w.owner->on_claims(w.now, worker.node, worker.life, {{}, 0, UINT64_MAX});
+    w.owner->consumers().on_claims(w.now, worker.node, worker.life, {{}, 0, UINT64_MAX});
   }
   w.settle();
   CHECK(delivery_lines(w, id) == LogLines{"birch lost the owner lost contact with the worker"});

@@ -82,12 +82,14 @@ TEST_CASE("No turn grows with the number of keys or topics") {
   std::vector<ConsumerAdvert> adverts{{1, "bill.>", 1}};
   for (ConsumerNumber number = 2; number < 200; ++number)
     adverts.push_back({number, "other." + std::to_string(number), 1});
-  check("a worker starts",
-        longest_turn(w, [&] { w.owner->set_consumers(w.now, node_id(2), 1000, adverts); }));
+  check("a worker starts", longest_turn(w, [&] {
+          w.owner->consumers().set_consumers(w.now, node_id(2), 1000, adverts);
+        }));
 
   QueueView view;
   const auto look = [&] {
-    w.owner->view(w.now, "bills", [&](Result<QueueView> seen) { view = std::move(seen).value(); });
+    w.owner->statistics().view(w.now, "bills",
+                               [&](Result<QueueView> seen) { view = std::move(seen).value(); });
   };
   check("info", longest_turn(w, look));
   REQUIRE(view.queues.size() == 1);
@@ -104,7 +106,7 @@ TEST_CASE("No turn grows with the number of keys or topics") {
   CHECK(w.ends.size() == 10);
 
   check("the worker ends",
-        longest_turn(w, [&] { w.owner->set_consumers(w.now, node_id(2), 1000, {}); }));
+        longest_turn(w, [&] { w.owner->consumers().set_consumers(w.now, node_id(2), 1000, {}); }));
   longest_turn(w, look);
   CHECK(view.queues.at(0).figures.unconsumed == count - 10);
   std::uint64_t by_topic = 0;

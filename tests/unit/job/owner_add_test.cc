@@ -135,8 +135,8 @@ TEST_CASE(
   const auto id = w.add(job);
   REQUIRE(w.info(id));
   CHECK(w.state(id) == JobState::kQueued);
-  CHECK(w.owner->find_in_memory(w.now, {}).size() == 1);
-  CHECK(w.owner->find_in_memory(w.now, {.state = JobState::kActive}).empty());
+  CHECK(w.owner->queries().find_in_memory(w.now, {}).size() == 1);
+  CHECK(w.owner->queries().find_in_memory(w.now, {.state = JobState::kActive}).empty());
   job.not_before = w.now.wall + std::chrono::hours{1};
   const auto later = w.add(job);
   REQUIRE(w.info(later));
@@ -145,8 +145,8 @@ TEST_CASE(
   CHECK(w.state(id) == JobState::kActive);
   w.finish(consumer);
   CHECK(w.state(id) == JobState::kSucceeded);
-  CHECK(w.owner->find_in_memory(w.now, {}).size() == 2);
-  CHECK(w.owner->find_in_memory(w.now, {.limit = 1}).size() == 1);
+  CHECK(w.owner->queries().find_in_memory(w.now, {}).size() == 2);
+  CHECK(w.owner->queries().find_in_memory(w.now, {.limit = 1}).size() == 1);
   CHECK(w.stored() == 0);
   w.reopen();
   CHECK_FALSE(w.info(id));

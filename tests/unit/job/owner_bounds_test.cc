@@ -141,8 +141,8 @@ TEST_CASE("A find goes page by page, and stops where its answer would be too lar
 TEST_CASE("A read touches nothing of an owner that has ended meanwhile") {
   OwnerWorld w;
   const auto id = w.add(spec());
-  w.owner->look(w.now, id, [](const auto&) {});
-  w.owner->find(w.now, {{}, SIZE_MAX, {}, {}});
+  w.owner->queries().look(w.now, id, [](const auto&) {});
+  w.owner->queries().find(w.now, {{}, SIZE_MAX, {}, {}});
   w.turn();
   w.owner.reset();
   REQUIRE(w.log().reads.size() == 2);

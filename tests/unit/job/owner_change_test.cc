@@ -45,8 +45,9 @@ TEST_CASE("Whatever is done to jobs while they are read, each ends once, and no 
     const auto number =
         ids[ids.size() - 1 - random.below(std::min<std::size_t>(ids.size(), 25))].low();
     if (random.chance(0.5))
-      w.owner->change(w.now, {{}, static_cast<How>(random.below(5)), {number, number + 1}}, {},
-                      [](const auto&...) {});
+      w.owner->changer().change(w.now,
+                                {{}, static_cast<How>(random.below(5)), {number, number + 1}}, {},
+                                [](const auto&...) {});
     if (random.chance(0.5)) w.turn();
     if (random.chance(0.3)) w.read_early();
     const auto deed = random.below(100);

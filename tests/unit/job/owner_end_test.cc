@@ -96,7 +96,7 @@ TEST_CASE("The answer to a completion waits for its outcome to be on disk") {
   wire::JobDone done;
   done.token = consumer.job().item.token;
   done.job_number = consumer.job().item.job_number;
-  w.owner->on_done(w.now, consumer.node, consumer.life, done);
+  w.owner->completions().on_done(w.now, consumer.node, done);
   w.owner->end_turn(w.now);
   CHECK(w.log().sync);
   std::size_t acks = 0;

@@ -14,13 +14,13 @@ namespace {
 wire::JobClaim claim_of(const Arrived& job) { return {job.item.job_number, job.item.token}; }
 
 void hand_back(OwnerWorld& w, const TestConsumer& from, std::vector<wire::JobClaim> claims) {
-  w.owner->on_hand_back(w.now, from.node, {std::move(claims)});
+  w.owner->consumers().on_hand_back(w.now, from.node, {std::move(claims)});
   w.settle();
 }
 
 void claim(OwnerWorld& w, const TestConsumer& from, Incarnation life,
            std::vector<wire::JobClaim> claims) {
-  w.owner->on_claims(w.now, from.node, life, {std::move(claims)});
+  w.owner->consumers().on_claims(w.now, from.node, life, {std::move(claims)});
   w.settle();
 }
 
@@ -97,7 +97,7 @@ TEST_CASE("A consumer that was dead by mistake gets jobs again once it is alive"
   w.owner->on_dead(w.now, consumer.node);
   const auto id = w.add(spec());
   CHECK(w.state(id) == JobState::kQueued);
-  w.owner->on_alive(w.now, consumer.node);
+  w.owner->consumers().on_alive(w.now, consumer.node);
   w.settle();
   CHECK(w.state(id) == JobState::kActive);
 }
@@ -107,7 +107,7 @@ TEST_CASE("A new life of the consumer ends what the old one held") {
   auto& first = w.consumer(2);
   const auto id = w.add(spec());
   const auto old = claim_of(first.job());
-  w.owner->on_restarted(w.now, first.node, first.life + 1);
+  w.owner->consumers().on_restarted(w.now, first.node, first.life + 1);
   w.settle();
   CHECK(w.state(id) == JobState::kQueued);
   CHECK(w.info(id)->deliveries == 1);  // charged
@@ -162,7 +162,7 @@ TEST_CASE("No lease runs out for the time in which the owner itself stood still"
   consumer.deaf = true;
   w.advance(10s);
   w.now.mono += 60s;
-  w.owner->held_up(60s);
+  w.owner->consumers().held_up(60s);
   w.advance(kLease - 12s);
   CHECK(w.state(id) == JobState::kActive);
   w.advance(4s);
@@ -181,7 +181,7 @@ TEST_CASE("A job is given up after kDeliveries dispatches of which nobody said h
     w.settle();
     consumer.window.on_dead(w.self);
     consumer.held.clear();
-    w.owner->on_alive(w.now, consumer.node);
+    w.owner->consumers().on_alive(w.now, consumer.node);
     w.settle();
     w.advance(1s);
   }
@@ -251,7 +251,7 @@ TEST_CASE("Claims do not renew the lease of a revoked dispatch") {
   const auto claimed = claim_of(consumer.job());
   w.reopen();
   claim(w, consumer, consumer.life, {claimed});
-  w.owner->revoke_runs(w.now);
+  w.owner->exporter().revoke_runs(w.now);
   for (int i = 0; i < 3; ++i) {
     w.advance(kLease / 3);
     claim(w, consumer, consumer.life, {claimed});
@@ -272,7 +272,7 @@ TEST_CASE("A report that brings the deadline of a detached job forward moves the
   consumer.deaf = true;
   w.owner->on_dead(w.now, consumer.node);  // The deadline is 1.1 leases away.
   w.advance(1s);
-  w.owner->on_report(w.now, consumer.node, {running.job_number, running.token, 1});
+  w.owner->reports().on_report(w.now, consumer.node, {running.job_number, running.token, 1});
   w.settle();
   CHECK(w.owner->next_timer(w.now) <= w.now.mono + kLease);
   w.advance(32s);
@@ -288,11 +288,11 @@ TEST_CASE("A list of claims speaks for its range of numbers alone") {
   const auto second = w.add(spec());
   const auto number = consumer.job(1).item.job_number;
   w.reopen();
-  w.owner->on_claims(w.now, consumer.node, consumer.life, {{}, number, UINT64_MAX});
+  w.owner->consumers().on_claims(w.now, consumer.node, consumer.life, {{}, number, UINT64_MAX});
   w.settle();
   CHECK(w.state(first) == JobState::kActive);
   CHECK(w.state(second) == JobState::kQueued);
-  w.owner->on_claims(w.now, consumer.node, consumer.life, {{}, 0, number - 1});
+  w.owner->consumers().on_claims(w.now, consumer.node, consumer.life, {{}, 0, number - 1});
   w.settle();
   CHECK(w.state(first) == JobState::kQueued);
 }
@@ -313,7 +313,7 @@ TEST_CASE("Recorded dispatches come back when their node shows in a new life, or
   auto& consumer = w.consumer(2);
   const auto id = w.add(spec());
   w.reopen();
-  SECTION("new life") { w.owner->on_restarted(w.now, consumer.node, consumer.life + 1); }
+  SECTION("new life") { w.owner->consumers().on_restarted(w.now, consumer.node, consumer.life + 1); }
   SECTION("dead") { w.owner->on_dead(w.now, consumer.node); }
   w.settle();
   CHECK(w.state(id) == JobState::kQueued);
@@ -377,7 +377,7 @@ TEST_CASE(
   }
   w.reopen();
   first.deaf = true;
-  w.owner->on_restarted(w.now, first.node, first.life + 1);
+  w.owner->consumers().on_restarted(w.now, first.node, first.life + 1);
   w.settle();
   auto delayed = spec();
   delayed.not_before = w.now.wall + 1s;
@@ -437,7 +437,7 @@ TEST_CASE(
   const auto running = w.add(spec());
   const auto waiting = w.add(spec());
   consumer.window.stop();
-  w.owner->set_consumers(w.now, consumer.node, consumer.life, {});  // no longer in the advert
+  w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life, {});  // no longer in the advert
   w.settle();
   CHECK(w.state(running) == JobState::kActive);
   auto& other = w.consumer(3, "*", {4, 1});
@@ -459,7 +459,7 @@ TEST_CASE("A consumer that stopped and then fell silent loses its jobs like any 
   OwnerWorld w;
   auto& consumer = w.consumer(2, "*", {1, 0});
   const auto id = w.add(spec());
-  w.owner->set_consumers(w.now, consumer.node, consumer.life, {});
+  w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life, {});
   consumer.deaf = true;
   w.advance(kLease + 1s);
   CHECK(w.state(id) == JobState::kQueued);

@@ -94,7 +94,7 @@ TEST_CASE("The largest add and the largest result keep to the size of a batch") 
   const auto id = w.add(spec());
   const auto result = result_of(limits::kJobPayloadBytes);
   const wire::JobDone done{consumer.job().item.token, id.low(), 0, result, {}, {}};
-  w.owner->on_done(w.now, consumer.node, consumer.life, done);
+  w.owner->completions().on_done(w.now, consumer.node, done);
   REQUIRE_FALSE(crash_after(w, 2));
   CHECK(w.state(id) == JobState::kActive);
   CHECK(w.rows(Space::kResult) == 0);
@@ -194,7 +194,7 @@ TEST_CASE("A full disk refuses new jobs, and answers a repeat as it did the firs
   auto job = spec();
   job.id = JobId::from_halves(5, 5);
   w.add(job);
-  w.owner->refuse_adds(Error{Code::kFull, "full"});
+  w.owner->admission().refuse_adds(Error{Code::kFull, "full"});
   CHECK(w.add(job, true) == job.id);
   w.begin_add(99, {job, spec()}, true);
   w.settle();

@@ -74,7 +74,7 @@ TestConsumer& OwnerWorld::consumer(std::uint64_t node, const std::string& topics
 }
 
 void OwnerWorld::advertise(const TestConsumer& consumer, const std::string& topics) {
-  owner->set_consumers(now, consumer.node, consumer.life, {{consumer.number, topics, 1}});
+  owner->consumers().set_consumers(now, consumer.node, consumer.life, {{consumer.number, topics, 1}});
 }
 
 JobId OwnerWorld::add(NewJob job, bool look_up) {
@@ -94,7 +94,7 @@ std::vector<JobId> OwnerWorld::add_many(std::vector<NewJob> jobs, bool look_up) 
 }
 
 void OwnerWorld::begin_add(std::uint64_t number, std::vector<NewJob> jobs, bool look_up) {
-  owner->add(now, std::move(jobs), look_up, [this, number](const Result<Added>& added) {
+  owner->admission().add(now, std::move(jobs), look_up, [this, number](const Result<Added>& added) {
     const AddAnswer answer{added.map([](const Added& all) { return all.ids; }), added ? added->level : Level::kMemory};
     REQUIRE(answers.emplace(number, answer).second);  // once each
   });
@@ -206,7 +206,7 @@ bool OwnerWorld::collect() {
     if (one->deaf) continue;
     for (const auto& outgoing : states) {
       if (outgoing.state.sender != life) continue;
-      owner->on_state(now, one->node, one->life, {one->number, outgoing.to.queue}, outgoing.state);
+      owner->consumers().on_state(now, one->node, one->life, {one->number, outgoing.to.queue}, outgoing.state);
       any = true;
     }
   }
@@ -229,7 +229,7 @@ void OwnerWorld::advance(Nanos duration) {
 
 void OwnerWorld::skip(Micros duration) {
   now.at({now.mono + duration, now.wall + duration});
-  owner->held_up(duration);
+  owner->consumers().held_up(duration);
   advance(Millis{1});
 }
 
@@ -256,13 +256,13 @@ wire::JobDone OwnerWorld::finish(TestConsumer& consumer, std::size_t i, JobEnd::
 }
 
 void OwnerWorld::done(const TestConsumer& from, const wire::JobDone& message) {
-  owner->on_done(now, from.node, from.life, message);
+  owner->completions().on_done(now, from.node, message);
   settle();
 }
 
 std::optional<JobInfo> OwnerWorld::info(const JobId& id) {
   Result<JobInfo> seen = fail(Code::kTimeout, "no answer");
-  owner->look(now, id, [&](Result<JobInfo> info) { seen = std::move(info); });
+  owner->queries().look(now, id, [&](Result<JobInfo> info) { seen = std::move(info); });
   settle();
   if (seen) return *seen;
   REQUIRE(seen.error().code == Code::kNotFound);
@@ -273,7 +273,7 @@ Result<std::vector<JobInfo>> OwnerWorld::find(const JobFilter& filter, std::size
   Result<std::vector<JobInfo>> found = fail(Code::kTimeout, "no answer");
   const auto made = Filter::make(filter, {});
   if (!made) return fail(made.error());
-  owner->find(now, {*made, most_bytes, [] { return true; },
+  owner->queries().find(now, {*made, most_bytes, [] { return true; },
                     [&](Turn&, const auto& rows) { found = rows.map([](const FoundJobs& all) { return all.jobs; }); }});
   settle();
   return found;

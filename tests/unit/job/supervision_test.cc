@@ -113,8 +113,8 @@ class SupervisedIntake {
 TestConsumer& consumer_of_this_release(OwnerWorld& w, std::uint64_t node) {
   auto& consumer = *w.consumers.emplace_back(
       std::make_unique<TestConsumer>(node_id(node), 1000, 1, Marks{4, 1}));
-  w.owner->set_consumers(w.now, consumer.node, consumer.life, {{consumer.number, "*", 1}},
-                         {.level = kProtocolLevel});
+  w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life,
+                                     {{consumer.number, "*", 1}}, {.level = kProtocolLevel});
   w.settle();
   return consumer;
 }
@@ -123,15 +123,15 @@ TestConsumer& consumer_of_this_release(OwnerWorld& w, std::uint64_t node) {
 void kill_consumer(OwnerWorld& w, TestConsumer& consumer, std::uint64_t exceeded_limit,
                    const JobId& awaited = {}) {
   const wire::JobItem& item = consumer.job().item;
-  w.owner->on_report(w.now, consumer.node,
-                     {.number = item.job_number,
-                      .token = item.token,
-                      .awaited = awaited,
-                      .will_be_killed = true,
-                      .exceeded_limit = exceeded_limit});
+  w.owner->reports().on_report(w.now, consumer.node,
+                               {.number = item.job_number,
+                                .token = item.token,
+                                .awaited = awaited,
+                                .will_be_killed = true,
+                                .exceeded_limit = exceeded_limit});
   w.settle();
   consumer.deaf = true;
-  w.owner->on_restarted(w.now, consumer.node, consumer.life + 1);
+  w.owner->consumers().on_restarted(w.now, consumer.node, consumer.life + 1);
   w.settle();
 }
 

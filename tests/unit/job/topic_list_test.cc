@@ -38,8 +38,8 @@ TEST_CASE("An owner dispatches each job of a topic list once, also if the patter
   OwnerWorld w;
   auto& consumer =
       *w.consumers.emplace_back(std::make_unique<TestConsumer>(node_id(2), 1000, 1, Marks{4, 1}));
-  w.owner->set_consumers(w.now, consumer.node, consumer.life,
-                         {{1, "b.*", 4}, {1, "a", 4}, {1, "b.c", 4}});
+  w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life,
+                                     {{1, "b.*", 4}, {1, "a", 4}, {1, "b.c", 4}});
   for (const char* topic : {"a", "b.c", "b.d"}) {
     CHECK(w.state(w.add(spec(topic))) == JobState::kActive);
   }
@@ -47,7 +47,7 @@ TEST_CASE("An owner dispatches each job of a topic list once, also if the patter
   CHECK(consumer.history.size() == 3);
 
   while (!consumer.held.empty()) w.finish(consumer);
-  w.owner->set_consumers(w.now, consumer.node, consumer.life, {});
+  w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life, {});
   for (const char* topic : {"a", "b.c"}) CHECK(w.state(w.add(spec(topic))) == JobState::kQueued);
 }
 

@@ -262,7 +262,7 @@ TEST_CASE("A set keeps its unique keys while its dissolution is stalled, and cop
   w.call_at(w.host, durable_publish()).value();
   int steps = 0;
   REQUIRE(!w.dissolve_until([&] { return ++steps > 20; }));
-  CHECK(w.host.peer->owner()->keys_with_window() == holders.size());
+  CHECK(w.host.peer->owner()->exporter().keys_with_window() == holders.size());
   CHECK(w.add_at(w.other, job_with_unique_key("work", "7")) == holders[7]);
 }
 

@@ -32,7 +32,7 @@ class PlayedOwner final {
   explicit PlayedOwner(const TurnsOptions& options) : options_(options) {
     HEADRACE_CHECK(owner_.open(turn_, **store_.snapshot()));
     for (std::uint32_t i = 0; i < options.consumers; ++i) {
-      owner_.set_consumers(turn_, node(i), 1, {{1, pattern_of(options, i), 1}});
+      owner_.consumers().set_consumers(turn_, node(i), 1, {{1, pattern_of(options, i), 1}});
     }
   }
 
@@ -43,7 +43,8 @@ class PlayedOwner final {
                       .not_before = turn_.wall + delay,
                       .payload = Bytes(100, 'x')});
     }
-    owner_.add(turn_, std::move(jobs), false, [](const auto& ids) { HEADRACE_CHECK(ids); });
+    owner_.admission().add(turn_, std::move(jobs), false,
+                           [](const auto& ids) { HEADRACE_CHECK(ids); });
   }
   void give_credit() {
     wire::WindowState state;
@@ -51,7 +52,7 @@ class PlayedOwner final {
     state.sender = 1;
     state.limit = limits::kHighWaterMark;
     for (std::uint32_t i = 0; i < options_.consumers; ++i)
-      owner_.on_state(turn_, node(i), 1, {1, "default"}, state);
+      owner_.consumers().on_state(turn_, node(i), 1, {1, "default"}, state);
   }
   // Its microseconds.
   double turn(const std::function<void()>& input, Millis later = {}) {

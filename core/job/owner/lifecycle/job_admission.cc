@@ -1,0 +1,270 @@
+#include "core/job/owner/lifecycle/job_admission.h"
+
+#include <algorithm>
+#include <unordered_map>
+
+namespace headrace::job {
+namespace {
+
+// Two adds with one ID are the same job only if these fields are equal too.
+struct JobContent {
+  std::string_view topic;
+  BytesView params;
+  std::uint64_t payload_bytes = 0;
+  bool operator==(const JobContent&) const = default;
+};
+
+JobContent content_of(const NewJob& job) { return {job.topic, job.params, job.payload.size()}; }
+JobContent content_of(const Job& job) { return {job.topic, job.params, job.payload_bytes}; }
+
+Result<void> check_content(const NewJob& job, const JobContent& known) {
+  if (content_of(job) == known) return {};
+  // The message does not name the other job's topic, which the caller may not be allowed to see.
+  return fail(Code::kInvalid,
+              "the id " + job.id->hex() +
+                  " belongs to a job whose topic, parameters or payload differ from "
+                  "this job's: give each job its own id");
+}
+
+// `reserved`: the room that is kept free for the jobs of other nodes.
+Result<void> takes_more(const Queue& queue, std::uint64_t length, std::uint64_t jobs,
+                        std::uint64_t reserved) {
+  const QueueSpec& spec = queue.spec;
+  if (spec.draining)
+    return fail(Code::kFull,
+                "queue " + spec.name + " is being drained and accepts no jobs until it is resumed");
+  if (spec.drop_oldest || length + jobs + reserved <= spec.max_length) return {};
+  const auto others = reserved == 0 ? ""
+                                    : ", and " + std::to_string(reserved) +
+                                          " places are reserved for jobs of another node";
+  const char* advice = jobs > spec.max_length ? "; add fewer jobs at once"
+                                              : "; try again when waiting jobs have started";
+  return fail(Code::kFull, "queue " + spec.name + " has no room for " + std::to_string(jobs) +
+                               (jobs == 1 ? " more job" : " more jobs") + ": its length is " +
+                               std::to_string(length) + " and its max_length is " +
+                               std::to_string(spec.max_length) + others + advice +
+                               ", or raise max_length");
+}
+
+Result<void> has_memory_for(JobStorage& storage, std::size_t jobs, std::size_t bytes,
+                            std::size_t key_bytes) {
+  if (auto room = storage.unique_keys().has_room(key_bytes); !room) return room;
+  return storage.memory_jobs().has_room(jobs, bytes);
+}
+
+// A task's queue that has been removed does not make the add fail.
+void apply_task(NewJob& job, const QueueTable& table) {
+  const TaskOptions* task = table.tasks().find(job.topic, job.extras->tags);
+  if (task == nullptr) return;
+  if (job.extras->queue.empty() && table.find(task->queue) != nullptr)
+    job.extras.edit().queue = task->queue;
+  if (task->priority && !job.has_own_priority()) {
+    job.priority = *task->priority;
+    job.fixed_priority = true;
+  }
+}
+
+void set_times(Job& job, WallTime now, StoreTime time) {
+  const JobExtras& extras = *job.extras;
+  if (extras.delay != Millis{}) {
+    job.due = now + extras.delay;
+    job.stamp = time + extras.delay;
+  }
+  if (extras.expires || extras.expires_in != Millis{})
+    job.extended.edit().expires = extras.expires.value_or(now + extras.expires_in);
+}
+
+}  // namespace
+
+// What the accepted jobs of one add need so far.
+struct JobAdmission::Demand {
+  std::size_t memory_jobs = 0, bytes = 0, key_bytes = 0;
+  std::set<std::string> keys;
+  std::map<const QueueSpec*, std::uint64_t> by_queue;
+};
+
+Result<void> AddRequest::refuse(std::size_t job, Error why) {
+  if (!joined) return fail(std::move(why));
+  refused.emplace(job, std::move(why));
+  return {};
+}
+
+Result<void> check_repeat(const NewJob& job, const Job& stored) {
+  if (!stored.purged) return check_content(job, content_of(stored));
+  if (!has_moved_away(stored) ||
+      fingerprint(job.topic, job.params, job.payload.size()) == fingerprint(stored))
+    return {};
+  return fail(Code::kInvalid,
+              "the id " + job.id->hex() +
+                  " belongs to a job that has moved to another node and whose topic, "
+                  "parameters or payload differ from this job's: give each job its own id");
+}
+
+Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
+  if (auto good = find_repeats(add).and_then([&] { return check_room(turn, add); }); !good)
+    return fail(good.error());
+  if (add.extra_rows) {
+    const auto rows = add.extra_rows(turn);
+    if (!rows) return fail(rows.error());
+    storage_.journal().attach(*rows);
+  }
+  Added added{.level = weakest_level(add.jobs)};  // A repeat reports the level that it asked for.
+  added.ids.reserve(add.jobs.size());
+  for (auto& job : add.jobs) {
+    if (const auto refusal = add.refused.find(added.ids.size()); refusal != add.refused.end()) {
+      added.refused.push_back({refusal->first, std::move(refusal->second)});
+      added.ids.push_back(job.id.value_or(JobId{}));
+      continue;
+    }
+    // A repeat needs the commit too, because the first add may not be on disk yet.
+    if (job.level != Level::kMemory) turn.batch(job.level);
+    if (add.known.contains(added.ids.size())) {
+      added.ids.push_back(*job.id);
+      ++added.repeats;
+    } else if (const auto* holder = holder_of(turn, job, add)) {
+      added.existing.push_back(added.ids.size());
+      added.ids.push_back(holder->id);
+      added.level = std::max(added.level, holder->level);
+    } else {
+      added.ids.push_back(create(turn, std::move(job), add.by));
+    }
+  }
+  return added;
+}
+
+// Finds the IDs that occur twice in the add, or that memory knows.
+Result<void> JobAdmission::find_repeats(AddRequest& add) const {
+  if (std::ranges::none_of(add.jobs, [](const NewJob& job) { return job.id.has_value(); }))
+    return {};
+  const bool ascend =
+      std::ranges::adjacent_find(add.jobs, std::greater_equal{}, &NewJob::id) == add.jobs.end();
+  const Numbering& numbers = storage_.numbers();
+  std::unordered_map<JobId, const NewJob*> before;
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    const NewJob& job = add.jobs[i];
+    if (!job.id) continue;
+    const NewJob* first = ascend ? &job : before.emplace(*job.id, &job).first->second;
+    const auto here = storage_.find_memory_job(*job.id);
+    Result<void> same;
+    if (here || first != &job)
+      same = check_content(job, here ? content_of(*here) : content_of(*first));
+    // The first job with the ID may yet be refused, so the second one cannot count as its repeat.
+    if (add.joined && first != &job)
+      same = fail(Code::kInvalid, "a joined add has the id " + job.id->hex() + " twice");
+    if (!same) same = add.refuse(i, same.error());
+    if (!same) return same;
+    if (first != &job || storage_.memory_jobs().number_of(*job.id) != 0 ||
+        numbers.of_this_view(numbers.number_in(*job.id)))
+      add.known.insert(i);
+  }
+  return {};
+}
+
+// A job that succeeds passes its unique key on to a job that it adds.
+const UniqueKeys::Holder* JobAdmission::holder_of(const Now& now, const NewJob& job,
+                                                  const AddRequest& add) const {
+  if (job.extras->unique.empty()) return nullptr;
+  const auto* holder =
+      storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
+  if (holder == nullptr || waiting_.outgoing().may_have_started(*holder, *job.extras))
+    return nullptr;
+  return holder->number == add.parent && holder->until == StoreTime::max() ? nullptr : holder;
+}
+
+Result<void> JobAdmission::check_room(const Now& now, AddRequest& add) {
+  Demand demand;
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    if (add.known.contains(i) || add.refused.contains(i)) continue;
+    auto good = count_job(now, add.jobs[i], add, demand);
+    if (!good) good = add.refuse(i, good.error());
+    if (!good) return good;
+  }
+  for (const auto& [queue, jobs] : demand.by_queue) claims_.added_here(queues_.of(*queue), jobs);
+  if (add.joined) return {};
+  return has_memory_for(storage_, demand.memory_jobs, demand.bytes, demand.key_bytes);
+}
+
+// Gives the job the queue and the priority of its task or queue. Counts the job if it is accepted.
+Result<void> JobAdmission::count_job(const Now& now, NewJob& job, const AddRequest& add,
+                                     Demand& demand) {
+  const QueueTable& table = *queues_.table();
+  apply_task(job, table);
+  const JobExtras& extras = *job.extras;
+  std::string key;
+  if (!extras.unique.empty()) {
+    key = UniqueKeys::name_of(job.topic, extras.unique);
+    if (holder_of(now, job, add) != nullptr || demand.keys.contains(key)) return {};
+  }
+  if (refusal_ && add.parent == 0) return fail(*refusal_);
+  if (!extras.queue.empty() && table.find(extras.queue) == nullptr)
+    return fail(no_such_queue(extras.queue));
+  const bool in_memory = job.level == Level::kMemory;
+  const auto memory_jobs = demand.memory_jobs + (in_memory ? 1 : 0);
+  const auto bytes = demand.bytes + (in_memory ? job.params.size() + job.payload.size() : 0);
+  const auto key_bytes = demand.key_bytes + (key.empty() ? 0 : UniqueKeys::bytes_of(key));
+  if (add.joined && (in_memory || !key.empty())) {
+    if (auto room = has_memory_for(storage_, memory_jobs, bytes, key_bytes); !room) return room;
+  }
+  if (table.shapes_adds()) {
+    const QueueSpec& spec = table.of(job.topic, extras.queue);
+    if (!job.has_own_priority()) job.priority = static_cast<std::uint8_t>(spec.priority);
+    const Queue& queue = queues_.of(spec);
+    const auto earlier = demand.by_queue.contains(&spec) ? demand.by_queue[&spec] : 0;
+    const auto reserved = claims_.reserved(now.mono, queue);
+    auto taken = add.joined ? takes_more(queue, queue.length() + earlier, 1, reserved)
+                            : takes_more(queue, queue.length(), earlier + 1, reserved);
+    if (!taken && add.parent == 0) return taken;
+    ++demand.by_queue[&spec];
+  }
+  demand.memory_jobs = memory_jobs;
+  demand.bytes = bytes;
+  demand.key_bytes = key_bytes;
+  if (!key.empty()) demand.keys.insert(std::move(key));
+  return {};
+}
+
+bool JobAdmission::has_room_for(const Now& now, const TransferBatch& transfer) {
+  const Queue& queue = queues_.of(*queues_.table()->find(transfer.label.queue));
+  return claims_.admit_transfer(now.mono, queue, transfer.label.from, transfer.jobs.size());
+}
+
+JobId JobAdmission::create(Turn& turn, NewJob spec, AddedBy by) {
+  Job job;
+  job.number = storage_.numbers().take(turn, Numbering::kJobs);
+  job.foreign_id = spec.id.has_value();
+  const JobId id = job.id = spec.id.value_or(storage_.numbers().id_of(job.number));
+  job.topic = std::move(spec.topic);
+  job.adder = by;
+  job.level = spec.level;
+  job.priority = spec.priority;
+  job.max_attempts = spec.has_own_attempts() ? spec.max_attempts : 0;
+  job.added = turn.wall;
+  if (spec.not_before && *spec.not_before > turn.wall) job.due = spec.not_before;
+  job.params = std::move(spec.params);
+  job.payload = std::move(spec.payload);
+  job.payload_bytes = job.payload.size();
+  if (spec.extras) {
+    job.extras = std::move(spec.extras);
+    set_times(job, turn.wall, storage_.time(turn));
+    waiting_.timers().watch_expiry(turn, job, job.stored());
+    if (!job.extras->unique.empty()) storage_.unique_keys().hold(turn, job);
+  }
+  Lane& lane = queues_.admit(job.lane_name());
+  notifier_.notify(turn, News::kAdded, job);
+  insert(turn, std::move(job), lane);
+  return id;
+}
+
+void JobAdmission::insert(Turn& turn, Job&& job, Lane& lane) {
+  job.lane = lane.number;
+  waiting_.add(turn, job, lane);
+  if (!job.stored()) return storage_.memory_jobs().add(std::make_shared<Job>(std::move(job)));
+  if (!std::exchange(lane.stored, true)) Journal::put_lane(turn, lane.number, lane.name());
+  if (lane.in) sender_.on_ordered_add();
+  if (job.foreign_id) storage_.caller_ids().added(job.id);
+  storage_.journal().add(turn, job);
+  if (!job.due && lane.queue->halted.empty() && waiting_.cache().worth_keeping(lane, job))
+    waiting_.cache().keep(std::make_shared<Job>(std::move(job)));
+}
+
+}  // namespace headrace::job

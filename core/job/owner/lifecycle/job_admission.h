@@ -1,0 +1,110 @@
+// JobAdmission: recognizes repeated adds, checks new jobs against the limits, and creates them.
+//
+// An ID is looked up in the store if this store generated it, or if the add may be a repeat
+// (CallerIds) and the ID may be old (IdSeries). A job that has moved away is found as a tombstone.
+// An add never overtakes an earlier add of the same caller that waits for such a lookup.
+#pragma once
+
+#include <list>
+#include <unordered_map>
+
+#include "core/call/job_calls.h"
+#include "core/job/owner/lifecycle/job_sender.h"
+#include "core/job/queues/room_claims.h"
+#include "core/job_store/transfer_batch.h"
+
+namespace headrace::job {
+
+struct Origin {
+  AddedBy adder{};
+  std::uint64_t line = 0;  // Adds with the same number are stored in the order of their arrival.
+};
+
+// Called once the jobs are sure to be accepted. Returns rows to write with them, or refuses all.
+using ExtraRows = std::function<Result<WriteBatch>(Turn& turn)>;
+
+struct AddRequest {
+  std::vector<NewJob> jobs;
+  AddedBy by{};
+  // The job whose success adds these jobs, or 0. A full queue or disk does not refuse such jobs.
+  std::uint64_t parent = 0;
+  ExtraRows extra_rows{};
+  std::set<std::size_t> known{};  // The indexes of the jobs that exist already.
+  bool joined = false;            // Each job is accepted or refused by itself.
+  std::map<std::size_t, Error> refused{};
+
+  // Fails unless the add is joined, in which case the other jobs go on.
+  Result<void> refuse(std::size_t job, Error why);
+};
+
+// Fails with kInvalid unless `job` is a repeat of the stored job that has its ID.
+Result<void> check_repeat(const NewJob& job, const Job& stored);
+
+class JobAdmission final {
+ public:
+  JobAdmission(JobStorage& storage, Queues& queues, WaitingJobs& waiting, JobNotifier& notifier,
+               JobSender& sender)
+      : storage_(storage),
+        queues_(queues),
+        waiting_(waiting),
+        notifier_(notifier),
+        sender_(sender) {}
+
+  // The callee must pass a success on only after this turn's batch has reached its level.
+  using Admitted = std::function<void(Result<Added> added)>;
+
+  // Adds all jobs or none. `may_repeat`: the caller may have added them before. An existing ID
+  // stands for its job, and fails with kInvalid if the topic, parameters or payload length differ.
+  void add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done, Origin from = {},
+           ExtraRows extra_rows = {});
+  // Like add(), but accepts or refuses each job by itself. The IDs must differ.
+  void add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
+                  Origin from);
+
+  // Adds without lookups. The jobs share a batch with all rows up to the journal's next cut.
+  Result<Added> admit(Turn& turn, AddRequest add);
+  // Stores a numbered job that `lane` has admitted, and makes the job wait.
+  void insert(Turn& turn, Job&& job, Lane& lane);
+  // While a reason is set, new jobs are refused with it, for example because the disk is full.
+  void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
+  // Whether the batch fits into its queue, which must exist. If not, room is reserved for it.
+  bool has_room_for(const Now& now, const TransferBatch& transfer);
+
+ private:
+  struct Demand;
+  struct Pending : AddRequest {
+    Admitted done;
+    bool may_repeat = false;
+    std::uint64_t line = 0;
+    std::vector<std::size_t> to_look_up{};  // Indexes of jobs.
+    std::optional<std::uint64_t> began{};   // CallerIds::now() when the lookups began.
+    Result<void> good{};
+  };
+
+  void begin(Turn& turn, Pending& add);
+  void choose_lookups(Turn& turn, Pending& add);
+  bool continues_series(const AddRequest& add) const;
+  void look_up(const std::shared_ptr<Pending>& add);
+  void advance_line(Turn& turn, std::uint64_t line);
+  void end_lookups(Pending& add);
+  void answer(Turn& turn, Pending& add);
+
+  Result<void> find_repeats(AddRequest& add) const;
+  const UniqueKeys::Holder* holder_of(const Now& now, const NewJob& job,
+                                      const AddRequest& add) const;
+  Result<void> check_room(const Now& now, AddRequest& add);
+  Result<void> count_job(const Now& now, NewJob& job, const AddRequest& add, Demand& demand);
+  JobId create(Turn& turn, NewJob spec, AddedBy by);
+
+  JobStorage& storage_;
+  Queues& queues_;
+  WaitingJobs& waiting_;
+  JobNotifier& notifier_;
+  JobSender& sender_;
+  // By Origin::line. No list is empty.
+  std::unordered_map<std::uint64_t, std::list<std::shared_ptr<Pending>>> lines_;
+  RoomClaims claims_;
+  std::optional<Error> refusal_;
+};
+
+}  // namespace headrace::job

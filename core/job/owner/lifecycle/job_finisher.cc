@@ -1,0 +1,91 @@
+#include "core/job/owner/lifecycle/job_finisher.h"
+
+#include "core/rows/hosts.h"
+
+namespace headrace::job {
+
+const char* why_ended(JobState state) {
+  if (state == JobState::kExpired) return "it expired before it could start";
+  return state == JobState::kStopped ? "it was stopped" : "it was removed";
+}
+
+std::string why_key_is_taken(const JobId& holder) {
+  return "job " + holder.hex() + " already holds the same unique key at the queue's home node";
+}
+
+Millis key_is_held_for(const Job& job, WallTime now) {
+  const JobExtras& extras = *job.extras;
+  if (extras.unique.empty()) return {};
+  if (extras.unique_for == Millis{}) return Millis::max();
+  const auto added = std::clamp<WallTime>(job.added, now - extras.unique_for, now);
+  return std::chrono::ceil<Millis>(added + extras.unique_for - now);
+}
+
+void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
+  Lane& lane = queues_.lane(job->lane);
+  job->state = state;
+  job->finished = turn.wall;
+  job->due.reset();
+  job->dispatch.reset();
+  if (job->extended) {
+    job->extended.edit().ends_as.reset();
+    waiting_.timers().cancel_expiry(*job);
+  }
+  if (lane.queue->spec.name != kDefaultQueue) job->extended.edit().ended_in = lane.queue->spec.name;
+  if (job->extras && !job->extras->unique.empty() && job->extras->unique_for == Millis{})
+    storage_.unique_keys().release(*job);
+  count(turn, lane, state);
+  if (const auto* node =
+          is_failure(state) && job->consumer ? nodes_.find(*job->consumer) : nullptr) {
+    job->extended.edit().worker = node->facts.name;
+    job->extended.edit().host = host_of(node->facts.name, node->facts.tags);
+  }
+  queues_.finish(lane);
+  job->stored() ? storage_.journal().end(turn, *job) : storage_.memory_jobs().end(*job, turn.mono);
+  fetcher_.on_changed(job);
+  report(turn, *job);
+}
+
+void JobFinisher::count(const Now& now, Lane& lane, JobState state) {
+  const bool succeeded = state == JobState::kSucceeded, failed = is_failure(state);
+  JobFigures& figures = Queues::figures_of(lane);
+  ++(succeeded ? figures.succeeded : figures.cancelled);
+  if (!succeeded) ++(failed ? figures.failed_jobs : figures.stopped);
+  ++(succeeded ? counts_.succeeded : counts_.unsuccessful);
+  if (failed) ++counts_.failed;
+  call::QueueTotals& totals = lane.queue->totals;
+  ++(succeeded ? totals.succeeded : failed ? totals.failed : totals.stopped);
+  if (succeeded) lane.queue->recent_successes.add(now.mono);
+}
+
+void JobFinisher::report(Turn& turn, const Job& job) {
+  const bool succeeded = job.state == JobState::kSucceeded;
+  notifier_.notify(turn, succeeded ? News::kFinished : News::kCancelled, job);
+  finished_(turn, job);
+}
+
+void JobFinisher::cancel(Turn& turn, const JobPtr& job, JobState state, std::string why) {
+  job->error = std::move(why);
+  job->traceback.clear();
+  finish(turn, job, state);
+}
+
+void JobFinisher::cancel_waiting(Turn& turn, const JobPtr& job, JobState state, std::string why) {
+  waiting_.remove(*job);
+  cancel(turn, job, state, std::move(why));
+  dispatcher_.resume();
+}
+
+bool JobFinisher::drop_if_key_lost(Turn& turn, const JobPtr& job) {
+  const JobExtras& extras = *job->extras;
+  if (!queues_.lane(job->lane).queue->spec.cluster || job->deliveries > 0 ||
+      extras.unique_until == UniqueUntil::kStarted || key_is_held_for(*job, turn.wall) == Millis{})
+    return false;
+  const auto* holder =
+      storage_.unique_keys().find(UniqueKeys::name_of(job->topic, extras.unique), turn);
+  if (holder == nullptr || holder->id == job->id) return false;
+  cancel_waiting(turn, job, JobState::kDropped, why_key_is_taken(holder->id));
+  return true;
+}
+
+}  // namespace headrace::job

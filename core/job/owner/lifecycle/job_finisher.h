@@ -1,0 +1,71 @@
+// JobFinisher: gives a job its final state, counts the job, and reports it.
+#pragma once
+
+#include "core/job/owner/tables/consumer_nodes.h"
+#include "core/job/owner/tables/job_fetcher.h"
+#include "core/job/owner/tables/job_notifier.h"
+#include "core/job/owner/tables/waiting_jobs.h"
+
+namespace headrace::job {
+
+// Stored as the error of a job and compared later, so the text must not change.
+inline constexpr const char* kGaveWay = "another node has made it, too, while this one was away";
+
+// The callee must pass the fact on only after this turn's batch has reached the job's level.
+using Finished = std::function<void(Turn& turn, const Job& job)>;
+
+// The error of a job that has expired, was stopped or was removed.
+const char* why_ended(JobState state);
+// The error of a job that is dropped for the holder of its unique key.
+std::string why_key_is_taken(const JobId& holder);
+// For how long the job may still hold its unique key. max() means until the key is released.
+Millis key_is_held_for(const Job& job, WallTime now);
+
+class JobFinisher final {
+ public:
+  JobFinisher(JobStorage& storage, Queues& queues, Dispatcher& dispatcher, JobFetcher& fetcher,
+              WaitingJobs& waiting, ConsumerNodes& nodes, JobNotifier& notifier, Finished finished)
+      : storage_(storage),
+        queues_(queues),
+        dispatcher_(dispatcher),
+        fetcher_(fetcher),
+        waiting_(waiting),
+        nodes_(nodes),
+        notifier_(notifier),
+        finished_(std::move(finished)) {}
+
+  struct Counts {
+    std::uint64_t succeeded = 0, unsuccessful = 0, failed = 0;
+  };
+
+  // For a job whose dispatch has ended. cancel() is for the owner's own reasons.
+  void finish(Turn& turn, const JobPtr& job, JobState state);
+  void cancel(Turn& turn, const JobPtr& job, JobState state, std::string why);
+  // For a waiting job.
+  void cancel_waiting(Turn& turn, const JobPtr& job, JobState state, std::string why);
+  void expire(Turn& turn, const JobPtr& job) {
+    cancel_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
+  }
+  // Drops a waiting job of a cluster queue if another job has taken its unique key. Call this just
+  // before the job starts or leaves, so that it does not matter where the job lost the key.
+  bool drop_if_key_lost(Turn& turn, const JobPtr& job);
+  // Reports a job that has reached its final state.
+  void report(Turn& turn, const Job& job);
+
+  const Counts& counts() const { return counts_; }
+
+ private:
+  void count(const Now& now, Lane& lane, JobState state);
+
+  JobStorage& storage_;
+  Queues& queues_;
+  Dispatcher& dispatcher_;
+  JobFetcher& fetcher_;
+  WaitingJobs& waiting_;
+  ConsumerNodes& nodes_;
+  JobNotifier& notifier_;
+  const Finished finished_;
+  Counts counts_;
+};
+
+}  // namespace headrace::job

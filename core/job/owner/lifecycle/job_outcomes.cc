@@ -1,0 +1,122 @@
+#include "core/job/owner/lifecycle/job_outcomes.h"
+
+#include <algorithm>
+
+#include "core/base/words.h"
+#include "core/call/event_row.h"
+#include "headrace/limits/jobs.h"
+
+namespace headrace::job {
+
+void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
+  if (Notes notes; !done.notes.empty() && call::from_bytes(done.notes, notes))
+    storage_.set_notes(turn, *job, std::move(notes));
+  const auto kind = static_cast<JobEnd::Kind>(done.end);
+  if (kind == JobEnd::Kind::kHandBack) {
+    storage_.log_interrupted(turn, *job, DeliveryOutcome::kReturned);
+    return requeuer_.hand_back(turn, job, done.retry_after);
+  }
+  if (done.cannot_run && kind != JobEnd::Kind::kOk && reroute(turn, job, done.error)) return;
+  if (job->extended) {
+    ExtendedState& extended = job->extended.edit();
+    extended.silent_ends = extended.crashes = extended.hand_backs = 0;
+    if (extended.ends_as) {
+      storage_.log_delivery(turn, *job, DeliveryOutcome::kStopped);
+      return finisher_.cancel(turn, job, *extended.ends_as, why_ended(*extended.ends_as));
+    }
+  }
+  const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
+  if (is_terminal(job->state)) return;
+  ++job->attempts;
+  job->error =
+      added
+          ? Bytes(done.error)
+          : fit_text("a job or event that its handler added was refused: " + added.error().message,
+                     limits::kErrorBytes);
+  job->traceback = done.traceback;
+  if (kind == JobEnd::Kind::kCancel) {
+    storage_.log_delivery(turn, *job, DeliveryOutcome::kCancelled, job->error);
+    return finisher_.finish(turn, job, JobState::kError);
+  }
+  job->remember_error();
+  storage_.log_delivery(turn, *job, DeliveryOutcome::kFailed);
+  if (kind == JobEnd::Kind::kGiveUp) return finisher_.finish(turn, job, JobState::kGivenUp);
+  retry(turn, job, done.retry_after);
+}
+
+// The job succeeds only together with the jobs and events that its handler has added.
+Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
+  const auto result = done.result.substr(0, done.result.size() - done.outputs);
+  if (done.outputs > 0) {
+    auto outputs = read_items(done.result.substr(result.size()), limits::kOutputJobs);
+    if (!outputs) return fail(outputs.error());
+    AddRequest add{std::move(outputs->jobs), {*job->consumer}, job->number};
+    if (!outputs->events.empty())
+      add.extra_rows = [&](Turn& now) { return publish_(now, outputs->events); };
+    if (auto added = admission_.admit(turn, std::move(add)); !added) return fail(added.error());
+  }
+  job->result = result;
+  job->result_bytes = result.size();
+  job->traceback.clear();
+  finisher_.finish(turn, job, JobState::kSucceeded);
+  return {};
+}
+
+// Finishes the job instead if it has no attempt left, or has expired.
+void JobOutcomes::retry(Turn& turn, const JobPtr& job, std::optional<Millis> after) {
+  Lane& lane = queues_.lane(job->lane);
+  if (job->attempts >= max_attempts_of(*job, lane.queue->spec, queues_.table()->tasks()))
+    return finisher_.finish(turn, job, JobState::kGivenUp);
+  if (job->expired(turn.wall))
+    return finisher_.cancel(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
+  const Millis pause = after.value_or(lane.queue->spec.pause(job->attempts, random_.unit()));
+  waiting_.add_paused(turn, *job, pause);
+  if (job->stored()) storage_.journal().failed(turn, *job);
+  ++Queues::figures_of(lane).failed;
+  ++retried_;
+  ++lane.queue->totals.retried;
+  notifier_.notify(turn, News::kFailed, *job);
+}
+
+// False if no other worker is left, so that the outcome counts.
+bool JobOutcomes::reroute(Turn& turn, const JobPtr& job, BytesView error) {
+  Lane& lane = queues_.lane(job->lane);
+  queues_.settle(lane);
+  Millis wait{};
+  if (!has_other_worker(*job, lane)) {
+    // After a restart, the broken worker may simply be the first one that has connected again.
+    if (storage_.numbers().of_this_view(job->number) || turn.mono >= workers_met_at_) return false;
+    wait = std::chrono::ceil<Millis>(workers_met_at_ - turn.mono);
+  }
+  const auto worker = nodes_.worker_name(*job->consumer);
+  job->error =
+      fit_text("worker " + worker + " cannot run it: " + Bytes(error), limits::kErrorBytes);
+  job->traceback.clear();
+  job->remember_error();
+  storage_.log_delivery(turn, *job, DeliveryOutcome::kRerouted);
+  if (job->stored()) storage_.journal().failed(turn, *job);
+  ++reroutes_;
+  requeuer_.hand_back(turn, job, wait);
+  return true;
+}
+
+// For an awaited job, a worker does not count if other waiting handlers hold all its places. Two
+// handlers whose awaited jobs need each other's places would wait for ever.
+bool JobOutcomes::has_other_worker(const Job& job, const Lane& lane) {
+  std::set<std::uint64_t> lenders;
+  for (const auto& [run, wait] : active_.waits().all()) {
+    if (wait.awaited != job.id) continue;
+    for (const auto above : active_.waits().chain_above(run)) lenders.insert(above);
+  }
+  const auto is_taken_by_other_waits = [&](const Window* window) {
+    if (lenders.empty() || window->room_in_queue() > 0 || window->share->held == 0) return false;
+    return std::ranges::all_of(active_.all(), [&](const auto& one) {
+      return one.second.share != window->share ||
+             (active_.waits().is_stalled(one.first) && !lenders.contains(one.first));
+    });
+  };
+  const auto windows = waiting_.rerouted().untried(lane, job.extended->tried);
+  return !std::ranges::all_of(windows, is_taken_by_other_waits);
+}
+
+}  // namespace headrace::job

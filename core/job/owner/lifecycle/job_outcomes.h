@@ -1,0 +1,62 @@
+// JobOutcomes: applies the outcome of a run. The job succeeds, fails for good, or waits for a
+// retry. If the worker cannot run the job, for example because a program is missing there, the job
+// is rerouted to another worker as long as one is left to try.
+#pragma once
+
+#include "core/job/owner/lifecycle/job_admission.h"
+
+namespace headrace::job {
+
+class JobOutcomes final {
+ public:
+  JobOutcomes(Random& random, JobStorage& storage, Queues& queues, ActiveJobs& active,
+              WaitingJobs& waiting, ConsumerNodes& nodes, JobNotifier& notifier,
+              JobFinisher& finisher, JobRequeuer& requeuer, JobAdmission& admission)
+      : random_(random),
+        storage_(storage),
+        queues_(queues),
+        active_(active),
+        waiting_(waiting),
+        nodes_(nodes),
+        notifier_(notifier),
+        finisher_(finisher),
+        requeuer_(requeuer),
+        admission_(admission) {}
+
+  // Returns the rows of the events that a handler publishes with its success, or refuses them.
+  using Publish =
+      std::function<Result<WriteBatch>(Turn& turn, const std::vector<BytesView>& events)>;
+  void publish_by(Publish publish) { publish_ = std::move(publish); }
+
+  // For a job whose dispatch has ended.
+  void apply(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+
+  // Until `time`, the workers from before the owner's restart may still be connecting.
+  void expect_workers_until(MonoTime time) { workers_met_at_ = time; }
+
+  std::uint64_t retried() const { return retried_; }
+  std::uint64_t rerouted() const { return reroutes_; }
+
+ private:
+  Result<void> succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+  void retry(Turn& turn, const JobPtr& job, std::optional<Millis> after);
+  bool reroute(Turn& turn, const JobPtr& job, BytesView error);
+  bool has_other_worker(const Job& job, const Lane& lane);
+
+  Random& random_;
+  JobStorage& storage_;
+  Queues& queues_;
+  ActiveJobs& active_;
+  WaitingJobs& waiting_;
+  ConsumerNodes& nodes_;
+  JobNotifier& notifier_;
+  JobFinisher& finisher_;
+  JobRequeuer& requeuer_;
+  JobAdmission& admission_;
+  Publish publish_;
+  std::uint64_t retried_ = 0;
+  MonoTime workers_met_at_{};
+  std::uint64_t reroutes_ = 0;
+};
+
+}  // namespace headrace::job

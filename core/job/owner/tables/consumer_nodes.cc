@@ -1,0 +1,119 @@
+#include "core/job/owner/tables/consumer_nodes.h"
+
+#include <algorithm>
+
+#include "core/rows/hosts.h"
+
+namespace headrace::job {
+namespace {
+
+// A consumer with several patterns has one advert for each pattern.
+// At least one of them must be valid.
+TopicSet advertised_topics(const std::vector<ConsumerAdvert>& adverts, ConsumerNumber consumer) {
+  std::vector<TopicPattern> patterns;
+  for (const auto& advert : adverts) {
+    if (advert.number != consumer) continue;
+    if (auto pattern = TopicPattern::parse(advert.topics)) patterns.push_back(std::move(*pattern));
+  }
+  return TopicSet(std::move(patterns));
+}
+
+}  // namespace
+
+void ConsumerNodes::set(Turn& turn, const NodeId& node, Entry entry) {
+  if (entry.consumers.empty()) {
+    nodes_.erase(node);
+    return;
+  }
+  open_windows(turn, node, nodes_[node] = std::move(entry));
+  const NodeFacts& facts = nodes_.at(node).facts;
+  storage_.journal().worker_names().remember(
+      node, display_name(host_of(facts.name, facts.tags), facts.name),
+      [this](const NodeId& other) { return nodes_.contains(other); });
+}
+
+void ConsumerNodes::set_away(const NodeId& node) {
+  if (const auto at = nodes_.find(node); at != nodes_.end()) at->second.away = true;
+}
+
+void ConsumerNodes::erase_older(const NodeId& node, Incarnation life) {
+  if (const Entry* entry = find(node); entry != nullptr && entry->life < life) nodes_.erase(node);
+}
+
+void ConsumerNodes::forget(const NodeId& node) {
+  ++forgotten_;
+  nodes_.erase(node);
+}
+
+const ConsumerNodes::Entry* ConsumerNodes::find(const NodeId& node) const {
+  const auto at = nodes_.find(node);
+  return at != nodes_.end() ? &at->second : nullptr;
+}
+
+std::string ConsumerNodes::worker_name(const NodeId& node) const {
+  const Entry* entry = find(node);
+  if (entry == nullptr || entry->facts.name.empty()) return node.hex();
+  return display_name(host_of(entry->facts.name, entry->facts.tags), entry->facts.name);
+}
+
+void ConsumerNodes::open_all_windows(Turn& turn) {
+  for (const auto& [id, node] : nodes_) open_windows(turn, id, node);
+}
+
+void ConsumerNodes::open_windows(Turn& turn, const NodeId& id, const Entry& node) {
+  if (node.away) return;
+  const StoreId& store = storage_.numbers().store();
+  const auto suffix = store.raw() == storage_.self().raw() ? "" : "@" + store.hex();
+  const auto& suspended = queues_.table()->suspended_nodes();
+  const bool rests =
+      suspended.contains(node.facts.name) || suspended.contains(id.hex()) ||
+      queues_.table()->drained_hosts().contains(host_of(node.facts.name, node.facts.tags));
+  for (Queue& queue : queues_.all()) {
+    if (!queue.used) continue;
+    const auto& name = window_names_.emplace(queue.spec.name + suffix, queue.number).first->first;
+    for (const auto& advert : node.consumers) {
+      if (dispatcher_.find({id, advert.number, queue.number}) != nullptr) continue;
+      if (!TopicPattern::parse(advert.topics)) continue;
+      dispatcher_.open({.key = {id, advert.number, queue.number},
+                        .id = {advert.number, name},
+                        .life = node.life,
+                        .sender = WindowSender(incarnation_, forgotten_ << 32),
+                        .queue = &queue,
+                        .slots = std::max(advert.parallel, 1U),
+                        .takes_orders = supports(node.facts.level, Feature::kJobOrders),
+                        .takes_level = supports(node.facts.level, Feature::kLargeOutputs),
+                        .heard = turn.mono},
+                       advertised_topics(node.consumers, advert.number));
+    }
+    const auto most = rests ? 0 : queue.spec.places_at(node.facts.tags, node.facts.cores);
+    dispatcher_.limit(turn, id, queue, most);
+  }
+}
+
+Window* ConsumerNodes::find_window(const NodeId& node, const wire::WindowId& id) {
+  const auto queue = window_names_.find(id.queue);
+  if (queue == window_names_.end()) return nullptr;
+  return dispatcher_.find({node, id.consumer, queue->second});
+}
+
+std::uint64_t ConsumerNodes::unfinished_for_others() const {
+  std::map<std::string_view, TopicPattern> patterns;
+  for (const auto& [id, node] : nodes_) {
+    if (id == storage_.self() || node.away) continue;
+    for (const auto& consumer : node.consumers) {
+      if (auto pattern = TopicPattern::parse(consumer.topics))
+        patterns.emplace(consumer.topics, std::move(*pattern));
+    }
+  }
+  if (patterns.empty()) return 0;
+  std::uint64_t jobs = 0;
+  for (const auto& [name, lane_set] : queues_.lane_sets()) {
+    const std::string& topic = name.topic;
+    const auto takes = [&](const auto& pattern) { return pattern.second.matches(topic); };
+    if (lane_set.unfinished > 0 && std::ranges::any_of(patterns, takes))
+      jobs += lane_set.unfinished;
+  }
+  return jobs;
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,76 @@
+// WaitingJobs: the unfinished jobs that are not active. Such a job is in its lane, in JobTimers, in
+// ReroutedJobs or in OutgoingJobs. An outgoing job is frozen, so it does not count as waiting.
+#pragma once
+
+#include "core/job/owner/owner_options.h"
+#include "core/job/owner/tables/active_jobs.h"
+#include "core/job/owner/tables/job_timers.h"
+#include "core/job/owner/tables/outgoing_jobs.h"
+#include "core/job/owner/tables/rerouted_jobs.h"
+
+namespace headrace::job {
+
+class WaitingJobs final {
+ public:
+  WaitingJobs(JobStorage& storage, Queues& queues, Dispatcher& dispatcher, ActiveJobs& active,
+              const OwnerOptions& options)
+      : storage_(storage),
+        queues_(queues),
+        active_(active),
+        cache_(queues, storage.memory_jobs(), options.bytes_at_hand,
+               [&dispatcher] { dispatcher.resume(); }),
+        timers_(storage, queues, cache_, options.timers),
+        rerouted_(queues, dispatcher) {}
+
+  ReadAhead& cache() { return cache_; }
+  const ReadAhead& cache() const { return cache_; }
+  JobTimers& timers() { return timers_; }
+  const JobTimers& timers() const { return timers_; }
+  ReroutedJobs& rerouted() { return rerouted_; }
+  const ReroutedJobs& rerouted() const { return rerouted_; }
+  OutgoingJobs& outgoing() { return outgoing_; }
+
+  bool contains(const Standing& job) const {
+    return !is_terminal(job.state) && !active_.contains(job.number) &&
+           !outgoing_.contains(job.number);
+  }
+  bool is_delayed(const Now& now, const Standing& job) const {
+    return job.delayed(now.wall, storage_.time(now));
+  }
+  bool is_ready(const Now& now, const Standing& job) const {
+    return contains(job) && !is_delayed(now, job);
+  }
+
+  // Adds a job that `lane` has admitted.
+  void add(const Now& now, const Job& job, Lane& lane) {
+    if (job.due) return timers_.delay(now, job, job.stored());
+    if (job.extended && job.extended->ahead) return queues_.push_ahead(lane, place_ahead(job));
+    timers_.enqueue(now, job, lane);
+  }
+  // Adds a job for a pause between two runs. The caller must write the job.
+  void add_paused(const Now& now, Job& job, Millis pause) {
+    job.due = now.wall + pause;
+    job.stamp = storage_.time(now) + pause;
+    queues_.pause(queues_.lane(job.lane));
+    timers_.delay(now, job, job.stored());
+  }
+  // Afterwards call Dispatcher::resume(), because a ready set may be waiting for this job's read.
+  void remove(const Standing& job) {
+    cache_.forget(job.number);
+    rerouted_.return_to_lane(job.number);
+    if (!timers_.cancel(job)) queues_.remove(queues_.lane(job.lane), job.number);
+  }
+
+  void invariants() const;
+
+ private:
+  JobStorage& storage_;
+  Queues& queues_;
+  ActiveJobs& active_;
+  ReadAhead cache_;
+  JobTimers timers_;
+  ReroutedJobs rerouted_;
+  OutgoingJobs outgoing_;
+};
+
+}  // namespace headrace::job

@@ -1,0 +1,227 @@
+#include "core/job/owner/transfer/job_exporter.h"
+
+#include "headrace/limits/queues.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr std::size_t kTransferSegments = limits::kParcelJobs / kSegmentJobs + 1;
+constexpr std::size_t kSweptSegments = limits::kIdsInQuestion / kSegmentJobs;
+
+}  // namespace
+
+void JobExporter::pack(Turn& turn, TransferSelection wanted, Packed done) {
+  HEADRACE_CHECK(!fetcher_.is_tracking());
+  fetcher_.begin_tracking();
+  const auto packing = std::make_shared<TransferSelection>(std::move(wanted));
+  const auto view = storage_.viewpoint(turn);
+  std::vector<std::uint64_t> segments;
+  if (packing->listed.empty()) {
+    segments = begin_range(*packing, view);
+  } else {
+    begin_listed(*packing, view);
+  }
+  turn.read([this, packing, view, segments = std::move(segments),
+             done = std::move(done)](const Snapshot& store) -> Continuation {
+    return [this, packing, done, read = packing->read(store, segments, view)](Turn& later) {
+      const auto changed = fetcher_.end_tracking();
+      if (!read) later.found_damage();
+      if (!read) return done(later, fail(read.error()));
+      drop_outdated(later, *packing, changed);
+      done(later, std::move(*packing));
+    };
+  });
+}
+
+// Packs the jobs of level memory, and returns the segments that have the other jobs.
+std::vector<std::uint64_t> JobExporter::begin_range(TransferSelection& packing,
+                                                    const ViewContext& view) {
+  JobQuery query;
+  query.above = packing.from;
+  const JobState state = packing.failures ? JobState::kGivenUp : JobState::kQueued;
+  const auto filter = Filter::make({.states = {state}}, query);
+  auto segments = storage_.journal().segments().after({}, *filter, kTransferSegments);
+  if (segments.size() == kTransferSegments)
+    packing.end = std::min(packing.end, job_at(segments.back() + 1, 0));
+  if (packing.failures) return segments;
+  std::size_t bytes = 0;
+  storage_.memory_jobs().walk(packing.from, [&](const JobPtr& job) {
+    if (packing.takes(*job) && queue_of(*job, view) == packing.queue)
+      bytes += packing.jobs.emplace_back(pack_job(job, view.time)).bytes.size();
+    if (bytes >= limits::kParcelBytes || packing.jobs.size() >= packing.most)
+      packing.end = job->number + 1;
+    return job->number + 1 < packing.end;
+  });
+  return segments;
+}
+
+// Packs the jobs of level memory.
+void JobExporter::begin_listed(TransferSelection& packing, const ViewContext& view) {
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < packing.listed.size() && bytes < limits::kParcelBytes;) {
+    const auto job = storage_.memory_jobs().find(packing.listed[count++]);
+    if (job && !is_terminal(job->state))
+      bytes += packing.jobs.emplace_back(pack_job(job, view.time)).bytes.size();
+  }
+  packing.listed.resize(count);
+}
+
+// Leaves out the jobs that have changed during the read or must not leave, and ends damaged jobs.
+void JobExporter::drop_outdated(Turn& turn, TransferSelection& packing,
+                                const std::set<std::uint64_t>& changed) {
+  std::erase_if(packing.jobs, [&](const PackedJob& one) {
+    if (changed.contains(one.job->number)) return true;
+    if (packing.failures) return !storage_.is_retained(turn, *one.job);
+    return !waiting_.contains(*one.job) ||
+           (packing.retries_only && !queues_.lane(one.job->lane).strict());
+  });
+  if (packing.failures) return;
+  std::erase_if(packing.jobs,
+                [&](const PackedJob& one) { return finisher_.drop_if_key_lost(turn, one.job); });
+  for (const auto number : packing.damaged) {
+    fetcher_.fetch(turn, number, [this](Turn& later, const Result<JobPtr>& job) {
+      if (!job || !waiting_.contains(**job)) return;
+      later.found_damage();
+      finisher_.cancel_waiting(later, *job, JobState::kError, "its payload is damaged");
+    });
+  }
+}
+
+void JobExporter::on_refused(Turn& turn, const std::vector<JobPtr>& sent) {
+  for (const auto& job : sent) {
+    const bool left_lane = outgoing_.remove(*job);
+    if (left_lane) queues_.push(queues_.lane(job->lane), {storage_.next_number(), job->number});
+    waiting_.timers().cancel_expiry(*job);
+    waiting_.timers().watch_expiry(turn, *job,
+                                   job->stored());  // The timer may have fired meanwhile.
+  }
+}
+
+void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to) {
+  Journal& journal = storage_.journal();
+  for (const auto& one : sent) {
+    Job& job = *one;
+    const bool left_lane = outgoing_.remove(job);
+    left_lane ? waiting_.cache().forget(job.number) : waiting_.remove(job);
+    waiting_.timers().cancel_expiry(job);
+    ExtendedState& extended = job.extended.edit();
+    if (!job.extras->unique.empty()) storage_.unique_keys().release(job);
+    extended.removed = extended.moved = true;
+    extended.travel = {to};
+    job.state = JobState::kDropped;
+    job.due.reset();
+    queues_.finish(queues_.lane(job.lane));
+    if (job.stored()) {
+      journal.end(turn, job);
+    } else {
+      journal.add_tombstone(turn, job);  // The job is stored now, so its ID must be stored too.
+      storage_.caller_ids().series().stored(job.id);
+      storage_.memory_jobs().end(job, turn.mono);
+    }
+    fetcher_.on_changed(one);
+  }
+  journal.flush(turn);
+  dispatcher_.resume();
+}
+
+JobExporter::Failures JobExporter::failures(const Now& now) {
+  SegmentIndex& segments = storage_.journal().segments();
+  segments.horizon(storage_.time(now));  // Drops the jobs that are past their retention.
+  return {segments.history().unhandled(), finisher_.counts().failed};
+}
+
+void JobExporter::settle_failures(Turn& turn, const std::vector<JobPtr>& sent,
+                                  const NodeId& taker) {
+  outgoing_.clear_failures();
+  if (taker.is_zero()) return;
+  Journal& journal = storage_.journal();
+  for (const JobPtr& job : sent) {
+    if (!storage_.is_retained(turn, *job)) continue;
+    job->extended.edit().moved = true;
+    job->extended.edit().travel = {taker};
+    journal.remove(turn, *job);
+    journal.segments().tombstones().add(segment_of(job->number), storage_.time(turn) + kIdKept);
+    fetcher_.on_changed(job);
+  }
+  journal.flush(turn);
+}
+
+std::vector<TransferredKey> JobExporter::pack_keys(const Now& now, const std::string& queue,
+                                                   const std::string& after,
+                                                   std::uint64_t below) const {
+  std::vector<TransferredKey> keys;
+  const auto& all = storage_.unique_keys().all();
+  const StoreTime time = storage_.time(now);
+  auto at = all.upper_bound(after);
+  for (; at != all.end() && keys.size() < limits::kParcelJobs; ++at) {
+    const auto& [name, holder] = *at;
+    if (holder.until == StoreTime::max() || holder.until <= time || holder.number >= below)
+      continue;
+    if (queues_.table()->of(UniqueKeys::topic_of(name), holder.queue).name == queue)
+      keys.push_back({name, holder.id, std::chrono::ceil<Millis>(holder.until - time)});
+  }
+  return keys;
+}
+
+std::map<std::string, std::vector<TransferredKey>> JobExporter::pack_next_keys(
+    const Now& now, std::string& after) const {
+  std::map<std::string, std::vector<TransferredKey>> keys;
+  const auto& all = storage_.unique_keys().all();
+  const StoreTime time = storage_.time(now);
+  auto at = all.upper_bound(after);
+  for (std::size_t count = 0; at != all.end() && count < limits::kParcelJobs; ++at) {
+    const auto& [name, holder] = *at;
+    if (holder.until == StoreTime::max() || holder.until <= time) continue;
+    const QueueSpec& queue = queues_.table()->of(UniqueKeys::topic_of(name), holder.queue);
+    if (queue.cluster) continue;  // These keys move with the queue's home.
+    keys[queue.name].push_back({name, holder.id, std::chrono::ceil<Millis>(holder.until - time)});
+    after = name;
+    ++count;
+  }
+  return keys;
+}
+
+void JobExporter::forget_keys(Turn& turn, const std::vector<TransferredKey>& keys) {
+  for (const TransferredKey& key : keys) storage_.unique_keys().forget(key.name, key.holder);
+  storage_.journal().flush(turn);
+}
+
+bool JobExporter::lacks_key(const Now& now, const Job& job, std::uint64_t first_late) const {
+  if (job.extras->unique.empty()) return false;
+  // For a key that ends at the start, the receiver would conclude that the job has started.
+  if (job.number >= first_late && job.extras->unique_until != UniqueUntil::kStarted) return true;
+  const auto* holder =
+      storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
+  return holder == nullptr || holder->id != job.id;
+}
+
+MonoTime JobExporter::next_tombstones(const Now& now) const {
+  const auto due = storage_.journal().segments().tombstones().next_due();
+  return due == StoreTime::max() ? kNever : wake_time(now.mono, storage_.time(now), due);
+}
+
+void JobExporter::read_tombstones(Turn& turn, std::function<void(Turn&, std::vector<Job>)> done) {
+  SegmentIndex& index = storage_.journal().segments();
+  auto segments = index.tombstones().take_due(storage_.time(turn), kSweptSegments);
+  std::erase_if(segments, [&](std::uint64_t segment) { return !index.has(segment); });
+  turn.search([this, segments, done = std::move(done)](const Snapshot& store) -> Continuation {
+    auto read = std::make_shared<Result<std::vector<Job>>>(read_moved_away(store, segments));
+    return [this, segments, done, read](Turn& later) {
+      TombstoneTimes& times = storage_.journal().segments().tombstones();
+      const auto again = storage_.time(later) + kIdKept;
+      if (!*read) {
+        for (const auto segment : segments) times.add(segment, again);
+        return done(later, {});
+      }
+      for (const Job& job : **read) times.add(segment_of(job.number), again);
+      std::erase_if(**read, [](const Job& job) { return !job.purged; });
+      done(later, std::move(**read));
+    };
+  });
+}
+
+void JobExporter::erase_tombstones(Turn& turn, std::vector<Job> tombstones) {
+  for (Job& tombstone : tombstones) storage_.journal().lift_tombstone(turn, tombstone);
+}
+
+}  // namespace headrace::job

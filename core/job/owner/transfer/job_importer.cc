@@ -1,0 +1,167 @@
+#include "core/job/owner/transfer/job_importer.h"
+
+#include <algorithm>
+
+namespace headrace::job {
+namespace {
+
+bool is_same_job(const Job& arriving, const Job& here) {
+  if (here.extended->moved) return false;  // The job is coming back.
+  return here.purged || std::tie(arriving.topic, arriving.params, arriving.payload_bytes) ==
+                            std::tie(here.topic, here.params, here.payload_bytes);
+}
+
+// Whether a job that arrives with its queue goes before the jobs that wait here.
+bool goes_ahead(const Job& job, const Lane& lane, const TransferBatch& transfer) {
+  if (transfer.label.purpose != TransferLabel::Purpose::kMove && !transfer.label.ahead)
+    return false;
+  if (job.due && !(job.pauses() && lane.strict())) return false;  // It will join the end.
+  // An undone move also brings the jobs that were added at its target, and those were never ahead.
+  if (transfer.undo_rank != 0 && !transfer.label.ahead) return !lane.in || job.extended->ahead;
+  return lane.in != nullptr;
+}
+
+// Whether a job that arrives with its queue has been at a home of that queue.
+bool was_at_home(const Job& job, const TransferBatch& transfer) {
+  if (transfer.label.purpose != TransferLabel::Purpose::kMove) return false;
+  // An undone move also brings the jobs that were added at its target. Those have never started,
+  // and must not take a key from a job of the old home.
+  return transfer.undo_rank == 0 || job.extended->ahead || job.deliveries > 0;
+}
+
+}  // namespace
+
+struct JobImporter::Screening {
+  TransferBatch transfer;
+  MayMerge may_merge;
+  Screened done;
+  std::uint64_t began = 0;  // By CallerIds::now().
+  // Jobs that this node had sent when the lookups began. The other node may have taken such a job
+  // and sent it back already, and then the copy here is about to go.
+  std::set<std::uint64_t> sent{};
+  std::set<JobId> duplicates{};
+};
+
+void JobImporter::drop_duplicates(Turn& turn, TransferBatch transfer, MayMerge may_merge,
+                                  Screened done) {
+  if (transfer.jobs.empty()) return done(turn, std::move(transfer));
+  screen(std::make_shared<Screening>(Screening{std::move(transfer), may_merge, std::move(done)}));
+}
+
+void JobImporter::screen(const std::shared_ptr<Screening>& screening) {
+  screening->began = storage_.caller_ids().now();
+  screening->sent.clear();
+  for (const auto& [number, left_lane] : waiting_.outgoing().all()) screening->sent.insert(number);
+  for (const Job& job : screening->transfer.jobs) {
+    storage_.caller_ids().begin_lookup(job.id);
+    // A job whose lookup fails is taken, because a second run is better than none.
+    const auto read = [this, screening, &job](Turn& turn, const Result<Lookups::Found>& found) {
+      if (found && found->job && is_same_job(job, *found->job) &&
+          !screening->sent.contains(found->job->number))
+        screening->duplicates.insert(job.id);
+      if (&job == &screening->transfer.jobs.back()) screened(turn, screening);
+    };
+    storage_.look_up(job.id, read);
+  }
+}
+
+void JobImporter::screened(Turn& turn, const std::shared_ptr<Screening>& screening) {
+  auto& jobs = screening->transfer.jobs;
+  bool added_meanwhile = false;
+  for (const Job& job : jobs)
+    added_meanwhile |= storage_.caller_ids().end_lookup(job.id, screening->began);
+  if (added_meanwhile) return screen(screening);
+  std::erase_if(jobs, [&](const Job& job) {
+    const auto here = storage_.find_memory_job(job.id);
+    const bool in_memory =
+        here && is_same_job(job, *here) && !screening->sent.contains(here->number);
+    return (in_memory || screening->duplicates.contains(job.id)) && screening->may_merge(job);
+  });
+  screening->done(turn, std::move(screening->transfer));
+}
+
+// Nothing in here may let the journal cut its batch.
+void JobImporter::receive(Turn& turn, TransferBatch transfer, const WriteBatch& extra_rows) {
+  storage_.journal().attach(extra_rows);
+  for (Job& job : transfer.jobs) import_job(turn, std::move(job), transfer);
+  // Only the keys of a queue's previous home replace the keys of this owner. The target of an
+  // undone move was never the home.
+  const bool of_home =
+      transfer.label.purpose == TransferLabel::Purpose::kMove && transfer.undo_rank == 0;
+  UniqueKeys& keys = storage_.unique_keys();
+  for (auto& key : transfer.label.keys) {
+    if (!of_home && keys.find(key.name, turn) != nullptr) continue;
+    keys.hold(turn, std::move(key.name),
+              {key.holder, storage_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
+               storage_.time(turn) + key.left, transfer.label.queue});
+  }
+  storage_.journal().flush(turn);
+}
+
+void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer) {
+  const TransferLabel& label = transfer.label;
+  const bool keyless = std::ranges::binary_search(label.keyless, job.number);
+  const bool held_at_home = !keyless && was_at_home(job, transfer);
+  // Only the sender knows whether the job has started: a job that was handed back shows no trace.
+  const bool freed_key = keyless && job.extras->unique_until == UniqueUntil::kStarted;
+  job.number = storage_.numbers().take(turn, Numbering::kJobs);
+  job.foreign_id = true;
+  job.erred = false;
+  if (job.adder.node.is_zero()) job.adder.node = label.from;
+  if (job.adder.node == storage_.self()) job.adder.node = {};
+  if (job.stamp != StoreTime{}) job.stamp += storage_.time(turn);
+  if (!job.delayed(turn.wall, storage_.time(turn))) job.due.reset();
+  if (job.notes) storage_.journal().put_notes(job);
+  storage_.journal().segments().arrived(job.id);
+  if (job.extended) job.extended.edit().travel = {};
+  if (job.extended) job.extended.edit().lapsed = {};  // Its token was another owner's.
+  if (is_terminal(job.state)) {  // The job's first owner has reported the failure already.
+    job.result_bytes = 0;
+    return add_finished(turn, job);
+  }
+  if (!freed_key && !take_key(turn, job, held_at_home)) return;
+  Lane& lane = queues_.admit(job.lane_name());
+  const bool ahead = goes_ahead(job, lane, transfer);
+  if (ahead || job.extended) job.extended.edit().ahead = ahead;
+  if (ahead) job.extended.edit().travel.rank = transfer.undo_rank;
+  if (job.due && job.pauses()) queues_.pause(lane);
+  waiting_.timers().watch_expiry(turn, job, true);
+  admission_.insert(turn, std::move(job), lane);
+}
+
+void JobImporter::add_finished(Turn& turn, Job& job) {
+  job.stamp = storage_.journal().segments().next_stamp(storage_.time(turn));
+  storage_.caller_ids().added(job.id);
+  storage_.journal().add(turn, job);
+}
+
+// Returns false if the job was dropped, because another job of its cluster queue holds its key. In
+// other queues both jobs stay. A job that held the key at the last home may have run there, so it
+// takes the key from a job that was added here.
+bool JobImporter::take_key(Turn& turn, Job& job, bool held_at_home) {
+  const auto held_for = key_is_held_for(job, turn.wall);
+  if (held_for == Millis{}) return true;
+  UniqueKeys& keys = storage_.unique_keys();
+  auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
+  const auto* holder = keys.find(name, turn);
+  const bool outranks = held_at_home && job.extras->unique_until != UniqueUntil::kStarted;
+  if (holder == nullptr || holder->id == job.id || outranks ||
+      waiting_.outgoing().may_have_started(*holder, *job.extras)) {
+    const auto until =
+        held_for == Millis::max() ? StoreTime::max() : storage_.time(turn) + held_for;
+    keys.hold(turn, std::move(name), {job.id, job.number, job.level, until, job.extras->queue});
+    return true;
+  }
+  const QueueSpec& queue = queues_.table()->of(job.topic, job.extras->queue);
+  if (!queue.cluster) return true;
+  job.state = JobState::kDropped;
+  job.error = why_key_is_taken(holder->id);
+  job.finished = turn.wall;
+  job.due.reset();
+  if (queue.name != kDefaultQueue) job.extended.edit().ended_in = queue.name;
+  add_finished(turn, job);
+  finisher_.report(turn, job);
+  return false;
+}
+
+}  // namespace headrace::job
