@@ -53,6 +53,16 @@ function(headrace_kind target kind)
   endif()
 endfunction()
 
+# headrace_hot_objects_first(TARGET [hot libraries...]): links the objects of core, the transport, the node, the client
+# and these libraries before all other libraries. The linker keeps the first copy of each inline function and template,
+# so hot code would otherwise call the slower copies from a cold library. Call this after all parts of core exist.
+function(headrace_hot_objects_first target)
+  get_property(parts GLOBAL PROPERTY HEADRACE_CORE_PARTS)
+  foreach(hot ${ARGN} headrace_client headrace_node headrace_transport ${parts})
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:${hot}>)
+  endforeach()
+endfunction()
+
 # headrace_groups(TARGET [KIND hot|cold|test] [APART files...] [ALONE files...]): compiles the sources of a
 # target as one unit, so that headers are parsed and templates are instantiated only once. The names in the
 # anonymous namespaces of one unit must differ. The files under APART form a second unit, and each file under

@@ -17,7 +17,6 @@ add_custom_command(OUTPUT docstring_table.cc
 add_library(headrace_docstrings OBJECT ${CMAKE_CURRENT_BINARY_DIR}/docstring_table.cc)
 set_target_properties(_headrace headrace_docstrings PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_compile_definitions(_headrace PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")
-# The cold library comes last, because the linker keeps the first copy of each inline function.
 target_link_libraries(_headrace PRIVATE headrace_warnings headrace_docstrings headrace::node headrace::client headrace_database
                       headrace_service)
 # g++ 12 takes what an empty std::optional does not hold for uninitialized (GilUntilWait).

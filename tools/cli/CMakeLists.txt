@@ -15,12 +15,7 @@ target_link_libraries(headrace_cli_parts
 
 add_executable(headrace_cli main.cc)
 headrace_kind(headrace_cli hot)
-# The linker keeps the first copy of each inline function and template. The hot objects therefore come first,
-# or hot code would call the slower copies from cold code.
-get_property(parts GLOBAL PROPERTY HEADRACE_CORE_PARTS)
-foreach(hot headrace_bench headrace_database headrace_client headrace_node headrace_transport ${parts})
-  target_sources(headrace_cli PRIVATE $<TARGET_OBJECTS:${hot}>)
-endforeach()
+headrace_hot_objects_first(headrace_cli headrace_bench headrace_database)
 set_target_properties(headrace_cli PROPERTIES OUTPUT_NAME headrace)
 target_link_libraries(headrace_cli PRIVATE headrace_cli_parts headrace_bench_command headrace_warnings)
 if(SKBUILD)
