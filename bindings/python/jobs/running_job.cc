@@ -11,8 +11,6 @@
 
 namespace headrace::python {
 
-namespace {
-
 struct Run {
   explicit Run(RunningJob& job)
       : live(job),
@@ -43,6 +41,8 @@ struct Run {
   StopReason last_reason = StopReason::kNone;  // When the handler returned.
   bool has_outputs = false;                    // Whether the handler has tried to add a job or an event.
 };
+
+namespace {
 
 py::object params_of(Run& run) {
   if (!run.params) {
@@ -166,16 +166,15 @@ py::object from_reason(StopReason reason) {
 }
 
 RunningJobObject::RunningJobObject(RunningJob& job)
-    : object_(py::cast(std::make_unique<Run>(job))) {}
+    : run_(new Run(job)), object_(py::cast(std::unique_ptr<Run>(run_))) {}
 
 RunningJobObject::~RunningJobObject() {
-  Run& run = object_.cast<Run&>();
-  if (run.deferred || !run.live) return;
-  run.last_reason = run.live->stop_reason();
-  run.live.reset();
+  if (run_->deferred || !run_->live) return;
+  run_->last_reason = run_->live->stop_reason();
+  run_->live.reset();
 }
 
-bool RunningJobObject::may_begin() const { return passes_start_check(object_.cast<const Run&>()); }
+bool RunningJobObject::may_begin() const { return passes_start_check(*run_); }
 
 py::object to_running_job(const DeferredJob& job, const runtime::StartCheck& check) {
   RunningJob live = job.job();
@@ -186,8 +185,7 @@ py::object to_running_job(const DeferredJob& job, const runtime::StartCheck& che
 }
 
 DeferredJob RunningJobObject::defer() const {
-  Run& run = object_.cast<Run&>();
-  return run.deferred.emplace(live_of(run).defer());
+  return run_->deferred.emplace(live_of(*run_).defer());
 }
 
 void bind_running_job(py::module_& module) {

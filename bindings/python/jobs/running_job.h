@@ -10,6 +10,8 @@ namespace headrace::python {
 
 namespace py = pybind11;
 
+struct Run;
+
 // Makes the Python object for a run, and cuts it off when the run is over. With the GIL.
 class RunningJobObject final {
  public:
@@ -22,6 +24,7 @@ class RunningJobObject final {
   DeferredJob defer() const;  // it is not cut off then
 
  private:
+  Run* const run_;  // `object_` owns it. A cast of the object would look its type up each time.
   py::object object_;
 };
 
