@@ -10,8 +10,8 @@
 namespace headrace {
 namespace {
 
-// Release 0.2 names no records. But each of its durable registrations has a plain one beside it,
-// whose selector mentions the header of durable events. Returns a hash of those, or 0 for none.
+// Release 0.2 names no records, but pairs each durable registration with a best-effort one whose
+// selector mentions kDurableHeader. Returns a hash of those best-effort ones, or 0 for none.
 std::uint64_t hash_of_durable_interests(BytesView registrations) {
   if (registrations.find(kDurableHeader) == BytesView::npos) return 0;
   RegistrationAdvert advert;

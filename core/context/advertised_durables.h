@@ -19,7 +19,7 @@ Bytes advertise_durables(const SharedSettings& settings, const NodeId& self);
 // The reverse of advertise_durables(). The names lack the prefix of their node.
 std::vector<RecordVersion> read_durables(BytesView durables);
 
-// Tells `settings` which records the advert of the store `node` names.
+// Makes `settings` wait for the records that the advert of the store `node` names.
 void expect_durables(SharedSettings& settings, MonoTime now, const NodeId& node,
                      const NodeAdvert& advert);
 

@@ -7,8 +7,8 @@
 namespace headrace {
 namespace {
 
-constexpr Millis kAnnouncedFor{10'000};      // by then the owner has compared its records
-constexpr std::size_t kAnnouncedMost = 256;  // records in one call, of some 100 bytes each
+constexpr Millis kAnnouncedFor{10'000};      // By then, the owner has compared its records.
+constexpr std::size_t kAnnouncedMost = 256;  // Records in one call, of about 100 bytes each.
 
 }  // namespace
 

@@ -21,7 +21,7 @@ struct NodeContext {
   bool is_live(const NodeId& node) const;
   // Decodes the node's advert. Returns kUnknownLevel while there is no valid advert.
   ProtocolLevel level_of(const NodeId& node) const;
-  // Has the node's advert published again at the end of this turn, or at `when`.
+  // Schedules the node's advert to be published again at the end of this turn, or at `when`.
   void renew_advert(MonoTime when = MonoTime::min()) { advert_at = std::min(advert_at, when); }
 
   PeerConfig config;
@@ -37,7 +37,7 @@ struct NodeContext {
   bool members_changed = false;  // In this turn.
   bool closing = false;          // The node has stopped consuming.
   bool hears_jobs = false;       // The node has registrations for `$sys.job`.
-  bool jobs_travel = false;      // Jobs move between owners, so an ID does not tell the owner.
+  bool jobs_travel = false;      // Jobs move between owners, so an ID does not identify the owner.
 };
 
 }  // namespace headrace

@@ -1,7 +1,7 @@
 // OwnerDirectory: which stores are replica sets, and which stores keep their jobs at another node.
 //
 // The directory is filled from adverts, including the node's own. An entry outlasts a restart of
-// its member, so a set stays known as one through a failover.
+// its member, so a set is still known to be a set during a failover.
 //
 // Owned by the NodeContext and called by one thread. `members` must outlive the directory.
 #pragma once
@@ -38,19 +38,19 @@ class OwnerDirectory final {
   bool set(const NodeId& node, const OwnerRole& role);
   void forget(const NodeId& node) { roles_.erase(node); }
   const OwnerRole& role(const NodeId& node) const;
-  // The set that this node uses stays known, even while no host is.
+  // Remembers the set that this node uses, even while none of its hosts is known.
   void keep(const HostedSet& set) { kept_ = set; }
 
   // Also true for a set that only its hosts have named.
   bool is_set(const NodeId& node) const;
   // The set with this name or ID that some host names, or zero. Live hosts count first.
   NodeId find_set(const std::string& name) const;
-  // A set of which `node` is no host, but another node with the name of `node` is.
+  // Finds a set in which `node` is not a host, but another node with the same name is.
   std::optional<HostedSet> find_set_of_namesake(const NodeId& node) const;
   // Whether a live host names a set, and `node` is certainly neither a set nor a host.
   bool is_outside_sets(const NodeId& node) const;
   std::string name_of(const NodeId& node) const;
-  // Why the set does not answer, with the names of its missing hosts. Empty if `node` is no set,
+  // Why the set does not answer, with the names of its missing hosts. Empty if `node` is not a set,
   // or if nothing seems to be wrong.
   std::string trouble_of(const NodeId& node) const;
 

@@ -5,7 +5,7 @@
 
 namespace headrace {
 
-// Every endpoint has a colon. A node whose name has one is named by its ID.
+// Every endpoint has a colon. A node whose name has a colon must be given by its ID.
 inline bool is_node_name(std::string_view owner) {
   return !owner.empty() && owner.find(':') == std::string_view::npos;
 }

@@ -1,4 +1,4 @@
-// PeerConfig: what a Peer is told when it is made.
+// PeerConfig: the parameters with which a Peer is constructed.
 #pragma once
 
 #include <cstdint>
@@ -33,38 +33,38 @@ class Revocations;
 struct PeerConfig {
   NodeId id;
   Incarnation incarnation = 0;
-  std::uint64_t seed = 0;  // of its random choices; a node draws it, a simulation sets it
+  std::uint64_t seed = 0;  // For random choices. A node draws the seed, and a simulation sets it.
   std::string name;
   std::string cluster = "default";
   std::string control_endpoint;
   std::string data_endpoint;
-  std::vector<std::string> hosts{};  // these two as in wire::Description
+  std::vector<std::string> hosts{};  // See wire::Description, also for `loopback`.
   std::uint64_t loopback = 0;
   std::map<std::string, std::string> tags;
-  std::vector<std::string> seeds;       // control endpoints to join through
-  std::vector<std::string> remembered;  // of an earlier start
-  // Who takes durable calls: see is_node_name(). A node with a store ignores an endpoint. Empty:
-  // the node's own store, or else the first seed that has one.
+  std::vector<std::string> seeds;       // The control endpoints through which the node joins.
+  std::vector<std::string> remembered;  // The endpoints of the members at an earlier start.
+  // The node that takes durable calls: see is_node_name(). A node with a store ignores an endpoint.
+  // Empty means the node's own store, or else the first seed that has a store.
   std::string owner;
   bool has_store = false;
-  bool reopened = false;  // by this process, after a failed write
-  bool daemon = false;    // somebody answers ServeCall
+  bool reopened = false;  // This process has reopened the store after a failed write.
+  bool daemon = false;    // A daemon answers ServeCall.
   job::OwnerOptions jobs{};
   unsigned cores = 1;
-  unsigned parallel = 0;  // of all its consumers together; 0: no limit
+  unsigned parallel = 0;  // The most handlers at a time, over all consumers. 0 means no limit.
   std::optional<job::Supervision> supervision{};
-  std::uint64_t disk_bytes = 0;    // of the file system under its store; 0: not known
-  Bytes place{};                   // of the store: at another than before it may be a copy
-  bool moved = false;              // ... but is none
-  calendar::FindZone find_zone{};  // empty: it knows UTC alone
-  // by its program, also to Peers before this one
+  std::uint64_t disk_bytes = 0;  // The size of the store's file system, or 0 if unknown.
+  Bytes place{};  // Identifies the store's location. At a new location, the store may be a copy.
+  bool moved = false;              // The operator says that the store was moved, and not copied.
+  calendar::FindZone find_zone{};  // If empty, the node knows only UTC.
+  // The schedules that the program has defined, also at earlier Peers of this process.
   std::shared_ptr<schedule::Declared::Own> declared{};
-  Millis discovery{0};  // within which nodes answer its beacon; 0: it has none
+  Millis discovery{0};  // The time within which nodes answer the beacon. 0 means no beacon.
   // Adds the metrics of the parts around the Peer, such as sockets and the disk. May be empty.
   std::function<void(MetricList& out)> other_metrics{};
-  // Likewise for the work that waits in those parts.
+  // Adds the work that waits in those parts. May be empty.
   std::function<void(call::ProgressReport& report)> other_progress{};
-  // These two look at the data directory. Both may be empty. The Peer fills in Disk::full.
+  // `disk` and `last_backup` read the data directory, and may be empty. The Peer sets Disk::full.
   std::function<call::NodeReport::Disk()> disk{};
   std::function<std::optional<WallTime>()> last_backup{};
 
@@ -75,9 +75,9 @@ struct PeerConfig {
   // How the node listens, for workers that follow it.
   std::string listen_host{};  // "*" or a numeric address.
   bool lan = false;
-  std::vector<std::uint32_t> admitted_users{};  // Its own user among them. Empty: not private.
+  std::vector<std::uint32_t> admitted_users{};  // Includes the node's user. Empty if not private.
   std::string version{};                        // The release that the node reports to the others.
-  ProtocolLevel advertised_level = kProtocolLevel;  // Tests lower it to play an earlier release.
+  ProtocolLevel advertised_level = kProtocolLevel;  // Tests lower it to act as an earlier release.
 
   bool is_replica_set = false;        // This is the node of a replica set.
   ReplicaPort* replicas = nullptr;    // Null if the node cannot host a set. Outlives the Peer.

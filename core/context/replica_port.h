@@ -20,7 +20,7 @@ class ReplicaPort {
  public:
   virtual ~ReplicaPort() = default;
 
-  // A message of the kind wire::Kind::kReplica. `in` stands behind the kind.
+  // A message of the kind wire::Kind::kReplica. `in` is positioned after the kind.
   virtual void receive(const NodeId& from, wire::Reader& in) = 0;
   virtual call::ReplicaView view() const = 0;
   virtual Result<void> change(const call::ChangeReplicas& call) = 0;

@@ -1,7 +1,7 @@
-// AtomicWriter: the rules by which jobs, durable events and schedule marks are stored all or none.
+// AtomicWriter: the rules by which jobs, durable events and schedule marks are stored atomically.
 //
 // A large turn is written as several commits, and the process may die between two of them. Three
-// rules keep a group of rows whole all the same:
+// rules still keep a group of rows atomic:
 //
 // 1. The owner's journal writes every group that has a job or a mark. The owner asks for the other
 //    rows once it is sure to accept the jobs. If those rows are refused, the jobs are refused too.
@@ -23,7 +23,7 @@ namespace headrace {
 
 class AtomicWriter final {
  public:
-  // The caller may be told once this turn's batch has reached `level`.
+  // The caller may be answered once this turn's batch has reached `level`.
   using Done = std::function<void(Result<Committed> committed, Level level)>;
 
   // The arguments must outlive the writer. From now on, the events that a handler publishes with
@@ -33,8 +33,8 @@ class AtomicWriter final {
   // Stores a transaction. `level` applies only if it has no jobs. `done` is called now, or in a
   // later turn if the jobs must be looked up first.
   void commit(Items items, Level level, bool look_up, job::Origin from, Done done);
-  // Stores the job or the event of a schedule together with the schedule's mark. If the relay
-  // refuses the event, the mark is stored all the same, so that this time does not fire again.
+  // Stores the job or the event of a schedule together with the schedule's mark (last-fired time).
+  // If the relay refuses the event, the mark is still stored, so that the firing is not repeated.
   void fire(schedule::FiringOutput made, bool look_up, const schedule::Port::Beside& mark,
             const schedule::Port::Done& done);
   // Stores rows that must not overtake the groups above.

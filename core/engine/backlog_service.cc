@@ -10,9 +10,9 @@
 namespace headrace {
 namespace {
 
-// And its id: its name, and how many jobs it has not finished, since when. For the time in which it is away.
+// Followed by an owner's ID. The value has its name, its backlog, and the age of that backlog.
 constexpr std::string_view kOwnerRecords = "$owner.";
-// Each costs every other owner a sync.
+// Each update of the record costs every other owner a sync.
 constexpr Millis kLookAtBacklog{500}, kTellBacklog{3000}, kForEachMember{200};
 
 std::vector<OwnerInfo::Backlog> backlog_by_queue(const ParamSet& record) {
@@ -72,7 +72,7 @@ void BacklogService::tell_backlog() {
   if (now.last_backup) backlog.set("backup", *now.last_backup);
   const auto name = std::string(kOwnerRecords) + node_.config.id.hex();
   const auto bytes = encode(backlog);
-  // Where there is no room for it, the others tell that they don't know.
+  // If the table has no room for the record, other nodes report the backlog as unknown.
   if (bytes && backlog != map_at(settings_, name))
     static_cast<void>(settings_.change(name, *bytes, random_id<wire::ChangeId>(node_.random)));
 }

@@ -1,5 +1,5 @@
 // BacklogService: the shared record in which each owner states its name, its unfinished jobs and
-// its last backup, so that the others can describe the owner while it is away.
+// its last backup, so that other nodes can describe the owner while it is offline.
 #pragma once
 
 #include "core/engine/store_parts.h"

@@ -1,5 +1,5 @@
-// ByteBudget: the bytes that have been taken from others and are not written yet. While they are
-// limits::kUnwrittenBytes, more are passed over, and wait with their senders, who repeat them.
+// ByteBudget: counts the bytes that were accepted from other nodes and are not written yet. At
+// limits::kUnwrittenBytes, further messages are ignored, and their senders repeat them later.
 #pragma once
 
 #include <cstddef>
@@ -14,10 +14,10 @@ class ByteBudget final {
  public:
   bool used_up() const { return taken_ >= limits::kUnwrittenBytes; }
   void take(std::size_t bytes) { taken_ += bytes; }
-  // They are in this turn's batch, or will be in none.
+  // These bytes are in this turn's batch, or will never be written.
   void hand_on(std::size_t bytes) { handed_on_ += bytes; }
   void end_turn(Turn& turn) {
-    if (handed_on_ < limits::kCommitBytes) return;  // not worth a report of the disk
+    if (handed_on_ < limits::kCommitBytes) return;  // Too little to be worth waiting for the disk.
     turn.when(turn.after(Level::kOs),
               [this, bytes = std::exchange(handed_on_, 0)](Turn&) { taken_ -= bytes; });
   }

@@ -38,7 +38,8 @@ Result<void> DurableService::open(const Snapshot& store) {
   parts_.writer = std::make_unique<AtomicWriter>(turn_, *parts_.owner, *parts_.relay);
   parts_.records.subscribe_each(outbox::kDurableRecords,
                                 [this](const std::string& name) { follow_durable(name); });
-  parts_.records.subscribe_each(kStoreNames, [this](const std::string& name) {  // retired, perhaps
+  // The store may have retired.
+  parts_.records.subscribe_each(kStoreNames, [this](const std::string& name) {
     follow_durables(std::string(outbox::kDurableRecords) + name.substr(kStoreNames.size()));
   });
   follow_durables(outbox::kDurableRecords);
@@ -46,7 +47,7 @@ Result<void> DurableService::open(const Snapshot& store) {
   return {};
 }
 
-// --- What the Relay is told.
+// --- Updates for the Relay.
 
 void DurableService::follow_durables(std::string_view prefix) {
   parts_.records.for_each(
@@ -58,7 +59,7 @@ void DurableService::follow_durable(const std::string& name) {
   const auto dot = rest.find('.');
   const auto node = NodeId::parse(rest.substr(0, dot));
   if (!node || dot == std::string::npos) return;
-  if (*node == node_.config.id)  // the advert names the record once other stores can get it
+  if (*node == node_.config.id)  // The advert names the record once other stores can get it.
     turn_.when(settings_.stored(turn_), [this](Turn&) { node_.renew_advert(); });
   const bool retired = settings_.is_retired(*node);
   std::optional<DurableRecord> record;
@@ -90,7 +91,7 @@ void DurableService::end_turn() {
     parts_.records.deliver();
   }
   follow_conditions();
-  // The first one waits for the view, unless its time is over.
+  // The first call waits until the registrations are known, unless its deadline has passed.
   WaitingCalls& waiting = parts_.waiting;
   if (!waiting.any(Awaits::kRoutes)) return;
   if (!parts_.relay->conditions().routes() && waiting.oldest_is_open(Awaits::kRoutes)) return;
@@ -109,7 +110,7 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
     parts_.records.deliver();  // An announced record may have arrived earlier in this turn.
     follow_conditions();
   }
-  // An event that requires destinations waits for the view, and all later ones wait behind it.
+  // An event that requires destinations waits until they are known. Later events wait behind it.
   const auto requires_some = [](BytesView row) { return EventRow::read(row)->require > 0; };
   if (parts_.waiting.any(Awaits::kRoutes) ||
       (!parts_.relay->conditions().routes() && std::ranges::any_of(items->events, requires_some)))
@@ -119,7 +120,7 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
     parts_.for_adds.take(call.items.size());
     parts_.for_adds.hand_on(call.items.size());
   }
-  pending_calls_.set_deadline(ticket, kNever);  // the store knows in the end
+  pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
   parts_.writer->commit(std::move(*items), call.level, call.repeat, origin_of(caller),
                         [this, ticket](Result<Committed> committed, Level level) {
                           const After after = committed ? turn_.after(level) : After{};
@@ -166,7 +167,7 @@ void DurableService::serve(Ticket ticket, call::ChangeOutbox& call) {
   pending_calls_.set_deadline(ticket, kNever);
   const auto answer = [this, ticket](Turn& turn, const Result<std::uint64_t>& count) {
     meta::set_format_version(turn.batch(Level::kDisk),
-                             meta::kFormatVersion);  // so that there is a sync to wait for
+                             meta::kFormatVersion);  // So that there is a sync to wait for.
     router_.close_call(ticket, count.map(counted), turn.after(Level::kDisk));
   };
   // A second sweep would take further rows. The refusal also waits for the sync, so it cannot
@@ -180,7 +181,7 @@ void DurableService::serve(Ticket ticket, call::ChangeOutbox& call) {
 }
 
 void DurableService::make_change(Ticket ticket, const call::ChangeOutbox& call) {
-  std::map<std::string, std::string> found;  // records, and what people call them
+  std::map<std::string, std::string> found;  // The display names of the records.
   for (const auto& one : parts_.relay->info(turn_.mono, call.destination).destinations) {
     if (!one.topic.empty() && !call.destination.empty())
       found[durable_record(one.node, one.name)] =

@@ -11,7 +11,7 @@ namespace {
 
 // Followed by a node's id. The value is the generation of its store, once that is above 0.
 constexpr std::string_view kGenerationRecords = "$generation.";
-// Callers wait for adds, so these wait less long than dispatches for stores that may be offline.
+// Callers are blocked on adds, so adds wait less long than dispatches for stores that are offline.
 constexpr Millis kAddsWaitFor = StoreGeneration::kAskFor / 2;
 
 std::uint64_t recorded_generation(const SharedSettings& settings, const std::string& name) {
@@ -69,7 +69,7 @@ void GenerationService::record_generation() {
 
 void GenerationService::end_turn(bool can_send) {
   if (parts_.generation.is_superseded() && !node_.membership.left()) {
-    // A node that has been at work starts again, which ends its runs and links as a crash would.
+    // A node that has been working restarts, which ends its runs and connections as a crash would.
     const bool has_worked = !parts_.generation.is_asking() || node_.membership.members().size() > 1;
     stand_down();
     if (has_worked) {
@@ -105,9 +105,8 @@ bool GenerationService::adds_wait() const {
   return asks && turn_.mono < adds_wait_until_ && !node_.closing;
 }
 
-// What a superseded store acknowledged would never be done, and a new store may have to use a
-// replica set. So the first adds wait while the node asks, but for no more than half of the time
-// that a caller has given.
+// Work that a superseded store acknowledged would never be done, and a new store may have to use a
+// replica set. So the first adds wait while the node asks, but for at most half of their timeout.
 bool GenerationService::hold_early_add(Ticket ticket, call::Any& call) {
   if ((!parts_.waiting.any(Awaits::kGeneration) && !adds_wait()) || !call::adds(call)) return false;
   const auto deadline = pending_calls_.at(ticket).deadline;

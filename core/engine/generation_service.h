@@ -1,5 +1,5 @@
-// GenerationService: restored copies within a node. It connects the store's generation
-// (store_generation.h) to the shared records, to membership and to the calls.
+// GenerationService: detects that a restored copy has replaced this store. It connects the store's
+// generation (store_generation.h) to the shared records, to membership and to the calls.
 #pragma once
 
 #include "core/engine/store_parts.h"
@@ -15,8 +15,8 @@ class GenerationService final : public Service {
 
   // Takes an add that must wait while the store asks for its generation, and returns true.
   bool hold_early_add(Ticket ticket, call::Any& call);
-  // Once a turn, after the shared records and before anything is dispatched, fired or acknowledged.
-  // `can_send`: the node's first commit is synced, so messages leave.
+  // Call once a turn, after the shared records and before anything is dispatched, fired or
+  // acknowledged. `can_send` means that the node's first commit is synced, so messages leave.
   void end_turn(bool can_send);
   MonoTime next_timer() const;
 

@@ -1,7 +1,7 @@
 // HeldAdds: the adds and durable publishes that wait while a node hands its last jobs over.
 //
-// A hand-over ends when the store has no unfinished job, so steady adds would keep it going for
-// ever. Held calls are served in their order as soon as the hand-over has ended or failed.
+// A hand-over ends when the store has no unfinished job, so steady adds would keep it going
+// forever. Held calls are served in their order as soon as the hand-over has ended or failed.
 //
 // Owned by the TransferService. One thread.
 #pragma once
@@ -23,7 +23,7 @@ class HeldAdds final {
   };
 
   // Takes `call` and returns true, unless the limit for such callers is reached. The node's own
-  // program has a low limit: its calls under way are bounded, and the hand-over needs one of them.
+  // program has a low limit, because its pending calls are bounded and the hand-over needs one.
   bool hold(Ticket ticket, call::Any& call, bool of_program) {
     const auto* add = std::get_if<call::AddJobs>(&call);
     const auto* part = std::get_if<call::AddPart>(&call);

@@ -27,7 +27,7 @@ void JobService::tick() {
 
 void JobService::serve(Ticket ticket, call::AddJobs& call) {
   PendingCalls::Entry& entry = pending_calls_.at(ticket);
-  // The program's own calls are bounded where it makes them.
+  // The program's own calls are limited where the program makes them.
   if (entry.caller.kind != Caller::Kind::kProgram) {
     for (const auto& job : call.jobs) entry.bytes += call::bytes_of(job);
     parts_.for_adds.take(entry.bytes);
@@ -36,7 +36,7 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
     parts_.owner->notifier().set_listening(entry.caller.node, true);
   const auto admitted = [this, ticket](Result<Added> added) {
     const auto* open = pending_calls_.find(ticket);
-    if (open == nullptr) return;  // the program's, which has waited long enough
+    if (open == nullptr) return;  // The program's call has timed out.
     parts_.for_adds.hand_on(open->bytes);
     if (!added) return router_.close_call(ticket, fail(added.error()));
     const bool any_stored = added->refused.size() < added->ids.size();
@@ -55,7 +55,7 @@ void JobService::serve(Ticket ticket, call::AddPart& call) {
     return router_.close_call(ticket, fail(good.error()));
   const auto here = partial_adds_.take(turn_.mono, pending_calls_.at(ticket).caller, call);
   if (!here) return router_.close_call(ticket, fail(here.error()));
-  // "None" must not overtake the "all" of an add whose last part was repeated while it waited for its sync.
+  // An add's last part may be repeated during its sync. The answer 0 must not overtake the success.
   if (*here < call.total)
     return router_.close_call(ticket, part_answer(*here),
                               *here == 0 ? turn_.after(Level::kDisk) : After{});
@@ -85,7 +85,7 @@ void JobService::serve(Ticket ticket, call::FindJobs& call) {
 }
 
 void JobService::serve(Ticket ticket, call::ChangeJobs& call) {
-  pending_calls_.set_deadline(ticket, kNever);  // the store knows in the end
+  pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
   parts_.owner->changer().change(turn_, call, adder_of(pending_calls_.at(ticket).caller),
                                  [this, ticket](ChangedJobs changed, const After& after) {
                                    router_.close_call(ticket, std::move(changed), after);
@@ -132,14 +132,14 @@ void JobService::publish_alarms() {
   }
 }
 
-// Those who wait hear of the end as soon as it is as safe as the job.
+// Waiting callers are answered as soon as the outcome has reached the job's durability level.
 void JobService::ended(const job::Job& job) {
   if (is_failure(job.state)) raise_alarm(job);
   if (job.extras && parts_.scheduler && job.error != job::kGaveWay)
     parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
   for (const auto ticket : pending_calls_.take_waiters(job.id)) {
     if (job.stored() && (job.result_bytes > limits::kResultInRow || job.params_dropped)) {
-      look_at(ticket, job.id);  // too large to be read and copied on this thread
+      look_at(ticket, job.id);  // Too large to be read and copied on this thread.
     } else {
       auto info = job::to_info(job, parts_.owner->viewpoint(turn_));
       parts_.owner->queries().name_workers(info);
@@ -210,7 +210,7 @@ void JobService::on_done(const NodeId& from, wire::Reader& in) {
   std::optional<Bytes> result;
   if (done.blob != 0) {
     result = router_.payloads().take(Bytes(from.raw()), {{}, done.blob});
-    if (!result) return;  // a piece was lost: it is repeated
+    if (!result) return;  // A piece was lost, so the consumer will send the result again.
     done.result = *result;
   }
   if (done.outputs > done.result.size() || done.result.size() - done.outputs > limits::kResultBytes)

@@ -22,7 +22,7 @@ class JobService final : public Service {
   void serve(Ticket ticket, call::FindJobs& call);
   void serve(Ticket ticket, call::WaitJob& call);
   void serve(Ticket ticket, call::ChangeJobs& call);
-  // Ends the call, unless it waits for the job's end and that has not come.
+  // Answers the call, unless the call waits for a job that has not finished.
   void look_at(Ticket ticket, const JobId& id, bool payload = false);
 
   // Returns false if `kind` is not a message for an owner. Fails `in` if the message is malformed.

@@ -1,4 +1,4 @@
-// JobTransfer: the transfer batches that leave.
+// JobTransfer: packs and sends transfer batches, and applies their outcomes.
 #include "core/engine/job_transfer.h"
 
 #include "headrace/limits/fields.h"
@@ -73,7 +73,7 @@ void JobTransfer::advance(Turn& turn, const std::string& queue, Route& route) {
   } else if (route.aim.purpose == Purpose::kMove) {
     finish_move(turn, queue, route);
   } else if (route.queue->running < route.passed_runs) {
-    route.order = {};  // A job that was passed while it ran may be waiting again.
+    route.order = {};  // A job that was skipped while it ran may be waiting again.
     route.passed_runs = 0;
     send_at_ = turn.mono;
   } else {
@@ -91,7 +91,7 @@ void JobTransfer::sort_places(Turn& turn, const Route& route) {
 }
 
 void JobTransfer::pack(Turn& turn, const Route& route) {
-  // Several fit into a queue of limited length.
+  // Several batches must fit into a queue of limited length.
   const auto most =
       std::clamp<std::uint64_t>(route.queue->spec.max_length / 4, 1, limits::kParcelJobs);
   parts_.owner.exporter().pack(turn, route.order.next(served_, most),
@@ -104,7 +104,7 @@ void JobTransfer::pack(Turn& turn, const Route& route) {
                                });
 }
 
-// Those of the jobs that wait again go ahead of their keys. When none is left, their places are free.
+// Sends the held jobs that wait again, ahead of their keys. Releases the hold when none is left.
 void JobTransfer::send_held_jobs(Turn& turn, const std::string& queue,
                                  std::vector<std::uint64_t> jobs) {
   served_ = queue;
@@ -183,7 +183,7 @@ void JobTransfer::put_off(const Now& now, Route& route, std::string why) {
   reconsider();
 }
 
-// What becomes of its jobs is written before the stream forgets the transfer batch.
+// The outcome for the jobs is written before the stream forgets the batch.
 void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) {
   const auto over = under_way_.extract(to);
   if (!over) return;
@@ -215,13 +215,13 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
   parts_.owner.exporter().on_refused(turn, jobs);
   if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
   if (rewound || jobs.empty()) return;
-  for (auto& [queue, route] : routes_) {  // any of them may take these jobs by now
+  for (auto& [queue, route] : routes_) {  // Any route may cover these jobs by now.
     route.order = {};
     route.before_transfer.reset();
   }
 }
 
-// Those of which the stream will never tell.
+// Settles the batches whose streams will never report an outcome.
 void JobTransfer::settle_unanswered(Turn& turn) {
   for (auto at = under_way_.begin(); at != under_way_.end();) {
     const NodeId to = at->first;

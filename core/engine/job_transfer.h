@@ -1,11 +1,12 @@
-// JobTransfer: takes jobs to where they belong: to the home of their queue, from there to its next, or to
-// the heir of a node that leaves. It says which queues may dispatch here; of the others it has transfer batches
-// packed, once nothing of them runs, and sends them over a stream.
+// JobTransfer: moves jobs to the owner where they belong: to the home of their queue, from there to
+// the next home, or to the successor (`heir`) of a node that leaves. It decides which queues may
+// dispatch here. The jobs of any other queue are packed into transfer batches, normally once none
+// of them is running, and are sent over a stream.
 //
-// One transfer batch is under way at a time, of a queue and to a node: so one that is refused is overtaken by
-// none, and a node that retires can tell each sender in a number what it has taken.
+// At most one batch is in flight for each queue and for each target node. So no later batch can
+// overtake a refused one, and one number tells each sender what a retired node has accepted.
 //
-// Owned by the StoreEngine; one thread; nothing blocks but open().
+// Owned by the StoreEngine. One thread. Only open() blocks.
 #pragma once
 
 #include "core/engine/order_waits.h"
@@ -34,7 +35,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
     TombstoneSweeper::Ask ask;
     bool is_set = false;  // This is the node of a replica set.
   };
-  // How far the waiting jobs of a queue have come on their way to the node that keeps this node's.
+  // The progress of a queue's waiting jobs towards the owner that keeps this node's jobs.
   struct Departure {
     enum class State : std::uint8_t {
       kDone,
@@ -47,20 +48,20 @@ class JobTransfer final : private outbox::Relay::Carrier {
   };
 
   JobTransfer(NodeId self, Parts parts) : self_(self), parts_(std::move(parts)) {}
-  // Once, after its parts. kStore.
+  // Call once, after the parts have opened. Fails with kStore.
   Result<void> open(const Snapshot& store);
 
-  void reconsider() { plan_at_ = {}; }  // records, members or conditions have changed
+  void reconsider() { plan_at_ = {}; }  // Call when records, members or conditions have changed.
   void on_queues_changed();
   void on_fence(const Now& now, const job::Fence& fence);
-  void plan(Turn& turn);  // before the owner dispatches
+  void plan(Turn& turn);  // Call before the owner dispatches.
   void end_turn(Turn& turn);
   MonoTime next_timer() const { return std::min({plan_at_, send_at_, sweep_at_}); }
 
   const PlacementTable& where() const { return parts_.where; }
-  bool idle() const;  // no job is to go to a node that takes it
+  bool idle() const;  // No job is ready to go to a node that would accept it.
 
-  // job_transfer_wishes.cc. The calls are asked again and again, until nothing is left to wait for.
+  // job_transfer_wishes.cc. Callers repeat these calls until the Headway names nothing to wait for.
   Result<void> give_home(const std::string& queue);
   Result<Headway> move(const call::MoveQueue& call);
   Result<Headway> hand_over(Turn& turn, const call::HandOver& call);
@@ -68,11 +69,11 @@ class JobTransfer final : private outbox::Relay::Carrier {
   // A hand-over is sending its last jobs, and new ones must wait for its end.
   bool holds_adds() const { return attempt_ && attempt_->holds_adds; }
 
-  // job_transfer_standing.cc. Once a turn: the other node that takes this node's jobs, or zero.
+  // job_transfer_standing.cc. Call once a turn with the node that keeps this node's jobs, or zero.
   void keep_jobs_at(const NodeId& owner);
   // This node has stopped using the set, whose jobs must finish before later jobs of their keys.
   void await_jobs_of(Turn& turn, const NodeId& set);
-  // At the end of each turn. True once, when new jobs can no longer overtake earlier ones.
+  // Call at the end of each turn. Returns true once, when new jobs cannot overtake earlier ones.
   bool end_first_hand_over(const Now& now);
   bool has_handed_over(const NodeId& owner) const;
   std::string why_not_handed_over() const { return standing_.awaited; }
@@ -84,54 +85,58 @@ class JobTransfer final : private outbox::Relay::Carrier {
   bool keys_must_follow(const Now& now);
   StoreMover& mover() { return mover_; }
 
-  void invariants() const;  // see core/base/invariant.h
+  void invariants() const;  // See core/base/invariant.h.
 
  private:
   using Purpose = job::TransferLabel::Purpose;
+  // Where a queue's jobs go from this node. `to` is zero if they stay.
   struct Aim {
-    std::string halt{};  // why the queue dispatches nothing here
+    std::string halt{};  // Why the queue dispatches nothing here.
     NodeId to{};
     Purpose purpose = Purpose::kToHome;
   };
+  // The progress of sending one queue's jobs to their target.
   struct Route {
     Aim aim{};
     const job::Queue* queue = nullptr;
-    std::uint64_t end = UINT64_MAX;  // of a move: later jobs follow by themselves
+    std::uint64_t end = UINT64_MAX;  // A move packs the jobs below this number. Later ones follow.
     bool open = false;
     job::PackOrder order{};
-    std::optional<job::PackOrder> before_transfer{};  // while one of this route is under way
+    std::optional<job::PackOrder> before_transfer{};  // `order` before the batch in flight.
     std::string last_key{};
     std::string trouble{};
     Millis pause{};
     MonoTime retry_at{};
-    MonoTime passes_at = kNever;    // from when its jobs leave although others still run
-    std::uint64_t passed_runs = 0;  // the most that ran while `order` went on
+    MonoTime passes_at = kNever;    // From then on, waiting jobs leave although other jobs run.
+    std::uint64_t passed_runs = 0;  // The most jobs that were running while `order` advanced.
     bool caught_up = false;         // All jobs that could leave have left, at least once.
   };
+  // The permanent hand-over to the owner that keeps this node's jobs, such as a replica set.
   struct StandingHandOver {
     NodeId owner{};
-    std::uint64_t records = 0;  // up to which it must have them
-    bool shared = false;        // it has them
-    bool set_is_there = false;  // It is a replica set that takes jobs, and has the records.
+    std::uint64_t records = 0;  // `owner` needs the shared records up to this counter.
+    bool shared = false;        // `owner` has those records.
+    bool set_is_there = false;  // `owner` is a replica set that takes jobs, and has the records.
     MonoTime shared_at = kNever;
-    bool jobs_left = false;  // the first waiting jobs have left
-    bool done = false;       // ... and so has everything else that new jobs must not overtake
-    std::string awaited{};   // until then
+    bool jobs_left = false;  // The first waiting jobs have left.
+    bool done = false;       // Everything that new jobs must not overtake has left.
+    std::string awaited{};   // What is still here, until `done` is set.
   };
   struct UnderWay {
     job::TransferLabel label;
     std::vector<job::JobPtr> jobs{};
   };
+  // Exists while this node hands its jobs over in order to leave. `heir` is the successor.
   struct Leaving {
     NodeId heir{};
-    std::uint64_t records = 0;  // up to which it must have them
+    std::uint64_t records = 0;  // The successor needs the shared records up to this counter.
     bool begun = false, emptied = false;
   };
   // From the first call of a hand-over to its end.
   struct Attempt {
-    std::uint64_t first_late = 0;  // the number of the first job that was added since
-    std::uint64_t progress = 0;    // jobs whose leaving has brought the end nearer
-    bool chases = false;           // it has had to send what was added since
+    std::uint64_t first_late = 0;  // The number of the first job that was added during the attempt.
+    std::uint64_t progress = 0;    // Counts the transfers that have brought the end nearer.
+    bool chases = false;  // The attempt has had to send work that was added after it began.
     bool was_empty = false;
     bool holds_adds = false;
   };
@@ -209,21 +214,21 @@ class JobTransfer final : private outbox::Relay::Carrier {
                     [this](Turn& turn, const job::TransferLabel& label, const Bytes& row) {
                       send_for_mover(turn, label, row);
                     }};
-  std::map<std::string, Route> routes_;                  // by queue
-  std::map<std::string, job::QueueSpec::Shape> shapes_;  // for which the routes were made
+  std::map<std::string, Route> routes_;                  // By queue.
+  std::map<std::string, job::QueueSpec::Shape> shapes_;  // The routes were made for these shapes.
   std::map<NodeId, UnderWay> under_way_;
-  std::map<NodeId, Arrival> arrivals_;  // whose ids are being looked up, by sender
+  std::map<NodeId, Arrival> arrivals_;  // By sender. The IDs of these batches are being looked up.
   std::uint64_t last_arrival_ = 0;
-  std::optional<job::TransferBatch> offered_, taken_;  // only during deliver()
-  std::map<std::string, Until> fenced_, leases_;       // by queue
+  std::optional<job::TransferBatch> offered_, taken_;  // Set only during deliver().
+  std::map<std::string, Until> fenced_, leases_;       // By queue.
   std::optional<Leaving> leaving_;
   std::optional<Attempt> attempt_;
   StandingHandOver standing_;
   bool dissolves_ = false;        // This set has begun a hand-over, perhaps at an earlier primary.
   MonoTime resumes_by_ = kNever;  // Unless that hand-over has gone on by then, it is over.
-  std::set<std::string> bequeathed_;  // queues whose moves were begun for a hand-over
+  std::set<std::string> bequeathed_;  // The queues whose moves were begun for a hand-over.
   std::uint64_t handed_over_ = 0;
-  std::string served_;  // the queue that was packed last
+  std::string served_;  // The queue that was packed last.
   enum class Read : std::uint8_t { kNone, kUnderWay, kOutdated } read_ = Read::kNone;
   MonoTime plan_at_{}, send_at_ = kNever, sweep_at_ = kNever;
 };

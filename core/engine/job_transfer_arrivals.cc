@@ -1,5 +1,5 @@
-// JobTransfer: the transfer batches that arrive. A transfer batch is given to its stream only after its ids have been
-// looked up, so that a job which is here already does not become a second job.
+// JobTransfer: receives transfer batches. A batch is given to its stream only after its IDs have
+// been looked up, so that a job that is already here is not duplicated.
 #include "core/engine/job_transfer.h"
 #include "core/schedule/firing.h"
 #include "headrace/limits/durable.h"
@@ -7,8 +7,8 @@
 namespace headrace {
 namespace {
 
-// Two nodes may each make the job for one time of a schedule. They agree later which of the two
-// gives way, so dropping the other one here could leave neither.
+// Two nodes may each make the job for one firing of a schedule. They agree later which of the two
+// jobs is dropped, so dropping the other job here could leave neither.
 bool is_unscheduled(const job::Job& job) {
   const auto& tags = job.extras->tags;
   return tags.empty() || !tags.back().starts_with(schedule::kTag);
@@ -19,7 +19,7 @@ bool is_unscheduled(const job::Job& job) {
 void JobTransfer::on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) {
   if (const auto at = arrivals_.find(from);
       at != arrivals_.end() && at->second.rows.rows == rows.rows) {
-    at->second.rows = std::move(rows);  // the sender has repeated it
+    at->second.rows = std::move(rows);  // The sender has repeated the batch.
     return;
   }
   auto transfer = job::read_transfer(wire::Reader(rows.rows).bin(limits::kDurableRowBytes));
@@ -38,7 +38,7 @@ void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& ro
   offered_ = std::move(transfer);
   parts_.relay.take_rows(turn, from, rows);
   offered_.reset();
-  // The jobs and the stream's mark are written in one batch.
+  // The jobs and the stream's acknowledged position are written in one commit.
   auto taken = std::exchange(taken_, {});
   if (!taken) return;
   parts_.owner.importer().receive(turn, std::move(*taken), parts_.relay.seal(turn));

@@ -1,4 +1,4 @@
-// JobTransfer: what each queue does at this node, by the records and by who is there.
+// JobTransfer: decides from the records and the live members where the jobs of each queue go.
 #include "core/engine/job_transfer.h"
 #include "core/job/limited.h"
 #include "headrace/limits/messages.h"
@@ -6,9 +6,9 @@
 namespace headrace {
 namespace {
 
-constexpr Millis kFencedFor{5000};  // then it finds out whether the consumer still says so
+constexpr Millis kFencedFor{5000};  // Then a dispatch tests whether the consumer still objects.
 constexpr Millis kPlanAgain{1000};
-constexpr Millis kLookAtWaits{100};  // of the runs that a move is waiting for
+constexpr Millis kLookAtWaits{100};  // How often a move checks the runs that it waits for.
 constexpr const char* kOfflineRemedy =
     ", which is offline: to continue without that node, "
     "move the queue with --force (Python: force=True)";
@@ -20,7 +20,7 @@ void JobTransfer::on_queues_changed() {
   std::map<std::string, job::QueueSpec::Shape> shapes;
   for (const auto& [name, queue] : parts_.owner.queues().all()) shapes.emplace(name, queue.shape);
   if (std::exchange(shapes_, shapes) == shapes) return;
-  routes_.clear();  // other jobs may be theirs now
+  routes_.clear();  // The queues may now contain other jobs.
   if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
 }
 
@@ -30,8 +30,8 @@ void JobTransfer::on_fence(const Now& now, const job::Fence& fence) {
   reconsider();
 }
 
-// A queue that was moved by force runs at once while none of its jobs is under a limit. Has it got
-// such a job since?
+// A queue that was moved by force dispatches at once while none of its jobs is under a limit.
+// Returns true if such a queue has since received a job that is under a limit.
 bool JobTransfer::must_await_leases(const Now& now) {
   return std::ranges::any_of(leases_, [&](const auto& one) {
     const auto* spec = now.mono < one.second.time ? parts_.owner.queues().find(one.first) : nullptr;
@@ -46,7 +46,7 @@ void JobTransfer::plan(Turn& turn) {
   const auto& conditions = parts_.relay.conditions();
   if (!conditions.held) settle_unanswered(turn);
   plan_at_ = under_way_.empty() ? kNever : turn.mono + kPlanAgain;
-  // If the record cannot be written, other nodes learn of a full disk from refused transfer batches.
+  // If the record cannot be written, other nodes learn of a full disk from refused batches.
   if (conditions.view && !conditions.held && where().is_full(self_) == conditions.room)
     static_cast<void>(parts_.where.set_full(!conditions.room));
   prepare_standing(turn);
@@ -66,7 +66,7 @@ void JobTransfer::follow(Turn& turn, const job::QueueSpec& queue) {
   Aim aim = aim_of(turn, queue, home);
   auto trouble = awaited(queue, home);
   auto at = routes_.find(queue.name);
-  // While the other node takes nothing, places change here: the route is made again afterwards.
+  // Jobs change position here while the target accepts nothing, so the route is rebuilt afterwards.
   const bool reaches = where().takes_jobs(aim.to);
   if (at != routes_.end() &&
       (at->second.aim.to != aim.to || at->second.aim.purpose != aim.purpose || !reaches)) {
@@ -95,7 +95,7 @@ void JobTransfer::set_home(Turn& turn, const std::string& queue, const Home& hom
   plan_at_ = std::min(plan_at_, set ? turn.mono : turn.mono + kPlanAgain);
 }
 
-// The changes of its record that fall to this node.
+// Makes the changes to the queue's home record for which this node is responsible.
 Home JobTransfer::mend_home(Turn& turn, const job::QueueSpec& queue) {
   Home home = where().home(queue.name);
   const auto& conditions = parts_.relay.conditions();
@@ -139,7 +139,7 @@ Home JobTransfer::mend_home(Turn& turn, const job::QueueSpec& queue) {
   return where().home(queue.name);
 }
 
-// Its target has no room, or it was part of a hand-over that has failed or has another heir now.
+// A move fails if its target is full, or if its hand-over has failed or has a new successor.
 bool JobTransfer::move_has_failed(const std::string& queue, const Home& home) const {
   if (!may_undo(home)) return false;
   const bool abandoned = leaving_ ? !leaving_->heir.is_zero() && leaving_->heir != home.next
@@ -158,7 +158,7 @@ JobTransfer::Aim JobTransfer::aim_of(const Now& now, const job::QueueSpec& queue
     return {"queue " + queue.name + (home.undo_rank != 0 ? " moves back here" : " moves here") +
             " from node " + home.name + (where().is_there(home.node) ? "" : kOfflineRemedy)};
   }
-  // A move can wait for a long run at the home, and this node's adds wait for its own jobs to leave.
+  // A move can wait for a long run at the home, while this node's adds wait for its jobs to leave.
   const bool precedes_queue = !has_heir() && !home.next.is_zero() && home.next == standing_heir();
   if (!precedes_queue &&
       (!heir().is_zero() ? where().takes_jobs(home.node) : where().is_there(home.node))) {
@@ -200,7 +200,7 @@ JobTransfer::Aim JobTransfer::aim_at_home(const Now& now, const job::QueueSpec& 
   return {"a consumer reports that " + named + " has a newer home node"};
 }
 
-// A transfer batch holds up the jobs behind it, unless their order is given up anyway.
+// A batch in flight blocks the jobs after it, unless their order is abandoned anyway.
 std::string JobTransfer::awaited(const job::QueueSpec& queue, const Home& home) const {
   for (const auto& [to, sent] : under_way_) {
     const bool in_order = sent.label.purpose == Purpose::kBequest

@@ -1,5 +1,5 @@
-// JobTransfer: the standing hand-over of a node that keeps its jobs at another owner, such as a replica
-// set. It has no end, and the node is not leaving: whatever arrives here later moves on as well.
+// JobTransfer: the standing (permanent) hand-over of a node that keeps its jobs at another owner,
+// such as a replica set. The node is not leaving, and any job that arrives later moves on as well.
 #include "core/engine/job_transfer.h"
 #include "core/job/limited.h"
 
@@ -21,7 +21,7 @@ std::optional<OrderWait::Stage> JobTransfer::awaited_by_set() const {
   return waits_.stage(standing_.owner, self_);
 }
 
-// While that owner is away the jobs wait here, because they must not overtake those that it has.
+// While the owner is offline, jobs wait here, because they must not overtake that owner's jobs.
 NodeId JobTransfer::standing_heir() const {
   const NodeId& owner = standing_.owner;
   if (owner.is_zero() || where().is_retired(owner) || where().is_leaving(owner)) return {};
@@ -52,10 +52,10 @@ bool JobTransfer::is_standing(const Aim& aim) const {
   return aim.purpose == Purpose::kBequest && !has_heir();
 }
 
-// New adds wait for the standing hand-over, so a long run must not hold it up. Under an order or a
-// limit, the waiting jobs leave once the owner knows which places the running jobs take.
+// New adds wait for the standing hand-over, so a long run must not delay it. Under an order or a
+// limit, the waiting jobs leave once the owner knows which slots the running jobs occupy.
 bool JobTransfer::may_pass_runs(const Now& now, Route& route) {
-  constexpr Millis kRecalledWithin{1'000};  // Prefetched jobs come back and keep their places.
+  constexpr Millis kRecalledWithin{1'000};  // Prefetched jobs come back and keep their positions.
   constexpr Millis kLookAtHold{50};
   // A job that had to run again could not go ahead of jobs that have gone ahead themselves.
   if (!is_standing(route.aim) || awaited_by_set()) return false;

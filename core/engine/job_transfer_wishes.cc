@@ -1,4 +1,4 @@
-// JobTransfer: queues that are to move, and a node that is to leave.
+// JobTransfer: the calls that move a queue, and the calls that hand over a node's jobs.
 #include "core/base/utf8.h"
 #include "core/engine/job_transfer.h"
 #include "headrace/limits/messages.h"
@@ -23,7 +23,7 @@ Error jobs_are_away(const std::string& node, const std::string& queue, const std
 
 }  // namespace
 
-// To one that gets the scope of the cluster. If it has had it before, a home that is there stays.
+// For a queue that gets the scope `cluster`. If the queue has an earlier home online, that stays.
 Result<void> JobTransfer::give_home(const std::string& queue) {
   const Home home = where().home(queue);
   if (where().is_there(home.node)) return {};
@@ -67,7 +67,7 @@ Result<Headway> JobTransfer::move(const call::MoveQueue& call) {
     }
     changed = begin_move(*queue, home, call);
   } else if (call.step == Step::kBegin && call.to == self_ && may_undo(home) && !leaving_) {
-    changed = undo_move(call.name, home);  // instead of going there and back
+    changed = undo_move(call.name, home);  // Saves moving the queue there and back.
   }
   if (!changed) return fail(changed.error());
   home = where().home(call.name);
@@ -120,7 +120,7 @@ bool JobTransfer::may_undo(const Home& home) const {
 }
 
 // If jobs may have left, the move is reversed: its target becomes a home that is moving the queue
-// here. Such a home starts nothing, sends all that it has, and says when it is done.
+// here. Such a home starts no job, sends all of its jobs, and records when it is done.
 Result<void> JobTransfer::undo_move(const std::string& queue, const Home& home) {
   bequeathed_.erase(queue);
   if (home.untouched) return parts_.where.set_home(queue, {.node = self_, .forces = home.forces});
@@ -177,7 +177,7 @@ void JobTransfer::follow_dissolution(Turn& turn) {
   static_cast<void>(parts_.where.stay());
 }
 
-// Returns what is awaited, if there is no heir yet.
+// Returns what the hand-over waits for, if there is no successor yet.
 Result<std::string> JobTransfer::choose_heir(const call::HandOver& call) {
   // A set repeats its record, which the successor may just have removed for an earlier attempt.
   const auto await_heir = [this]() -> Result<void> {
@@ -208,7 +208,7 @@ Result<std::string> JobTransfer::choose_heir(const call::HandOver& call) {
   return "";
 }
 
-// The next step, and what the one behind it waits for.
+// Takes the next step of a hand-over. Returns what the hand-over waits for, or "" when it is done.
 Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call) {
   SharedSettings& settings = parts_.settings;
   if (settings.has_retired_itself(self_) && parts_.owner.counts().unfinished > 0)
@@ -229,8 +229,8 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
     return settings.up_to_date() ? "it has just started" : settings.why_incomplete();
   if (auto none = choose_heir(call); !none || !none->empty()) return none;
   Leaving& leaving = *leaving_;
-  // Holding adds helps neither against a handler that runs, nor against events that stand still or
-  // wait for a callback. A handler or callback may itself be waiting for an add.
+  // Holding adds does not help while a handler runs, or while events are stalled or wait for a
+  // callback. A handler or callback may itself be waiting for an add.
   bool holding_helps = leaving.begun && parts_.owner.counts().active == 0;
   if (left.empty() && parts_.is_set && (!leaving.begun || keys_must_follow(turn)))
     left = "its unique keys are being transferred";
@@ -246,7 +246,7 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
     holding_helps &= left.empty() || events_flow;
   }
   attempt_->holds_adds = attempt_->chases && holding_helps;
-  // The heir needs the queues before their jobs, and in the end all that only this node may know.
+  // The successor needs the queues before their jobs, and finally all other records of this node.
   if (!std::exchange(leaving.emptied, left.empty()) && left.empty())
     leaving.records = settings.table().top();
   if (!settings.share_with(turn.mono, leaving.heir, leaving.records))

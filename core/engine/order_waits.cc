@@ -53,7 +53,7 @@ bool OrderWaits::is_mutual(const NodeId& owner) const {
   });
 }
 
-// Both nodes are the last of their successors. A node of release 0.3 would never end a wait.
+// Both IDs are results of successor(). A node of release 0.3 would never end a wait.
 bool OrderWaits::is_obsolete(const NodeId& at, const NodeId& owner) const {
   return at == owner || where_.is_retired(at) || where_.is_retired(owner) ||
          !where_.takes_whole_stores(at) || !where_.takes_whole_stores(owner);

@@ -38,9 +38,9 @@ class OrderWaits final {
   OrderWaits(NodeId self, job::JobOwner& owner, PlacementTable& where)
       : self_(self), owner_(owner), where_(where) {}
 
-  // This node's earlier jobs are at `owner` or at its successor. kFull.
+  // Records that this node's earlier jobs are at `owner` or at its successor. Fails with kFull.
   Result<void> begin(const NodeId& owner, Stage stage);
-  // For all queues, where the caller must go on even without the wait.
+  // Begins a wait for all queues. A failure is only logged, because the caller must go on.
   void begin_or_warn(Turn& turn, const NodeId& owner);
   // Call when records or members have changed, and at the time that is returned.
   MonoTime plan(Turn& turn, const Conditions& conditions);
@@ -49,8 +49,8 @@ class OrderWaits final {
   const std::map<std::string, std::string>& held_queues() const { return held_; }
   // Empty unless `at` waits for jobs at `owner`. One of the two must be this node.
   std::optional<Stage> stage(const NodeId& at, const NodeId& owner) const;
-  // The node whose awaited jobs must finish or come back before this set hands its jobs over to
-  // `heir`, or zero.
+  // The node whose awaited jobs must finish or come back before this set hands its jobs over to the
+  // successor `heir`, or zero.
   NodeId precedes(const NodeId& heir) const;
 
  private:

@@ -1,7 +1,8 @@
 // PlaceHolds: keeps the orders and limits of a queue while its jobs are at two owners.
 //
-// A hold is a shared record with which one owner, the holder, takes places of a queue at another
-// owner. The other owner accepts all jobs, but starts none that needs such a place.
+// A place is a concurrency slot, or the right to run the next job of a key. A hold is a shared
+// record with which one owner, the holder, takes places of a queue at another owner. The other
+// owner accepts all jobs, but starts none that needs such a place.
 //
 // A store that moves its jobs to another owner holds the places of the jobs that still run here. So
 // the waiting jobs and the new jobs need not wait for the end of a long run. A held job that has to
@@ -60,7 +61,7 @@ class PlaceHolds final {
   SharedSettings& settings_;
   const OrderWaits& waits_;
   std::map<Name, Own> own_;
-  std::map<Name, MonoTime> lapses_at_;  // Of the holds of nodes that are offline.
+  std::map<Name, MonoTime> lapses_at_;  // When the holds of offline nodes expire.
 };
 
 }  // namespace headrace

@@ -11,11 +11,11 @@
 namespace headrace {
 namespace {
 
-constexpr std::string_view kHomeRecords = "$home.";  // and a queue's name
-constexpr std::string_view kHeirRecords = "$heir.";  // and the id of who has handed over
-constexpr std::string_view kFullRecords = "$full.";  // and the id of a node whose disk is full
-constexpr std::string_view kHoldRecords = "$hold.";  // and the ids of two nodes and a queue's name
-constexpr std::string_view kWaitRecords = "$wait.";  // and the ids of two nodes
+constexpr std::string_view kHomeRecords = "$home.";  // Followed by a queue's name.
+constexpr std::string_view kHeirRecords = "$heir.";  // Followed by the ID of the sending node.
+constexpr std::string_view kFullRecords = "$full.";  // Followed by the ID of the full node.
+constexpr std::string_view kHoldRecords = "$hold.";  // Followed by two node IDs and a queue's name.
+constexpr std::string_view kWaitRecords = "$wait.";  // Followed by two node IDs.
 
 std::string record_of(const OrderWait& wait) {
   return std::string(kWaitRecords) + wait.at.hex() + '.' + wait.owner.hex();

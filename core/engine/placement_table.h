@@ -1,5 +1,6 @@
-// PlacementTable: the shared records that say where jobs belong: the homes of queues, who has handed its
-// jobs to whom, and who has retired. It keeps nothing itself. One thread.
+// PlacementTable: reads and writes the shared records that say where jobs belong: the homes of
+// queues, the retired nodes, and the successor (`heir`) to which a node hands its jobs over. The
+// table has no state of its own. One thread.
 #pragma once
 
 #include "core/call/fields.h"
@@ -11,22 +12,23 @@
 
 namespace headrace {
 
-// Only the home changes it, but for a move by force: so there is one home at a time.
+// Only the home node changes this record, except in a forced move. So there is one home at a time.
 struct Home {
-  NodeId node{};  // zero: the queue has none
+  NodeId node{};  // Zero if the queue has no home.
   std::string name{};
-  NodeId next{};              // to which it moves
-  std::uint64_t forces = 0;   // moves by force, so far
-  bool waits = false;         // for the leases of the one before
-  std::uint64_t version = 0;  // of its record
-  bool untouched = false;     // no job has left for `next` yet
-  // Not 0: `node` is the target of a move that was undone, and sends the jobs back to `next`. They
-  // get this job::TransferState::rank there.
+  NodeId next{};              // The node to which the queue is moving.
+  std::uint64_t forces = 0;   // The number of forced moves so far.
+  bool waits = false;         // The home waits for the leases of the previous home to expire.
+  std::uint64_t version = 0;  // The version of the record.
+  bool untouched = false;     // No job has left for `next` yet.
+  // If not 0, `node` is the target of a move that was undone, and sends the jobs back to `next`.
+  // The jobs get this job::TransferState::rank there.
   std::uint32_t undo_rank = 0;
-  // Although the queue moves, its home takes in jobs: a run there waits for a job that is elsewhere.
+  // The home accepts jobs during its move, because a run there waits for a job at another node.
   bool gathers = false;
-  // Not 0: the first job number at `node` since jobs began to leave. A job that leaves releases its
-  // unique key, so the keys of these later jobs were not checked against all jobs of the queue.
+  // If not 0, the first job number at `node` since jobs began to leave. A job that leaves releases
+  // its unique key, so the keys of these later jobs were not checked against all of the queue's
+  // jobs.
   std::uint64_t first_late = 0;
 
   bool takes_jobs_in() const { return next.is_zero() || gathers; }
@@ -59,8 +61,8 @@ struct Hold {
 // order_waits.h.
 struct OrderWait {
   enum class Stage : std::uint8_t {
-    kSending,    // All queues wait, and more jobs may reach `owner`. Only `at` goes on from here.
-    kAllQueues,  // `owner` has all earlier jobs.
+    kSending,       // All queues wait, and more jobs may reach `owner`. Only `at` ends this stage.
+    kAllQueues,     // `owner` has all earlier jobs.
     kListedQueues,  // `owner` has released the other queues.
   };
   NodeId at{}, owner{};
@@ -82,15 +84,15 @@ class PlacementTable final {
       : self_(self), settings_(settings), members_(members), owners_(owners), random_(random) {}
 
   static bool concerns(std::string_view record);
-  bool jobs_travel() const;  // or ever have, in this cluster
+  bool jobs_travel() const;  // Whether jobs have ever moved between owners in this cluster.
 
   std::string name_of(const NodeId& node) const;
-  bool is_there(const NodeId& node) const;  // with a store, and not retired
+  bool is_there(const NodeId& node) const;  // Online, with a store, and not retired.
   bool is_retired(const NodeId& node) const { return settings_.is_retired(node); }
-  bool is_full(const NodeId& node) const;  // its disk, as that node has last said
+  bool is_full(const NodeId& node) const;  // Whether the node last reported a full disk.
   bool takes_jobs(const NodeId& node) const { return is_there(node) && !is_full(node); }
-  bool is_leaving(const NodeId& node) const;          // in its present life, or a set in any life
-  bool has_begun_to_leave(const NodeId& node) const;  // in any life
+  bool is_leaving(const NodeId& node) const;          // In this incarnation, or in any for a set.
+  bool has_begun_to_leave(const NodeId& node) const;  // In any incarnation.
   std::uint64_t heir_version(const NodeId& node) const;  // It grows with each hand-over.
   bool is_set(const NodeId& node) const { return owners_.is_set(node); }
   std::vector<NodeId> hosts_of(const NodeId& set) const;
@@ -99,15 +101,16 @@ class PlacementTable final {
   bool may_inherit(const NodeId& node) const;
   // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.
   NodeId used_by(const NodeId& node) const;
-  std::vector<NodeId> other_owners() const;  // there or away, and not retired
-  // Of those that may: the one with that name or id, or if empty the one that has run longest.
-  // That is neither a replica set, which may inherit through a host, nor a node that uses this one.
+  std::vector<NodeId> other_owners() const;  // Online or offline, but not retired.
+  // Chooses a successor for which may_inherit() holds. It is the node with that name or ID, or
+  // else, if `wanted` is empty, the node that has run longest. That default is never a replica set,
+  // which may inherit through a host, and never a node that uses this node.
   NodeId find_heir(const std::string& wanted) const;
 
   Home home(const std::string& queue) const;
   std::vector<Hold> holds() const;
   std::vector<OrderWait> waits() const;
-  // These eight: kFull.
+  // The functions from here to retire() fail with kFull.
   Result<void> set_hold(const Hold& hold);  // A hold without runs is removed.
   Result<void> set_wait(const OrderWait& wait);
   Result<void> end_wait(const OrderWait& wait);
@@ -117,9 +120,9 @@ class PlacementTable final {
   Result<void> set_heir(const NodeId& heir, bool leaving);
   Result<void> retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts);
 
-  // The last of the heirs of one that has retired; else itself.
+  // Follows the chain of successors of a retired node to its end. Any other node maps to itself.
   NodeId successor(NodeId node) const;
-  // The retired stores whose successor this node is, and those that are gone without an heir.
+  // The retired stores whose successor is this node, and those that are gone without a successor.
   std::vector<NodeId> succeeded() const;
   bool has_taken(const NodeId& retired, std::uint64_t receipt) const;
 

@@ -1,4 +1,4 @@
-// RecordFeed: tells subscribers which of Headrace's own shared records (`$...`) have changed, here
+// RecordFeed: notifies subscribers when Headrace's own shared records (`$...`) have changed, here
 // or at another node.
 //
 // A subscriber may change records itself, so nobody is called from within a change. Changes are

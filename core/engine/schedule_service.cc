@@ -7,7 +7,8 @@
 namespace headrace {
 namespace {
 
-// Of two files that drop a schedule at about the same time, each would leave it to the other.
+// Without this delay, two files that drop a schedule at about the same time would each keep it for
+// the other.
 constexpr Millis kPruneAfter{1'000};
 
 Result<Bytes> body_of(Result<ScheduleAnswer> answer) {
@@ -97,7 +98,7 @@ void ScheduleService::stop_anywhere(const JobId& job) {
 MonoTime ScheduleService::next_timer(const Now& now) const {
   const auto next = parts_.scheduler->next_timer(now);
   if (!parts_.waiting.any(Awaits::kSchedules)) return next;
-  return std::min(next, now.mono + Millis{100});  // what they wait for has no timer
+  return std::min(next, now.mono + Millis{100});  // What these calls wait for has no timer.
 }
 
 // --- Calls.
@@ -120,7 +121,7 @@ bool ScheduleService::knows_declarations() const {
                                      std::ranges::all_of(node_.membership.members(), has_told));
 }
 
-// Without a view a node would take a schedule for new that it has only not heard of.
+// Until its records are up to date, a node could mistake an existing schedule for a new one.
 void ScheduleService::end_turn() {
   const auto& conditions = parts_.relay->conditions();
   parts_.waiting.release(Awaits::kSchedules, [&](Ticket ticket, call::Any& any) {
@@ -138,7 +139,7 @@ void ScheduleService::end_turn() {
 
 void ScheduleService::change_schedule(Ticket ticket, const call::ChangeSchedule& call) {
   parts_.records.deliver();
-  pending_calls_.set_deadline(ticket, kNever);  // the store knows in the end
+  pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
   parts_.scheduler->change(turn_, call, parts_.room,
                            [this, ticket](Result<ScheduleAnswer> answer, const After& after) {
                              auto body = body_of(std::move(answer));

@@ -15,7 +15,7 @@ class ScheduleService final : public Service {
   void serve(Ticket ticket, call::ChangeSchedule& call);
   void serve(Ticket ticket, call::ViewSchedules& call);
 
-  // A member may be new, back, gone, retired, or have told its release.
+  // Call when a member joins, returns, leaves, retires, or reports its release.
   void follow_member(const NodeId& member, bool restarted = false);
   // Once a turn, after the durable events and before jobs are dispatched.
   void end_turn();

@@ -58,7 +58,7 @@ void SettingService::follow_member(const NodeId& member) {
 
 void SettingService::review(bool can_send) {
   if (!settings_.up_to_date()) {
-    // A set's node joins through its host, and must not wait for the advert of a host that has died.
+    // A set's node joins through its host, and must not wait for the advert of a dead host.
     const bool members_known = node_.membership.ready() || node_.config.is_replica_set;
     settings_.set_discovery({can_send, members_known, node_.membership.silent_seeds()});
   }

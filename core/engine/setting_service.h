@@ -1,4 +1,4 @@
-// SettingService: the shared records of a store, and the calls with which users read and change them.
+// SettingService: the shared records of a store, and the calls that read and change them.
 #pragma once
 
 #include "core/engine/store_parts.h"
@@ -15,9 +15,9 @@ class SettingService final : public Service {
   void serve(Ticket ticket, call::ReadSettings& call);
   void make_change(Ticket ticket, const call::ChangeSetting& call);
 
-  // A member may be new, back, or gone.
+  // Call when a member joins, returns or leaves.
   void follow_member(const NodeId& member);
-  // Once a turn, first. `can_send`: the node's first commit is synced, so messages leave.
+  // Call first in each turn. `can_send` means that the first commit is synced, so messages leave.
   void review(bool can_send);
 };
 

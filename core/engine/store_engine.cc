@@ -149,7 +149,7 @@ bool StoreEngine::receive(const NodeId& from, Incarnation life, wire::Kind kind,
   return parts_.relay->receive(turn_, from, kind, in, join);
 }
 
-// --- What membership finds out.
+// --- Membership changes.
 
 void StoreEngine::on_member(const NodeId& member, Liveness change) {
   settings_.follow_member(member);
@@ -161,7 +161,7 @@ void StoreEngine::on_member(const NodeId& member, Liveness change) {
   if (parts_.settings.is_retired(member)) transfer_.follow_placement();
   if (change == Liveness::kDown) return parts_.owner->on_dead(turn_, member);
   remember_peers();
-  // A node that is met for the first time in this life may have begun anew since the last one.
+  // A node that this incarnation meets for the first time may have restarted since the last one.
   parts_.owner->consumers().on_restarted(turn_, member,
                                          node_.membership.find(member)->life->incarnation);
   parts_.owner->consumers().on_alive(turn_, member);
@@ -185,7 +185,7 @@ void StoreEngine::on_advert(const NodeId& member, const NodeAdvert& advert) {
   if (about.has_store) expect_durables(parts_.settings, turn_.mono, member, advert);
 }
 
-// What is lost of it with the machine is learnt again.
+// The list is not synced, because a node can discover its peers again.
 void StoreEngine::remember_peers() {
   Bytes bytes;
   wire::Writer out(bytes);

@@ -27,7 +27,7 @@ class StoreEngine final : public StorePort {
  public:
   // The arguments must outlive the engine.
   StoreEngine(NodeContext& node, CallRouter& router, job::JobIntake& intake);
-  // Once, first. After an error, the engine must not be used.
+  // Call once, before anything else. After an error, the engine must not be used.
   Result<void> open(const Snapshot& store);
 
   // --- StorePort.
@@ -59,11 +59,11 @@ class StoreEngine final : public StorePort {
   // Returns false if the kind is unknown. Fails `in` if the message is malformed.
   bool receive(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
 
-  // --- What membership finds out.
+  // --- Membership changes.
   void on_member(const NodeId& member, Liveness change);
   void on_restarted(const MemberRestarted& restart);
   void on_advert(const NodeId& member, const NodeAdvert& advert);
-  // Records whom to look for at the next start.
+  // Stores the endpoints of the live members, which the node contacts at its next start.
   void remember_peers();
 
   // --- This node.
@@ -71,7 +71,7 @@ class StoreEngine final : public StorePort {
   void report_retired_set() { transfer_.report_retired_set(); }
   void held_up(Nanos duration);
   void tick();
-  // Once after the inputs of a turn. `can_send`: the first commit is synced, so messages leave.
+  // Call after a turn's inputs. With `can_send`, the first commit is synced, so messages leave.
   void end_turn(bool can_send);
   MonoTime next_timer(const Now& now) const;
 

@@ -9,7 +9,7 @@
 namespace headrace {
 namespace {
 
-// Two suspicions. By then, any other node with this identity has spoken.
+// Two suspicion timeouts. By then, any other node with this identity has sent a message.
 constexpr Millis kCopyHeldFor{10'000};
 
 }  // namespace

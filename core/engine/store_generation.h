@@ -1,14 +1,14 @@
-// Whether this node's store is the current one under its identity, or an outdated twin of a copy.
+// StoreGeneration: decides whether this store is current, or a restored copy has replaced it.
 //
-// A store begins in generation 0. When its data directory turns up at a new place, the store takes
-// a generation above every one that it has heard of. Other nodes remember the highest generation of
-// each store. A store that hears of a higher one than its own is superseded, permanently.
+// A store begins in generation 0. When its data directory appears at a new place, the store takes a
+// generation above every one that it knows of. Other nodes remember the highest generation of each
+// store. A store that learns of a higher one than its own is superseded, permanently.
 //
-//   same place        asks --> runs --> superseded, whenever it hears of a higher generation
-//   new place         held, until no twin has been seen for a while --> runs in a new generation
+//   same place        asks --> runs --> superseded, whenever it learns of a higher generation
+//   new place         held, until no duplicate was seen for a while --> runs in a new generation
 //   new place, moved  runs in a new generation at once; raises it again while it still asks
 //
-// A held copy states no generation, so a backup that is opened by mistake supersedes nobody.
+// A held copy announces no generation, so a backup that is opened by mistake supersedes no store.
 //
 // Owned by the StoreEngine and called by its thread. Changes go into the turn's batch.
 #pragma once
@@ -32,21 +32,21 @@ class StoreGeneration final {
   // How long a starting node waits for the records of other stores before it dispatches.
   static constexpr Millis kAskFor{2'000};
 
-  // Once, first. kStore.
+  // Call once, before anything else. Fails with kStore.
   Result<void> open(Turn& turn, const Snapshot& store, Start start);
-  // Somebody knows this store in that generation.
+  // Another node has recorded `generation` for this store.
   void learn(Turn& turn, std::uint64_t generation);
-  // Once a turn, after learn(), from the first turn in which the node can send messages. All waits
-  // count from then, since a large store takes long to open. `informed`: the node's shared records
-  // are up to date.
+  // Call once a turn, after learn(), from the first turn in which the node can send messages. All
+  // waits count from then, since a large store takes long to open. `informed` means that the node's
+  // shared records are up to date. `has_twin` means that another node has the same identity.
   void advance(Turn& turn, bool informed, bool has_twin);
-  // The node's loop was stalled, so it has heard nothing for that long.
+  // The node's loop was stalled, so the node has received nothing for that long.
   void held_up(Nanos duration);
   MonoTime next_timer() const { return std::min(asks_until_, held_until_); }
 
-  // What the node tells others. Nothing while it is held.
+  // The generation that the node announces. Empty while the store is held.
   std::optional<std::uint64_t> stated() const;
-  // It has not heard yet whether a copy has replaced it.
+  // The store does not know yet whether a copy has replaced it.
   bool is_asking() const { return start_.knows_stores && asks_; }
   // Nothing may be dispatched, sent, handled or fired.
   bool is_held() const { return is_held_copy() || is_superseded(); }
@@ -58,7 +58,7 @@ class StoreGeneration final {
 
   Start start_;
   std::uint64_t own_ = 0;
-  std::uint64_t highest_ = 0;  // That it has had or heard of.
+  std::uint64_t highest_ = 0;  // The highest generation that this store has had or learned of.
   bool just_moved_ = false;
   bool asks_ = false;
   bool held_copy_ = false;

@@ -34,7 +34,7 @@ bool StoreMover::has_keys(const Now& now) {
   return !keys_done_;
 }
 
-// The target may refuse for any length of time, and an add that it accepts must not wait for that.
+// The target may refuse batches indefinitely, and an add that it would accept must not wait.
 std::string StoreMover::what_precedes_adds(const Now& now) {
   if (!trouble_.empty()) return {};
   if (has_keys(now)) return "its unique keys are still here";
@@ -143,7 +143,7 @@ void StoreMover::settled(Turn& turn, const NodeId& to, const job::TransferLabel&
     restart_keys();
   } else {
     if (!keeps_keys_) owner_.exporter().forget_keys(turn, label.keys);
-    // The transfer batch may be from before a restart or for an earlier target, and hold other keys.
+    // The batch may be from before a restart or for an earlier target, and hold other keys.
     const auto packed = keys_.find(label.queue);
     const auto name = &job::TransferredKey::name;
     if (to == target_.node && packed != keys_.end() &&

@@ -2,8 +2,8 @@
 // the unique keys that outlast their jobs, the waiting durable events, and the jobs that have
 // failed permanently. The keys and the failed jobs also follow the jobs of a set that is dissolved.
 //
-// Everything travels as transfer batches, which JobTransfer sends. The content of a transfer batch stays here, and
-// cannot change, until the other node has taken or refused the transfer batch.
+// Everything travels in transfer batches, which JobTransfer sends. The content of a batch stays
+// here, and cannot change, until the other node has accepted or refused the batch.
 //
 // Owned by JobTransfer. One thread. The references must outlive this object.
 #pragma once
@@ -39,19 +39,19 @@ class StoreMover final {
 
   void aim_at(const Target& target);
   const Target& target() const { return target_; }
-  // Sends the next transfer batch, now or after a read. Call only while no other transfer batch is being packed or
-  // is under way to the target. Returns when to call again at the latest.
+  // Sends the next batch, now or after a read. Call only while no other batch is being packed or is
+  // in flight to the target. Returns when to call again at the latest.
   MonoTime advance(Turn& turn);
   bool is_reading() const { return reading_; }
 
   static bool has_packed(const job::TransferLabel& label);
-  // At the start, for a transfer batch that is still under way.
+  // Call at start-up for a batch that is still in flight.
   void restore(job::TransferBatch transfer, job::JobReader& reader);
   void settled(Turn& turn, const NodeId& to, const job::TransferLabel& label,
                const std::optional<std::string>& refusal);
 
   bool has_keys(const Now& now);
-  // Keys and events must reach the target before new jobs and events do. Empty if they have.
+  // Names the keys or events that must reach the target before new work. Empty if none are left.
   std::string what_precedes_adds(const Now& now);
   std::uint64_t events_left() const { return target_.takes_events ? relay_.events_to_move() : 0; }
   std::uint64_t failures_left(const Now& now);
@@ -76,11 +76,11 @@ class StoreMover final {
   MonoTime look_at_{};
 
   // One pass over all keys, in the order of their names, packs them a few thousand at a time.
-  std::map<std::string, std::vector<job::TransferredKey>> keys_;  // The next to go, by queue.
-  std::string last_key_;                                          // The last that was packed.
+  std::map<std::string, std::vector<job::TransferredKey>> keys_;  // The next to send, by queue.
+  std::string last_key_;                                          // The last key that was packed.
   bool keys_done_ = false;
-  Bytes events_;                       // Under way.
-  std::vector<job::JobPtr> failures_;  // Under way.
+  Bytes events_;                       // In flight.
+  std::vector<job::JobPtr> failures_;  // In flight.
   // A pass over all jobs looks for failures. The next failure starts another pass.
   std::uint64_t pass_from_ = 0, pass_end_ = 0;
   std::optional<std::uint64_t> failures_before_pass_;

@@ -32,7 +32,7 @@ struct StoreParts {
   WaitingCalls waiting{router.pending_calls()};
   ByteBudget for_adds{};
   bool room = true;      // The disk takes new work.
-  bool retired = false;  // The store has handed its jobs over for good.
+  bool retired = false;  // The store has handed its jobs over permanently.
 };
 
 // The base of the services, each of which connects one subject to calls, records and membership.

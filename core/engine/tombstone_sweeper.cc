@@ -4,7 +4,7 @@ namespace headrace {
 namespace {
 
 constexpr std::chrono::seconds kIdsAnsweredWithin{30};
-// Release 0.2 never answers. For its jobs, the longest default retention stands in for the answer.
+// Release 0.2 never answers. The tombstones of its jobs expire after the longest default retention.
 constexpr Millis kKeptWithoutAnswer = job::Retention{}.other_age;
 
 }  // namespace
@@ -44,7 +44,7 @@ void TombstoneSweeper::begin(Turn& turn, std::vector<job::Job> tombstones) {
 
 // Asks the next question, and finishes the inquiries that need none.
 void TombstoneSweeper::proceed(Turn& turn) {
-  ++questions_;  // a late answer no longer counts
+  ++questions_;  // A late answer no longer counts.
   answer_by_ = kNever;
   while (!inquiries_.empty()) {
     Inquiry& inquiry = inquiries_.back();
@@ -66,7 +66,7 @@ void TombstoneSweeper::proceed(Turn& turn) {
 
 void TombstoneSweeper::answered(Turn& turn, BytesView answer) {
   call::FindIds::Found found;
-  if (!call::from_bytes(answer, found)) return;  // the node counts as silent
+  if (!call::from_bytes(answer, found)) return;  // The node counts as silent.
   Inquiry& inquiry = inquiries_.back();
   std::ranges::sort(found.indexes);
   std::vector<job::Job> unclaimed;

@@ -3,7 +3,7 @@
 //
 // Every ten minutes it asks the node that took a job whether that node still remembers the id. If
 // the job has moved on, that node's own tombstone answers for it. If that node has retired, all
-// other owners are asked. A tombstone stays while a node that must be asked is away.
+// other owners are asked. A tombstone stays while a node that must be asked is offline.
 //
 // Owned by JobTransfer. One thread, one batch of ids at a time, and nothing blocks.
 #pragma once
@@ -30,9 +30,9 @@ class TombstoneSweeper final {
  private:
   // The tombstones that point to one node.
   struct Inquiry {
-    std::vector<job::Job> tombstones{};  // that no node has claimed so far
-    std::vector<NodeId> to_ask{};        // the last one is asked next
-    bool retired = false;                // the node that took the jobs
+    std::vector<job::Job> tombstones{};  // Those that no node has claimed so far.
+    std::vector<NodeId> to_ask{};        // The last node is asked next.
+    bool retired = false;                // The node that took the jobs has retired.
   };
 
   void begin(Turn& turn, std::vector<job::Job> tombstones);
@@ -44,7 +44,7 @@ class TombstoneSweeper final {
   const PlacementTable& where_;
   const Ask ask_;
   bool reading_ = false;
-  std::vector<Inquiry> inquiries_;  // the last one is under way
+  std::vector<Inquiry> inquiries_;  // The last inquiry is in progress.
   std::uint64_t questions_ = 0;
   MonoTime answer_by_ = kNever;
   std::map<NodeId, MonoTime> silent_until_;

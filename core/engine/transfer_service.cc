@@ -5,8 +5,8 @@
 namespace headrace {
 namespace {
 
-// A script may close before it has met anybody. For this long after its start it waits to hear of
-// consumers: from its seeds, or else from nodes that answer its beacon, of which there may be none.
+// A script may close before it has met any node. For this long after its start, it waits to learn
+// of consumers from its seeds, or else from the nodes that answer its beacon, if there are any.
 constexpr Millis kSeedsAnswerWithin{1'000};
 constexpr Millis kBeaconAnsweredWithin{250};
 
@@ -55,11 +55,11 @@ void TransferService::follow_placement() {
   if (parts_.retired || !settings_.has_retired_itself(node_.config.id)) return;
   parts_.retired = true;
   parts_.owner->admission().refuse_adds(has_retired());
-  if (parts_.owner->counts().unfinished > 0)  // a copy from before
+  if (parts_.owner->counts().unfinished > 0)  // This store is a copy from before the retirement.
     turn_.note(LogCode::warning("node.retired"), has_retired().message);
 }
 
-// Who waits for it goes on at its new owner; another node is told which that is.
+// Calls that wait for the job follow it to its new owner. A calling node gets that owner's ID.
 void TransferService::left(const job::Job& job, const NodeId& to) {
   for (const auto ticket : pending_calls_.take_waiters(job.id)) {
     if (pending_calls_.at(ticket).caller.kind == Caller::Kind::kNode) {
@@ -72,8 +72,8 @@ void TransferService::left(const job::Job& job, const NodeId& to) {
   }
 }
 
-// A node that closes after a hand-over would strand the jobs that others still add through it.
-// Its own program's adds go on, since closing waits for them.
+// If a node closed after a hand-over, the jobs that others still add through it could not run. The
+// adds of the node's own program go on, since closing waits for them.
 bool TransferService::hold_add(Ticket ticket, call::Any& call) {
   if (!holds_adds_) return false;
   const bool of_program = pending_calls_.at(ticket).caller.kind == Caller::Kind::kProgram;

@@ -1,5 +1,5 @@
-// TransferService: jobs that change their owner. It serves the calls about queue moves and hand-overs,
-// and redirects the calls that wait for such jobs.
+// TransferService: serves the calls about queue moves and hand-overs, and redirects the calls that
+// wait for a job that has moved to another owner.
 #pragma once
 
 #include "core/engine/held_adds.h"
@@ -21,7 +21,7 @@ class TransferService final : public Service {
   bool hold_add(Ticket ticket, call::Any& call);
 
   void follow_placement();
-  // Tells the replica of this node if its set has retired.
+  // Notifies the replica of this node if its set has retired.
   void report_retired_set();
   // Once a turn, before jobs are dispatched. `store` is asked again about the adds that were held.
   void follow_hand_over(const StorePort& store);
@@ -31,14 +31,14 @@ class TransferService final : public Service {
   bool knows_consumers(const Now& now) const;
 
   Error has_retired() const;
-  const std::vector<NodeId>& succeeds() const { return succeeds_; }  // see NodeAdvert
+  const std::vector<NodeId>& succeeds() const { return succeeds_; }  // See NodeAdvert.
 
  private:
   void left(const job::Job& job, const NodeId& to);
 
-  bool holds_adds_ = false;  // for a hand-over
+  bool holds_adds_ = false;  // For a hand-over.
   HeldAdds held_adds_;
-  bool placement_changed_ = false;  // in this turn
+  bool placement_changed_ = false;  // In this turn.
   std::vector<NodeId> succeeds_;
 };
 

@@ -1,7 +1,7 @@
 // WaitingCalls: the calls that a store has accepted but cannot serve yet, because it has only just
 // started. The StoreEngine releases them at the end of a turn, in the order in which they came.
 //
-// A call's deadline runs on meanwhile. If the caller has been answered, the call is dropped.
+// A call's deadline still applies meanwhile. If the caller has been answered, the call is dropped.
 //
 // Owned by the StoreEngine. One thread.
 #pragma once
