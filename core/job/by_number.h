@@ -7,7 +7,7 @@
 
 namespace headrace::job {
 
-// Numbers come in runs, and two runs that met in the table would push each other along.
+// Job numbers are consecutive. Unmixed, two ranges that met in the table would cause long probes.
 struct NumberHash {
   std::size_t operator()(std::uint64_t number) const {
     return number * 0x9E3779B97F4A7C15ULL >> 32;

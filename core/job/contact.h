@@ -1,4 +1,4 @@
-// What membership knows about the way to a node, for messages that name the node.
+// The addresses and the state of a node according to membership, for messages that name the node.
 #pragma once
 
 #include <functional>

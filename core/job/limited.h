@@ -1,8 +1,8 @@
 // The one rule for whether a job is under an order or a limit.
 //
-// Such a job occupies a place that no other job may use while it runs, on whichever node. So its
-// handler is told to stop after 0.8 of the lease without an answer from the owner, and the place is
-// not reused for 1.1 leases. Any other job keeps running while its owner is unreachable.
+// Such a job occupies a place (concurrency slot) that no other job may use while it runs, on any
+// node. So its handler is asked to stop after 0.8 leases without an answer from the owner, and the
+// place is not reused for 1.1 leases. Any other job keeps running while its owner is unreachable.
 #pragma once
 
 #include "core/job/queues/lane.h"
@@ -19,7 +19,7 @@ inline bool is_limited(const Lane& lane) {
   return is_limited(lane.queue->spec, !lane.asked->key.empty());
 }
 
-// Whether that may be true of any job that this owner has in the queue.
+// Whether any job that this owner has in the queue may be under an order or a limit.
 inline bool is_limited(const Queue& queue) { return is_limited(queue.spec, queue.grouped > 0); }
 
 struct RunningJob {
@@ -32,7 +32,7 @@ struct RunningJob {
   bool holds_key = false;  // It holds a unique key without a window, which cannot move without it.
 };
 
-// For how long after the last word of its consumer such a job keeps its place.
+// For how long such a job keeps its place after the last message from its consumer.
 inline Millis place_is_kept_for(Millis lease) { return lease * 11 / 10; }
 
 }  // namespace headrace::job

@@ -1,5 +1,5 @@
-// What an owner and a consumer say of a run between its dispatch and its end. Release 0.1 knows none of it, and is
-// sent none. On the wire a message is [kind, number, fields...]; any of them may be lost.
+// The messages that an owner and a consumer exchange about a run, between its dispatch and its end.
+// Release 0.1 is sent none of them. Each is encoded as [kind, number, fields...], and may be lost.
 #pragma once
 
 #include "core/base/words.h"
@@ -14,25 +14,25 @@
 
 namespace headrace::job {
 
-// Of a dispatch, where they are not as they begin here.
+// The options of one dispatch. They are sent only if they may differ from these defaults.
 struct Terms {
-  bool fenced = false;  // runs only as long as its owner answers reports
-  bool alone = false;   // nothing runs beside it
-  bool in_order =
-      false;  // under an order or a limit: another job begins when its owner hears of its end
+  bool fenced = false;  // The job runs only while its owner answers reports.
+  bool alone = false;   // No other job runs beside it.
+  // The job is under an order or a limit, so another job begins when the owner learns of its end.
+  bool in_order = false;
   Millis lease = kLease;
-  Millis start_within{}, time_limit{}, soft_time_limit{};  // 0: no matter
+  Millis start_within{}, time_limit{}, soft_time_limit{};  // 0 means no limit.
   std::uint64_t weight = 1;
   std::string key{}, last_error{};
   Notes notes{};           // of earlier attempts
   std::uint64_t home = 0;  // the version by which its owner is its queue's
   // Not 0: the consumer's report with this `sent` counts as answered for this job (job_sender.cc).
   std::uint64_t granted = 0;
-  std::uint64_t place = 0;  // Not 0: jobs with this number run one at a time (shared_places.h).
+  std::uint64_t place = 0;  // If not 0, jobs with this number run one at a time (shared_places.h).
 
-  // It begins when its first report is answered.
+  // Whether the run begins only when its first report has been answered.
   bool asks() const { return fenced || alone; }
-  // For a handler to heed `stopping`, before the next in its order may begin.
+  // The time that a handler gets to react to `stopping` before the next job of its order may begin.
   Millis grace() const { return in_order ? lease * 3 / 10 : Millis{}; }
   bool is_timed() const {
     return asks() || start_within + time_limit + soft_time_limit != Millis{};
@@ -60,19 +60,19 @@ inline std::string time_limit_error(Millis limit) {
   return "it ran longer than its time limit of " + format_duration(limit);
 }
 
-// This job runs here, or is about to.
+// The consumer's heartbeat for a job that runs there, or is about to.
 struct Report {
   static constexpr wire::Kind kKind = wire::Kind::kJobReport;
-  std::uint64_t number = 0;  // of the job
+  std::uint64_t number = 0;  // The job's number.
   wire::Token token{};
-  std::uint64_t sent = 0;    // by the consumer's clock; not 0
-  std::uint64_t serial = 0;  // of the notes
+  std::uint64_t sent = 0;    // By the consumer's clock. Never 0.
+  std::uint64_t serial = 0;  // The version of the notes.
   std::optional<Notes> notes{};
-  JobId awaited{};              // the job whose end its handler waits for; zero: none
-  bool asks_start = false;      // the run has a slot, and begins when this report is answered
+  JobId awaited{};              // The job for which the handler waits, or zero.
+  bool asks_start = false;      // The run has a slot, and begins when this report is answered.
   bool will_be_killed = false;  // The process is about to be killed on purpose.
-  std::uint64_t exceeded_limit =
-      0;                      // With that flag: the time limit that this run has passed, in ms.
+  // With `will_be_killed`, the time limit that this run has exceeded, in milliseconds.
+  std::uint64_t exceeded_limit = 0;
   bool takes_grants = false;  // The consumer knows Terms::granted and Terms::place.
 
   template <typename Fields>
@@ -84,16 +84,17 @@ struct Report {
   }
 };
 
-// The answer to a report, once that is on record; or unasked.
+// The owner's control message for a run. It answers a Report once that is stored, or comes unasked.
 struct Order {
   static constexpr wire::Kind kKind = wire::Kind::kJobOrder;
-  std::uint64_t number = 0;  // of the job
+  std::uint64_t number = 0;  // The job's number.
   wire::Token token{};
   enum class Say : std::uint8_t { kGoOn, kStop, kOver } say = Say::kGoOn;
-  std::uint64_t sent = 0, serial = 0;  // of the report
-  bool doubts = false;                 // that it is there: if not, it is to be handed back
-  JobId behind{};  // the awaited job, if it cannot begin before this run has ended
-  // Microseconds until the queue's rate lets the run begin. Beyond kLongestStartWait the job goes back.
+  std::uint64_t sent = 0, serial = 0;  // Copied from the report.
+  // The owner doubts that the consumer has the job. A consumer without the job hands it back.
+  bool doubts = false;
+  JobId behind{};  // The awaited job, if it cannot begin before this run has ended.
+  // Microseconds until the rate lets the run begin. Beyond kLongestStartWait, the job goes back.
   std::uint64_t wait = 0;
   bool stalled = false;  // The run waits for a job that does not run (Waits::is_stalled).
 
@@ -111,17 +112,18 @@ struct Order {
   }
 };
 
-// Of what has not begun, hand back what an idle consumer would be done with sooner.
+// Asks a consumer to return the prefetched jobs that an idle consumer would finish sooner.
 struct Recall {
   static constexpr wire::Kind kKind = wire::Kind::kJobRecall;
-  std::uint64_t number = 0;  // of the consumer
-  std::string queue{};       // of the window
-  std::string topics{};      // that the other takes; empty: there is none, and all is to come back
-  std::uint64_t pace = 0;    // its nanoseconds for a job; 0: not known
-  std::uint64_t most = 0;    // so many; without topics, up to this number in their tokens
-  // Instead of all that: a job of this priority waits, and less urgent ones are to make way. 0: none.
+  std::uint64_t number = 0;  // The consumer's number.
+  std::string queue{};       // The window's queue.
+  std::string topics{};      // The idle consumer's topics. Empty recalls all jobs.
+  std::uint64_t pace = 0;    // The idle consumer's nanoseconds per job, or 0 if unknown.
+  std::uint64_t most = 0;    // The most jobs to return. Without `topics`, the highest token number.
+  // If not 0, the fields from `topics` to `most` are unused. A job of this priority waits at the
+  // owner, and less urgent jobs must make way.
   std::uint64_t urgent = 0;
-  bool lacks_credit = false;  // and no limit of its queue holds that job back
+  bool lacks_credit = false;  // Only missing credit holds the urgent job back.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -130,10 +132,10 @@ struct Recall {
   }
 };
 
-// Its job was handed back, since the queue has a later home.
+// The consumer has returned the owner's job, because the queue has a newer home.
 struct Fence {
   static constexpr wire::Kind kKind = wire::Kind::kJobFence;
-  std::uint64_t number = 0;  // that one's version
+  std::uint64_t number = 0;  // The version of the newer home.
   std::string queue{};
 
   void fields(auto& f) { f.text(queue, limits::kQueueNameBytes); }
@@ -154,7 +156,7 @@ struct News {
   };
   static constexpr std::array<std::string_view, 8> kNames{
       "added", "started", "progress", "finished", "failed", "cancelled", "removed", "returned"};
-  std::uint64_t number = 0;  // What
+  std::uint64_t number = 0;  // A value of What.
   Bytes params{};
 
   SystemEvent event() const { return {"$sys.job." + std::string(kNames.at(number)), params}; }

@@ -28,7 +28,7 @@ class TopicSet final {
   // Returns one pattern for jobs that a consumer of `held` can pass to a consumer of this set.
   // If no single pattern covers all such jobs, consecutive values of `turn` cover them in rotation.
   std::string common_pattern(const TopicSet& held, std::size_t turn) const;
-  // A description for people, of at most limits::kTopicBytes.
+  // A description for display, of at most limits::kTopicBytes.
   std::string text() const;
 
   bool operator==(const TopicSet&) const = default;

@@ -1,6 +1,6 @@
-// The value of an option, as what the option needs. A text may stand for anything, as on a command line.
-//
-// What does not fit latches, and reads as something harmless.
+// OptionValue: converts the value of an option to the type that the option needs. A string may
+// represent any type, as on a command line. After an invalid value, fault() keeps the first error,
+// and the conversion returns something harmless.
 #pragma once
 
 #include <span>
@@ -16,15 +16,15 @@ class OptionValue final {
   explicit OptionValue(const Value& value);
 
   const std::string& text() const { return text_; }
-  std::vector<std::string> texts();  // a list, or with commas
+  std::vector<std::string> texts();  // From a list, or from a string with commas.
   bool unlimited() const;
   bool flag();
   std::size_t choice(std::span<const std::string_view> names);
   std::uint64_t number(std::uint64_t low, std::uint64_t high);
-  std::uint64_t limit(std::uint64_t low, std::uint64_t high);  // UINT64_MAX: unlimited
-  Millis duration(Millis low);                                 // kLongestDuration: unlimited
-  Nanos interval();                                            // of a rate; 0: unlimited
-  double share();                                              // "50%", 0.5; 0: it is none
+  std::uint64_t limit(std::uint64_t low, std::uint64_t high);  // UINT64_MAX means unlimited.
+  Millis duration(Millis low);                                 // kLongestDuration means unlimited.
+  Nanos interval();                                            // From a rate. 0 means unlimited.
+  double share();                                              // From "50%" or 0.5. Otherwise 0.
 
   void refuse(std::string why);
   const std::string& fault() const { return fault_; }

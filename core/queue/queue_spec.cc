@@ -128,7 +128,7 @@ Value as_it_reads(std::string_view tag) {
   return number && rest.empty() ? Value(*number) : Value(tag);
 }
 
-// Tags are texts; `ram >= 64` is to work as well as `rack = '7'`.
+// Tags are strings, but `ram >= 64` must work as well as `rack = '7'`.
 bool selects_tags(const Selector& selector, const std::map<std::string, std::string>& tags) {
   ParamSet params;
   for (const auto& [name, tag] : tags) {

@@ -1,5 +1,5 @@
-// What a queue is: its options, as a file, a command line or a program gives them, and what they mean.
-// docs/reference/queues.md lists them. A value; any thread.
+// QueueSpec: the options of a queue, parsed from a file, a command line or a program.
+// docs/reference/queues.md lists them. A value for any thread.
 #pragma once
 
 #include <map>
@@ -17,7 +17,7 @@ inline constexpr std::string_view kDefaultQueue = "default";
 // A node with this tag takes jobs only from the queues that the value lists, separated by commas.
 inline constexpr std::string_view kQueuesTag = "headrace.queues";
 inline constexpr std::uint64_t kNoLimit = UINT64_MAX;
-// How long an owner waits for a word of a job it gave away.
+// How long an owner waits by default for a message about a job that it has dispatched.
 inline constexpr std::chrono::seconds kLease{30};
 // How long a job may keep a slot idle while it waits for its queue's rate.
 inline constexpr Millis kLongestStartWait{100};
@@ -29,21 +29,21 @@ struct QueueSpec {
   std::string name{kDefaultQueue};
   ParamSet given{};
 
-  // What decides where a job waits, and behind which others.
+  // The options that decide where a job waits, and behind which other jobs.
   struct Shape {
     std::vector<TopicPattern> topics{};
     std::uint64_t rank = 0;
     QueueType type = QueueType::kUnordered;
-    std::uint64_t per_key = 0;  // 0: one, in order through retries and failover
+    std::uint64_t per_key = 0;  // 0 means one at a time, in order across retries and failover.
     bool operator==(const Shape&) const = default;
   } shape{};
-  bool cluster = false;  // its scope: only its home dispatches
+  bool cluster = false;  // The scope is `cluster`, so only the queue's home dispatches.
 
-  std::uint64_t parallel = kNoLimit;  // at one node
-  double core_share = 0;              // instead
+  std::uint64_t parallel = kNoLimit;  // The most jobs at one node.
+  double core_share = 0;              // If not 0, replaces `parallel` by a share of the cores.
   std::uint64_t concurrency = kNoLimit;
   std::uint64_t hwm = kNoLimit, lwm = kNoLimit;
-  Nanos interval{};  // from start to start
+  Nanos interval{};  // The time between two starts under the queue's rate.
   std::uint64_t weight = 1;
   Selector nodes{};
   bool prefer_adder = false;
@@ -53,25 +53,25 @@ struct QueueSpec {
   std::uint64_t max_attempts = 10, max_crashes = 3;
   Millis backoff{1000}, max_backoff{600'000};
   Millis lease = kLease;
-  Millis time_limit{}, soft_time_limit{};  // 0: none
+  Millis time_limit{}, soft_time_limit{};  // 0 means no limit.
 
   std::uint64_t max_length = kNoLimit;
   bool drop_oldest = false;
-  std::optional<Millis> keep{}, keep_failed{};  // unset: as each owner says
+  std::optional<Millis> keep{}, keep_failed{};  // If unset, each owner's default applies.
   std::optional<std::uint64_t> keep_count{}, keep_failed_count{};
   bool suspended = false, draining = false;
 
-  // How many of its jobs such a node may hold.
+  // How many jobs of this queue a node with these tags and cores may hold.
   std::uint64_t places_at(const std::map<std::string, std::string>& tags, unsigned cores) const;
-  // Before attempt `failed` + 1: doubling, a quarter either way by `unit` in [0, 1).
+  // The backoff before attempt `failed` + 1. It doubles, with 25% jitter from `unit` in [0, 1).
   Millis pause(unsigned failed, double unit) const;
 };
 
-// All with kInvalid, naming the value and the rule.
+// These three fail with kInvalid, and name the value and the rule.
 Result<void> check_queue_name(std::string_view name);
-// What is wrong is told, and the other options count: the record may be a later release's.
+// Returns the first error but applies the other options, since a later release may have set them.
 Result<void> read_options(QueueSpec& queue, const ParamSet& options);
-// `options` with `changes`, in which nil takes one away.
+// Returns `options` with `changes` applied. A nil value removes an option.
 Result<ParamSet> change_options(std::string_view queue, ParamSet options, const ParamSet& changes);
 
 std::vector<std::string> queue_option_names();

@@ -1,6 +1,6 @@
 // QueueTable: the queues of a cluster at one moment, and which of them takes a topic.
 //
-// Never changes once it is made, so any thread may hold and read it.
+// The table is immutable, so any thread may hold and read it.
 #pragma once
 
 #include <memory>
@@ -11,16 +11,17 @@
 
 namespace headrace::job {
 
-// The shared records that it is made of.
-inline constexpr std::string_view kQueueRecords = "$queue.";  // and its name: its options
-inline constexpr std::string_view kSuspendedRecords =
-    "$suspended.";  // and a node's name or id, in hex: that
-// Followed by a host's name in hex. The value is the name. Releases 0.1 and 0.2 ignore these records.
+// The shared records from which the table is made.
+// Followed by a queue's name. The value has the options.
+inline constexpr std::string_view kQueueRecords = "$queue.";
+// Followed by a node's name or ID in hex. The value is that name or ID.
+inline constexpr std::string_view kSuspendedRecords = "$suspended.";
+// Followed by a host's name in hex. The value is the name. Releases 0.1 and 0.2 ignore these.
 inline constexpr std::string_view kDrainedRecords = "$drained.";
 
 class QueueTable final {
  public:
-  // The queue `default` is there in any case.
+  // The queue `default` always exists.
   explicit QueueTable(std::vector<QueueSpec> queues = {},
                       std::set<std::string> suspended_nodes = {},
                       std::set<std::string> drained_hosts = {}, TaskTable tasks = {});
@@ -29,10 +30,10 @@ class QueueTable final {
 
   const std::map<std::string, QueueSpec, std::less<>>& all() const { return queues_; }
   const QueueSpec* find(std::string_view name) const;
-  // The one that was `asked` for, while it is there. Else that with the most specific pattern for the topic, word by
-  // word from the left; then the highest rank; then the first name.
+  // Returns the queue `asked`, if it exists. Otherwise the most specific pattern for the topic
+  // wins, compared word by word from the left. Ties go to the highest rank, then to the first name.
   const QueueSpec& of(std::string_view topic, std::string_view asked) const;
-  // Whether any has a say in what is added: else adds need not ask.
+  // Whether any queue has an option that affects adds. If not, an add need not look up its queue.
   bool shapes_adds() const { return shapes_adds_; }
   const std::set<std::string>& suspended_nodes() const { return suspended_nodes_; }
   const std::set<std::string>& drained_hosts() const { return drained_hosts_; }

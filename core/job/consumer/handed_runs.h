@@ -1,4 +1,4 @@
-// HandedRuns: the runs that a consumer's slots were handed and have not begun.
+// HandedRuns: the runs that were passed to a consumer's slots and have not begun.
 //
 // Runs begin in the order of their arrival, with two exceptions:
 // - Runs that share a place (shared_places.h) begin one at a time.

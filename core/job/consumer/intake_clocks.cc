@@ -1,7 +1,7 @@
 // The clocks of runs: time limits, and the lease of a run under an order or a limit.
 //
-// A run that has a free slot begins at once, so its clocks start when it is handed over. Another
-// run waits among the slots, and the loop does not learn when the run begins. That run gets a
+// A run that has a free slot begins at once, so its clocks start when it is passed to the slots.
+// Any other run waits there, and the loop does not learn when the run begins. That run gets a
 // deadline, `begin_by`, after which no slot begins it. Most runs have ended by then, and are never
 // watched. Otherwise the loop withdraws the runs that have not begun, and starts the clocks of the
 // others from their deadline. A time limit is therefore never early, and at most 20 ms late.

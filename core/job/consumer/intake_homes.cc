@@ -1,4 +1,4 @@
-// Fencing: a consumer runs no job of a queue's earlier home once it knows of a later one.
+// Fencing: once a consumer knows of a queue's newer home, it runs no job from an earlier home.
 #include "core/job/consumer/job_intake.h"
 
 namespace headrace::job {

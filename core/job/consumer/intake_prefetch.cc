@@ -1,6 +1,6 @@
-// Jobs that were fetched ahead and go back before they begin, because the consumer has become slower
-// or a more urgent job waits. Prefetch decides; this file carries its decisions out. Such jobs also go
-// back when a handler waits for another job, so that they do not start in the lent slot.
+// Returns prefetched jobs to their owners before they begin, because the consumer has become slower
+// or a more urgent job waits. Prefetch decides, and this file acts. Prefetched jobs also go back
+// when a handler waits for another job, so that they do not start in the lent slot.
 #include <algorithm>
 #include <utility>
 
@@ -34,8 +34,8 @@ void JobIntake::trim_prefetch(Turn& turn, Consumer& consumer) {
   return_waiting(turn, consumer, [&](const HeldJob&) { return index++ >= staying; });
 }
 
-// The owner has just been sent the reports of these waits. From then on it sends the consumer no job
-// in advance, so only the first waiting run of each owner has anything to return.
+// The owner has just been sent the reports of these waits. From then on it lets the consumer
+// prefetch nothing, so only the first waiting run of each owner has anything to return.
 void JobIntake::begin_first_waits(Turn& turn) {
   for (const auto run : std::exchange(first_waits_, {})) {
     const auto watched = watched_.find(run);

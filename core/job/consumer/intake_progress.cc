@@ -7,7 +7,7 @@
 namespace headrace::job {
 
 void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) const {
-  constexpr Millis kIdleAfter{3'000};  // A shorter rest may lie between two jobs.
+  constexpr Millis kIdleAfter{3'000};  // A shorter pause may be only the gap between two jobs.
   struct Ended {
     unsigned count = 0;
     const Running* oldest = nullptr;

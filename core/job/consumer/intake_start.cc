@@ -1,4 +1,4 @@
-// Which of the jobs that a node holds begin, and which go back for others to run.
+// Decides which of the jobs that a node holds begin, and which go back for other workers to run.
 #include <algorithm>
 
 #include "core/base/check.h"
@@ -7,11 +7,11 @@
 namespace headrace::job {
 namespace {
 
-// A slot is handed what it will run in that time, so that tiny jobs do not cost a turn each. What was handed over
-// counts as started, until not_started() says otherwise.
+// A slot gets as many jobs in advance as it will run in this time, so that tiny jobs do not cost a
+// turn each. Those jobs count as started, until not_started() says otherwise.
 constexpr Millis kAhead{1};
-constexpr Millis kStuck{20};          // without an end: then it was a long one
-constexpr Millis kWorthRecalling{5};  // what begins sooner would be later elsewhere
+constexpr Millis kStuck{20};  // If no run ends for this long, the consumer is stuck on a long job.
+constexpr Millis kWorthRecalling{5};  // A job that begins sooner would begin later elsewhere.
 constexpr std::chrono::minutes kAloneFor{10};
 
 }  // namespace
@@ -20,13 +20,13 @@ bool JobIntake::Consumer::stuck(MonoTime now) const {
   return running >= config.parallel && now - moved >= kStuck;
 }
 
-// Not for ever: a command, or a thread of the handler's, can wait for another job without the node's knowing.
+// Bounded by kAloneFor, since a command or a handler's thread can wait for a job unnoticed.
 bool JobIntake::Running::bars_lone_runs(MonoTime now) const {
   return (!waits || now < alone_until) && !overdue && now - since < kAloneFor;
 }
 
-// A job on probation runs alone, and stays so until its owner knows how it ended: else it would pay for the crash of
-// the next. While it waits for another job, that one must be able to run.
+// A job on probation runs alone until its owner knows the outcome. Otherwise a crash of the next
+// job would count against it. While it waits for another job, that job must be able to run.
 bool JobIntake::runs_alone(MonoTime now) {
   std::erase_if(lone_, [&](const Lone& lone) {
     const auto at = running_.find(lone.run);
@@ -47,7 +47,7 @@ void JobIntake::start_waiting(Turn& turn) {
     busy += consumer.running;
     if (!consumer.waiting.empty()) ready.push_back(&consumer);
   }
-  // Where slots are shared, who has least of them comes first, and then who has waited longest.
+  // With shared slots, the consumer with the fewest runs goes first, then the longest waiting.
   const auto sooner = [](const Consumer* a, const Consumer* b) {
     return std::pair(a->running, a->last_run) < std::pair(b->running, b->last_run);
   };
@@ -85,7 +85,7 @@ unsigned JobIntake::start_some(Turn& turn, Consumer& consumer) {
   return started;
 }
 
-// False if it has expired here.
+// Returns false if the job has expired while it waited here.
 bool JobIntake::start_first(Turn& turn, Consumer& consumer) {
   auto job = std::move(consumer.waiting.front());
   consumer.waiting.pop_front();
@@ -144,7 +144,7 @@ void JobIntake::not_started(Turn& turn, const std::vector<RunId>& runs) {
   hand_back(turn, back);
 }
 
-// The first `most` that wait and are meant.
+// Returns to their owners the first `most` waiting jobs for which `meant` is true.
 void JobIntake::return_waiting(Turn& turn, Consumer& consumer, const Meant& meant,
                                std::size_t most) {
   std::vector<std::shared_ptr<HeldJob>> back;
@@ -178,7 +178,7 @@ void JobIntake::on_recall(Turn& turn, const NodeId& from, const Recall& recall) 
     return return_waiting(turn, consumer, meant);
   }
   consumer.withdraws |= consumer.stuck(turn.mono);
-  // So many that both are done at the same time.
+  // Return so many jobs that both consumers finish at the same time.
   const auto run = std::max(consumer.automatic.mean_run(), turn.mono - consumer.moved);
   const auto ours = static_cast<double>(run.count()) / consumer.config.parallel;
   const auto work = ours * static_cast<double>(consumer.waiting.size());

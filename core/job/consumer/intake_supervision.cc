@@ -1,5 +1,5 @@
-// Decides when a supervised process is killed because of a hard time limit, and what its parent is
-// told.
+// Decides when a supervised process is killed because of a hard time limit, and notifies its
+// parent.
 //
 // A thread cannot be killed, so the whole process is. The node starts no further job, and reports
 // for each run that the process is about to end. When the owner later loses such a run, the owner
@@ -52,7 +52,7 @@ void JobIntake::supervise(const Now& now) {
   next_supervision_ = now.mono + kSuperviseEvery;
 }
 
-// Whether the other jobs have had their time, and the owners know what the kill means for each job.
+// Whether the drain time of the other jobs is over, and the owners know what the kill means.
 bool JobIntake::is_drained(const Now& now) const {
   const auto drained_at = overrun_->since + supervision_->drain;
   if (now.mono >= drained_at + kOwnersAnswerWithin) return true;

@@ -1,10 +1,9 @@
-// Runs that are watched: they ask before they begin, have a time limit, have notes for their owner,
-// wait for another job, or have been out of touch with their owner.
+// Watched runs: those that need permission to begin, have a time limit, have notes for their owner,
+// wait for another job, or have lost contact with their owner.
 //
-// A run under an order or a limit is told to stop 0.8 of its lease after it sent the last report
-// that was answered. The owner counts 1.1 leases from when it got that report, so it gives the
-// place to no other job before, whichever way the network has failed. Any other run goes on until
-// its owner says that it is over.
+// A run under an order or a limit is asked to stop 0.8 leases after it sent its last answered
+// report. The owner counts 1.1 leases from the arrival of that report, so it never gives the slot
+// to another job earlier, however the network fails. Any other run goes on until its owner ends it.
 #include <algorithm>
 
 #include "core/base/words.h"
@@ -23,7 +22,7 @@ JobIntake::Watch& JobIntake::watch(const Now& now, RunId run) {
   return watched_[run];
 }
 
-// From now until the run ends. The answers tell whether the job is still this node's.
+// Sends reports until the run ends. The answers say whether the job still belongs to this node.
 void JobIntake::keep_reporting(RunId run) {
   const Running& running = running_.at(run);
   if (running.refused || !running.job->added) return;
@@ -50,7 +49,7 @@ void JobIntake::note(Turn& turn, RunId run, Notes newer, std::uint64_t serial) {
   Watch& watched = watch(turn, run);
   if (watched.serial == 0) watched.notes = at->second.job->terms->notes;
   watched.serial = serial;
-  // Who keeps something waits for the answer.
+  // A handler that saves a checkpoint waits for the answer, so that report is sent at once.
   watched.report_at =
       std::min(watched.report_at, newer.kept ? turn.mono : watched.reported + kNotesEvery);
   watched.notes.merge(std::move(newer));
@@ -69,7 +68,7 @@ void JobIntake::tell_to_stop(Turn& turn, RunId run, StopReason reason) {
   turn.act(StopJob{run, running.refused, running.reason});
 }
 
-// Its end is told to nobody.
+// Abandons the run. Its outcome will not be reported.
 void JobIntake::refuse(Turn& turn, RunId run) {
   Running& running = running_.at(run);
   if (!std::exchange(running.refused, true)) running.refused_at = turn.mono;
@@ -134,7 +133,7 @@ JobEnd JobIntake::too_late(const HeldJob& job) {
   return {JobEnd::Kind::kFail, {}, time_limit_error(job.terms->time_limit), {}};
 }
 
-// Its thread can't be ended, so it keeps its slot; the job goes on without it.
+// The handler's thread cannot be killed, so it keeps its slot, and the job goes on without it.
 void JobIntake::fail_overdue(Turn& turn, RunId run) {
   Running& running = running_.at(run);
   const Terms& terms = *running.job->terms;

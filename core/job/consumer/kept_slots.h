@@ -1,6 +1,6 @@
 // KeptSlots: the slots of one consumer that waiting handlers keep for awaited jobs.
 //
-// The owner gives such a consumer other jobs only for the remaining slots, and no job in advance,
+// The owner gives such a consumer other jobs only for the remaining slots, and no prefetched job,
 // because the consumer would start that job in a lent slot. docs/internals/jobs.md has the design.
 #pragma once
 

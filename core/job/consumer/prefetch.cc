@@ -8,8 +8,8 @@
 namespace headrace::job {
 namespace {
 
-// To hand back and fetch again costs about as much as a tiny job. Tiny jobs therefore stay, unless
-// so many wait that the urgent job would notice.
+// Returning a job and fetching it again costs about as much as a tiny job. Tiny jobs therefore
+// stay, unless so many wait that the urgent job would be delayed noticeably.
 constexpr Millis kTinyJob{1};
 constexpr Millis kNoticeableWait{250};
 // Jobs that start within this time stay, so that no slot is idle until the urgent job arrives.
@@ -68,7 +68,7 @@ bool Prefetch::review_due(MonoTime now, Nanos pace, std::size_t waiting) const {
 
 std::unordered_set<const HeldJob*> Prefetch::displaced(MonoTime now, Nanos pace,
                                                        const Waiting& waiting) {
-  // The highest priority behind the job at hand: of each sender, and of jobs that displace others.
+  // The highest priority after the current job: per sender, and among jobs that displace others.
   std::map<SenderKey, std::uint8_t> behind;
   std::uint8_t behind_all = 0;
   for (const auto& [sender, urgent] : urgent_) {

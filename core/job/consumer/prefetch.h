@@ -1,11 +1,11 @@
-// Prefetch: decides when the jobs that one consumer has fetched ahead go back to their owners.
+// Prefetch: decides when the jobs that one consumer has prefetched go back to their owners.
 //
 // A consumer starts its jobs in the order of their arrival. Priorities, aging and the weights of
-// queues are applied where jobs are dispatched. When a more urgent job appears, the less urgent jobs
-// ahead of it therefore go back, and are dispatched again by those rules.
+// queues are applied where jobs are dispatched. When a more urgent job appears, the less urgent
+// jobs ahead of it therefore go back, and are dispatched again by those rules.
 //
 // A sender is one queue of one owner. Senders share a consumer by their weights, so a steady
-// backlog of urgent jobs must not displace the jobs of other senders for ever. Two rules see to that:
+// backlog of urgent jobs must not displace the jobs of other senders forever. Two rules apply:
 // - A job displaces other senders' jobs only if its own sender had no backlog of that priority.
 // - After such a displacement, one less urgent job starts before the next displacement.
 //
@@ -49,12 +49,12 @@ class Prefetch final {
   };
   bool is_news(const SenderKey& sender, std::uint8_t priority) const;
 
-  std::uint8_t lowest_ = UINT8_MAX;             // no waiting job has a lower priority
-  std::map<SenderKey, std::uint8_t> backlogs_;  // the priority of each sender's backlog
-  std::map<SenderKey, Urgent> urgent_;          // jobs that wait at their senders
-  std::uint8_t owed_below_ = 0;  // a job of a lower priority must start before others are displaced
-  bool contested_ = false;       // a job may be waiting behind a less urgent one
-  MonoTime review_at_{};         // not before
+  std::uint8_t lowest_ = UINT8_MAX;             // No waiting job has a lower priority.
+  std::map<SenderKey, std::uint8_t> backlogs_;  // The priority of each sender's backlog.
+  std::map<SenderKey, Urgent> urgent_;          // Urgent jobs that wait at their senders.
+  std::uint8_t owed_below_ = 0;  // A job below this priority must start before a displacement.
+  bool contested_ = false;       // A job may be waiting behind a less urgent one.
+  MonoTime review_at_{};         // The earliest time for the next review.
   MonoTime surplus_since_ = kNever;
 };
 

@@ -15,7 +15,7 @@ namespace headrace::job {
 
 struct HeldJob;
 
-// What the process's parent is told about a run.
+// An event of a run, which is reported to the parent process.
 enum class Notice : std::uint8_t {
   kLate,        // The process will be killed, because the run has exceeded its time limit.
   kFailed,      // The run has failed, and its handler cannot know whether that ends the job.

@@ -11,10 +11,11 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kServedAtOnce = 4096;  // so that no turn grows long
-// For a disk that takes longer no other owner is to wait: then places that are asked back go.
+constexpr std::size_t kServedAtOnce = 4096;  // Keeps each turn short.
+// If a commit takes longer than this, the window gives up the credit that the consumer has asked
+// back, so that other owners need not wait for this disk.
 constexpr Millis kLeavesWithin{50};
-// A consumer that has stopped answers for a while only, and all of that may be lost.
+// A consumer that has stopped answers only for a while, and all of those answers may be lost.
 constexpr Millis kGoneAfter{10'000};
 constexpr Millis kPacedAhead{20};
 constexpr std::uint64_t kCreditAhead = 32;
@@ -181,7 +182,7 @@ void Dispatcher::unlist(Window& window) {
     takers_.at(window.ready_set->number).free.erase(window.order);
 }
 
-// Puts it where its credit says.
+// Enters the window in the serving order according to its credit.
 void Dispatcher::list(Window& window) {
   unlist(window);
   const WindowSender& sender = window.sender;
@@ -214,8 +215,8 @@ std::uint64_t Dispatcher::offered(const Window& window) const {
                                      : 0;
 }
 
-// Under a limit or a rate, few jobs are offered at a time. If the consumer's spare credit lies with
-// another queue, each quick job would wait a round trip for its credit. So credit is asked for early.
+// Under a limit or a rate, few jobs are offered at a time. If another queue has the consumer's
+// spare credit, each quick job would wait a round trip for credit. So the window asks early.
 std::uint64_t Dispatcher::wanted(const Window& window) const {
   const Queue& queue = *window.queue;
   const bool held_back = is_limited(queue) || queue.spec.interval != Nanos{};
@@ -257,7 +258,7 @@ Window* Dispatcher::best(const Lane& lane) {
   return best;
 }
 
-// Also where others have room for all: else a newcomer beside them would stay idle.
+// Asks even if other windows have room for all jobs, or else a new consumer would stay idle.
 void Dispatcher::ask_idle(Takers& takers) {
   for (const auto& key : std::exchange(takers.idle, {})) {
     Window& window = windows_.at(key);
@@ -315,7 +316,7 @@ void Dispatcher::serve(const std::function<Window*(ReadySet&, Lane&, Window&)>& 
     heads.pop();
     ReadySet* ready_set = queues_.ready_set(number);
     if (can_serve(ready_set) &&
-        ready_set->ready.begin()->first == rank) {  // else it went by another ready set
+        ready_set->ready.begin()->first == rank) {  // Else another ready set has taken the job.
       Lane& lane = Queues::next(*ready_set);
       Window* window = give(*ready_set, lane, *best(lane));
       if (window == nullptr) {
@@ -372,7 +373,7 @@ void Dispatcher::end_turn(Turn& turn) {
     const WindowSender& sender = window->sender;
     surplus_ |= sender.flights() > window->slots;
     if (window->needs_period()) next_period_ = std::min(next_period_, turn.mono + kWindowPeriod);
-    if (sender.credit() > 0) continue;  // a retired one would be asked for it for ever
+    if (sender.credit() > 0) continue;  // A retired window would be asked for its credit forever.
     if (window->ready_set != nullptr) {
       if (sender.want() == 0) takers_.at(window->ready_set->number).idle.insert(key);
     } else if (window->leaving == 0 && sender.flights() == 0 && !sender.period_needed()) {

@@ -1,9 +1,10 @@
-// Dispatcher: the owner's end of the windows, one for each consumer and queue, and who gets the next job.
+// Dispatcher: holds the owner's end of the credit windows, one for each consumer and queue, and
+// chooses the consumer that gets the next job.
 //
-// Windows of one pattern share a ready set (queues.h). Those with credit are kept in the order in which they are
-// served: the largest free part of its window first, so that a newcomer, whose window is still small, is not
-// passed over for one that has grown; among equals who was served longest ago. A turn sees only to the ready sets
-// and windows that have changed in it: whoever changes a window says changed(). One thread.
+// Windows with the same topics share a ready set (queues.h). Among windows with credit, the one
+// with the largest free fraction is served first, so that a new, small window is not starved by a
+// grown one. Ties go to the window that was served longest ago. A turn visits only the ready sets
+// and windows that have changed, so call changed() after modifying a window. One thread.
 #pragma once
 
 #include <functional>
@@ -33,7 +34,7 @@ struct WindowKey {
 
 struct Window;
 
-// What one node holds of one queue.
+// The number of jobs of one queue that one node holds, and the limit for that number.
 struct Share {
   std::uint64_t held = 0, most = kNoLimit;
   std::vector<Window*> windows;
@@ -47,63 +48,64 @@ struct ConsumerWindows {
   std::uint64_t held() const;
 };
 
+// The flow control state for one consumer and queue. A job may be sent only against credit.
 struct Window {
   WindowKey key;
   wire::WindowId id;
-  Incarnation life = 0;  // of the consumer
+  Incarnation life = 0;  // Of the consumer's node.
   WindowSender sender;
   Queue* queue = nullptr;
   unsigned slots = 1;
-  bool takes_orders = false;  // not so one of release 0.1
-  bool takes_level =
-      false;  // Its items state the owner's protocol level, and it takes Order::stalled.
+  bool takes_orders = false;  // The consumer understands messages.h. Release 0.1 does not.
+  // The consumer accepts Order::stalled, and items that state the owner's protocol level.
+  bool takes_level = false;
   Share* share = nullptr;
   ConsumerWindows* consumer = nullptr;
-  ReadySet* ready_set =
-      nullptr;  // null: gone from the advert; it ends what it has, and gets nothing more
+  // Null once the consumer has left the advert. It finishes its jobs, and gets no more.
+  ReadySet* ready_set = nullptr;
   MonoTime heard{};
-  MonoTime refused = MonoTime::min();  // a connection to its node was
-  Millis lease{};                      // the longest of what it holds
-  bool silent = false;  // its lease lapsed and it has said nothing since: asked, given nothing
+  MonoTime refused = MonoTime::min();  // When a connection to the node was last refused.
+  Millis lease{};                      // The longest lease of the jobs that it holds.
+  bool silent = false;  // Silent since its lease expired. It is queried, but gets no jobs.
   Reachability reach{};
 
-  // A job is dispatched, then waits for its commit, and, if its credit went meanwhile, for another.
-  std::uint64_t leaving = 0;            // in either wait
-  MonoTime left{};                      // the last one, or the first was dispatched
-  std::list<std::uint64_t> recorded{};  // jobs in the second
-  std::size_t bytes = 0;  // of those that leave, and of large ones that have not arrived
+  // A dispatched job waits for its commit. If its credit is gone by then, it waits for new credit.
+  std::uint64_t leaving = 0;            // The number of jobs in either wait.
+  MonoTime left{};                      // When a job was last sent, or the wait for a commit began.
+  std::list<std::uint64_t> recorded{};  // The jobs that wait for new credit.
+  std::size_t bytes = 0;  // Of the leaving jobs, and of large jobs that have not arrived.
   std::list<std::pair<wire::ItemId, std::size_t>> large{};
 
-  std::uint64_t newest = 0;  // number in a token that was sent
+  std::uint64_t newest = 0;  // The highest token number that was sent.
   Timing runs{};
-  Nanos mean_run{};  // of the last ones
+  Nanos mean_run{};  // A moving average of the run time.
   MonoTime last_outcome = MonoTime::min();
-  // The `sent` of the latest report, and when that report arrived. 0: the consumer takes no grants.
+  // `sent` of the latest report, and when that report arrived. 0 if the consumer takes no grants.
   std::uint64_t report_sent = 0;
   MonoTime report_heard{};
   WorkerHealth health{};
   Slowdown slowdown{};
-  // The consumer may have been repaired, so it gets the jobs again that it refused under a lower token.
+  // The consumer may have been repaired, so jobs that it refused under a lower token may return.
   std::uint64_t repaired_at = 0;
-  MonoTime no_recalls_until{};  // for this consumer, which cannot run some of the jobs
+  MonoTime no_recalls_until{};  // No recalls for this consumer, which cannot run some jobs.
 
-  // The Dispatcher's own.
+  // Only the Dispatcher uses the following members.
   struct Order {
-    double taken = 0;  // the part that is not free
+    double taken = 0;  // The fraction of the window that is in use.
     std::uint64_t served = 0;
     auto operator<=>(const Order&) const = default;
   } order{};
   bool free = false, changed = false, passed_over = false;
-  bool borrows = false;  // is asked for credit in this turn, whatever its room: for an awaited job
-  bool sought = false;   // is asked for credit, for a job that other consumers cannot run
-  bool full = false;     // by the queue's marks
-  MonoTime crowded_until{};    // it has handed jobs back, so others are served first
-  MonoTime recall_at{};        // not before
-  std::size_t partner = 0;     // of the idle ones, for the next recall
-  std::uint64_t outdated = 0;  // `newest`, when all was recalled
-  int told_priority = -1;      // of the next waiting job, as the consumer was last told
+  bool borrows = false;      // Ask for credit in this turn, even without room, for an awaited job.
+  bool sought = false;       // Ask for credit, for a job that other consumers cannot run.
+  bool full = false;         // Has reached the queue's hwm, and not yet fallen to its lwm.
+  MonoTime crowded_until{};  // It has returned jobs, so other windows are served first.
+  MonoTime recall_at{};      // The earliest time for the next recall.
+  std::size_t partner = 0;   // Rotates through the idle windows, for the next recall.
+  std::uint64_t outdated = 0;  // The value of `newest` when all jobs were recalled.
+  int told_priority = -1;      // The priority of the next waiting job, as last reported.
   MonoTime tell_again_at{};
-  unsigned repeats = 0;  // periods for which that is said again: it may be lost
+  unsigned repeats = 0;  // The periods for which recall_all() is repeated, in case of loss.
 
   bool present() const { return ready_set != nullptr && !silent && !sender.away(); }
   bool open() const { return present() && !reach.data_blocked(); }
@@ -115,8 +117,8 @@ struct Window {
   // Whether its recent jobs were so short that a round trip for each would slow them down.
   bool is_quick() const { return runs.count >= 16 && mean_run < Millis{1}; }
   std::uint64_t held() const { return sender.flights() + leaving; }
-  std::uint64_t room_in_queue() const;  // by the options of its queue
-  std::uint64_t room() const;           // also by the slots that waiting handlers keep
+  std::uint64_t room_in_queue() const;  // How many more jobs the queue's options allow.
+  std::uint64_t room() const;           // Also respects the slots that waiting handlers keep.
   std::uint64_t credit() const;
   bool needs_period() const {
     return sender.period_needed() || !recorded.empty() || repeats > 0 ||
@@ -136,40 +138,40 @@ class Dispatcher final {
   std::map<WindowKey, Window>& all() { return windows_; }
   const std::map<WindowKey, Window>& all() const { return windows_; }
   void changed(Window& window);
-  // Its consumer may be there again: if jobs wait, it is asked how it stands.
+  // Call when the consumer may be back. If jobs wait, the consumer is asked for its window state.
   void ask(Window& window);
   void seek(Window& window, bool sought);
   // Brings the credit of the changed windows up to date, and returns their queues.
   std::set<QueueNumber> list_changed();
 
-  // Lasts while it has windows or holds jobs.
+  // A Share exists while it has windows or holds jobs.
   Share& share(const NodeId& node, const Queue& queue) { return shares_[{node, queue.number}]; }
   const auto& shares() const { return shares_; }
   void limit(Turn& turn, const NodeId& node, const Queue& queue, std::uint64_t most);
-  void hold(Share& share);  // one more job, which did not come through serve()
+  void hold(Share& share);  // Counts one more job that did not come through serve().
   void release(Share& share);
   void forget_shares();
   void keep_slots(KeptSlotsByConsumer kept);
 
-  // Calls give(ready set, lane, window) for the best lane that somebody has credit for, again and again. That says
-  // which window got the job; if none, the ready set is left alone until resume().
+  // Repeatedly calls give(ready set, lane, window) for the best lane for which a window has credit.
+  // `give` returns the window that got the job, or null to skip the ready set until resume().
   void serve(const std::function<Window*(ReadySet&, Lane&, Window&)>& give);
   void served(Window& window);  // Call it after each job that did not come through serve().
-  Window* idle_at(const NodeId& node, const Lane& lane);  // with a free slot for it
-  // The best that can be said of one of those who consume a lane set, or as much as is `enough`.
+  Window* idle_at(const NodeId& node, const Lane& lane);  // Finds a window with a free slot.
+  // The best state among the consumers of a lane set. The search stops when it reaches `enough`.
   enum class Are : std::uint8_t { kNone, kBarred, kAtLimit, kThere };
   Are takers(const LaneSet& lane_set, Are enough = Are::kThere) const;
-  std::vector<const Window*> windows_for(const LaneSet& lane_set) const;  // open or not
-  std::uint64_t offered(
-      const Window& window) const;  // jobs that it could get now, if it gave credit
+  std::vector<const Window*> windows_for(const LaneSet& lane_set) const;  // Open or not.
+  // The number of jobs that the window could get now, if its consumer gave credit.
+  std::uint64_t offered(const Window& window) const;
   // The jobs for which the window asks its consumer for credit.
   std::uint64_t wanted(const Window& window) const;
   void resume();
-  // Whether somebody would take a job of `lane` at once. Those who have given no credit are asked for some.
+  // Whether a consumer would take a job of `lane` at once. Asks the idle consumers for credit.
   bool has_credit_to_spare(const Lane& lane);
-  // Once a turn: says what the windows have to say, and drops retired ones that are over.
+  // Call once a turn. Sends the windows' messages, and erases the retired windows that are done.
   void end_turn(Turn& turn);
-  // True once a period, as long as a window needs that.
+  // Returns true once a period, as long as any window needs the periodic timer.
   bool tick(Turn& turn);
   MonoTime next_timer(MonoTime now) const {
     return due_.empty() && !queues_.has_grown()
@@ -181,14 +183,15 @@ class Dispatcher final {
   static void recall_all(Turn& turn, Window& from);
   static void handed_back(Window& window, MonoTime now);
 
-  void invariants() const;  // see core/base/invariant.h
+  void invariants() const;  // See core/base/invariant.h.
 
  private:
+  // The windows that take the jobs of one ready set.
   struct Takers {
     std::map<WindowKey, Window*> windows;
-    int priority = -1;  // of the ready set's next job, as last seen; -1: none
+    int priority = -1;  // The last known priority of the ready set's next job, or -1.
     std::map<Window::Order, Window*> free;
-    std::set<WindowKey> idle;  // without credit, and not asking for any
+    std::set<WindowKey> idle;  // Windows without credit that are not asking for any.
   };
 
   Window* best(const Lane& lane);
@@ -213,12 +216,12 @@ class Dispatcher final {
   std::map<std::pair<NodeId, QueueNumber>, Share> shares_;
   std::map<ConsumerKey, ConsumerWindows> consumers_;
   KeptSlotsByConsumer kept_;  // Also of consumers that have no window yet.
-  bool surplus_ = false;      // somebody may hold more than it has slots
+  bool surplus_ = false;      // Some consumer may hold more jobs than it has slots.
   bool balance_due_ = false;
-  MonoTime balance_at_{};  // not before
+  MonoTime balance_at_{};  // The earliest time for the next balance().
 };
 
-// A message of a window: its kind, which window, and `body`.
+// Sends the message [kind, window ID, body] to the window's consumer.
 template <typename Body>
 void send_of_window(Turn& turn, const Window& window, wire::Lane lane, wire::Kind kind,
                     const Body& body) {

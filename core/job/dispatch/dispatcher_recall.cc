@@ -1,6 +1,6 @@
-// Jobs that wait at one consumer while another is idle. The owner sees who is idle; how long its jobs will wait, only
-// the one who holds them knows, and so that one decides. Likewise, the owner only says that
-// an urgent job waits, and the consumer decides which jobs make way (prefetch.h).
+// Recalls jobs that wait at one consumer while another is idle. The owner sees which consumer is
+// idle, but only the consumer that holds the jobs knows how long they will wait, so it decides. In
+// the same way, the owner only reports an urgent job, and the consumer makes room (prefetch.h).
 #include "core/job/dispatch/dispatcher.h"
 #include "core/job/messages.h"
 
@@ -8,13 +8,13 @@ namespace headrace::job {
 namespace {
 
 constexpr Millis kBalanceEvery{2};
-constexpr Micros kForEachWindow{10};  // on top: a look at all of them takes a hundredth of the time
+constexpr Micros kForEachWindow{10};  // Added per window, so that balancing takes 1 % of the time.
 constexpr Millis kRecallAgain{10};
-// No more than its slots can wait, too: behind the jobs of other owners and queues.
+// Even a window with no more jobs than slots may have jobs waiting behind those of other senders.
 constexpr Millis kMayWaitAfter{200}, kMayWaitAgain{1000};
 constexpr std::size_t kPartnersTried = 16;
-constexpr unsigned kRepeatFor = 300, kRepeatEvery = 5;  // periods
-constexpr Millis kTellUrgentAgain{500};                 // the message may be lost
+constexpr unsigned kRepeatFor = 300, kRepeatEvery = 5;  // In window periods.
+constexpr Millis kTellUrgentAgain{500};                 // The message may be lost.
 
 int next_priority(const ReadySet& ready_set) {
   return ready_set.ready.empty() ? -1 : ready_set.ready.begin()->second->priority;
@@ -54,7 +54,7 @@ void Dispatcher::recall_again(Turn& turn, Window& from) {
 }
 
 void Dispatcher::handed_back(Window& window, MonoTime now) {
-  // The consumer is held up. If it still counted as busy, it would get and return the same jobs again.
+  // The consumer is stalled. If it counted as busy, it would get and return the same jobs again.
   window.last_outcome = MonoTime::min();
   window.crowded_until = now + kMayWaitAgain;
   window.recall_at = now;
@@ -86,7 +86,7 @@ void Dispatcher::tell_urgent(Turn& turn, Window& window) {
 }
 
 void Dispatcher::recall_for(Turn& turn, Window& idle, Window& from) {
-  if (idle.credit() == 0) {  // it came when nothing waited here
+  if (idle.credit() == 0) {  // The consumer arrived while no job waited here.
     idle.passed_over = true;
     return changed(idle);
   }

@@ -54,7 +54,7 @@ Reachability::Step Reachability::on_period(WindowSender& sender, const Facts& fa
   return blocked_ ? recover(sender, answers, facts.lease) : Step::kNone;
 }
 
-// A very slow lane looks blocked. Each recovery doubles the patience, so that its jobs do arrive.
+// A very slow lane looks blocked. Each recovery doubles the timeout, so that its jobs do arrive.
 std::uint64_t Reachability::patience(std::size_t bytes) const {
   return std::uint64_t{kPeriodsUntilUnreachable + bytes / kSlowestBytesPerPeriod} << recoveries_;
 }

@@ -1,9 +1,9 @@
 // Reachability: whether the owner's messages get through to the consumer of one window.
 //
-// Membership cannot tell, because a node stays alive as long as any member reaches its control
+// Membership cannot detect this, because a node stays alive while any member reaches its control
 // port. A busy consumer still answers every query, so unanswered queries reveal a broken control
 // lane. A consumer that answers, but confirms no job, reveals a blocked data lane. A consumer that
-// waits for acknowledgements speaks unasked, so only its repeated results reveal a broken control lane.
+// waits for acknowledgements sends unasked, so only repeated results reveal a broken control lane.
 //
 // While the data lane is blocked, the window gets no jobs. The owner first writes off the jobs that
 // have not arrived, with a mark on the control lane. The consumer then hands those jobs back, and
@@ -59,6 +59,7 @@ class Reachability final {
   bool needs_probe() const { return blocked_ && probe_.n == 0; }  // A probe takes one credit.
 
  private:
+  // How many periods a job may take to arrive before the data lane counts as blocked.
   std::uint64_t patience(std::size_t bytes) const;
   Step recover(WindowSender& sender, bool answers, Millis lease);
 

@@ -1,11 +1,11 @@
-// SharedPlaces: the places under a queue's `concurrency` in which several jobs are lined up.
+// SharedPlaces: the places (slots of a queue's `concurrency`) in which several jobs are lined up.
 //
 // A place that holds one job at a time is idle for a sync and a round trip after each job. So the
 // owner sends a consumer of quick jobs several jobs for the same place, and the consumer runs them
 // one at a time (handed_runs.h). The place is free when all of its jobs have ended.
 //
-// This class counts the further jobs of each place in Queue::sharers. The counts are in memory only.
-// After a restart each job takes a place of its own, which can only delay other jobs. One thread.
+// This class counts the further jobs of each place in Queue::sharers, in memory only. After a
+// restart each job takes a place of its own, which can only delay other jobs. One thread.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ class SharedPlaces final {
   struct Place {
     Queue* queue = nullptr;  // Null: each job of the place counts by itself.
     WindowKey window{};
-    MonoTime open_until{};  // for further jobs
+    MonoTime open_until{};  // Further jobs may join until then.
     std::uint64_t jobs = 1;
   };
 

@@ -2,9 +2,9 @@
 // whether the consumer or the jobs are at fault.
 //
 // Such a consumer is always free, so it would use up a whole batch before a working consumer has
-// finished one job. A pause (worker_health.h) needs several successes elsewhere, and comes too late.
-// A slowed consumer holds one job at a time, and rests after each failure. The rests double. They
-// stay short until another consumer has succeeded, because the jobs may just be bad.
+// finished one job. A pause (worker_health.h) needs several successes elsewhere, and comes too
+// late. A slowed consumer holds one job at a time, and rests (backs off) after each failure. The
+// rests double. They stay short until another consumer has succeeded, since the jobs may be bad.
 //
 // The owner slows a consumer only while another consumer is at work (HealthMonitor). Owned by a
 // Window, and called by the owner's thread.

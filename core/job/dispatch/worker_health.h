@@ -6,8 +6,8 @@
 // - Another consumer has succeeded with a job that this consumer could not run.
 // - Other consumers have succeeded with several jobs that were dispatched between its failed jobs.
 //   A batch of bad jobs leaves no such gaps, however fast or slow each consumer is.
-//   Bad jobs do come back between good ones, as retries. So a job that has failed before counts here
-//   only once another consumer has succeeded with a job that failed at this one.
+//   Bad jobs do come back between good ones, as retries. So a job that has failed before counts
+//   here only once another consumer has succeeded with a job that failed at this one.
 //
 // A run is identified by the number in its token, which grows with each dispatch. Owned by a
 // Window, and called by the owner's thread.

@@ -1,4 +1,4 @@
-// The parts of Queues (queues.h), which alone changes them.
+// The data structures of Queues (queues.h). Only Queues changes them.
 #pragma once
 
 #include <map>
@@ -17,8 +17,8 @@
 
 namespace headrace::job {
 
-using QueueNumber = std::uint32_t;     // for as long as the owner runs
-using ReadySetNumber = std::uint64_t;  // never given again
+using QueueNumber = std::uint32_t;     // Valid for as long as the owner runs.
+using ReadySetNumber = std::uint64_t;  // Never reused.
 struct Lane;
 struct Queue;
 
@@ -30,10 +30,10 @@ inline Place place_ahead(const Standing& job) {
           job.number};
 }
 
-// The lowest runs first.
+// The lowest rank runs first.
 struct Rank {
   std::uint64_t tier = 0;
-  std::uint64_t round = 0;  // where lanes take turns
+  std::uint64_t round = 0;  // Only for round-robin queues.
   Place place{};
   auto operator<=>(const Rank&) const = default;
 };
@@ -53,29 +53,29 @@ struct PlacesElsewhere {
   bool operator==(const PlacesElsewhere&) const = default;
 };
 
-// Lanes whose jobs start in one order, and only so many at a time: all of an ordered queue, or those of a key.
+// The lanes of an ordered queue, or of one key. Their jobs start in one order, under one limit.
 struct Group {
   Queue* queue = nullptr;
-  std::string_view name;         // its key in queue->groups
-  std::map<Place, Lane*> heads;  // of those in which jobs wait
-  Lane* next = nullptr;          // the first, if it may start
+  std::string_view name;         // Its key in queue->groups.
+  std::map<Place, Lane*> heads;  // The lanes in which jobs wait, by their first job.
+  Lane* next = nullptr;          // The first of those lanes, if its job may start.
   std::uint64_t busy = 0;
   std::size_t lanes = 0;
-  std::uint64_t last_started = 0;  // The number of that job, or 0 if it is not known.
+  std::uint64_t last_started = 0;  // The number of the job that started last, or 0 if unknown.
 };
 
-// What the consumers of one set of topics get from one queue.
+// The jobs that one queue offers to the consumers of one set of topics.
 struct ReadySet {
   ReadySetNumber number = 0;
   Queue* queue = nullptr;
   TopicSet topics;
-  std::map<Rank, Lane*> ready{};  // of each lane set, the first lane that has a job to start
-  std::uint64_t offered = 0;      // jobs
+  std::map<Rank, Lane*> ready{};  // For each lane set, the first lane that has a job to start.
+  std::uint64_t offered = 0;      // The number of jobs that may start.
   std::uint64_t starts = 0;
   bool grown = false;
-  unsigned sweeps = 0;  // under way for it: until they end, it lacks lane sets and offers nothing
-  bool closed = false;  // it is kept until no lane set refers to it
-  // Kept by ReadAhead: how many of its next jobs it has seen to, and how many the last time.
+  unsigned sweeps = 0;  // While sweeps are in progress, the set is incomplete and offers nothing.
+  bool closed = false;  // A closed set is kept until no lane set refers to it.
+  // For ReadAhead: how many of the next jobs are prefetched, and how many the last read covered.
   std::size_t ahead = 0, stride = 0;
   bool runs_short = false;
 };
@@ -83,38 +83,38 @@ struct ReadySet {
 struct Queue {
   QueueNumber number = 0;
   QueueSpec spec{};
-  bool used = false;          // has had a lane
-  std::string halted{};       // why it starts nothing at this owner
-  std::uint64_t version = 0;  // of its home
+  bool used = false;          // The queue has had a lane.
+  std::string halted{};       // Why the queue starts no job at this owner.
+  std::uint64_t version = 0;  // The version of its home record.
   std::uint64_t unfinished = 0, waiting = 0, running = 0;
-  std::uint64_t borrowers = 0;  // running jobs that use the place of a waiting run
-  std::uint64_t sharers = 0;    // running jobs that are lined up in another job's place
-  bool departs = false;         // it is halted only so that its jobs can leave
+  std::uint64_t borrowers = 0;  // Running jobs that use the place of a waiting run.
+  std::uint64_t sharers = 0;    // Running jobs that are lined up in another job's place.
+  bool departs = false;         // The queue is halted only so that its jobs can leave.
   PlacesElsewhere elsewhere{};
   std::size_t lane_sets = 0;
-  std::size_t grouped = 0;   // lanes
-  std::size_t outdated = 0;  // lanes that may be in the wrong group; nothing starts meanwhile
-  std::uint64_t layout = 0;  // a new number whenever its lanes must be grouped or indexed anew
+  std::size_t grouped = 0;   // The number of lanes that are in groups.
+  std::size_t outdated = 0;  // Lanes that may be in the wrong group. No job starts meanwhile.
+  std::uint64_t layout = 0;  // Changes whenever the lanes must be grouped or indexed again.
   std::map<std::string, Group, std::less<>> groups{};
   std::set<ReadySetNumber> ready_sets{};
-  MonoTime paid = MonoTime::min();  // by its rate, starts are used up until then
+  MonoTime paid = MonoTime::min();  // The starts that the rate allows are used up until then.
   MonoTime opens_at = kNever;
-  MonoTime granted = MonoTime::min();  // the time of the last start that a handler was allowed
-  // Jobs below the one have waited for `aging`, and those below the other will have at `ages_at`.
+  MonoTime granted = MonoTime::min();  // The time of the last start that was granted.
+  // Jobs below `old_below` have waited for `aging`. Those below `aging_below` will at `ages_at`.
   std::uint64_t old_below = 0, aging_below = 0;
   MonoTime ages_at{};
-  std::map<std::string, JobFigures, std::less<>> figures{};  // since the owner started, by topic
-  std::map<Place, Lane*> oldest{};  // only with drop_oldest: the first head of each lane set
+  std::map<std::string, JobFigures, std::less<>> figures{};  // By topic, since the owner started.
+  std::map<Place, Lane*> oldest{};  // With drop_oldest, the first head of each lane set.
   HourCount recent_successes{};
   call::QueueTotals totals{};
   // As of the last scan for the metrics (QueueStatistics).
   std::uint64_t unconsumed = 0;
   Micros oldest_wait{};
-  // These tell whether the queue makes progress (queue_inspector.h).
-  std::uint64_t departed = 0;   // jobs that have finished or have left for another owner
-  std::uint64_t postponed = 0;  // hand-backs with a stated delay
-  // The last job that was handed back repeatedly without one. The loop is over at `until`, or when
-  // outcomes() changes.
+  // These counters show whether the queue makes progress (queue_inspector.h).
+  std::uint64_t departed = 0;   // Jobs that have finished or have left for another owner.
+  std::uint64_t postponed = 0;  // Hand-backs with a stated delay.
+  // The last job that was handed back repeatedly without a delay. The loop is over at `until`, or
+  // when outcomes() changes.
   struct HandBackLoop {
     JobId job{};
     MonoTime until = MonoTime::min();
@@ -125,9 +125,8 @@ struct Queue {
     return std::accumulate(totals.run.counts.begin(), totals.run.counts.end(), postponed);
   }
   std::uint64_t outcomes() const { return ended_runs() + departed; }
-  std::uint64_t places_taken() const {
-    return running - borrowers - sharers + elsewhere.running;
-  }  // of its concurrency
+  // The slots of the queue's `concurrency` that are in use.
+  std::uint64_t places_taken() const { return running - borrowers - sharers + elsewhere.running; }
   std::uint64_t length() const { return unfinished - running; }
 };
 
@@ -137,7 +136,7 @@ inline std::uint64_t places_taken_in(const Group& group) {
 
 struct LaneSetName {
   std::string topic{};
-  std::string queue{};  // that its jobs asked for
+  std::string queue{};  // The queue that its jobs asked for.
   std::uint8_t priority = 0;
   auto operator<=>(const LaneSetName&) const = default;
 };
@@ -148,53 +147,53 @@ struct LaneSet {
   const LaneSetName* name = nullptr;
   std::uint64_t serial = 0;
   Queue* queue = nullptr;
-  std::uint64_t shapes = 0;  // the version of the queues' shapes by which `queue` was chosen
-  std::uint64_t layout = 0;  // of the queue, when the lane set joined it
+  std::uint64_t shapes = 0;  // The version of the queues' shapes by which `queue` was chosen.
+  std::uint64_t layout = 0;  // Queue::layout when the lane set joined the queue.
   std::vector<Lane*> lanes;
-  std::size_t outdated = 0;  // the first so many lanes may be in the wrong group
+  std::size_t outdated = 0;  // This many of the first lanes may be in the wrong group.
   std::vector<ReadySet*> ready_sets;
   JobFigures* figures = nullptr;
 
-  std::uint64_t unfinished = 0, waiting = 0, running = 0, offered = 0;  // sums over its lanes
-  SortedLanes<Rank> ready;   // the lanes that have a job to start
-  SortedLanes<Place> heads;  // the lanes in which jobs wait, by their first job
-  bool in_oldest = false;    // its first head is listed in queue->oldest
+  std::uint64_t unfinished = 0, waiting = 0, running = 0, offered = 0;  // Sums over its lanes.
+  SortedLanes<Rank> ready;   // The lanes that have a job to start.
+  SortedLanes<Place> heads;  // The lanes in which jobs wait, by their first job.
+  bool in_oldest = false;    // Its first head is listed in queue->oldest.
 };
 
-// The jobs of one LaneName. They leave in their order.
+// A lane is a FIFO sub-queue, which holds the waiting jobs of one LaneName.
 struct Lane {
   struct Names {
     std::string queue, key;
   };
   struct Membership {
     Group* group = nullptr;
-    std::optional<Place> head;  // as that has it
-    std::uint64_t busy = 0;     // likewise
+    std::optional<Place> head;  // The lane's key in group->heads.
+    std::uint64_t busy = 0;     // The lane's part of group->busy.
   };
 
   explicit Lane(LaneSet& its) : lane_set(its), topic(its.name->topic), queue(its.queue) {}
 
   LaneSet& lane_set;
-  const std::string& topic;  // the lane set's
-  Queue* const& queue;       // the lane set's
-  std::size_t index = 0;     // in bundle.lanes
+  const std::string& topic;
+  Queue* const& queue;
+  std::size_t index = 0;  // In lane_set.lanes.
 
   Rare<Names> asked;
   LaneNumber number = 0;
   std::uint8_t priority = 0;
-  bool stored = false;  // has a row
+  bool stored = false;  // The lane has a row in the store.
   std::uint32_t running = 0;
-  std::uint32_t pausing = 0;     // between two attempts
-  std::uint64_t unfinished = 0;  // with those whose time has not come
+  std::uint32_t pausing = 0;     // Jobs that are between two attempts.
+  std::uint64_t unfinished = 0;  // Includes the jobs that are not due yet.
   PlaceList waiting;
 
-  Place head;  // of its first waiting job, as bundle.heads has it; zero if none waits
+  Place head;  // The place of the first waiting job, which is the key in lane_set.heads, or zero.
   std::unique_ptr<Membership> in;
-  std::uint64_t offered = 0;  // to its ready sets, under `rank`
+  std::uint64_t offered = 0;  // The jobs that it offers to its ready sets, under `rank`.
   Rank rank;
 
   LaneName name() const { return {topic, priority, asked->queue, asked->key}; }
-  // None of its group begins before the one ahead has ended for good.
+  // Whether each job of the lane's group begins only after the previous job's final state.
   bool strict() const { return in && queue->spec.shape.per_key == 0; }
 };
 

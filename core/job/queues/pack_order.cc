@@ -3,7 +3,7 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kListedInTurn = 20'000;  // lanes and jobs: a few milliseconds
+constexpr std::size_t kListedInTurn = 20'000;  // Lanes and jobs. Takes a few milliseconds.
 
 }  // namespace
 
@@ -17,7 +17,7 @@ void PackOrder::enter(Stage stage, std::uint64_t end) {
 
 PackOrder::Step PackOrder::advance(Queues& queues, const Queue& queue, std::uint64_t next_job,
                                    std::uint64_t end) {
-  if (!queues.settled()) return Step::kList;  // lanes may still be in other queues or groups
+  if (!queues.settled()) return Step::kList;  // Lanes may still be in other queues or groups.
   if (queue.unfinished == 0) {
     enter(Stage::kRest, end);
     next_ = end;

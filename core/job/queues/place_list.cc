@@ -7,10 +7,10 @@
 namespace headrace::job {
 namespace {
 
-// Below a run's step: what follows it.
+// Flags in the two bits below a run's step, which say what fields follow.
 constexpr std::uint64_t kHasCount = 1, kHasBehind = 2;
 constexpr std::size_t kLongestRun = 30;
-constexpr std::size_t kMarkBytes = 48;  // of a node in a std::set
+constexpr std::size_t kMarkBytes = 48;  // The size of a node in a std::set.
 
 }  // namespace
 
@@ -29,7 +29,7 @@ PlaceList::Run PlaceList::read(std::size_t& at) const {
 }
 
 void PlaceList::write(const Run& run) {
-  // Not by doubling: there may be 100,000 of them.
+  // The capacity is not doubled, because there may be 100,000 lists.
   if (bytes_.size() + kLongestRun > bytes_.capacity())
     bytes_.reserve(bytes_.size() * 5 / 4 + kLongestRun + 10);
   const auto number = [&](std::uint64_t value) {
@@ -66,7 +66,7 @@ void PlaceList::append(Run run) {
   write(run);
 }
 
-// A job that was removed to start out of turn comes back: its mark would remove it again.
+// If a job that was removed to start out of turn comes back, its mark must not remove it again.
 void PlaceList::unmark(std::uint64_t job) {
   if (odd_ && odd_->removed.contains(job)) repack();
 }

@@ -1,7 +1,8 @@
-// PlaceList: the jobs that wait in one lane, in their order, by their numbers alone.
+// PlaceList: the numbers of the jobs that wait in one lane, in their order.
 //
-// Kept as differences, and equal ones as runs: jobs that were added in a row or in turns take no memory, those
-// of ten topics mixed a byte each, of 100,000 topics three. O(1) a job, O(log n) for one that comes back.
+// The list is delta-encoded and run-length encoded. Jobs that were added consecutively or in strict
+// rotation take no memory. A job takes one byte with ten mixed topics, and three with 100,000. An
+// operation costs O(1), or O(log n) for a job that comes back.
 #pragma once
 
 #include <compare>
@@ -13,9 +14,9 @@
 
 namespace headrace::job {
 
-// Where a job stands among all: at its number, or, once it has been delayed, at that of the newest job then.
+// A job's position in its queue: its own number, or after a delay the newest number at that time.
 struct Place {
-  std::uint64_t place = 0;  // not below `job`, unless it is put back; below 2^62
+  std::uint64_t place = 0;  // Below 2^62. Not below `job`, unless the job was put back.
   std::uint64_t job = 0;
   auto operator<=>(const Place&) const = default;
 };
@@ -24,13 +25,13 @@ inline Place ahead_of_all(std::uint64_t job) { return {0, job}; }
 
 class PlaceList final {
   struct Position {
-    std::size_t run = 0;       // where it begins in bytes_
-    std::uint64_t passed = 0;  // of that run
-    std::uint64_t place = 0;   // the one before
+    std::size_t run = 0;       // The offset of the run in bytes_.
+    std::uint64_t passed = 0;  // The jobs of that run that come before this position.
+    std::uint64_t place = 0;   // The place of the previous job.
   };
 
  public:
-  // Looks ahead; ends with any change of the list.
+  // Iterates over the list. Any change of the list invalidates the Walk.
   class Walk final {
    public:
     explicit Walk(const PlaceList& list)
@@ -45,12 +46,12 @@ class PlaceList final {
     std::uint64_t left_;
   };
 
-  void push(const Place& last);  // at no lower place than the one before
+  void push(const Place& last);  // Its place must not be below that of the previous push.
   void put_back(const Place& taken);
   Place front() const { return Walk(*this).next(); }
   Place pop();
-  // The job must be in the list. It is marked as removed, and the list is packed anew once the
-  // marks take more memory than the list itself.
+  // The job must be in the list. It is marked as removed, and the list is repacked once the marks
+  // take more memory than the list itself.
   void remove(std::uint64_t job);
 
   std::uint64_t size() const { return size_; }
@@ -60,7 +61,7 @@ class PlaceList final {
 
  private:
   struct Run {
-    std::uint64_t step = 0;  // from place to place
+    std::uint64_t step = 0;  // The difference between consecutive places.
     std::uint64_t count = 1;
     std::uint64_t behind = 0;  // place - job
   };
@@ -75,9 +76,10 @@ class PlaceList final {
   void repack();
   void unmark(std::uint64_t job);
 
+  // The exceptions to the packed order: jobs that were put back, and jobs that were removed.
   struct Odd {
     std::set<Place> back;
-    std::set<std::uint64_t> removed;  // never the first
+    std::set<std::uint64_t> removed;  // Never contains the first job.
   };
   Rare<Odd> odd_;
   std::vector<std::uint8_t> bytes_;

@@ -37,7 +37,7 @@ Queues::Queues(QueueTablePtr table) {
   follow(std::move(table));
 }
 
-// Puts the lane into the group that its queue gives it now, and ranks it anew.
+// Puts the lane into the group that its queue gives it now, and ranks it again.
 void Queues::regroup(Lane& lane) {
   const auto name = group_of(lane);
   offer(lane, 0);
@@ -124,7 +124,7 @@ void Queues::restore_waiting(LaneNumber lane, std::uint64_t job) {
   found_.emplace_back(lane, job - first_found_);
 }
 
-// Lane by lane, if they are many: to reach one of 100,000 takes longer than to enter twenty jobs there.
+// Many jobs are sorted by lane first, since visiting one of 100,000 lanes costs over 20 pushes.
 void Queues::enter_found() {
   const auto enter = [&](Lane& lane, std::uint32_t above) {
     ++lane.unfinished;

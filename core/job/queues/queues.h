@@ -1,12 +1,12 @@
-// Queues: the jobs that wait for a consumer, and which of them is next for whom.
+// Queues: holds the jobs that wait for a consumer, and decides which job each consumer gets next.
 //
-// A job waits in a lane (lane.h). Lanes that differ only in their key form a lane set. A lane set belongs
-// to the queue that takes its topic, and offers its jobs to that queue's ready sets, one for each pattern
-// that is consumed. So a job costs O(log lanes) for each pattern that matches it, whatever else there
-// is. No call takes longer than a slice of kSlice lane sets or lanes: larger changes continue in the
-// following turns (queues_sweep.cc). Running jobs stay counted through such a change.
+// A job waits in a lane (lane.h). Lanes that differ only in their key form a lane set. A lane set
+// belongs to the queue that takes its topic, and offers its jobs to that queue's ready sets, one
+// for each consumed pattern. So a job costs only O(log lanes) for each pattern that matches it. No
+// call handles more than kSlice lane sets or lanes. Larger changes continue in the following turns
+// (queues_sweep.cc). Running jobs stay counted through such a change.
 //
-// Memory alone, one thread: the standings of the jobs build it anew at each start.
+// One thread. Nothing is stored, because the owner rebuilds the queues from the jobs at each start.
 #pragma once
 
 #include <array>
@@ -23,13 +23,13 @@ namespace headrace::job {
 
 class Queues final {
  public:
-  static constexpr std::size_t kIdleLanes = 256;  // are kept, as most topics come again
-  static constexpr std::uint64_t kOldShare = 8;  // of so many starts one is for a job that has aged
+  static constexpr std::size_t kIdleLanes = 256;  // Idle lanes are kept, since most topics recur.
+  static constexpr std::uint64_t kOldShare = 8;   // One start in this many goes to an aged job.
   static constexpr std::string_view kOtherTopics = "(others)";
-  static constexpr std::size_t kSlice = 2048;  // lane sets or lanes in one turn: a few milliseconds
+  static constexpr std::size_t kSlice = 2048;  // Lane sets or lanes per turn. Takes a few ms.
 
   explicit Queues(QueueTablePtr table);
-  // True if lanes may belong to other queues or groups now.
+  // Adopts a new table. Returns true if lanes may now belong to other queues or groups.
   bool follow(QueueTablePtr table);
   // Whether every lane set and lane is where the table and the open ready sets put it.
   bool settled() const { return sweeps_.empty() && regrouping_.empty(); }
@@ -38,59 +38,59 @@ class Queues final {
   // Puts one lane into its queue and group at once.
   void settle(Lane& lane);
   const QueueTablePtr& table() const { return table_; }
-  std::deque<Queue>& all() { return queues_; }  // with those that are in the table no more
+  std::deque<Queue>& all() { return queues_; }  // Includes queues that have left the table.
   const std::deque<Queue>& all() const { return queues_; }
   Queue& of(const QueueSpec& spec) { return *by_name_.at(spec.name); }
   void use(Queue& queue) { newly_used_ |= !std::exchange(queue.used, true); }
   bool take_newly_used() { return std::exchange(newly_used_, false); }
 
-  // What the store holds comes first. A lane without a topic is in no ready set.
+  // Call these three first, for the stored jobs. A lane without a topic is in no ready set.
   Lane& restore(LaneNumber number, const LaneName& name);
-  void restore_waiting(LaneNumber lane, std::uint64_t job);  // numbers ascend
+  void restore_waiting(LaneNumber lane, std::uint64_t job);  // Job numbers must ascend.
   void restored();
   Lane* find(LaneNumber number) { return number < lanes_.size() ? lanes_[number].get() : nullptr; }
   Lane* find(const LaneName& name);
   Lane& lane(LaneNumber number) { return *lanes_[number]; }
-  std::size_t lane_numbers() const { return lanes_.size(); }  // all are below this
+  std::size_t lane_numbers() const { return lanes_.size(); }  // All lane numbers are below this.
   std::size_t lanes() const { return lanes_.size() - free_.size(); }
   const std::map<LaneSetName, LaneSet>& lane_sets() const { return lane_sets_; }
 
-  // A job's way: it is admitted, then waits, runs and pauses any number of times, and finishes.
+  // A job is admitted, then waits, runs and pauses any number of times, and finishes.
   Lane& admit(const LaneName& name);
   void push(Lane& lane, const Place& place);
   void push_ahead(Lane& lane, const Place& place);
   void remove(Lane& lane, std::uint64_t waiting);
   Place start(Lane& lane);
-  void start_out_of_turn(Lane& lane);  // a job that has been removed from the lane
-  // Likewise, in the place of a waiting run: until repay() it does not count for the concurrency.
+  void start_out_of_turn(Lane& lane);  // For a job that has been removed from the lane.
+  // Starts such a job in a waiting run's slot. Until repay(), it does not count for `concurrency`.
   void borrow(Lane& lane);
   void repay(Lane& lane) { --lane.queue->borrowers; }
-  // With a place it waits there again.
+  // With `back`, the job waits at that place again.
   void stop(Lane& lane, std::optional<Place> back = {});
   void pause(Lane& lane);
-  // With a place it waits there, or first in a strict lane.
+  // With `last`, the job waits at that place, or at the front of a strict lane.
   void end_pause(Lane& lane, std::optional<Place> last = {});
   void finish(Lane& lane);
   void forget_idle(const std::function<void(const Lane&)>& forgotten);
   std::uint64_t waiting() const { return waiting_; }
   static JobFigures& figures_of(Lane& lane);
 
-  ReadySet& open_ready_set(Queue& queue, const TopicSet& topics);  // or the one that is open
+  ReadySet& open_ready_set(Queue& queue, const TopicSet& topics);  // Reuses an equal open set.
   void close_ready_set(ReadySet& ready_set);
-  ReadySet* ready_set(ReadySetNumber number);  // null: closed
+  ReadySet* ready_set(ReadySetNumber number);  // Null if the set is closed.
   std::size_t ready_sets() const { return ready_sets_.size(); }
 
-  // --- What is next: queues_order.cc.
-  // Once a turn, before anything starts. `next_job`: the number that the next one will get.
+  // --- Choosing the next job: queues_order.cc.
+  // Call once a turn, before any job starts. `next_job` is the number that the next job will get.
   void advance(MonoTime now, std::uint64_t next_job);
   MonoTime next_timer() const { return settled() ? opens_at_ : now_; }
-  // While they are held nothing starts.
+  // No job starts while the queues are held.
   void hold(bool held);
   void halt(Queue& queue, std::string why);
   void set_elsewhere(Queue& queue, const PlacesElsewhere& places);
-  // How many of its jobs may start now, as far as the queue as a whole is concerned.
+  // How many jobs may start now under the limits of the queue as a whole.
   std::uint64_t room(const Queue& queue) const;
-  // Whether that waiting job may borrow a place now. `in_group`: the lender is in the job's group.
+  // Whether that waiting job may borrow a slot now. `in_group`: the lender is in the job's group.
   bool may_borrow(const Lane& lane, std::uint64_t job, bool in_group) const;
   // Whether the next job of this ready set is the next of its queue, and lacks only a free place.
   bool may_share(const ReadySet& ready_set) const;
@@ -100,17 +100,17 @@ class Queues final {
   // A job of a queue with a rate is about to reach its handler. Returns how long the job must wait.
   // The start is booked, unless the wait is longer than kLongestStartWait.
   Nanos book_start(Queue& queue, MonoTime now);
-  // Those that have more to start since the last call.
+  // Returns the ready sets that have gained jobs to start since the last call.
   std::vector<ReadySetNumber> take_grown();
   bool has_grown() const { return !grown_.empty(); }
   static Lane& next(const ReadySet& ready_set);
   // The jobs that are likely to start next, in that order.
   std::vector<std::uint64_t> upcoming(const ReadySet& ready_set, std::size_t most) const;
-  // The waiting jobs of a queue with drop_oldest, the oldest first, without those that are `spared`.
+  // The waiting jobs of a queue with drop_oldest, the oldest first, except the `spared` ones.
   static std::vector<std::uint64_t> oldest(const Queue& queue, std::size_t most,
                                            const std::function<bool(std::uint64_t)>& spared);
 
-  void invariants() const;  // see core/base/invariant.h
+  void invariants() const;  // See core/base/invariant.h.
 
  private:
   struct TopicRange {
@@ -123,8 +123,8 @@ class Queues final {
   };
   struct Sweep {
     TopicRange range;
-    std::optional<LaneSetName> next{};         // once it has begun
-    std::vector<ReadySetNumber> ready_sets{};  // that wait for its end
+    std::optional<LaneSetName> next{};         // Set once the sweep has begun.
+    std::vector<ReadySetNumber> ready_sets{};  // These wait for the end of the sweep.
     bool reshapes = false;
   };
   using LanesByHash = std::unordered_multimap<std::size_t, Lane*>;
@@ -134,7 +134,7 @@ class Queues final {
   LanesByHash& shard(std::size_t hash) { return by_hash_[hash % by_hash_.size()]; }
   void regroup(Lane& lane);
   void leave_group(Lane& lane);
-  void came(Lane& lane);  // a job, to wait there
+  void came(Lane& lane);  // A job has begun to wait in the lane.
   void went(Lane& lane);
   void enter_found();
 
@@ -171,15 +171,15 @@ class Queues final {
   std::map<LaneSetName, LaneSet> lane_sets_;
   std::uint64_t last_lane_set_ = 0, last_layout_ = 0, shapes_ = 0;
   std::deque<Sweep> sweeps_;
-  unsigned reshapes_ = 0;                         // among these sweeps
-  std::map<std::uint64_t, LaneSet*> regrouping_;  // those with outdated lanes, by serial
+  unsigned reshapes_ = 0;                         // How many of these sweeps reshape queues.
+  std::map<std::uint64_t, LaneSet*> regrouping_;  // The lane sets with outdated lanes, by serial.
 
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::vector<LaneNumber> free_;
-  std::array<LanesByHash, 64> by_hash_;  // in shards, so that no rehash takes long
+  std::array<LanesByHash, 64> by_hash_;  // Sharded, so that no rehash takes long.
   std::set<LaneNumber> idle_;
   std::uint64_t waiting_ = 0;
-  // Not entered yet: by how far above first_found_.
+  // Restored jobs that are not in their lanes yet. Each number is an offset from first_found_.
   std::vector<std::pair<LaneNumber, std::uint32_t>> found_;
   std::uint64_t first_found_ = 0;
 

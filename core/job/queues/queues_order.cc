@@ -1,4 +1,4 @@
-// What may start next: by a lane's group, its rank, and the limits of its queue.
+// Decides which jobs may start next, by a lane's group, its rank, and the limits of its queue.
 #include <algorithm>
 #include <queue>
 
@@ -7,14 +7,15 @@
 namespace headrace::job {
 namespace {
 
-constexpr Millis kRateSlack{5};          // timers are late, and a rate is not to suffer for it
-constexpr std::size_t kGroupAhead = 64;  // one at a time is slower than reading
+constexpr Millis kRateSlack{5};  // Timers fire late, which must not lower the rate.
+// A group runs one job at a time, so a short prefetch suffices.
+constexpr std::size_t kGroupAhead = 64;
 
 MonoTime paid_until(const Queue& queue, MonoTime now) {
   return std::max(queue.paid, now - queue.spec.interval - kRateSlack);
 }
 
-// Of the lower priorities, that which has waited longest, if it has aged.
+// Returns the lane of a lower priority whose job has waited longest, if that job has aged.
 Lane* aged_lane(const ReadySet& ready_set) {
   Lane* oldest = nullptr;
   auto below = ready_set.queue->old_below;
@@ -80,7 +81,7 @@ class LaneWalk final {
   std::map<Key, Lane*> others_;  // the next lane of each lane set that has been entered
 };
 
-// A lane set's first lane has changed. As a rule, the first of the index goes to its end.
+// Updates `index` when a lane set's first lane changes. Usually the first entry moves to the end.
 template <typename Key, typename Entry>
 void replace_first(std::map<Key, Lane*>& index, const Entry& before, const Entry& now) {
   if (before.lane == nullptr) {
@@ -211,7 +212,7 @@ void Queues::pay(Queue& queue) {
 }
 
 // Dispatches keep to the rate, but jobs may then wait for slots and reach their handlers together.
-// Starts may be a sixteenth closer than dispatches, so that a delay does not last for ever.
+// Starts may be a sixteenth closer than dispatches, so that a delay does not last forever.
 Nanos Queues::book_start(Queue& queue, MonoTime now) {
   const auto interval = queue.spec.interval;
   const auto start = std::max(queue.granted + (interval - interval / 16), now);

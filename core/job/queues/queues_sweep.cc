@@ -1,8 +1,8 @@
 // Changes that concern many lanes: a ready set opens or closes, or the queues change their shapes.
 //
-// Such a change is a sweep, which brings each lane set in a range of topics up to date. A short sweep
-// is done at once. A long sweep takes one slice of each turn, and the ready sets or queues that depend on
-// it start no job until it has ended.
+// Such a change is a sweep, which brings each lane set in a range of topics up to date. A short
+// sweep is done at once. A long sweep takes one slice of each turn, and the ready sets or queues
+// that depend on it start no job until it has ended.
 #include <algorithm>
 #include <utility>
 

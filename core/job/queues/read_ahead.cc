@@ -12,8 +12,8 @@ namespace {
 
 constexpr std::size_t kFirstStride = 64;
 constexpr std::size_t kMostAhead = std::size_t{4} * limits::kHighWaterMark;
-constexpr std::size_t kSegmentsAtOnce = 512;  // some 10 ms where each job lies in another
-constexpr unsigned kTries = 3;                // then those behind it go first
+constexpr std::size_t kSegmentsAtOnce = 512;  // About 10 ms if each job is in another segment.
+constexpr unsigned kTries = 3;                // After these tries, later jobs go first.
 constexpr Millis kTryAgain{100};
 constexpr std::chrono::minutes kTellAgain{1};
 
@@ -112,7 +112,7 @@ ReadAhead::Fetched ReadAhead::fetch(const Snapshot& snapshot,
       job = fail(Code::kStore,
                  "the store does not have job " + std::to_string(number) + " as waiting");
     }
-    // If that fails, its dispatch sees to it.
+    // If this read fails, the dispatch reads the payload again.
     if (job && (*job)->payload_bytes <= kPayloadBytes) static_cast<void>(reader.payload(**job));
     bytes += job ? (*job)->memory() : 0;
     jobs.emplace_back(number, std::move(job));
@@ -161,7 +161,7 @@ void ReadAhead::fetched(Turn& turn, Fetched jobs) {
   for (auto& [number, job] : jobs) {
     if (job || failures_ >= kTries) hold(read_, number, std::move(job).value_or(nullptr));
   }
-  must_see_all_ |= jobs.empty();  // it came too early
+  must_see_all_ |= jobs.empty();  // The read came too early.
   if (!jobs.empty()) job_bytes_ = std::max(sizeof(Job), (read_.bytes - before) / jobs.size());
   arrived_();
 }

@@ -1,9 +1,9 @@
-// ReadAhead: the waiting jobs that are at hand in memory. Those that were just added stay for a while; others
-// are read before their turn comes. The oldest of either kind make room.
+// ReadAhead: the cache of waiting jobs. Jobs that were just added stay in memory for a while, and
+// other jobs are read before they are due for dispatch. Each of the two pools evicts its oldest.
 //
-// One read is under way at a time, of limits::kReadBytes. A job that waits can only end, and none
-// starts before it is at hand. So a read need not wait for commits: if it comes too early, it finds no such
-// job, or its last dispatch, and that one is left for a later read. One thread.
+// One read of about limits::kReadBytes is in progress at a time. A waiting job can only end, and no
+// job starts before it is cached. So a read need not wait for commits. An early read finds no job,
+// or finds the job's previous dispatch, and leaves that job for a later read. One thread.
 #pragma once
 
 #include <deque>
@@ -18,40 +18,40 @@ namespace headrace::job {
 
 class ReadAhead final {
  public:
-  static constexpr std::size_t kPayloadBytes =
-      64 << 10;  // a larger one is read when its job is dispatched
+  // A larger payload is read only when its job is dispatched.
+  static constexpr std::size_t kPayloadBytes = 64 << 10;
 
-  // `bytes`: for each of the two kinds. `arrived` hears that jobs have.
+  // `bytes` is the limit for each of the two pools. `arrived` is called when a read has ended.
   ReadAhead(Queues& queues, const MemoryJobs& unstored, std::size_t bytes,
             std::function<void()> arrived)
       : queues_(queues), memory_jobs_(unstored), bytes_(bytes), arrived_(std::move(arrived)) {}
 
-  // Not if nobody takes it, or more wait before it than there is room for.
+  // False if no consumer takes the job, or if more jobs wait before it than the cache can hold.
   bool worth_keeping(const Lane& lane, const Job& added) const {
     const auto ahead = std::max<std::uint64_t>(lane.waiting.size(), 1) - 1;
     return !lane.lane_set.ready_sets.empty() && ahead * added.memory() < bytes_ * 9 / 10;
   }
-  // Until the end of this turn at least.
+  // Caches the job at least until the end of this turn.
   void keep(JobPtr added);
-  // The next job of `ready_set`. Nothing: it is being fetched. Null: it could not be read, several times.
+  // Takes the next job of `ready_set`. Empty while it is being read. Null if reads keep failing.
   std::optional<JobPtr> take(ReadySet& ready_set, std::uint64_t job);
   JobPtr peek(std::uint64_t job) const;  // Null unless take() would return the job.
   void forget(std::uint64_t ended);
-  // A job waits again of whose dispatch the store may know nothing yet.
+  // Call when a job waits again, and the store may not have its latest state yet.
   void wait_for_commits() { must_see_all_ = true; }
 
-  // Of a read that failed and will be tried again; once a minute at most.
+  // Logs a read that failed and will be retried, at most once a minute.
   void tell(Turn& turn, const Error& why);
   // Once a turn, after the dispatches.
   void end_turn(Turn& turn);
   MonoTime next_timer() const { return reading_ || wanted_.empty() ? kNever : read_at_; }
   std::size_t memory() const { return added_.bytes + read_.bytes; }
 
-  void invariants() const;  // see core/base/invariant.h
+  void invariants() const;  // See core/base/invariant.h.
 
  private:
   struct Pool {
-    std::deque<std::uint64_t> order;  // with some that have been taken
+    std::deque<std::uint64_t> order;  // May include jobs that have been taken.
     std::size_t bytes = 0;
   };
   struct Held {
@@ -76,13 +76,13 @@ class ReadAhead final {
   ByNumber<Held> held_;
   Pool added_, read_;
   std::deque<ReadySetNumber> wanted_;
-  std::size_t job_bytes_ = sizeof(Job);  // of those read last, on average
+  std::size_t job_bytes_ = sizeof(Job);  // The mean size of the jobs that were read last.
   bool reading_ = false;
-  std::set<std::uint64_t> ended_;  // meanwhile
+  std::set<std::uint64_t> ended_;  // The jobs that ended during the read.
   bool must_see_all_ = false;
-  unsigned failures_ = 0;  // of reads in a row
-  MonoTime read_at_{};     // not before
-  MonoTime tell_at_{};     // of a failure, likewise
+  unsigned failures_ = 0;  // Failed reads in a row.
+  MonoTime read_at_{};     // The earliest time for the next read.
+  MonoTime tell_at_{};     // The earliest time for logging another failure.
 };
 
 }  // namespace headrace::job

@@ -1,10 +1,10 @@
 // RoomClaims: shares the room below a queue's max_length between the producers at the queue's home
 // and the transfer batches of other nodes.
 //
-// A transfer batch that does not fit is refused, and its sender tries again. Without a claim, a producer at
-// the home would take each place as it becomes free, and the transfer batch would never fit. So the room
-// for the transfer batch that has waited longest is reserved. Once that transfer batch is in, the home's producers
-// may add as many jobs before a reservation binds them again.
+// A batch that does not fit is refused, and its sender tries again. Without a claim, a producer at
+// the home would take each place as it becomes free, and the batch would never fit. So the room for
+// the batch that has waited longest is reserved. Once that batch is in, the home's producers may
+// add as many jobs before a reservation binds them again.
 //
 // Owned by JobAdmission. One thread. It holds at most one claim for each queue and node.
 #pragma once
@@ -31,8 +31,8 @@ class RoomClaims final {
     MonoTime until{};
   };
   struct Claims {
-    std::vector<Claim> waiting;  // the oldest first
-    std::uint64_t credit = 0;    // jobs that may be added here in spite of them
+    std::vector<Claim> waiting;  // The oldest first.
+    std::uint64_t credit = 0;    // The jobs that may be added here in spite of the claims.
   };
 
   static void expire(Claims& claims, MonoTime now);

@@ -18,7 +18,7 @@ class SortedLanes final {
  public:
   struct Entry {
     Key key{};
-    Lane* lane = nullptr;  // null: there is no such entry
+    Lane* lane = nullptr;  // Null if there is no such entry.
     bool operator==(const Entry&) const = default;
   };
 
