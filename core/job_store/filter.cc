@@ -8,8 +8,8 @@ namespace headrace::job {
 namespace {
 
 constexpr unsigned bit_of(JobState state) { return 1U << static_cast<unsigned>(state); }
-constexpr unsigned kSuccess =
-    bit_of(JobState::kSucceeded);  // below it the unfinished, above it the others
+// The bits of the unfinished states are below this bit, and the other final states are above it.
+constexpr unsigned kSuccess = bit_of(JobState::kSucceeded);
 
 }  // namespace
 

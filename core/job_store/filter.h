@@ -1,5 +1,5 @@
-// Filter: which jobs a search is for. It is asked in three steps, each of which needs more of a job to be read.
-// A value; any thread.
+// Filter: selects the jobs of a search. It is applied in three steps (standing, topic, contents),
+// and each step needs more of the job to be read. A value for any thread.
 #pragma once
 
 #include "core/call/job_query.h"
@@ -9,13 +9,13 @@ namespace headrace::job {
 
 class Filter final {
  public:
-  static Result<Filter> make(JobFilter given, const JobQuery& query);  // kInvalid
+  static Result<Filter> make(JobFilter given, const JobQuery& query);  // Fails with kInvalid.
 
   const JobFilter& given() const { return given_; }
   const JobQuery& query() const { return query_; }
   bool counts() const { return query_.detail == JobQuery::Detail::kCount; }
   bool takes_unfinished() const;
-  bool takes_waiting() const;  // QUEUED or DELAYED jobs
+  bool takes_waiting() const;  // QUEUED or DELAYED jobs.
   bool takes_ended(Kept kind) const;
 
   bool takes_standing(const Standing& job, const ViewContext& from) const;
@@ -28,7 +28,7 @@ class Filter final {
  private:
   JobFilter given_;
   JobQuery query_;
-  unsigned states_ = 0;  // a bit for each
+  unsigned states_ = 0;  // One bit for each JobState.
   std::optional<TopicPattern> topics_;
   Selector where_;
 };

@@ -66,10 +66,10 @@ class Folder final {
     if (reader_.number_of(id) == job.number) folded_.moved_ids.push_back(id);
   }
 
-  // Its caller may still repeat the add.
+  // Keeps the ID of an erased job, because the caller may still repeat the add.
   void keep_id(const Standing& ended) {
     if (const auto topic = reader_.topic(ended); topic && !*topic)
-      return;  // damaged: the id's row stays
+      return;  // The job is damaged, so the row of its ID stays.
     Job job;
     static_cast<Standing&>(job) = ended;
     if (read_) read_ = reader_.contents(job);
@@ -81,7 +81,7 @@ class Folder final {
   Result<void> read_;
   CompactedRows folded_;
   Bytes row_, entry_;
-  std::bitset<kSegmentJobs> left_, used_;  // rows of contents that a job has left, that one is in
+  std::bitset<kSegmentJobs> left_, used_;  // Contents rows that a job has left, and rows in use.
 };
 
 }  // namespace

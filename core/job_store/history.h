@@ -1,7 +1,6 @@
-// History: which of the jobs that have ended are still kept. Each queue keeps those that succeeded, and the others, up
-// to an age and a count. What has passed either is shown no more at once; its rows go with the next fold.
-//
-// One thread. Memory: 16 bytes for each job that is kept.
+// History: tracks the retention of finished jobs. Each queue limits its succeeded jobs and its
+// other finished jobs by age and by count. A job beyond either limit is hidden at once, and the
+// next fold (compaction) erases its rows. One thread. Each retained job takes 16 bytes.
 #pragma once
 
 #include <array>
@@ -15,15 +14,17 @@
 
 namespace headrace::job {
 
+// The retention class of a finished job. kFailed covers every final state but SUCCEEDED.
 enum Kept : std::uint8_t { kSucceeded, kFailed };
 inline Kept kept_as(JobState state) { return state == JobState::kSucceeded ? kSucceeded : kFailed; }
 
-// What was kept at one moment. A value, for the threads that read.
+// The retention horizon, which says which finished jobs were retained at one moment. A value, for
+// the threads that read.
 struct RetentionCutoff {
-  using Ending = std::pair<StoreTime, std::uint64_t>;  // stamp and number
+  using Ending = std::pair<StoreTime, std::uint64_t>;  // The stamp and the job number.
   static constexpr Ending kNothing{StoreTime::min(), 0};
 
-  std::map<std::string, std::array<Ending, 2>> gone{};  // up to these, by queue and Kept
+  std::map<std::string, std::array<Ending, 2>> gone{};  // The last expired job, by queue and Kept.
   StoreTime ids_gone = StoreTime::min();
 
   bool shows(const Standing& job) const;
@@ -31,11 +32,11 @@ struct RetentionCutoff {
 
 class History final {
  public:
-  // For queues that don't say otherwise.
+  // `usual` applies to queues that set no retention of their own.
   explicit History(Retention usual) : usual_(usual) {}
   void follow(QueueTablePtr queues);
 
-  // In any order until opened(), then in that of their stamps.
+  // Jobs may come in any order until opened(), and must then come in the order of their stamps.
   void add(const Standing& ended);
   void opened();
   void remove(const Standing& ended);
@@ -43,7 +44,7 @@ class History final {
   void retried(const Standing& ended);
   // The retained jobs that are Standing::unhandled(). `queue` is as in ExtendedState::ended_in.
   std::uint64_t unhandled(const std::string& queue) const;
-  std::uint64_t unhandled() const;  // of all queues
+  std::uint64_t unhandled() const;  // Of all queues.
   void invariants() const;          // See core/base/invariant.h.
 
   void trim(StoreTime now, const std::function<void(std::uint64_t job, Kept)>& gone);
@@ -59,12 +60,13 @@ class History final {
 
     RetentionCutoff::Ending ending() const { return {stamp, std::uint64_t{job}}; }
   };
+  // The retained jobs of one queue and retention class, the oldest first.
   struct Shelf {
     std::deque<Entry> entries;
     std::uint64_t kept = 0, most = 0, unhandled = 0;
     Millis age{};
   };
-  using Shelves = std::array<Shelf, 2>;  // by Kept
+  using Shelves = std::array<Shelf, 2>;  // Indexed by Kept.
 
   void set_limits(const std::string& queue, Shelves& shelves) const;
   // Returns the entry of a retained job, which then no longer counts as unhandled.
@@ -72,7 +74,7 @@ class History final {
 
   Retention usual_;
   QueueTablePtr queues_;
-  std::map<std::string, Shelves> shelves_;  // by ExtendedState::ended_in
+  std::map<std::string, Shelves> shelves_;  // By ExtendedState::ended_in.
   RetentionCutoff horizon_;
   StoreTime next_trim_ = StoreTime::max();
 };

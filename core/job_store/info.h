@@ -1,4 +1,4 @@
-// A job as people see it. Pure functions.
+// Converts a stored job into the JobInfo that users see. Pure functions.
 #pragma once
 
 #include "core/call/job_query.h"
@@ -6,7 +6,7 @@
 
 namespace headrace::job {
 
-// Who looks, and when.
+// The owner that describes a job, its clocks, and its queues.
 struct ViewContext {
   NodeId owner;
   WallTime wall{};
@@ -22,10 +22,11 @@ inline NodeId adder_of(const Job& job, const ViewContext& from) {
 // The job's own limit, or else that of its task, or else that of its queue.
 std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue, const TaskTable& tasks);
 JobInfo to_info(const Job& job, const ViewContext& from);
-// As one of many: without what may be long.
+// Describes a job for a list, without the parts that may be long.
 JobInfo to_listed(const Job& job, const ViewContext& from, JobQuery::Detail detail);
 
-// What that adds to a row of release 0.1. A list is cut at kDetailBytes, and its caller asks on.
+// The bytes that `detail` adds to a row of release 0.1. A list is cut at kDetailBytes, and its
+// caller then asks for the rest.
 std::size_t detail_bytes(const Job& job, JobQuery::Detail detail);
 inline constexpr std::size_t kDetailBytes = 1 << 20;
 

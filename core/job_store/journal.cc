@@ -11,7 +11,7 @@
 namespace headrace::job {
 namespace {
 
-// Written as cheaply as larger ones, and one job is read from it as cheaply as from a row of its own.
+// A row of this size is as cheap to write as a larger one, and as cheap to read as a single job.
 constexpr std::size_t kContentsBytes = 4096;
 constexpr std::size_t kRowOverhead = 40;
 // The standings of the largest add take 2.2 MB on top.
@@ -37,7 +37,7 @@ Result<void> read_lanes(const Snapshot& snapshot, const Journal::Found& found) {
     LaneName name{in.text(limits::kTopicBytes), static_cast<std::uint8_t>(in.u64(9))};
     if (!in.at_end()) name.queue = in.text(limits::kQueueNameBytes);
     if (!in.at_end()) name.key = in.text(limits::kJobKeyBytes);
-    if (number && in.ok()) found.lane(*number, name);  // else its jobs tell
+    if (number && in.ok()) found.lane(*number, name);  // Otherwise its jobs supply the name.
     return {};
   };
   return each_row(snapshot, keys::space(keys::Space::kLane), read);
@@ -151,7 +151,7 @@ void Journal::failed(Turn& turn, Job& job) {
 
 void Journal::end(Turn& turn, Job& job) {
   job.stamp = segments_.next_stamp(time(turn));
-  // Nothing runs it again, and its result may be kept for long.
+  // The payload is erased now, since the job never runs again and may be retained for long.
   if (job.state == JobState::kSucceeded && job.payload_apart()) {
     erase_pieces(closing_, keys::payload(job.number), job.payload_bytes);
   }

@@ -1,11 +1,11 @@
-// Journal: writes what becomes of stored jobs, and finds it again when the store is opened.
+// Journal: writes the changes of stored jobs, and reads the jobs back when the store is opened.
 //
-// A standing is what makes a job, or a change of it, count. Those of a turn are collected and written
-// together by flush(). Whatever is large (contents, payloads, results) goes ahead, in earlier batches if need
-// be, and means nothing without them: so no batch is above limits::kCommitBytes, and yet an add of any size
-// is all or none. What a crash has left of such rows, sweep() erases.
+// A job, or a change of it, takes effect only with its standing (state record). flush() writes the
+// standings of a turn together. Large data (contents, payloads, results) is written first, in
+// earlier batches if necessary, and means nothing without a standing. So no batch exceeds
+// limits::kCommitBytes, yet an add of any size is atomic. sweep() erases the rows left by a crash.
 //
-// One thread; nothing blocks but open() and sweep(), and nothing is read in order to write.
+// One thread. Only open() and sweep() block, and no write needs a read.
 #pragma once
 
 #include <functional>
@@ -22,46 +22,46 @@ class Journal final {
  public:
   explicit Journal(Retention retention) : segments_(retention) {}
 
-  // Hears what the store holds: all lanes, then the unfinished jobs by their numbers.
+  // Callbacks for the store's contents: first all lanes, then the unfinished jobs by number.
   struct Found {
     std::function<void(LaneNumber, const LaneName&)> lane;
     std::function<void(const Standing&)> job;
   };
-  // Once, first. Jobs in damaged rows are told and passed over. kStore.
+  // Call once, first. Jobs in damaged rows are logged and skipped. Fails with kStore.
   Result<void> open(Turn& turn, const Snapshot& snapshot, const NodeId& node, const Found& found);
-  // Whether a job of that number can have been in the store then.
+  // Whether the add of a job with this number can have been complete when the store was opened.
   bool is_whole(std::uint64_t job) const { return job < whole_below_; }
-  // `running`: the jobs that have a dispatch.
+  // `running` lists the jobs that have a dispatch.
   Result<void> sweep(Turn& turn, const Snapshot& snapshot,
                      const std::vector<std::uint64_t>& running) const;
 
-  // Numbers ascend. All that is added between two calls of cut() or flush() is there together, or not at all.
+  // Numbers must ascend. All adds between two calls of cut() or flush() are stored atomically.
   void add(Turn& turn, Job& job);
-  // It stands otherwise, and has not ended with that.
+  // Records a new state of a job, other than the job's end.
   void change(Turn& turn, const Job& job);
-  // Likewise, with new errors.
+  // Records a new state together with new errors.
   void failed(Turn& turn, Job& job);
   void end(Turn& turn, Job& job);
   void remove(Turn& turn, Job& ended);
   // For a job of level memory that has moved away. A stored job becomes a tombstone in a fold.
   void add_tombstone(Turn& turn, const Job& moved);
-  // The id is no longer needed, and goes with the next fold.
+  // The ID is no longer needed, and the next fold erases it.
   void lift_tombstone(Turn& turn, Job& tombstone);
-  // Before one of these: it has other notes.
+  // Call this before change(), failed() or end() if the job's notes have changed.
   void put_notes(Job& job);
   // Call this before change() if the job's log of deliveries has changed.
   void put_errors(Job& job);
-  // Together with the standings that are being collected.
+  // These two take effect atomically with the standings that are being collected.
   void erase(BytesView key) { closing_.erase(key); }
   void attach(const WriteBatch& rows) { closing_.append(rows); }
 
   static void put_lane(Turn& turn, LaneNumber lane, const LaneName& name);
-  // After the flush() of its last job's end.
+  // Call after the flush() that has written the end of the lane's last job.
   static void erase_lane(Turn& turn, LaneNumber lane);
 
-  // This turn has a commit, whatever it changes.
+  // Makes this turn have a commit, even if nothing changes.
   void touch() { touched_ = true; }
-  // Here a batch may end.
+  // Marks a point at which a batch may end.
   void cut(Turn& turn);
   void flush(Turn& turn);
   void end_turn(Turn& turn);
@@ -86,14 +86,14 @@ class Journal final {
   StoreClock clock_;
   SegmentIndex segments_;
   WorkerNames worker_names_;       // Its changes are written with the next standings.
-  std::uint64_t whole_below_ = 0;  // rows of job numbers from here on have no standings yet
+  std::uint64_t whole_below_ = 0;  // At the opening, rows from this job number on had no standings.
   StoreClock::Reading written_;
   bool touched_ = false;
 
-  std::uint64_t first_ = 0;  // job of contents_
+  std::uint64_t first_ = 0;  // The first job in contents_.
   Bytes contents_;
-  WriteBatch ids_;                            // of these
-  std::map<std::uint64_t, Bytes> standings_;  // by segment
+  WriteBatch ids_;                            // The ID rows of the jobs in contents_.
+  std::map<std::uint64_t, Bytes> standings_;  // By segment.
   std::size_t standing_bytes_ = 0;
   WriteBatch closing_;
   Bytes entry_;

@@ -7,7 +7,7 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kQuestionsAtOnce = 1024;  // some milliseconds, for which queues wait
+constexpr std::size_t kQuestionsAtOnce = 1024;  // A few milliseconds, during which queues wait.
 
 Result<JobPtr> read_asked(JobReader& reader, const Lookups::Question& question) {
   const auto read = [&](std::uint64_t number) -> Result<JobPtr> {
@@ -19,7 +19,7 @@ Result<JobPtr> read_asked(JobReader& reader, const Lookups::Question& question) 
   };
   auto job = read(question.number);
   if (!job || (*job && !(*job)->extended->moved) || !question.id) return job;
-  auto other = reader.number_of(*question.id).and_then(read);  // it may be back
+  auto other = reader.number_of(*question.id).and_then(read);  // The job may have come back.
   return other && !*other ? job : other;
 }
 

@@ -1,7 +1,7 @@
-// Lookups: single jobs, read from the store for whoever asks: a call, a repeated add or completion, a timer.
+// Lookups: reads single jobs from the store, for calls, repeated adds or completions, and timers.
 //
-// One read is under way at a time, for many questions and bounded in bytes; answers come in the order of the
-// questions, and see all that was written before these. One thread; nothing blocks.
+// One read of bounded size is in progress at a time, and serves many questions. Answers come in the
+// order of the questions, and see all earlier writes. One thread. Nothing blocks.
 #pragma once
 
 #include <deque>
@@ -19,29 +19,29 @@ class Lookups final {
   enum class Depth : std::uint8_t { kStanding, kContents, kInfo };
   struct Question {
     Depth depth = Depth::kStanding;
-    std::uint64_t number = 0;   // 0: not known
-    std::optional<JobId> id{};  // from kContents on: whichever job has it
-    bool payload = false;       // likewise: that too, if it is there
+    std::uint64_t number = 0;   // 0 if unknown.
+    std::optional<JobId> id{};  // From kContents on: find the job that has this ID.
+    bool payload = false;       // From kContents on: also read the payload, if it exists.
   };
   struct Found {
-    JobPtr job;                       // null: there is none
-    std::unique_ptr<JobInfo> info{};  // with kInfo, unless it was purged
+    JobPtr job;                       // Null if there is no such job.
+    std::unique_ptr<JobInfo> info{};  // Set for kInfo, unless the job was purged.
   };
-  // kStore if it failed twice.
+  // Gets kStore if the read has failed twice.
   using Done = std::function<void(Turn&, Result<Found>)>;
 
   explicit Lookups(const SegmentIndex& segments) : segments_(segments) {}
 
   void ask(Question question, Done done);
   std::size_t waiting() const { return asked_.size(); }
-  // Once a turn, when its rows are written.
+  // Call once a turn, after the turn's rows are written.
   void end_turn(Turn& turn, const ViewContext& from);
 
  private:
   const SegmentIndex& segments_;
   std::deque<std::pair<Question, Done>> asked_;
-  std::size_t settled_ = 0;       // of these, the first ones, for whose commits a read has waited
-  std::size_t untold_bytes_ = 0;  // of answers, which may wait for a sync
+  std::size_t settled_ = 0;       // For this many of the first, a read has awaited the commits.
+  std::size_t untold_bytes_ = 0;  // The size of the answers that may be waiting for a sync.
   bool reading_ = false;
 };
 

@@ -12,7 +12,7 @@
 namespace headrace::job {
 namespace {
 
-// The one row that a segment has afterwards.
+// Builds the single row of standings that a segment has after the repair.
 class OnlyRow final {
  public:
   void add(const Standing& job, BytesView tail) {
@@ -31,10 +31,10 @@ class OnlyRow final {
   Bytes row_;
 };
 
-// What stays of a segment, by slots.
+// The surviving parts of a segment, by slot.
 struct Remains {
   std::bitset<kSegmentJobs> jobs, unfinished, contents;
-  bool whole = false;  // its oldest row of standings was there
+  bool whole = false;  // The oldest row of standings was found.
 
   void add(const Standing& job) {
     jobs[slot_of(job.number)] = true;
@@ -59,7 +59,7 @@ class CopyMender final {
 
   Result<RepairResult> run() {
     using enum keys::Space;
-    // The number of a lane is given again, so an old row or standing could name another topic.
+    // Lane numbers are reused, so an old row or standing could name another topic.
     walk(kLane, [&](BytesView key, BytesView) { batch().erase(key); });
     walk(kStandings, [&](BytesView key, BytesView sealed) { take_standings(key, sealed); });
     walk(kContents, [&](BytesView key, BytesView sealed) { count_lost(key, sealed); });
@@ -138,7 +138,7 @@ class CopyMender final {
     return true;
   }
 
-  // In a row that others use, a job without a standing has mostly just left the history.
+  // If other jobs use the row, a job without a standing has usually just passed its retention.
   void count_lost(BytesView key, BytesView sealed) {
     const auto first = keys::parse_contents(key).value_or(0);
     const Remains& remains = remains_[segment_of(first)];
@@ -148,7 +148,7 @@ class CopyMender final {
     });
   }
 
-  // An old head would have the next opening take newer jobs for half an add.
+  // With an outdated header row, the next opening would mistake newer jobs for an incomplete add.
   void put_head() {
     const auto view = keys::view(highest_ >> Numbering::kBits);
     if (highest_ != 0 && !rows_.get(view).value_or(std::nullopt)) put_number(batch(), view, 0);
@@ -170,11 +170,12 @@ class CopyMender final {
   RepairResult counts_;
   std::map<std::uint64_t, Remains> remains_;  // by segment
   std::map<std::tuple<std::string, std::uint8_t, std::string, std::string>, LaneNumber> lanes_;
-  std::uint64_t highest_ = 0;  // of the numbers of jobs and rows
+  std::uint64_t highest_ = 0;  // The highest job number or row serial.
   std::uint64_t next_job_ = 0;
 };
 
-// Whether it has jobs of format 1. Their counter, which starts the upgrade, is there then.
+// Returns whether the copy has jobs of format 1. If it has, this restores a lost counter of format
+// 1, because that row starts the upgrade.
 Result<bool> keep_upgrade_due(Store& copy, const Snapshot& rows) {
   const auto counter = rows.get(keys::format1::job_numbers());
   if (!counter) return fail(counter.error());
@@ -184,7 +185,7 @@ Result<bool> keep_upgrade_due(Store& copy, const Snapshot& rows) {
   if (!last->valid() || !keys::in_space(last->key(), keys::format1::kJob)) return false;
   const auto head = rows.get(keys::meta("jobs"));
   if (!head) return fail(head.error());
-  if (*head) return false;  // these are what an upgrade has left
+  if (*head) return false;  // These rows are leftovers of an upgrade.
   WriteBatch batch;
   put_number(batch, keys::format1::job_numbers(),
              keys::KeyReader(last->key(), keys::format1::kJob).u64());
@@ -206,7 +207,7 @@ Result<std::uint64_t> mend_segment(Turn& turn, const Snapshot& snapshot, std::ui
 
   std::uint64_t rows = 0;
   const auto at = snapshot.cursor();
-  WriteBatch together;  // an older standing that stayed could run a job again
+  WriteBatch together;  // Atomic, since a surviving older standing could run a job again.
   const auto prefix = keys::Key(keys::Space::kStandings).u64(number);
   for (at->seek(prefix); at->valid() && at->key().starts_with(prefix.view()); at->next(), ++rows) {
     quarantine(together, at->key(), at->value(), "a record of the same group of jobs is damaged");

@@ -1,5 +1,5 @@
-// Making the rows of jobs fit each other after some were lost. What has no use any more goes to
-// quarantine. Blocks on the disk; kStore.
+// Repairs (mends) the rows of jobs after some rows were lost, so that they are consistent again.
+// Useless rows are quarantined. The functions block on the disk, and fail with kStore.
 #pragma once
 
 #include <cstdint>
@@ -9,19 +9,19 @@
 
 namespace headrace::job {
 
-// At an opening, for a segment with a damaged row of standings. Its jobs that have a newer one stay.
-// Tells how many rows went to quarantine.
+// Call while opening, for a segment with a damaged row of standings. Jobs that have a newer
+// standing survive. Returns the number of rows that were quarantined.
 Result<std::uint64_t> mend_segment(Turn& turn, const Snapshot& snapshot, std::uint64_t segment);
 
 struct RepairResult {
-  std::uint64_t unfinished = 0, ended = 0;  // jobs that are there
-  std::uint64_t without_payload = 0;        // of the unfinished: they will end as ERROR
-  std::uint64_t without_result = 0;         // of the ended
-  std::uint64_t lost = 0;                   // at least: those of which a trace was found
+  std::uint64_t unfinished = 0, ended = 0;  // The jobs that survive.
+  std::uint64_t without_payload = 0;        // Unfinished jobs, which will end as ERROR.
+  std::uint64_t without_result = 0;         // Finished jobs.
+  std::uint64_t lost = 0;                   // A lower bound: the lost jobs that left a trace.
 };
 
-// For a copy that nobody else uses, whose seals are right, but of whose rows any may be missing,
-// old, or back after an erase. Renumbers it, too. Jobs of format 1 are left to the upgrade, and
+// Repairs and renumbers a copy that nothing else uses. Its checksums must be right, but any row may
+// be missing, outdated, or back after an erase. Jobs of format 1 are left to the upgrade, and are
 // not counted.
 Result<RepairResult> mend_copy(Store& copy);
 

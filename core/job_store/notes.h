@@ -1,4 +1,4 @@
-// Notes: what the handlers of a job have said of it. They travel and are stored whole, in this form.
+// Notes: a job's progress, log and checkpoint. They are always sent and stored whole, in this form.
 #pragma once
 
 #include <optional>
@@ -14,7 +14,7 @@ namespace headrace::job {
 struct Notes {
   struct Progress {
     std::uint64_t done = 0, total = 0;
-    Millis left{};  // 0: not known
+    Millis left{};  // The estimated time left, or 0 if unknown.
 
     template <typename Fields>
     void fields(Fields& f) {
@@ -24,8 +24,8 @@ struct Notes {
   std::optional<Progress> progress{};
   std::vector<std::string> log{};
   std::uint64_t log_dropped = 0;
-  std::optional<Bytes> kept{};      // a ParamSet
-  std::optional<WallTime> heard{};  // by the owner
+  std::optional<Bytes> kept{};      // The checkpoint, an encoded ParamSet.
+  std::optional<WallTime> heard{};  // When the owner received the notes.
 
   void add_line(std::string line) {
     log.push_back(std::move(line));

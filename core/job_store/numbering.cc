@@ -9,11 +9,11 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::uint64_t kViews = 1 << 30;  // lists of numbers use two bits for themselves
-// From this view on, a move skips only one view. That leaves eight million starts for a store that moves at each.
+constexpr std::uint64_t kViews = 1 << 30;  // Lists of numbers use the other two bits.
+// From this view on, a move skips only one view, which allows eight million further moves.
 constexpr std::uint64_t kSkipsEnd = kViews / 2 - (1 << 24);
 
-// The highest one, by the table of views and by the counter of format 1.
+// The highest view, according to the table of views and to the counter of format 1.
 Result<std::uint64_t> last_view(const Snapshot& snapshot) {
   const auto counter = read_body(snapshot, keys::format1::job_numbers());
   if (!counter) return fail(counter.error());
@@ -24,8 +24,8 @@ Result<std::uint64_t> last_view(const Snapshot& snapshot) {
   return std::max(before, cursor->valid() ? keys::parse_view(cursor->key()).value_or(0) : 0);
 }
 
-// Skips between 1/1024 and 1/512 of the views that are left below kSkipsEnd: at first half a million or more, which
-// is more often than the original will be opened. `share` is from 0 to 1.
+// Skips 1/1024 to 1/512 of the views left below kSkipsEnd, as `share` goes from 0 to 1. At first
+// that is half a million or more, which is more often than the original will be opened.
 Result<void> skip_views(Store& store, double share) {
   const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
@@ -37,7 +37,7 @@ Result<void> skip_views(Store& store, double share) {
   const auto view =
       *last + 1 + least + static_cast<std::uint64_t>(static_cast<double>(least) * share);
   WriteBatch batch;
-  if (*counter) {  // the program that wrote it may be the one to open it
+  if (*counter) {  // Format 1: the release that wrote the store may open it again.
     put_number(batch, keys::format1::job_numbers(), view << Numbering::kBits);
   } else {
     put_number(batch, keys::view(view), 0);
@@ -72,7 +72,7 @@ void Numbering::claim(Turn& turn, std::uint64_t view) {
 }
 
 std::uint64_t Numbering::take(Turn& turn, Of what) {
-  // Who uses up a view goes on in the next, which is on disk hours before.
+  // When a view's numbers run out, the next view is used. That view is stored hours earlier.
   const auto ahead = (next_[what] + (1ULL << (kBits - 1))) >> kBits;
   if (ahead > claimed_) claim(turn, ahead);
   return next_[what]++;

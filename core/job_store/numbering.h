@@ -1,8 +1,8 @@
-// Numbering: who a store is, and the numbers that it gives.
+// Numbering: the identity of a store, and the numbers that it assigns.
 //
-// A store keeps the id of the node that made it, whoever opens it later. Each opening is a view, above all
-// before it; a number is (view, n), 32 bits each. So none is given twice though no counter is stored, provided
-// that nothing is told before the opening batch is synced. One thread.
+// A store keeps the ID of the node that created it, whichever node opens it later. Each opening
+// begins a higher view (epoch). A number is (view, n), with 32 bits each. So numbers are unique
+// without a stored counter, if none is revealed before the opening batch is synced. One thread.
 #pragma once
 
 #include <array>
@@ -20,9 +20,9 @@ using StoreId = Id128<struct StoreTag>;
 class Numbering final {
  public:
   enum Of : std::uint8_t { kJobs, kDispatches, kRows };
-  static constexpr unsigned kBits = 32;  // of n
+  static constexpr unsigned kBits = 32;  // The width of n.
 
-  // Begins a view. kStore.
+  // Begins a view. Fails with kStore.
   Result<void> open(Turn& turn, const Snapshot& snapshot, const NodeId& node);
   std::uint64_t take(Turn& turn, Of what);
 
@@ -31,9 +31,9 @@ class Numbering final {
   std::uint64_t next(Of what) const { return next_[what]; }
   bool of_this_view(std::uint64_t number) const { return number >> kBits >= view_; }
 
-  // An id made here tells store and number, so it needs no row to be found by.
+  // An ID made here contains the store and the job number, so it needs no index row.
   JobId id_of(std::uint64_t job) const { return JobId::from_halves(store_.high(), job); }
-  // 0 unless it may have been made here.
+  // The job number in `id`, or 0 if this store cannot have made the ID.
   std::uint64_t number_in(const JobId& id) const {
     return id.high() == store_.high() && id.low() < next_[kJobs] ? id.low() : 0;
   }
@@ -47,11 +47,11 @@ class Numbering final {
   std::array<std::uint64_t, 3> next_{};
 };
 
-// Before a copy of a store is used: the jobs that will be added there get other ids than those that were
-// added to the original since it was copied. kStore.
+// Call before a copy of a store is used, so that its new jobs get other IDs than the jobs that were
+// added to the original after the copy was made. Fails with kStore.
 Result<void> renumber_copy(Store& copy);
-// Before a node opens its store: does the same if meta::has_moved(). The step is random, so that two restores of
-// one backup give different ids, too. kStore.
+// Call before a node opens its store. Renumbers the store if meta::has_moved(). The step is random,
+// so that two restores of one backup also assign different IDs. Fails with kStore.
 Result<void> renumber_if_moved(Store& store, BytesView place, bool moved, Random& random);
 
 }  // namespace headrace::job

@@ -14,7 +14,7 @@ namespace {
 
 constexpr BytesView kNoExtras = "\xa0";
 
-// What a standing has: one of a job that only waits takes three numbers.
+// Flags for the optional parts of a standing. A job that only waits needs just three numbers.
 enum Has : unsigned {
   kForeignId = 1,
   kDue = 2,

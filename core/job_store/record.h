@@ -1,7 +1,8 @@
-// A job as its owner holds it, and its parts as they are stored. docs/internals/store.md lists the fields.
+// A job as its owner holds it, and its stored parts. docs/internals/store.md lists the fields.
 //
-// What a job is, its contents, is written once. Where it stands is written whole at each change, so the
-// newest standing says all. Both share their rows with those of other jobs (segment.h).
+// A job's contents (its immutable part) are written once. Its standing (its state record) is
+// written whole at each change, so only the newest standing counts. Both share their rows with
+// other jobs (segment.h).
 #pragma once
 
 #include <cstdint>
@@ -23,22 +24,22 @@
 
 namespace headrace::job {
 
-// Larger ones have rows of their own: so the history keeps little of payloads, and a look at a job reads
-// little of others' results.
+// Larger payloads and results have rows of their own. So the history keeps little of payloads, and
+// reading one job reads little of the results of other jobs.
 inline constexpr std::size_t kPayloadInRow = 512;
 inline constexpr std::size_t kResultInStanding = 256;
-inline constexpr std::size_t kPieceBytes = 1 << 20;  // of one such row
+inline constexpr std::size_t kPieceBytes = 1 << 20;  // The most bytes in one such row.
 
 inline constexpr std::uint8_t kRecordVersion = 1;
 
-// What the jobs of one lane share.
+// What the jobs of one lane (sub-queue) have in common.
 struct LaneName {
   std::string_view topic{};
   std::uint8_t priority = 0;
-  std::string_view queue{}, key{};  // that they asked for
+  std::string_view queue{}, key{};  // As the jobs requested them.
   bool operator==(const LaneName&) const = default;
 };
-// Stands for that, as long as it has unfinished jobs.
+// Identifies a LaneName for as long as the lane has unfinished jobs.
 using LaneNumber = std::uint32_t;
 
 // The dispatch of an ACTIVE job.
@@ -46,8 +47,8 @@ struct Dispatch {
   wire::Token token;
   NodeId consumer;
   Incarnation consumer_incarnation = 0;
-  std::uint32_t consumer_number = 0;  // the handler at that node
-  std::uint32_t deliveries = 1;       // of the job, this one included
+  std::uint32_t consumer_number = 0;  // The consumer at that node.
+  std::uint32_t deliveries = 1;       // The job's deliveries, including this one.
   WallTime started{};
 };
 
@@ -58,26 +59,26 @@ struct TransferState {
   // These two make a tombstone (tombstones.h).
   NodeId went_to{};
   std::uint32_t fingerprint = 0;
-  // Of jobs that are `ahead`, the higher rank goes first. It is 0 unless a move was undone: the jobs
-  // that come back go before the jobs that had not left yet.
+  // Among jobs that are `ahead`, the higher rank goes first. The rank is 0 unless a move was undone
+  // or a dissolution failed. Then the jobs that come back go before the jobs that had not left yet.
   std::uint32_t rank = 0;
 };
 
-// What few standings have.
+// The rarely used fields of a standing.
 struct ExtendedState {
   std::optional<WallTime> expires{};
-  std::uint32_t silent_ends = 0;  // of dispatches, since the last completion
-  std::uint32_t crashes = 0;      // those of them that were lone runs
-  bool noted = false;             // has a row under keys::notes
+  std::uint32_t silent_ends = 0;  // How often the worker was lost since the last completion.
+  std::uint32_t crashes = 0;      // How many of those losses happened while the job ran alone.
+  bool noted = false;             // The job has a row under keys::notes.
 
-  // Of its dispatch.
+  // These describe the current dispatch.
   Millis lease = kLease;
-  bool fenced = false;                // it asks before it runs: for its order, or its unique key
-  bool alone = false;                 // it is on probation, and asks likewise,
-  bool granted = false;               // and was told to go on
-  std::optional<JobState> ends_as{};  // whatever its handler says
+  bool fenced = false;                // The run needs permission to begin: see Terms::fenced.
+  bool alone = false;                 // The job is on probation, and also needs permission.
+  bool granted = false;               // The job on probation has got that permission.
+  std::optional<JobState> ends_as{};  // The final state, whatever the handler reports.
 
-  std::string ended_in{};  // this queue; empty: the default one
+  std::string ended_in{};  // The queue in which the job finished. Empty means the default queue.
   std::optional<JobId> retried_as{};
   bool removed = false;    // from the history
   bool moved = false;      // ... since another owner has it
@@ -119,28 +120,29 @@ struct ExtendedState {
 };
 
 struct AddedBy {
-  NodeId node{};  // zero: the owner
+  NodeId node{};  // Zero means the owner.
   bool client = false;
 };
 
+// A job's state record: the part of a job that changes.
 struct Standing {
   std::uint64_t number = 0;
-  LaneNumber lane = 0;                 // until it has ended
-  std::uint8_t row = 0;                // of its contents: the slot of the first job there
-  JobState state = JobState::kQueued;  // until it has ended: `dispatch` and `due` tell more
-  bool foreign_id = false;             // made by a caller: has a row under keys::job_id
-  bool erred = false;                  // has a row under keys::errors
-  bool purged = false;                 // nothing is left of it but such an id
-  std::uint32_t attempts = 0;          // that failed
-  std::uint32_t deliveries = 0;        // before the current dispatch
-  std::optional<WallTime> due;         // waits until then
-  StoreTime stamp{};  // of its end; of a pause, for which `due` is only shown; else 0
+  LaneNumber lane = 0;                 // Valid until the job has finished.
+  std::uint8_t row = 0;                // The slot of the first job in its row of contents.
+  JobState state = JobState::kQueued;  // While unfinished, see also `dispatch` and `due`.
+  bool foreign_id = false;             // A caller made the ID, so keys::job_id has a row.
+  bool erred = false;                  // The job has a row under keys::errors.
+  bool purged = false;                 // Only the ID is left of the job.
+  std::uint32_t attempts = 0;          // The failed attempts.
+  std::uint32_t deliveries = 0;        // The deliveries before the current dispatch.
+  std::optional<WallTime> due;         // The job waits until then.
+  StoreTime stamp{};  // When it finished, or when its pause ends (`due` is then for display), or 0.
   std::optional<Dispatch> dispatch;
-  wire::Token answered;            // of the last completion that was accepted
-  std::optional<NodeId> consumer;  // who ran it last
+  wire::Token answered;            // The token of the last accepted completion.
+  std::optional<NodeId> consumer;  // The node that ran the job last.
   std::optional<WallTime> started;
   std::optional<WallTime> finished;
-  std::uint64_t payload_bytes = 0;  // in the standing once it has ended
+  std::uint64_t payload_bytes = 0;  // Stored in the standing only once the job has finished.
   std::uint64_t result_bytes = 0;
   Rare<ExtendedState> extended;
 
@@ -149,13 +151,13 @@ struct Standing {
   bool expired(WallTime wall) const {
     return extended && extended->expires.value_or(WallTime::max()) <= wall;
   }
-  // Whether the job has failed for good, and nobody has retried or removed it.
+  // Whether the job has failed permanently, and nobody has retried or removed it.
   bool unhandled() const {
     return is_failure(state) && !extended->retried_as && !extended->removed;
   }
   // Whether a delay of this job lies between two runs, so that the job keeps its place in an order.
   bool pauses() const { return attempts > 0 || extended->hand_backs > 0; }
-  // Whether its time is still to come.
+  // Whether the job is not due yet.
   bool delayed(WallTime wall, StoreTime time) const {
     return due && (stamp != StoreTime{} ? stamp > time : *due > wall);
   }
@@ -167,15 +169,15 @@ struct Job : Standing {
   std::uint8_t priority = 4;
   Level level = Level::kDisk;
   AddedBy adder;
-  bool params_dropped = false;     // from memory, for their size
-  bool damaged = false;            // its errors or notes could not be read
-  std::uint32_t max_attempts = 0;  // 0: as its queue says
+  bool params_dropped = false;     // `params` was too large to stay in memory.
+  bool damaged = false;            // The errors or notes could not be read.
+  std::uint32_t max_attempts = 0;  // 0 means the limit of the task or the queue.
   WallTime added{};
   Bytes params;
-  Bytes payload;  // empty if it lies apart and has not been read
-  Bytes result;   // likewise
+  Bytes payload;  // Empty if it has rows of its own and has not been read.
+  Bytes result;   // Empty if it has rows of its own and has not been read.
   std::string error;
-  std::string traceback;  // of `error`
+  std::string traceback;  // Belongs to `error`.
   std::vector<std::string> errors;
   Rare<JobExtras> extras;
   Rare<Notes> notes;
@@ -192,13 +194,14 @@ struct Job : Standing {
     if (errors.size() > limits::kErrorsKept) errors.erase(errors.begin());
   }
   std::size_t memory() const;
-  void drop_bulk();  // that the store has
-  // Thousands are under way, more than a processor's cache holds, and mostly in the order of their numbers: who
-  // sees to one has that fetched which is kWarmAhead further.
+  void drop_bulk();  // Frees the payload and large params of a stored job.
+  // Prefetches the job into the CPU cache. Thousands of jobs are in flight, which is more than that
+  // cache holds. They are mostly handled in the order of their numbers, so code that handles one
+  // job warms the job that is kWarmAhead numbers further on.
   void warm() const {
     for (std::size_t at = 0; at < sizeof *this; at += 64)
       __builtin_prefetch(reinterpret_cast<const char*>(this) + at);
-    asm volatile("");  // else g++ takes its callers for functions without effect, and drops them
+    asm volatile("");  // Otherwise g++ sees no effect in the callers, and drops them.
   }
 };
 inline constexpr std::size_t kWarmAhead = 4;
@@ -208,7 +211,7 @@ using JobPtr = std::shared_ptr<Job>;
 void encode_standing(Bytes& out, const Standing& standing, BytesView tail);
 void encode_contents(Bytes& out, const Job& job);
 void encode_errors(Bytes& out, const Job& job);
-// Each fills in its part, which must be as new; false if that is malformed.
+// Each fills in its part, which must have default values. Returns false if `body` is malformed.
 bool decode_standing(BytesView body, Standing& standing, BytesView& tail);
 bool decode_contents(BytesView body, Job& job);
 bool decode_errors(BytesView body, Job& job);

@@ -1,4 +1,4 @@
-// How long jobs are kept when they have ended.
+// How long finished jobs are retained, unless their queue says otherwise.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ struct Retention {
   Millis other_age = std::chrono::hours{24 * 7};
 };
 
-// After its end, for which a caller's id names its job, however short the history is.
+// An ID that a caller made is remembered for this long after the job's end, whatever the retention.
 inline constexpr std::chrono::minutes kIdKept{10};
 
 }  // namespace headrace::job

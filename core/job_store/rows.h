@@ -1,4 +1,5 @@
-// What those who read and write the rows of jobs share. Reading fails with kStore.
+// Helpers for reading and writing the rows of jobs. Reads fail with kStore. A `sealed` value is a
+// row as stored, with its version and checksum (core/store/record.h).
 #pragma once
 
 #include <optional>
@@ -26,13 +27,13 @@ inline void erase_pieces(WriteBatch& batch, const keys::Key& first, std::uint64_
   for (unsigned n = 0; n * kPieceBytes < bytes; ++n) batch.erase(keys::piece(first, n));
 }
 
-// Has nothing to read if the row is damaged.
+// The reader is empty if the row is damaged.
 inline wire::Reader body_of(BytesView sealed) {
   const auto opened = record::open(sealed);
   return wire::Reader(opened ? opened->body : BytesView{});
 }
 
-// nullopt: there is no such row.
+// Returns nullopt if there is no such row.
 inline Result<std::optional<Bytes>> read_body(const Snapshot& snapshot, BytesView key) {
   auto row = snapshot.get(key);
   if (!row || !*row) return row;

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kPageSegments = 32;
 
-// Belongs to the reading thread while a page is under way.
+// Belongs to the reading thread while a page is being read.
 class Searching final : public std::enable_shared_from_this<Searching> {
  public:
   Searching(SegmentIndex& index, const ViewContext& from, Search search)
@@ -45,7 +45,7 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     if (search_.wanted()) next_page(turn, Turn::Sees::kWhatIsThere);
   }
 
-  // Whether there may be more.
+  // Returns whether there may be more pages.
   Result<bool> read_page(const Snapshot& snapshot, const std::vector<std::uint64_t>& segments) {
     JobReader reader(snapshot);
     page_bytes_ = 0;
@@ -66,7 +66,7 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     return segments.size() == kPageSegments;
   }
 
-  // What is damaged is passed over, so that the rest can be found.
+  // Skips a damaged job, so that the other jobs can be found.
   Result<void> look_at(JobReader& reader, std::uint64_t number) {
     Standing standing;
     BytesView result;
@@ -113,8 +113,8 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   const ViewContext from_;
   const RetentionCutoff horizon_;
   const Search search_;
-  std::optional<std::uint64_t> last_;  // segment that is done
-  std::optional<std::uint64_t> seen_;  // job
+  std::optional<std::uint64_t> last_;  // The last segment that is done.
+  std::optional<std::uint64_t> seen_;  // The last job that was examined.
   FoundJobs found_;
   std::size_t told_bytes_ = 0, page_bytes_ = 0, detail_bytes_ = 0;
 };

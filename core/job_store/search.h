@@ -1,7 +1,6 @@
-// Looking through all stored jobs, page by page: each is one read of the slow class, bounded in segments and
-// bytes, so that searches and folds take turns and a node that closes waits for none.
-//
-// Each job is told once, as it stood at some time between the question and the answer.
+// Searches all stored jobs, page by page. Each page is one background read, bounded in segments and
+// bytes, so that searches and folds alternate, and a closing node need not wait for a whole search.
+// Each job is reported once, in a state that it had at some time during the search.
 #pragma once
 
 #include <functional>
@@ -16,8 +15,8 @@ namespace headrace::job {
 
 struct Search {
   Filter filter;
-  std::size_t most_bytes = SIZE_MAX;  // of results and errors: kFull as soon as they are more
-  std::function<bool()> wanted;       // still
+  std::size_t most_bytes = SIZE_MAX;  // More bytes of results and errors give kFull.
+  std::function<bool()> wanted;       // Returning false abandons the search.
   std::function<void(Turn&, Result<FoundJobs>)> done;
   std::set<std::uint64_t> active_segments{};  // See SegmentIndex::after(). The owner sets this.
 };

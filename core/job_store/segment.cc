@@ -39,7 +39,7 @@ void Segment::found_damaged() {
 void Segment::read_row() {
   if (!serials_.empty()) at_.next();
   over_ = true;
-  // LevelDB goes on behind a block that it can't read.
+  // LevelDB continues after a block that it cannot read.
   if (auto status = at_.status(); !status) {
     fault_ = status.error();
     return;
@@ -84,7 +84,8 @@ void Segment::each(const std::function<void(const Standing&, BytesView)>& use) {
 
 Segment& JobReader::segment(std::uint64_t number) {
   if (segment_ && segment_->number() == number) return *segment_;
-  if (!cursor_ || !cursor_->status()) cursor_ = snapshot_.cursor();  // a failure stays with it
+  // A failed cursor stays failed.
+  if (!cursor_ || !cursor_->status()) cursor_ = snapshot_.cursor();
   cursor_->seek(keys::standings({number, UINT64_MAX}));
   return segment_.emplace(*cursor_, number);
 }
@@ -118,10 +119,10 @@ Result<std::uint64_t> JobReader::number_of(const JobId& id) const {
   return *body ? wire::Reader(**body).u64() : 0;
 }
 
-// By a cursor: LevelDB takes each get() that has to look into several tables for a reason to compact them.
+// Uses a cursor, because each get() that has to search several tables makes LevelDB compact sooner.
 Result<std::optional<Bytes>> JobReader::seek_row(BytesView key, bool follows) {
   if (!rows_) rows_ = snapshot_.cursor();
-  if (follows && rows_->valid()) rows_->next();  // a seek looks into a table of each level
+  if (follows && rows_->valid()) rows_->next();  // Cheaper than a seek into a table of each level.
   if (!rows_->valid() || rows_->key() != key) rows_->seek(key);
   if (rows_->valid() && rows_->key() == key && rows_->status()) return Bytes(rows_->value());
   return snapshot_.get(key);
@@ -160,7 +161,7 @@ Result<void> JobReader::errors(Job& job) const {
   const auto sealed = snapshot_.get(keys::errors(job.number));
   if (!sealed) return fail(sealed.error());
   const auto opened = record::open(*sealed ? **sealed : BytesView{});
-  // It can run and end without them.
+  // The job can run and finish without its errors.
   if (!opened || !decode_errors(opened->body, job)) {
     job.damaged = true;
     job.error = damaged("the error history of this job").value().message;

@@ -1,9 +1,9 @@
-// A segment: the jobs of 256 numbers in a row, each at its slot. A turn writes one row for each segment in
-// which it changed something, with the new standings; so whatever is known of a job is found by its number,
-// from the rows alone.
+// A segment holds the jobs of 256 consecutive numbers, each in its slot. A turn writes one row of
+// new standings (state records) for each segment that it changed. So a job is found by its number
+// alone, without an index.
 //
-// A segment's rows lie newest first, and its oldest says that it is: a walk ends there, and never steps over
-// what was erased behind it. For the thread that has the snapshot.
+// A segment's rows are sorted newest first, and the oldest row is flagged. A scan ends there, and
+// so never steps over erased rows. Used by the thread that has the snapshot.
 #pragma once
 
 #include <array>
@@ -25,11 +25,11 @@ constexpr std::uint64_t job_at(std::uint64_t segment, unsigned slot) {
   return segment * kSegmentJobs + slot;
 }
 
-// Rows of contents and of standings are lists of entries; of two for one slot the later counts.
+// Rows of contents and of standings are lists of entries. For each slot, the last entry counts.
 inline void append_entry(Bytes& row, std::uint64_t job, BytesView entry) {
   wire::Writer(row).u64(slot_of(job)).bin(entry);
 }
-// Calls use(slot, entry) for what is left of `in`. False if that is malformed.
+// Calls use(slot, entry) for the rest of `in`. Returns false if that is malformed.
 template <typename Use>
 bool each_entry(wire::Reader in, Use&& use) {
   while (!in.at_end()) {
@@ -40,19 +40,19 @@ bool each_entry(wire::Reader in, Use&& use) {
   return in.ok();
 }
 
-// The standings of one segment, read no further than they are asked for.
+// The standings of one segment. Rows are read only as far as needed.
 class Segment final {
  public:
-  // `at` stands at its newest row, and is this one's to move.
+  // `at` must point to the segment's newest row. The Segment moves that cursor.
   Segment(Cursor& at, std::uint64_t number) : at_(at), number_(number) {}
 
   std::uint64_t number() const { return number_; }
-  // Whether there is such a job. kStore if a row that may tell of it can't be read: what an older one says
-  // could run it a second time.
+  // Returns whether the job exists. Fails with kStore if a row that may have its standing is
+  // unreadable, because an older standing could run the job a second time.
   Result<bool> standing(unsigned slot, Standing& standing, BytesView& tail);
-  // All that are known for sure, by number.
+  // Calls `use` for each standing that is known to be the newest, in the order of the job numbers.
   void each(const std::function<void(const Standing&, BytesView tail)>& use);
-  // After each(): the serial numbers of its rows, newest first, and why some are missing.
+  // Valid after each(): the serials of the rows, newest first, and why some rows are missing.
   const std::vector<std::uint64_t>& serials() const { return serials_; }
   const std::optional<Error>& fault() const { return fault_; }
 
@@ -69,29 +69,29 @@ class Segment final {
   std::array<BytesView, kSegmentJobs> entries_{};
 };
 
-// Reads jobs; those that follow each other cost least. kStore.
+// Reads jobs from a snapshot. Consecutive jobs are cheapest. Errors have the code kStore.
 class JobReader final {
  public:
   explicit JobReader(const Snapshot& snapshot) : snapshot_(snapshot) {}
 
-  // Valid until another one is asked for. To seek one that has no rows may take long.
+  // Valid until another segment is requested. Seeking a segment without rows may take long.
   Segment& segment(std::uint64_t number);
-  // Fails if the last segment's fault was the disk's, and may pass.
+  // Fails if the last segment's fault was a disk error, which may be transient.
   Result<void> status() const { return cursor_->status(); }
-  // With nothing but its standing and a small result. Null: there is none.
+  // Reads only the standing and a small result. Null if there is no such job.
   Result<JobPtr> standing(std::uint64_t number);
-  // With all that does not lie apart.
+  // Reads everything but a large payload or result.
   Result<JobPtr> job(std::uint64_t number);
-  // 0: no row has that id.
+  // Returns 0 if no row has that ID.
   Result<std::uint64_t> number_of(const JobId& id) const;
 
-  // Nothing if its row is damaged. Valid until the next call.
+  // Empty if the job's row is damaged. Valid until the next call.
   Result<std::optional<std::string_view>> topic(const Standing& job);
-  // Each adds to a job that has its standing.
+  // Each of these adds one part to a job that already has its standing.
   Result<void> contents(Job& job);
   Result<void> errors(Job& job) const;
   Result<void> notes(Job& job) const;
-  // kNotFound: it is missing or damaged, and will stay so.
+  // These two fail with kNotFound if the data is permanently missing or damaged.
   Result<void> payload(Job& job) const;
   Result<void> result(Job& job) const;
 
@@ -100,9 +100,9 @@ class JobReader final {
   Result<BytesView> entry_of(const Standing& job);
 
   const Snapshot& snapshot_;
-  std::unique_ptr<Cursor> cursor_, rows_;  // over standings; contents
+  std::unique_ptr<Cursor> cursor_, rows_;  // Over the standings, and over the contents.
   std::optional<Segment> segment_;
-  std::optional<std::uint64_t> row_;  // the first job of row_bytes_
+  std::optional<std::uint64_t> row_;  // The first job in row_bytes_.
   Bytes row_bytes_;
   std::array<BytesView, kSegmentJobs> contents_{};
 };

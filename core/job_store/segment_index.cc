@@ -8,8 +8,8 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kFoldsAtOnce = 128;  // 128 KB each at most
-constexpr Millis kFoldPause{100};          // else each job that ends would cost a fold
+constexpr std::size_t kFoldsAtOnce = 128;  // Each has at most 128 KB.
+constexpr Millis kFoldPause{100};          // Otherwise each finished job would cost a fold.
 constexpr std::chrono::minutes kFoldAgain{1};
 
 }  // namespace
@@ -100,7 +100,7 @@ std::vector<std::uint64_t> SegmentIndex::choose(StoreTime ids_gone) {
     set_oldest_id(by_oldest_id_.begin()->second, StoreTime::max());
   }
   std::vector<std::uint64_t> chosen;
-  // From both ends: the newest gather rows while an old history goes.
+  // Take from both ends, because the newest segments gather rows while an old history is erased.
   while (!to_fold_.empty() && chosen.size() < kFoldsAtOnce) {
     const auto number = to_fold_
                             .extract(chosen.size() < kFoldsAtOnce / 2 ? to_fold_.begin()

@@ -1,7 +1,5 @@
-// SegmentIndex: which segments a store has, and when each is to be folded: once it has many rows, or a job
-// that has been kept long enough.
-//
-// One thread; nothing blocks. Memory: some 100 bytes a segment.
+// SegmentIndex: knows the segments of a store, and folds (compacts) a segment once it has many rows
+// or a job past its retention. One thread. Nothing blocks. Each segment takes about 100 bytes.
 #pragma once
 
 #include <map>
@@ -17,24 +15,24 @@ namespace headrace::job {
 
 class SegmentIndex final {
  public:
-  static constexpr std::size_t kFoldRows = 32;  // a look at a job reads about as many at most
+  static constexpr std::size_t kFoldRows = 32;  // Roughly the most rows that a lookup reads.
 
   explicit SegmentIndex(Retention retention) : history_(retention) {}
   void follow(QueueTablePtr queues) { history_.follow(std::move(queues)); }
 
-  // True if they are its first.
+  // Returns true if these are the segment's first rows.
   bool add_rows(std::uint64_t segment, std::size_t rows);
-  // A job that is new here, as it stands.
+  // Counts a job that is new to the index, in its current state.
   void add(const Standing& job);
-  // All that the store held has been added.
+  // Call when all stored jobs have been added.
   void opened() { history_.opened(); }
-  // For a job that ends at `now`: each is above all before it.
+  // The stamp for a job that finishes at `now`. Stamps increase strictly.
   StoreTime next_stamp(StoreTime now) const { return std::max(now, last_stamp_ + Micros{1}); }
   void ended(const Standing& job);
   void remove(const Standing& ended);
   void retried(const Standing& ended) { history_.retried(ended); }
   const History& history() const { return history_; }
-  // From another owner. It may have been here before.
+  // Call for a job from another owner. The job may have been here before.
   void arrived(const JobId& id) {
     if (folding_) arrived_.push_back(id);
   }
@@ -45,13 +43,13 @@ class SegmentIndex final {
   void tombstone_lifted(std::uint64_t job) { make_stale(segment_of(job)); }
 
   bool has(std::uint64_t segment) const { return segments_.contains(segment); }
-  // The next `most` that may have jobs for `filter`, in its order. If the filter takes active jobs but no
-  // waiting jobs, `active` must hold the segments of the active jobs.
+  // The next `most` segments that may have jobs for `filter`, in the filter's order. If the filter
+  // takes active jobs but no waiting jobs, `active` must hold the segments of the active jobs.
   std::vector<std::uint64_t> after(std::optional<std::uint64_t> last, const Filter& filter,
                                    std::size_t most,
                                    const std::set<std::uint64_t>& active = {}) const;
 
-  // Once a turn, when its rows are written.
+  // Call once a turn, after the turn's rows are written.
   void fold_some(Turn& turn, StoreTime now);
   MonoTime next_timer(MonoTime mono, StoreTime now) const;
 
@@ -60,8 +58,8 @@ class SegmentIndex final {
     StoreTime oldest_id = StoreTime::max();
     std::size_t rows = 0;
     std::uint16_t unfinished = 0;
-    std::array<std::uint16_t, 2> kept{};  // by Kept
-    bool stale = false;                   // has jobs that are to go, and no fold that knows it
+    std::array<std::uint16_t, 2> kept{};  // Indexed by Kept.
+    bool stale = false;                   // Has jobs to erase that no fold has seen yet.
   };
 
   Summary& summary(std::uint64_t segment);
@@ -78,8 +76,8 @@ class SegmentIndex final {
   std::set<std::uint64_t> unreadable_;
   StoreTime last_stamp_{};
   bool folding_ = false;
-  std::vector<JobId> arrived_;  // meanwhile
-  MonoTime fold_at_{};          // not before
+  std::vector<JobId> arrived_;  // The jobs that arrived during the fold.
+  MonoTime fold_at_{};          // The earliest time for the next fold.
   MonoTime retry_at_ = kNever;
 };
 

@@ -1,6 +1,6 @@
-// StoreClock: the time by which retries wait and the history ages. While the store is open it goes with
-// the monotonic clock, whatever is done to the one on the wall; for the time in which it was closed there
-// is only the wall to ask. It never goes back, and means the same on any machine that opens the store.
+// StoreClock: the clock for retry delays and retention. While the store is open, it follows the
+// monotonic clock and ignores changes of the wall clock. The time for which the store was closed
+// comes from the wall clock. It never goes back, and is valid on any machine that opens the store.
 #pragma once
 
 #include <algorithm>
@@ -9,11 +9,11 @@
 
 namespace headrace::job {
 
-using StoreTime = Micros;  // that of the wall, until this jumps
+using StoreTime = Micros;  // Equals the wall clock until that clock jumps.
 
 class StoreClock final {
  public:
-  // Both clocks at one moment: what a store keeps of it.
+  // Both clocks at one moment. The store saves such a reading.
   struct Reading {
     StoreTime time{};
     WallTime wall{};
@@ -43,7 +43,7 @@ class StoreClock final {
   StoreTime at_open_{};
 };
 
-// When to look again at what is due at `due` by a clock that shows `time`, and may be set meanwhile.
+// When to check again for something that is due at `due` on an adjustable clock that shows `time`.
 inline MonoTime wake_time(MonoTime now, Micros time, Micros due) {
   return now + (std::clamp<Micros>(due, time, time + Millis{2000}) - time);
 }

@@ -27,7 +27,7 @@ bool unpack_job(wire::Reader& in, Job& job, bool failed) {
          job.stamp <= 2 * kLongestDuration;
 }
 
-// False: it is damaged.
+// Returns false if the job is damaged.
 Result<bool> read_rest(const JobReader& reader, Job& job) {
   const auto read = reader.errors(job).and_then([&] { return reader.notes(job); }).and_then([&] {
     return reader.payload(job);
@@ -113,7 +113,7 @@ PackedJob pack_job(JobPtr job, StoreTime now) {
 }
 
 Bytes transfer_row(TransferLabel label, const std::vector<PackedJob>& jobs) {
-  Bytes row(EventRow::kFixedBytes, '\0');  // where a stream looks for an event's id and flags
+  Bytes row(EventRow::kFixedBytes, '\0');  // Here a stream expects an event's ID and flags.
   call::Put::whole(row, label);
   for (const auto& one : jobs) row += one.bytes;
   return row;

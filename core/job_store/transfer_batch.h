@@ -1,5 +1,5 @@
 // TransferBatch: jobs of one queue on their way from one owner to another, as one row of a stream.
-// docs/internals/protocol.md has its bytes. Values and pure functions; any thread.
+// docs/internals/protocol.md gives the encoding. Values and pure functions for any thread.
 #pragma once
 
 #include "core/job_store/info.h"
@@ -23,17 +23,17 @@ struct TransferredKey {
 struct TransferLabel {
   enum class Purpose : std::uint8_t {
     kToHome,
-    kMove,      // from a home to the next
-    kBequest,   // of a node that leaves
-    kFailures,  // jobs that have failed for good, of any queue
-    kEvents,    // durable events instead of jobs
+    kMove,      // From a queue's home to the next home.
+    kBequest,   // To the successor of a node that hands its jobs over.
+    kFailures,  // Jobs of any queue that have failed permanently.
+    kEvents,    // Durable events instead of jobs.
   };
   NodeId from{};
   Purpose purpose = Purpose::kToHome;
   std::string queue{};
-  std::uint64_t forces = 0;  // of that queue's home, when it was packed
+  std::uint64_t forces = 0;  // Home::forces of the queue when the batch was packed.
   std::vector<TransferredKey> keys{};
-  std::vector<std::uint64_t> keyless{};  // the numbers of jobs that have lost their unique key
+  std::vector<std::uint64_t> keyless{};  // The numbers of the jobs that have lost their unique key.
   bool ahead = false;  // The jobs have run at the sender, and go before the others of their keys.
 
   void fields(auto& f) {
@@ -44,30 +44,31 @@ struct TransferLabel {
 };
 
 struct PackedJob {
-  JobPtr job;  // as it stands at its sender
+  JobPtr job;  // In its state at the sender.
   Bytes bytes;
 };
-// Of one that waits, and has its payload.
+// The job must be waiting or have failed permanently, and its payload must have been read.
 PackedJob pack_job(JobPtr job, StoreTime now);
 Bytes transfer_row(TransferLabel label, const std::vector<PackedJob>& jobs);
 
 struct TransferBatch {
   TransferLabel label{};
-  // With the numbers that they had; a stamp is what is left of a pause.
+  // The jobs have the sender's numbers. A stamp is the remaining time of a pause.
   std::vector<Job> jobs{};
-  // Set by the receiver if the jobs come back because their move is undone: see TransferState::rank.
+  // The TransferState::rank of the jobs that go ahead. The receiver sets it if the jobs come back
+  // from an undone move, or from a failed dissolution of its replica set. Otherwise it is 0.
   std::uint32_t undo_rank = 0;
   Bytes events{};  // Of Purpose::kEvents, as outbox::Relay has packed them.
 };
 std::optional<TransferBatch> read_transfer(BytesView row);
 
-// What is read for one transfer batch: the `listed` jobs in that order, or else the jobs with numbers from
-// `from` up to, but not including, `end`. core/job/queues/pack_order.h chooses.
+// The jobs to read for one batch: the `listed` jobs in that order, or else the jobs with numbers
+// from `from` up to, but not including, `end`. core/job/queues/pack_order.h chooses them.
 struct TransferSelection {
   std::string queue;
   std::uint64_t from = 0, end = 0;
-  bool retries_only = false;  // of that range, only the jobs that wait for a retry
-  bool failures = false;      // of that range, the unhandled failures of all queues instead
+  bool retries_only = false;  // In that range, only the jobs that wait for a retry.
+  bool failures = false;      // In that range, the unhandled failures of all queues instead.
   std::vector<std::uint64_t> listed{};
   std::size_t most = limits::kParcelJobs;
   std::vector<PackedJob> jobs{};

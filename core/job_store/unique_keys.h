@@ -1,5 +1,6 @@
-// UniqueKeys: which job holds each unique key of a topic. All are in memory, so that an add knows at once; those of
-// stored jobs have rows, which come and go with their standings. One thread. Limit: limits::kUniqueBytes.
+// UniqueKeys: the job that holds each unique key of a topic. All keys are in memory, up to
+// limits::kUniqueBytes, so an add needs no read. The keys of stored jobs also have rows, which are
+// written and erased with the jobs' standings. One thread.
 #pragma once
 
 #include <map>
@@ -15,27 +16,27 @@ class UniqueKeys final {
     JobId id;
     std::uint64_t number = 0;
     Level level = Level::kDisk;
-    StoreTime until = StoreTime::max();  // or until it is released
-    std::string queue{};                 // that it asked for
+    StoreTime until = StoreTime::max();  // The key expires then, unless it is released earlier.
+    std::string queue{};                 // The queue that the job asked for.
   };
   using Holders = std::map<std::string, Holder>;
 
   explicit UniqueKeys(Journal& journal) : journal_(journal) {}
-  Result<void> open(const Snapshot& snapshot);  // after the journal; kStore
+  Result<void> open(const Snapshot& snapshot);  // Call after the journal. Fails with kStore.
 
   static std::string name_of(const std::string& topic, const std::string& key) {
     return topic + ' ' + key;
   }
   static std::string_view topic_of(std::string_view name) { return name.substr(0, name.find(' ')); }
   static std::size_t bytes_of(const std::string& name) { return name.size() + 200; }
-  Result<void> has_room(std::size_t bytes) const;  // kFull
+  Result<void> has_room(std::size_t bytes) const;  // Fails with kFull.
 
   const Holder* find(const std::string& name, const Now& now) const;
   void hold(Turn& turn, const Job& added);
   void hold(Turn& turn, std::string name, const Holder& holder);
   const Holders& all() const { return holders_; }
   std::size_t with_window() const { return by_time_.size(); }
-  // Before its standing is written. False if it held none.
+  // Call before the job's standing is written. Returns false if the job held no key.
   bool release(const Job& job);
   // Another owner has the key now. Does nothing if the key has a different holder.
   void forget(const std::string& name, const JobId& holder);

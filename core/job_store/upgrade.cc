@@ -26,7 +26,7 @@ bool decode_old_job(BytesView body, Job& job, std::uint32_t& topic) {
   if (fields < kReleasedFields) in.fail();
   job.id = in.id<JobId>();
   job.foreign_id = in.boolean();
-  in.u32();  // the one queue
+  in.u32();  // The queue, of which format 1 had only one.
   topic = in.u32();
   job.priority = static_cast<std::uint8_t>(in.u64(kPriorities - 1));
   job.level = static_cast<Level>(in.u64(static_cast<std::uint64_t>(Level::kOs)));
@@ -108,7 +108,7 @@ class Upgrade final {
     keys::KeyReader number(key, space);
     if (space == old::kActive) {
       const auto dispatch = decode_dispatch(in);
-      if (in.ok()) dispatches_[number.u64()] = dispatch;  // else it runs again
+      if (in.ok()) dispatches_[number.u64()] = dispatch;  // Otherwise the job runs again.
       return {};
     }
     topics_[number.u32()] = in.text(limits::kTopicBytes);
@@ -116,7 +116,7 @@ class Upgrade final {
     return {};
   }
 
-  // Each step has a snapshot of its own, so that the room of the old rows is free for the new ones.
+  // Each step has its own snapshot, so that the space of the old rows is freed for the new ones.
   Result<void> in_steps(keys::Space space, const std::function<void(BytesView, BytesView)>& use) {
     for (Bytes from(keys::space(space).view()); !from.empty();) {
       const auto snapshot = store_.snapshot();

@@ -1,7 +1,7 @@
-// Brings the jobs of a store of format 1, a row for each, into segments. Ids, numbers and tokens stay, and
-// so do large payloads and results, where they are.
+// Converts the jobs of a store of format 1, which has a row for each job, into segments. IDs,
+// numbers and tokens do not change, and large payloads and results stay where they are.
 //
-// Before the store is used; blocks. Each batch moves whole jobs, so after a crash the next call goes on.
+// Call before the store is used. Blocks. Each batch moves whole jobs, so it resumes after a crash.
 #pragma once
 
 #include "core/base/log.h"
@@ -11,8 +11,8 @@
 
 namespace headrace::job {
 
-// Does nothing to any other store. A damaged record is told and left. kStore, kFull; if that is
-// for a table which can't be read, or for want of space, nothing has been changed.
+// Does nothing to any other store. A damaged record is logged and left. Fails with kStore or kFull.
+// If the cause is an unreadable table or a lack of space, nothing has been changed.
 Result<void> upgrade(Store& store, const NodeId& node, const Now& now, const Log& note);
 
 }  // namespace headrace::job
