@@ -23,7 +23,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr int kTries = 2'000;  // of some milliseconds; a busy store changes some times a second
+constexpr int kTries = 2'000;  // Each takes a few ms. A busy store changes a few times a second.
 constexpr std::size_t kPiece = 1 << 20;
 
 class OpenFile final {
@@ -44,13 +44,13 @@ class OpenFile final {
   int fd_;
 };
 
-// One moment of a database.
+// The files of a database at one moment.
 struct Moment {
   std::string manifest_name;
-  Bytes manifest;  // its whole records
-  std::map<std::string, OpenFile>
-      files;  // by name; kept from try to try, as names are never reused
-  std::map<std::string, std::uint64_t> sizes;  // of those that belong to it
+  Bytes manifest;  // Only its complete records.
+  // By name. The files stay open between tries, since names are never reused.
+  std::map<std::string, OpenFile> files;
+  std::map<std::string, std::uint64_t> sizes;  // Of the files that belong to this moment.
 };
 
 tl::unexpected<Error> failed(const fs::path& path, const char* what) {
@@ -76,7 +76,7 @@ std::vector<std::string> logs_from(const fs::path& database, std::uint64_t first
   return names;
 }
 
-// False if the database changed meanwhile: once more. kStore if it cannot be read.
+// Returns false if the database changed meanwhile, so try again. Fails with kStore if unreadable.
 Result<bool> take(const fs::path& database, Moment& moment) {
   const auto name = manifest_name(database);
   auto manifest = name ? read_file(database / *name) : std::nullopt;
@@ -171,12 +171,12 @@ Result<void> write_copy(const Moment& moment, const fs::path& to) {
 
 Result<void> copy_identity(const fs::path& data, const fs::path& to) {
   const OpenFile identity(data / "identity.key");
-  if (identity.fd() < 0 && errno == ENOENT) return {};  // a store that no node has used
+  if (identity.fd() < 0 && errno == ENOENT) return {};  // No node has used this store.
   if (identity.fd() < 0) return failed(data / "identity.key", "read");
   return copy(identity, identity.size(), to / "identity.key");
 }
 
-// Reads every row: each block has a checksum.
+// Reads every row, which verifies the checksum of each block.
 Result<BackupInfo> settle_and_read(const fs::path& copy,
                                    const std::function<Result<void>(Store&)>& settle) {
   LevelDbOptions options;
@@ -195,7 +195,7 @@ Result<BackupInfo> settle_and_read(const fs::path& copy,
   return info;
 }
 
-// On the disk, and its files those of whoever has the original's.
+// Syncs the copy, and gives its files to the user who owns the original.
 Result<void> finish(const fs::path& data, const fs::path& copy) {
   struct stat owner {};
   if (::stat((data / "db").c_str(), &owner) != 0) return failed(data, "read");

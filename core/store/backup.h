@@ -1,10 +1,10 @@
-// A copy of a data directory, right also while a node uses it.
+// Makes a consistent copy of a data directory, even while a node uses it.
 //
-// LevelDB never changes a table, appends to its logs and manifest only, and deletes a file only
-// once the manifest has a record without it. So whoever has all files open that the manifest
-// names, and finds it unchanged then, has one moment of the store, whatever happens to the files
-// later: what the process would have left if it had been killed then, with all that it had
-// acknowledged. The process is not asked, and not held up.
+// LevelDB never changes a table, only appends to its logs and manifest, and deletes a file only
+// after the manifest has dropped it. So the backup opens all files that the manifest names, and
+// then checks that the manifest is unchanged. Whatever happens to those files later, they hold what
+// the node would have left if it had been killed then, including all that it had acknowledged. The
+// node is neither contacted nor delayed.
 #pragma once
 
 #include <cstdint>
@@ -24,15 +24,15 @@ struct BackupInfo {
 // Adds files to a copy of a data directory, after its rows and before it gets its name.
 using AddToCopy = std::function<Result<void>(const std::filesystem::path& copy)>;
 
-// Makes the directory `target`, which appears under that name when it is whole and on the disk: the
-// rows and the identity of the node in `data`, all read once as a check. `settle` may change rows in
-// the copy before. Takes a descriptor for each table. Blocks on the disk.
-// kInvalid: no store there, or `target` is there already. kStore: damaged, or a disk failed.
+// Creates the directory `target`, which gets that name only when it is complete and synced. It has
+// the rows and the identity of the node in `data`, and all rows are read once as a check. Before
+// that, `settle` may change rows in the copy. Needs a descriptor for each table, and blocks. Fails
+// with kInvalid if there is no store or `target` exists, and kStore for damage or a disk error.
 Result<BackupInfo> back_up(const std::filesystem::path& data, const std::filesystem::path& target,
                            const std::function<Result<void>(Store& copy)>& settle,
                            const AddToCopy& add = {});
 
-// The part of that which is not about rows: `fill` puts these into the directory that it is given.
+// The part of back_up() that is not about rows. `fill` puts the rows into the directory it gets.
 Result<void> make_copy(const std::filesystem::path& data, const std::filesystem::path& target,
                        bool with_identity,
                        const std::function<Result<void>(const std::filesystem::path&)>& fill);

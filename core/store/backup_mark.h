@@ -12,7 +12,7 @@
 
 namespace headrace {
 
-// Replaces the file. Blocks on the disk. kStore.
+// Replaces the file. Blocks on the disk. Fails with kStore.
 Result<void> note_backup(const std::filesystem::path& data, WallTime began);
 
 // Reads the file. One thread.

@@ -1,8 +1,8 @@
-// CompactionEnv: compactions on a disk that is nearly full.
+// CompactionEnv: controls LevelDB's compactions on a disk that is nearly full.
 //
-// A compaction needs space for a second copy of its tables. One that fails makes every write fail,
-// and LevelDB begins it again as soon as it is opened: nothing could be acknowledged or deleted any
-// more. So the first one can be put off, and the store works between two tries. Any thread.
+// A compaction needs space for a second copy of its tables. A failed compaction makes every write
+// fail, and LevelDB restarts it on opening, so nothing could be acknowledged or deleted any more.
+// So the first compaction can be postponed, and the store works between two tries. Any thread.
 #pragma once
 
 #include <leveldb/env.h>
@@ -18,14 +18,14 @@ namespace headrace {
 
 class CompactionEnv final : public leveldb::EnvWrapper {
  public:
-  // `before_table` is called whenever one is begun.
+  // `before_table` is called whenever LevelDB begins a table file.
   CompactionEnv(leveldb::Env* below, std::function<void()> before_table)
       : EnvWrapper(below), before_table_(std::move(before_table)) {}
 
-  // Until this is called, for a minute at most, LevelDB does nothing in the background: it can't
-  // write a full buffer to a table either, nor close.
+  // LevelDB's background work waits for this call, for at most a minute. Until then, LevelDB can
+  // neither write a full buffer to a table nor close.
   void go_on();
-  // Before closing: a compaction fails at its next table.
+  // Call before closing. A running compaction then fails at its next table.
   void break_off() { broken_off_ = true; }
 
   void Schedule(void (*function)(void*), void* argument) override;

@@ -62,8 +62,8 @@ Result<void> cut_lost_tail(const File& file, const Log& note) {
   return {};
 }
 
-// Each row has a number. Which ones opening the database brings back: those of the logs, and all
-// before them, which are in tables.
+// The sequence numbers of the rows that opening the database recovers. These are the rows of the
+// logs, and all earlier rows, which are in tables.
 class Rows final {
  public:
   Rows(const Files& files, const Manifest& manifest) : tables_end_(manifest.sequence + 1) {
@@ -71,7 +71,7 @@ class Rows final {
       const auto bytes = read_file(at->second.path);
       if (!bytes) continue;
       std::uint64_t first = 0, end = 0;
-      read_log(*bytes, [&](BytesView batch) {  // number of its first row u64, rows u32, the rows
+      read_log(*bytes, [&](BytesView batch) {  // First sequence u64, count u32, the rows.
         if (batch.size() < 12) return;
         const auto number = coding::little_endian(batch.substr(0, 8));
         if (end == 0) first = number;
@@ -95,7 +95,7 @@ class Rows final {
   std::vector<std::pair<std::uint64_t, std::uint64_t>> logs_;
 };
 
-// False too for a table that was never finished: nothing can read that.
+// Whether the table has rows that `rows` lacks. False for an unfinished table, which is unreadable.
 bool has_more(const File& file, leveldb::Env& env, const Rows& rows) {
   leveldb::RandomAccessFile* opened = nullptr;
   if (!env.NewRandomAccessFile(file.path.string(), &opened).ok()) return false;
@@ -107,7 +107,7 @@ bool has_more(const File& file, leveldb::Env& env, const Rows& rows) {
   const std::unique_ptr<leveldb::Table> table(read);
   const std::unique_ptr<leveldb::Iterator> at(table->NewIterator({}));
   for (at->SeekToFirst(); at->Valid(); at->Next()) {
-    const auto key = at->key();  // ends with 8 bytes: the kind of the row, and its number
+    const auto key = at->key();  // Its last 8 bytes are the row's kind and sequence number.
     if (key.size() < 8) continue;
     if (!rows.has(coding::little_endian({key.data() + key.size() - 7, 7}))) return true;
   }
@@ -155,7 +155,7 @@ void remove_leftovers(const fs::path& database) {
   const auto name = manifest_name(database);
   const auto bytes = name ? read_file(database / *name) : std::nullopt;
   const auto manifest = bytes ? read_manifest(*bytes) : std::nullopt;
-  // Its last record may have given up tables, and never been synced.
+  // The manifest's last record may have dropped tables without having been synced.
   if (!manifest || !sync_path(database) || !sync_path(database / *name)) return;
   std::error_code ignored;
   for (const auto& [number, file] : list_files(database).tables) {
@@ -177,7 +177,7 @@ Result<void> check_files(const fs::path& database, leveldb::Env& env, const Log&
   if (auto cut = cut_lost_tail(manifest, note); !cut) return cut;
   const auto bytes = read_file(manifest.path);
   const auto listed = bytes ? read_manifest(*bytes) : std::nullopt;
-  if (!bytes) return {};  // LevelDB says why
+  if (!bytes) return {};  // LevelDB reports the cause.
   if (!listed) return fail(Code::kStore, shown(manifest.path) + " cannot be read" + kAfterDamage);
   if (const auto wrong = misfits_of(files, *listed, env); !wrong.empty()) return lost(wrong[0]);
   for (auto log = files.logs.lower_bound(listed->log); log != files.logs.end(); ++log) {

@@ -1,9 +1,9 @@
-// What is to be seen to before LevelDB opens a database.
+// The checks and repairs that must happen before LevelDB opens a database.
 //
-// It deletes each table that its manifest does not name, as what an unfinished compaction has left,
-// and it takes a log that is missing for an empty one. So if the manifest is older than the other
-// files (a copy made while a program wrote, a file that was lost), acknowledged rows would go
-// without a word. And a power loss may leave zeros where it finds damage.
+// LevelDB deletes each table that its manifest does not name, as a leftover of a compaction, and
+// treats a missing log as empty. So if the manifest is older than the other files (after a copy of
+// a store in use, or the loss of a file), acknowledged rows would be lost silently. Also, a power
+// loss may leave zeros that LevelDB treats as damage.
 #pragma once
 
 #include <filesystem>
@@ -22,21 +22,21 @@ class Env;
 
 namespace headrace {
 
-// kStore, with what is wrong and what to do: opening it would lose rows. Deletes nothing. Cuts off a
-// record whose end a power loss took, once it is copied to a file beside it, and tells `note`.
-// Other damage is for LevelDB to find. Blocks on the disk, mostly for a few small reads: it reads
-// logs and tables only where they look wrong.
+// Fails with kStore, the cause and the remedy if opening the database would lose rows. Deletes
+// nothing. A record whose end was lost in a power failure is copied to a separate file, cut off,
+// and logged through `note`. LevelDB finds other damage itself. Blocks on the disk, usually for a
+// few small reads, because logs and tables are read only if they look wrong.
 Result<void> check_files(const std::filesystem::path& database, leveldb::Env& env, const Log& note);
 
-// After check_files(): removes the tables of a compaction that did not end. LevelDB does so only
-// when it has opened, for which it may need their space.
+// Call after check_files(). Removes the tables of an unfinished compaction. LevelDB does so only
+// after it has opened, but it may need their space to open.
 void remove_leftovers(const std::filesystem::path& database);
 
-// Each file that is missing, too short, or has rows that the manifest knows nothing of. Only reads.
+// Describes each file that is missing, too short, or has rows unknown to the manifest. Only reads.
 std::vector<std::string> misfits_of(const DatabaseFiles& files, const Manifest& manifest,
                                     leveldb::Env& env);
 
-// The end of each message that tells of damage.
+// The end of each message that reports damage.
 inline constexpr const char* kAfterDamage =
     ". Nothing was deleted; restore the directory from a backup, or run `headrace store repair` to "
     "save the readable data into a new directory";

@@ -1,4 +1,4 @@
-// Whole files of a data directory that no database has open. All block on the disk.
+// Functions on whole files of a data directory that no database has open. All block on the disk.
 #pragma once
 
 #include <filesystem>
@@ -14,16 +14,16 @@ struct DatabaseFile {
   std::uint64_t size = 0;
 };
 struct DatabaseFiles {
-  std::map<std::uint64_t, DatabaseFile> logs, tables;  // by number
+  std::map<std::uint64_t, DatabaseFile> logs, tables;  // By file number.
 };
-DatabaseFiles list_files(const std::filesystem::path& database);  // also of one that is open
+DatabaseFiles list_files(const std::filesystem::path& database);  // Also works on an open one.
 
-std::optional<Bytes> read_file(const std::filesystem::path& file);  // nothing: it cannot be read
+std::optional<Bytes> read_file(const std::filesystem::path& file);  // Empty if it is unreadable.
 
-// Of a file its bytes, of a directory the names in it, survive a power loss from now on.
+// Makes the bytes of a file, or the names in a directory, survive a power loss.
 bool sync_path(const std::filesystem::path& path);
 
-// Appends what stands from `at` on to the file `aside`, durably, and only then cuts it off.
+// Durably appends the bytes from `at` on to the file `aside`, and only then truncates `file`.
 bool cut_off(const std::filesystem::path& file, std::uint64_t at,
              const std::filesystem::path& aside);
 

@@ -24,7 +24,7 @@ std::string user_name(uid_t user) {
   return found != nullptr ? found->pw_name : std::to_string(user);
 }
 
-// Its owner, if that is another user and keeps us out.
+// Returns the file's owner, if that is another user and this process has no access.
 std::optional<uid_t> kept_by(const fs::path& path) {
   struct stat about {};
   if (::stat(path.c_str(), &about) != 0 || about.st_uid == ::geteuid()) return {};

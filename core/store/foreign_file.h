@@ -1,5 +1,5 @@
-// Why a data directory that is ours cannot be used: a file in it belongs to somebody else, mostly to
-// root, who ran a node there once.
+// Explains why a data directory cannot be used if a file in it belongs to another user. Usually,
+// root has once run a node there.
 #pragma once
 
 #include <filesystem>
@@ -9,9 +9,8 @@
 
 namespace headrace {
 
-// kInvalid, naming the first file there that this process may not read and write, its owner, and the
-// cure. Nothing if there is none, or it is not there. Ask when something was refused; blocks on the
-// disk.
+// Returns kInvalid with the first such file that this process cannot read and write, its owner and
+// the remedy. Empty if there is no such file or directory. Call after access was denied. Blocks.
 std::optional<Error> foreign_file(const std::filesystem::path& directory);
 
 }  // namespace headrace

@@ -13,11 +13,11 @@ namespace headrace {
 namespace {
 
 constexpr std::uint64_t kSamplesToDecide = 32, kSamplesToCompact = 8192;
-// Samples, each of a quarter of a write buffer: what a step drops, and what it may copy for that.
+// The most erased and live samples in one step. A sample represents a quarter of a write buffer.
 constexpr std::size_t kGoneInStep = 32, kLiveInStep = 4;
-constexpr std::size_t kRowInBuffer = 48;   // bytes beside key and value
+constexpr std::size_t kRowInBuffer = 48;   // The overhead in addition to key and value.
 constexpr int kTablesThatStopWrites = 12;  // in level 0
-// Its time is that of the last step that failed, which cost the node a new opening.
+// The file's time is that of the last failed step, which forced the node to reopen the store.
 constexpr const char* kFailedFile = "RECLAIM-FAILED";
 
 }  // namespace
@@ -46,7 +46,7 @@ Reclaimer::~Reclaimer() {
 
 leveldb::Status Reclaimer::write(leveldb::WriteBatch& batch, std::size_t rows, bool sync) {
   std::unique_lock lock(mutex_);
-  // Half: a buffer wastes up to a quarter of its memory.
+  // Only half, because a buffer wastes up to a quarter of its memory.
   changed_.wait(
       lock, [this] { return !step_from_ || written_ - *step_from_ < options_.write_buffer / 2; });
   written_ += batch.ApproximateSize() + rows * kRowInBuffer;
@@ -82,7 +82,7 @@ void Reclaimer::run() {
   }
 }
 
-// None if the tables have less than `least_bytes`.
+// Returns no samples if the tables have less than `least_bytes`.
 std::vector<Reclaimer::Sample> Reclaimer::sample(std::uint64_t most, std::uint64_t least_bytes) {
   const auto tables = list_files(database_).tables;
   std::uint64_t all = 0;
@@ -103,10 +103,10 @@ std::vector<Reclaimer::Sample> Reclaimer::sample(std::uint64_t most, std::uint64
   return samples;
 }
 
-// By key; none unless a compaction is worth it.
+// Returns samples sorted by key, or none if a compaction is not worthwhile.
 std::vector<Reclaimer::Sample> Reclaimer::look(bool busy) {
   const bool room = space_.room();
-  // While much is written, that much is on its way out in LevelDB's upper levels.
+  // During heavy writing, LevelDB's upper levels hold that much that they will drop anyway.
   const auto least = room ? (busy ? 32 : 2) * options_.write_buffer : options_.write_buffer / 2;
   auto samples = sample(room ? kSamplesToDecide : kSamplesToCompact, least);
   std::uint64_t gone = 0, live = 0;
@@ -123,7 +123,8 @@ bool Reclaimer::is_gone(const Bytes& key) const {
   how.fill_cache = false;
   Bytes value;
   const auto status = db_.Get(how, key, &value);
-  return status.ToString() == leveldb::Status::NotFound({}).ToString();  // not: a file is missing
+  // The text is compared, because a missing file also gives the status NotFound.
+  return status.ToString() == leveldb::Status::NotFound({}).ToString();
 }
 
 bool Reclaimer::may_compact() {
@@ -149,13 +150,13 @@ void Reclaimer::compact(const std::vector<Sample>& samples) {
 }
 
 void Reclaimer::step(const std::vector<Bytes>& keys) {
-  // A compaction that was put off must find the erases in a table, or it copies what is gone.
+  // A postponed compaction must find the erases in a table, or it would copy the erased rows.
   std::string tables;
   db_.GetProperty("leveldb.num-files-at-level0", &tables);
   if (std::stoi(tables) >= kTablesThatStopWrites) compactions_.go_on();
   std::unique_lock lock(mutex_);
   if (ending_ || !status_.ok()) return;
-  // Erased once more: a table of the lowest level is compacted only with what comes from above.
+  // Erase the keys again, since a table of the lowest level is compacted only with data from above.
   leveldb::WriteBatch again, nothing;
   for (const auto& key : keys) {
     if (is_gone(key)) again.Delete(key);
@@ -173,7 +174,7 @@ void Reclaimer::step(const std::vector<Bytes>& keys) {
     changed_.notify_all();
   }
   if (ending_) return;
-  if (status_.ok()) status_ = db_.Write({}, &nothing);  // tells how it went
+  if (status_.ok()) status_ = db_.Write({}, &nothing);  // Fetches the compaction's outcome.
   if (!status_.ok()) std::ofstream(database_ / kFailedFile).close();
 }
 

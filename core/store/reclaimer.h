@@ -1,13 +1,13 @@
-// Reclaimer: gives the space of erased rows back. LevelDB compacts as much as is written, and a
-// backlog of gigabytes is erased by writing next to nothing.
+// Reclaimer: frees the disk space of erased rows. LevelDB compacts in proportion to the bytes that
+// are written, but erasing a backlog of gigabytes writes almost nothing.
 //
-// After an opening and after erases its thread takes keys from the tables, evenly by bytes, and asks
-// which are gone. If these stand for enough it has their ranges compacted, in steps. It knows
-// nothing of what keys mean, and remembers nothing that a restart could lose.
+// After an opening and after erases, a thread samples keys from the tables, evenly by bytes, and
+// checks which were erased. If those represent enough space, it compacts their ranges in steps. It
+// knows nothing about the meaning of keys, and has no state that a restart could lose.
 //
-// All writes pass through it. LevelDB 1.23 follows a null pointer if anything else fails while it
-// compacts on demand: so it hears of no failed sync (LogEnv), and who would begin a new write
-// buffer waits for the end of the step.
+// All writes pass through the Reclaimer, because LevelDB 1.23 dereferences a null pointer if
+// anything else fails during a manual compaction. So failed syncs are hidden from LevelDB (LogEnv),
+// and a write that would begin a new write buffer waits for the end of the step.
 #pragma once
 
 #include <leveldb/db.h>
@@ -28,21 +28,21 @@ namespace headrace {
 
 class Reclaimer final {
  public:
-  // All of these outlive it.
+  // The arguments must outlive the Reclaimer.
   Reclaimer(leveldb::DB& db, const std::filesystem::path& database, const LevelDbOptions& options,
             SpaceGuard& space, CompactionEnv& compactions);
-  ~Reclaimer();  // breaks a step off
+  ~Reclaimer();  // Aborts a running step.
 
-  // By one thread. The first failure stays, also that of a step.
+  // Call from one thread. The first failure of a write or a step is returned from then on.
   leveldb::Status write(leveldb::WriteBatch& batch, std::size_t rows, bool sync);
-  // Rows were erased, or room has run out. By that thread.
+  // Call from the same thread when rows were erased or the disk has become full.
   void look_soon();
 
  private:
   struct Sample {
     Bytes key;
     std::filesystem::path table;
-    std::uint64_t bytes = 0;  // that it stands for
+    std::uint64_t bytes = 0;  // The table bytes that this sample represents.
     bool gone = false;
   };
 
@@ -62,12 +62,12 @@ class Reclaimer final {
   Random random_{1};
   std::atomic<bool> ending_{false};
 
-  std::mutex mutex_;  // held through each write; guards the rest
+  std::mutex mutex_;  // Held during each write. Guards the members below.
   std::condition_variable changed_;
   leveldb::Status status_;
   bool due_ = true;
-  std::uint64_t written_ = 0;               // bytes of write buffers
-  std::optional<std::uint64_t> step_from_;  // written_ when the step under way began
+  std::uint64_t written_ = 0;               // The bytes that went into write buffers.
+  std::optional<std::uint64_t> step_from_;  // written_ when the current step began.
   std::thread thread_;
 };
 

@@ -1,8 +1,8 @@
-// Looking through a data directory that no node uses, and making a sound one of what is left of it.
-// Rows are known by their first letter and their seal alone.
+// Checks a data directory that no node uses, and builds a sound one from its readable data. Only
+// the first letter of a row's key and the row's checksum are interpreted.
 //
-// Both change nothing in `data`, keep nodes out of it meanwhile, and block on the disk. Damage is no
-// failure. kInvalid: no store there. kInUse: a node has it. kStore: a disk failed.
+// Both functions leave `data` unchanged, lock nodes out of it, and block on the disk. Damage is not
+// an error. They fail with kInvalid (no store), kInUse (a node uses it) or kStore (disk error).
 #pragma once
 
 #include <map>
@@ -13,10 +13,11 @@
 
 namespace headrace {
 
+// The result of checking a data directory.
 struct Survey {
   struct Count {
     std::uint64_t rows = 0, bytes = 0;
-    std::uint64_t unreadable = 0;  // of these rows: their seal is wrong
+    std::uint64_t unreadable = 0;  // How many of these rows have a wrong checksum.
   };
   std::map<char, Count> spaces;
   FileFindings files;
@@ -31,8 +32,8 @@ struct Repaired {
   Survey before, after;
 };
 
-// Makes the directory `target` as back_up() does; unreadable rows are in quarantine there. `settle`
-// makes the others fit each other. A store of a newer format is refused.
+// Creates the directory `target` as back_up() does, with the unreadable rows in quarantine.
+// `settle` makes the other rows consistent. A store of a newer format is refused.
 Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem::path& target,
                         bool with_identity, const std::function<Result<void>(Store&)>& settle,
                         const AddToCopy& add = {});

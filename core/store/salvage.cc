@@ -36,7 +36,7 @@ bool comes_before(const RowChange& a, const RowChange& b) {
 }
 
 struct SortedChanges {
-  std::deque<Bytes> bytes;  // that they look into
+  std::deque<Bytes> bytes;  // `changes` has views into these.
   std::vector<RowChange> changes;
   std::size_t next = 0;
   const RowChange& front() const { return changes[next]; }
@@ -69,7 +69,7 @@ class Salvage final {
     found_.lost = true;
   }
 
-  // Those of the manifest; all, if that can't be trusted.
+  // Keeps the files that the manifest lists, or all files if the manifest cannot be trusted.
   Result<void> choose_files() {
     const auto name = manifest_name(database_);
     if (std::error_code ignored; !name || !std::filesystem::exists(database_ / *name, ignored)) {
@@ -120,7 +120,7 @@ class Salvage final {
     return {};
   }
 
-  // Sequence u64, count u32, the changes. Tells how many are missing before them.
+  // A batch is sequence u64, count u32, and the changes. Returns how many are missing before it.
   std::uint64_t take_batch(BytesView batch, SortedChanges& into) {
     coding::Reader in(into.bytes.emplace_back(batch));
     const auto first = coding::little_endian(in.raw(8));
@@ -181,8 +181,8 @@ class Salvage final {
   const std::filesystem::path& database_;
   DatabaseFiles files_;
   FileFindings found_;
-  std::uint64_t sequence_ = 0;                           // that the logs should go on with
-  std::multimap<Bytes, std::filesystem::path> waiting_;  // tables, by their first keys
+  std::uint64_t sequence_ = 0;                           // The next sequence number expected.
+  std::multimap<Bytes, std::filesystem::path> waiting_;  // Tables, by their first keys.
   std::vector<std::unique_ptr<SortedChanges>> open_;
 };
 

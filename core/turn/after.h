@@ -1,8 +1,8 @@
-// After: what something waits for before it leaves a state machine. For each level of safety it names the
-// commit that must have reached it; 0: none.
+// After: the commits for which an output waits before it leaves a state machine. For each
+// durability level, it names the commit that must have reached that level, or 0 for none.
 //
-// Commits are numbered in the order in which they are written, through all lives of a store. So what waits
-// for several things waits for the highest of each level.
+// Commits are numbered in the order in which they are written, across all openings of a store. So
+// an output that has several conditions waits for the highest commit of each level.
 #pragma once
 
 #include <algorithm>
@@ -18,28 +18,28 @@ namespace headrace {
 using CommitNumber = std::uint64_t;
 
 struct After {
-  // The list of levels, the weakest first. It has no other fields: all else goes by levels().
-  CommitNumber written = 0;  // survives the end of the process
-  CommitNumber synced = 0;   // survives a power cut
+  // One field for each level, the weakest first. Add no other field, since levels() is a bit cast.
+  CommitNumber written = 0;  // Survives the end of the process.
+  CommitNumber synced = 0;   // Survives a power loss.
 
   auto operator<=>(const After&) const = default;
   auto levels() const {
     return std::bit_cast<std::array<CommitNumber, sizeof(After) / sizeof(CommitNumber)>>(*this);
   }
-  // Waits for both.
+  // Makes this wait for `other` as well.
   After& join(const After& other) {
     auto all = levels();
     const auto others = other.levels();
     for (std::size_t i = 0; i < all.size(); ++i) all[i] = std::max(all[i], others[i]);
     return *this = std::bit_cast<After>(all);
   }
-  // Waits for no commit behind `last`.
+  // Makes this wait for no commit after `last`.
   After& limit(CommitNumber last) {
     auto all = levels();
     for (auto& commit : all) commit = std::min(commit, last);
     return *this = std::bit_cast<After>(all);
   }
-  // `reached`: the highest commit of each level.
+  // `reached` has the highest commit that has reached each level.
   bool met(const After& reached) const {
     return std::ranges::equal(levels(), reached.levels(), std::less_equal());
   }

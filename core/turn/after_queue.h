@@ -1,7 +1,7 @@
-// AfterQueue: things that wait for commits. None is held up by a neighbour that waits for more; those
-// that wait for the same leave in the order in which they came.
+// AfterQueue: items that wait for commits. No item is delayed by another item that waits for more.
+// Items with the same condition leave in the order in which they came.
 //
-// One thread. Cost: O(1) to add what waits for the newest commit, which is the rule.
+// One thread. Adding an item that waits for the newest commit, the usual case, costs O(1).
 #pragma once
 
 #include <array>
@@ -17,7 +17,7 @@ template <typename Thing>
 class AfterQueue final {
  public:
   void add(const After& after, Thing&& thing) { insert(after, std::move(thing)); }
-  // Calls use(thing) for each whose time has come; that adds none.
+  // Removes each item whose condition is met, and calls use(item). `use` must not add items.
   template <typename Use>
   void pass(const After& reached, Use&& use) {
     for (std::size_t level = 0; level < kCommitLevels; ++level) {
@@ -39,7 +39,7 @@ class AfterQueue final {
       std::erase_if(queue, [&](const Waiting& waiting) { return match(waiting.thing); });
     }
   }
-  // Empties it.
+  // Removes all items, and calls use(item) for each.
   template <typename Use>
   void drain(Use&& use) {
     for (auto& queue : queues_) {
@@ -56,8 +56,8 @@ class AfterQueue final {
     CommitNumber commit(std::size_t level) const { return after.levels()[level]; }
   };
 
-  // Behind all that wait for the same commit. What waits at several levels stands in line for the
-  // strongest, and for the next when that is reached.
+  // Inserts after all items that wait for the same commit. An item that waits at several levels is
+  // queued for the strongest level first, and for the next level when that one is reached.
   void insert(const After& after, Thing&& thing, const After& reached = {}) {
     auto level = kCommitLevels - 1;
     while (level > 0 && after.levels()[level] <= reached.levels()[level]) --level;
@@ -67,7 +67,7 @@ class AfterQueue final {
     queue.emplace(at, after, std::move(thing));
   }
 
-  std::array<std::deque<Waiting>, kCommitLevels> queues_;  // each by commit
+  std::array<std::deque<Waiting>, kCommitLevels> queues_;  // Each is sorted by commit.
 };
 
 }  // namespace headrace

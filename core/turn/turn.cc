@@ -14,7 +14,7 @@ WriteBatch& Turn::batch(Level level) {
 }
 
 WriteBatch& Turn::batch_with_room(Level level, std::size_t bytes) {
-  constexpr std::size_t kSpare = 256 << 10;  // for the small rows of those who don't ask
+  constexpr std::size_t kSpare = 256 << 10;  // For the small rows of callers that use batch().
   if (!batch_.empty() && batch_.bytes() + bytes + kSpare > limits::kCommitBytes) {
     full_.push_back(std::exchange(batch_, {}));
   }
@@ -53,7 +53,7 @@ Turn::Output Turn::end() {
   }
   for (auto& read : output.reads) read.after = std::min(read.after, last_commit_);
   const auto settle = [&](After& after) {
-    // Where nothing was written, what came before counts.
+    // If this turn wrote nothing, the condition applies to the earlier commits.
     after.limit(last_commit_);
     const bool early = last != nullptr && after.written == last_commit_;
     if (early && last->level == Level::kDisk) last->early = true;

@@ -25,6 +25,7 @@ class Checksum final {
   void add(char byte) {
     sum_ = sum_ >> 8 ^ kTable[(sum_ ^ static_cast<unsigned char>(byte)) & 0xFF];
   }
+  // Whether `stored` begins with this checksum.
   bool heads(BytesView stored) const {
     return (~sum_ >> 15 | ~sum_ << 17) + 0xA282EAD8U == little_endian(stored.substr(0, 4));
   }
@@ -43,7 +44,7 @@ class Checksum final {
   std::uint32_t sum_ = ~0U;
 };
 
-// The first thing that does not fit latches the failure.
+// Reads varints and strings. The first malformed value makes ok() false permanently.
 class Reader final {
  public:
   explicit Reader(BytesView left) : left_(left) {}

@@ -14,8 +14,8 @@ constexpr std::size_t kSector = 512;
 
 enum Type : std::uint8_t { kZero = 0, kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
-// Of the fragment that `block` begins with: as its head says, and as its checksum does if one byte
-// of that may be wrong.
+// The length of the first fragment in `block`. told_length() trusts the header. true_length() finds
+// the length from the checksum, and allows one wrong byte in the header's length.
 std::size_t told_length(BytesView block) { return coding::little_endian(block.substr(4, 2)); }
 std::optional<std::size_t> true_length(BytesView block) {
   coding::Checksum sum;
@@ -47,7 +47,7 @@ LogEnd read_log(BytesView file, const std::function<void(BytesView record)>& tak
       if (next_block <= file.size()) end.damage = here;
       return end;
     }
-    if (type == kZero && length == 0 && !open) {  // space that was laid out and never written
+    if (type == kZero && length == 0 && !open) {  // Space that was allocated and never written.
       at = next_block;
       continue;
     }
@@ -72,7 +72,7 @@ LogEnd read_log(BytesView file, const std::function<void(BytesView record)>& tak
 std::optional<std::uint64_t> lost_tail(BytesView file) {
   const auto end = read_log(file, [](BytesView) {});
   if (!end.damage) return {};
-  const auto written = file.find_last_not_of('\0') + 1;  // nothing but zeros: 0
+  const auto written = file.find_last_not_of('\0') + 1;  // 0 if the file has only zeros.
   const auto sector = (written + kSector - 1) / kSector * kSector;
   if (sector >= std::min<std::uint64_t>(end.damage->end, file.size())) return {};
   return end.whole;
@@ -86,7 +86,7 @@ bool has_wrong_length(BytesView file) {
   return true_length(block).has_value();
 }
 
-// From head to head, and never by searching for one: a payload may hold what looks like a record.
+// Goes from header to header and never searches, since a payload may look like a record.
 std::uint64_t read_log_behind(BytesView file, std::uint64_t from,
                               const std::function<void(BytesView record)>& take) {
   std::uint64_t skipped = file.size() - from, begin = 0;

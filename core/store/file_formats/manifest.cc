@@ -21,7 +21,7 @@ enum Tag : std::uint64_t {
   kPreviousLog = 9,
 };
 
-// The state that the edits lead to. A table may move between levels, so it is there by both.
+// The result of the edits. A table may move between levels, so its key is its level and number.
 class Edits final {
  public:
   void apply(BytesView record) {

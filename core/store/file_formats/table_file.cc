@@ -10,14 +10,14 @@ namespace {
 
 constexpr std::size_t kFooter = 48;
 constexpr std::uint64_t kTableMagic = 0xdb4775248b80fb57;
-constexpr std::size_t kTrailer = 5;  // behind a block: compression u8, checksum u32
+constexpr std::size_t kTrailer = 5;  // After a block: compression u8, checksum u32.
 constexpr std::size_t kKeyTail = 8;  // put u8, sequence u56
 
 struct Extent {
   std::uint64_t offset = 0, size = 0;
 };
 
-// Of a block that lies within the file, with its trailer.
+// Empty unless the block and its trailer are within the file.
 std::optional<Extent> read_extent(coding::Reader in, std::uint64_t file) {
   const Extent at{in.number(), in.number()};
   if (!in.ok() || std::max(at.offset, at.size) > file) return {};
@@ -33,7 +33,7 @@ std::optional<Extent> index_extent(BytesView footer, std::uint64_t file) {
   return read_extent(in, file);
 }
 
-// Appends its entries; false if it is malformed.
+// Appends the block's entries to `changes`. Returns false if the block is malformed.
 bool read_block(BytesView block, std::vector<RowChange>& changes) {
   if (block.size() < 4) return false;
   const auto tail = 4 + 4 * coding::little_endian(block.substr(block.size() - 4));
@@ -52,7 +52,7 @@ bool read_block(BytesView block, std::vector<RowChange>& changes) {
   return true;
 }
 
-// Empty if it is damaged.
+// Empty if the block is damaged.
 BytesView checked_block(BytesView file, std::optional<Extent> at) {
   if (!at) return {};
   const auto rest = file.substr(at->offset);
@@ -60,7 +60,7 @@ BytesView checked_block(BytesView file, std::optional<Extent> at) {
   return good && rest[at->size] == 0 ? rest.substr(0, at->size) : BytesView{};
 }
 
-// A block ends where its checksum follows. Those of rows come first, then an empty one.
+// A block ends where a matching checksum follows. An empty block follows the blocks of rows.
 TableContents read_without_index(BytesView file) {
   TableContents table;
   table.indexed = false;

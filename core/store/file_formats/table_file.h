@@ -1,5 +1,5 @@
-// A table of LevelDB's, read without LevelDB (its doc/table_format.md; not compressed), which gives
-// neither the row at a place in the file nor any row of a table that has lost its index.
+// Reads an uncompressed LevelDB table (see LevelDB's doc/table_format.md). LevelDB itself can
+// neither find the row at a file offset, nor read a table that has lost its index.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace headrace {
 
-// One put or erase. Of those of a key the highest sequence counts.
+// One put or erase. For each key, the change with the highest sequence number counts.
 struct RowChange {
   Bytes key;
   std::uint64_t sequence = 0;
@@ -21,17 +21,17 @@ struct RowChange {
 struct TableContents {
   struct Hole {
     std::uint64_t offset = 0, bytes = 0;
-    Bytes from, to;  // its keys lay between these; empty: not known
+    Bytes from, to;  // The lost keys were between these two. Empty means unknown.
   };
-  std::vector<RowChange> changes;  // by key, the newest first
+  std::vector<RowChange> changes;  // Sorted by key, and then newest first.
   std::vector<Hole> holes;
-  bool indexed = true;  // else its blocks were found by their checksums
+  bool indexed = true;  // If false, the blocks were found by their checksums.
 };
 
-// All that has a right checksum. The values look into `file`.
+// Reads all blocks with a correct checksum. The values are views into `file`.
 TableContents read_table(BytesView file);
 
-// The key of a row near that byte; a hint, as no checksum is looked at. Blocks on the disk.
+// The key of a row near `offset`. Only a hint, since no checksum is verified. Blocks on the disk.
 std::optional<Bytes> key_near(const DatabaseFile& table, std::uint64_t offset);
 
 }  // namespace headrace
