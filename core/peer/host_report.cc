@@ -25,7 +25,7 @@ void HostReport::describe(OwnerRole& role) const {
   role.all_hosts = all_hosts_;
 }
 
-// Only a primary hears all replicas, so the other hosts judge by membership.
+// Only a primary is in contact with all replicas, so the other hosts judge by membership.
 std::vector<std::string> HostReport::find_missing(const call::ReplicaView& view) const {
   using State = call::ReplicaView::State;
   const auto takes_part = [&](const call::ReplicaView::Host& host) {

@@ -35,7 +35,7 @@ class ProgressWatch final {
     submitted_ = commit;
     writes_.follow(time(), commit, synced);
   }
-  // The loop stood still, which says nothing about the parts.
+  // Call when the loop was stalled. That time does not count against the parts.
   void held_up(Nanos duration) { held_up_ += duration; }
   MonoTime next_look() const { return clocks_.empty() && logged_.empty() ? kNever : look_at_; }
 
@@ -62,8 +62,7 @@ class ProgressWatch final {
   bool is_halted_on_request(const job::Queue& queue) const;
   void look_at_destinations();
   void look_at_schedules();
-  // Sets the age of `work` to the time for which the counters have stood still, unless that is more
-  // than `at_most`.
+  // Sets the age of `work` to the time for which the counters have not changed, up to `at_most`.
   void measure(Part part, call::WaitingWork work, Counters counters,
                Micros at_most = Micros::max());
   void log_stalls();

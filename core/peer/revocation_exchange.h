@@ -22,7 +22,7 @@ struct RevocationsMessage {
 };
 
 void encode(Bytes& out, const RevocationsMessage& message);
-// `in` stands after the kind. Returns false if the message is malformed.
+// `in` is positioned after the kind. Returns false if the message is malformed.
 bool decode(wire::Reader& in, RevocationsMessage& message);
 
 class RevocationExchange final {

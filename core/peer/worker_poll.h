@@ -1,8 +1,8 @@
-// WorkerPoll: tells an owner whether the consumers that take no jobs are busy or stuck.
+// WorkerPoll: finds out for an owner whether the consumers that take no jobs are busy or stuck.
 //
 // An owner sees only that a consumer gives no credit. The consumer may run long jobs of another
 // queue or another owner, so its node must be asked. One working consumer settles the question, so
-// a busy queue costs one call every few seconds. A node that does not tell counts as busy.
+// a busy queue costs one call every few seconds. A node that does not report counts as busy.
 //
 // Owned by the ProgressWatch. One thread.
 #pragma once
@@ -28,7 +28,7 @@ class WorkerPoll final {
 
  private:
   struct Asked {
-    MonoTime at{}, answered_at{};  // The second is the time of the last question with an answer.
+    MonoTime at{}, answered_at{};  // `answered_at` is when the last answered question was asked.
     std::vector<job::ConsumerNumber> idle{};
   };
 

@@ -1,4 +1,4 @@
-// WriteWatch: measures how long a store's commits have waited for their sync, and tests an idle store.
+// WriteWatch: measures how long commits have waited for their sync, and tests an idle store.
 //
 // It marks the newest commit, waits until that commit is synced, and then sets the next mark. So a
 // turn costs two comparisons. Owned by the ProgressWatch. One thread.

@@ -6,7 +6,7 @@
 namespace headrace {
 namespace {
 
-constexpr std::size_t kSteps = 8;  // from one power of two to the next
+constexpr std::size_t kSteps = 8;  // Buckets from one power of two to the next.
 
 std::size_t bucket_of(std::uint64_t micros) {
   const auto shift = static_cast<std::size_t>(std::bit_width(micros / (2 * kSteps)));
