@@ -1,5 +1,5 @@
-// A time-out says how long to wait for something to happen. Whoever is asked how things stand gets
-// a second to answer, even if it is 0.
+// A timeout limits the wait for something to happen. A node that is only asked for the current
+// state gets at least a second to answer, even if the timeout is 0.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,7 @@ namespace headrace {
 
 inline constexpr Millis kLeastAnswerTime{1000};
 
-// What a call waits that waits for an answer only.
+// The timeout of a call that waits for nothing but its answer.
 constexpr Millis time_to_answer(Millis timeout) { return std::max(timeout, kLeastAnswerTime); }
 
 }  // namespace headrace

@@ -1,7 +1,7 @@
 // HEADRACE_INVARIANT(condition, "Sentence."): one statement about how the members of a state
 // machine relate at the end of a turn. The sentence says what must be true.
 //
-// The macro belongs in the invariants() functions, which stand in the file invariants.cc of each
+// The macro belongs in the invariants() functions, which are in the file invariants.cc of each
 // folder. Only the simulator and tests call these functions, so a check may walk a whole table.
 // A false condition throws BrokenInvariant. A check may therefore rely on the checks before it.
 #pragma once

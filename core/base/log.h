@@ -25,7 +25,7 @@ class LogCode final {
   static constexpr LogCode debug(const char* name) { return {LogLevel::kDebug, name}; }
   static constexpr LogCode info(const char* name) { return {LogLevel::kInfo, name}; }
   static constexpr LogCode warning(const char* name) { return {LogLevel::kWarning, name}; }
-  // Work is refused, lost or at a standstill until a person acts.
+  // Work is refused, lost or stalled until a person acts.
   static constexpr LogCode error(const char* name) { return {LogLevel::kError, name}; }
 
   constexpr LogLevel log_level() const { return level_; }

@@ -1,13 +1,12 @@
-// Signals are the program's: a thread that is not its own lets none of them in.
+// Signals belong to the application, so the threads of Headrace block them.
 #pragma once
 
 #include <csignal>
 
 namespace headrace {
 
-// Threads that the calling thread makes within the scope are closed to signals, as it is itself
-// meanwhile. What a thread does wrong itself stays open: blocked, it would end the program without a
-// word.
+// Blocks signals within its scope, for the calling thread and the threads that it starts. Faults
+// such as SIGSEGV stay unblocked, because a blocked fault would end the program silently.
 class ProgramSignals final {
  public:
   ProgramSignals() {

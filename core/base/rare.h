@@ -1,4 +1,4 @@
-// Rare<T>: a T that most of its holders leave as it begins, for the price of a pointer. A value: it copies whole.
+// Rare<T>: a T that takes only a pointer's space until the first edit(). Copies are deep.
 #pragma once
 
 #include <memory>
@@ -17,7 +17,7 @@ class Rare final {
   }
   ~Rare() = default;
 
-  explicit operator bool() const { return value_ != nullptr; }  // it was edited
+  explicit operator bool() const { return value_ != nullptr; }  // True after edit().
   const T& operator*() const { return value_ ? *value_ : usual(); }
   const T* operator->() const { return &**this; }
   T& edit() {
@@ -27,7 +27,7 @@ class Rare final {
 
  private:
   static const T& usual() {
-    static const T* const value = new T();  // threads may ask while the process ends
+    static const T* const value = new T();  // Never freed: threads may read during process exit.
     return *value;
   }
 

@@ -14,15 +14,15 @@ namespace headrace {
 
 inline constexpr Millis kLongestDuration = std::chrono::hours{24 * 36'525};  // a hundred years
 
-// Small letters, `_` for `-` and blanks, none of these at its ends: "Round-Robin" is "round_robin".
+// Trims, lowers the case, and turns `-` and spaces into `_`: "Round-Robin" becomes "round_robin".
 std::string plain_name(std::string_view text);
 
-// Takes a finite number, and the blanks around it, off the front.
+// Removes a finite number and the spaces around it from the front of `text`.
 std::optional<double> take_number(std::string_view& text);
 
-// Seconds, or with units: "1.5", "250ms", "2 min", "1h30m", "7d". kInvalid.
+// Parses seconds, or numbers with units: "1.5", "250ms", "2 min", "1h30m", "7d". kInvalid.
 Result<Millis> parse_duration(std::string_view text);
-// In the one unit that suits it: "1.5s", "3h".
+// Formats a duration in the single unit that suits best: "1.5s", "3h".
 std::string format_duration(Micros duration);
 
 // Like format_duration(), but in whole units of a second or more: "0s", "14m", "4d".
@@ -45,7 +45,7 @@ std::string closest_word(std::string_view word, const std::vector<std::string>& 
 // Returns "; did you mean 'members'?" for the end of a message, or "" if no candidate is close.
 std::string did_you_mean(std::string_view word, const std::vector<std::string>& candidates);
 
-// As UTF-8 of at most `most` bytes: cut between two characters, with `?` for what is none.
+// Returns valid UTF-8 of at most `most` bytes, cut between characters. Invalid bytes become `?`.
 std::string fit_text(std::string_view text, std::size_t most);
 
 }  // namespace headrace

@@ -11,7 +11,7 @@ namespace {
 
 namespace chrono = std::chrono;
 
-// As far outside as a time must lie for its answers not to change, so that no sum overflows.
+// Arguments are clamped to this range, which changes no result and prevents overflow.
 constexpr WallTime kBeforeAll = kFirstTime - Micros{1};
 constexpr WallTime kLastOfAll = kEndOfTimes - Micros{1};
 
@@ -20,9 +20,10 @@ WallTime last_up_to(const Interval& interval, WallTime time) {
   return time - (over < Micros{0} ? over + interval.length : over);
 }
 
-// Looks back twice as far each time until there is one, then halves what is left behind that.
+// Doubles the look-back until a firing time is found, and then bisects the range after that time.
 std::optional<WallTime> last_up_to(const Cron& cron, const Zone& zone, WallTime time) {
-  auto end = chrono::floor<chrono::seconds>(time) + chrono::seconds{1};  // none from here to `time`
+  // Nothing fires from `end` through `time`.
+  auto end = chrono::floor<chrono::seconds>(time) + chrono::seconds{1};
   const auto first_before_end = [&](chrono::sys_seconds from) {
     const auto due = first_due(cron, zone, from);
     if (due && *due < end) return due;

@@ -1,7 +1,7 @@
-// Calendar: the times that the `when` of a schedule names. A value; pure; any thread.
+// Calendar: the times at which a schedule fires. A value type that any thread may use.
 //
-// All its times lie in the years 1 to 9999 of UTC; any time may be asked about. when.h has the
-// forms of a `when`, local_time.h the rules for summer time.
+// All results are in the years 1 to 9999 UTC, but arguments may be any time. when.h lists the forms
+// of a `when` expression, and local_time.h has the rules for daylight saving time.
 #pragma once
 
 #include <optional>
@@ -16,12 +16,12 @@ namespace headrace::calendar {
 
 class Calendar final {
  public:
-  // Intervals count from `anchor`; no zone is UTC. kInvalid names the text, what is wrong, and a
-  // form that is right.
+  // Intervals count from `anchor`. A null `zone` means UTC. The message of kInvalid names the
+  // expression, the fault and a valid form.
   static Result<Calendar> parse(const std::vector<std::string>& when, ZonePtr zone,
                                 WallTime anchor = {});
 
-  // The first one behind `time`; the last one up to it.
+  // The first firing time after `time`, and the last firing time at or before `time`.
   std::optional<WallTime> next(WallTime time) const;
   std::optional<WallTime> previous(WallTime time) const;
 

@@ -7,8 +7,7 @@ namespace {
 
 namespace chrono = std::chrono;
 
-// The longest that a date waits to fall on the same weekday again: a 29th of February, over the
-// turn of a century.
+// The longest time until a date falls on the same weekday again: February 29, across a century.
 constexpr chrono::years kLongestWait{40};
 constexpr unsigned kNoBit = 64;
 

@@ -20,7 +20,7 @@ struct Field {
   std::string_view name;
   std::uint64_t Cron::*set;
   unsigned least, most;
-  Words names;  // from `least` on
+  Words names;  // The first name stands for the value `least`.
   std::string_view forms;
 
   bool is_day() const { return set == &Cron::days; }

@@ -1,9 +1,9 @@
-// Reads the fields of a cron line: [second] minute hour day-of-month month day-of-week. Pure.
+// Parses the fields of a cron line: [second] minute hour day-of-month month day-of-week. Pure.
 //
-// As in Debian's cron, a field that begins with `*` names nothing, also with a step: a day must fit
-// either of the two fields of days if both name some, else both; `*/2` as hour names no hour.
-// A line is periodic if its minute or hour begins with `*`, or says the same in other words: `0/15`
-// is Quartz's spelling of `*/15`, and `0-23` is every hour.
+// As in Debian's cron, a field that begins with `*` counts as unrestricted, even with a step. So
+// the hour `*/2` names no hour. If both day fields are restricted, a day must match one of them,
+// and otherwise both. A line is periodic if its minute or hour begins with `*` or means the same:
+// `0/15` is Quartz's spelling of `*/15`, and `0-23` is every hour.
 #pragma once
 
 #include "core/calendar/cron.h"
@@ -12,7 +12,7 @@
 
 namespace headrace::calendar {
 
-// kInvalid, also for a line that no date fits.
+// Returns kInvalid for a malformed line, and for a line that matches no date.
 Result<Cron> parse_cron(Words fields);
 
 }  // namespace headrace::calendar

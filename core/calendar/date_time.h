@@ -1,5 +1,5 @@
-// Reads one time: 2027-01-01, then perhaps `t` or a blank and 09:00[:00[.25]], then perhaps z, utc,
-// +01, +0100 or +01:00. Without these last it is a time of the zone. Pure.
+// Parses a single time: 2027-01-01, optionally `t` or a space and 09:00[:00[.25]], and optionally
+// z, utc, +01, +0100 or +01:00. A time without an offset is local to the given zone. Pure.
 #pragma once
 
 #include <string_view>
@@ -9,7 +9,7 @@
 
 namespace headrace::calendar {
 
-// Of small letters and single blanks. Digits behind the microseconds are dropped. kInvalid.
+// `text` must be in lower case, with single spaces. Truncates to microseconds. kInvalid.
 Result<WallTime> parse_date_time(std::string_view text, const Zone& zone);
 
 }  // namespace headrace::calendar

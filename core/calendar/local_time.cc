@@ -19,7 +19,7 @@ sys_seconds instant_of(local_seconds reading, const Zone::Period& period) {
   return sys_seconds{reading.time_since_epoch() - period.offset};
 }
 
-// The latest that the clocks have shown until `time`, which lies in `period`.
+// The latest local time that the clock has shown up to `time`, which is in `period`.
 local_seconds latest_reading(const Zone& zone, Zone::Period period, sys_seconds time) {
   auto latest = reading_at(time, period);
   while (period.begin > time - kBeyondAnyShift) {
@@ -30,7 +30,7 @@ local_seconds latest_reading(const Zone& zone, Zone::Period period, sys_seconds 
   return latest;
 }
 
-// From `period` on, the first in which the clocks show `reading` or something later.
+// The first period, from `period` on, in which the clock shows `reading` or a later time.
 Zone::Period period_reaching(const Zone& zone, Zone::Period period, local_seconds reading) {
   while (instant_of(reading, period) >= period.end)
     period = zone.period_at(std::max(period.end, instant_of(reading, {}) - kBeyondAnyShift));
@@ -53,7 +53,7 @@ std::optional<sys_seconds> first_shown(const Cron& cron, const Zone& zone, sys_s
     if (!reading) break;
     const auto time = instant_of(*reading, period);
     if (time < period.end) return time;
-    // A change that is near may bring readings again that lie before those searched.
+    // A clock change in the near future may repeat local times from before the searched range.
     const bool near = period.end < from + kBeyondAnyShift;
     from = near ? period.end : std::max(period.end, time - kBeyondAnyShift);
   }

@@ -1,9 +1,9 @@
-// From the readings of a zone's clocks to instants, where clocks are set forwards and back. Pure.
+// Converts local times, called readings, to instants across daylight saving changes. Pure.
 //
-// A time that names its hour is due when the clocks first show it or something later: at the end of
-// a gap, and in the first of two equal hours. A cron line that names no hour is due whenever the
-// clocks show what it says: not in a gap, and in both of two equal hours. A periodic line that
-// names hours, such as `*/10 0-6 * * *`, is due by either rule, so it never pauses.
+// A time with a fixed hour is due when the clock first shows that time or a later one: at the end
+// of a skipped hour, and in the first pass of a repeated hour. A cron line without a fixed hour is
+// due whenever the clock matches: never in a skipped hour, and in both passes of a repeated hour. A
+// periodic line with hours, such as `*/10 0-6 * * *`, is due by either rule, so it never pauses.
 #pragma once
 
 #include <chrono>
@@ -15,7 +15,7 @@
 
 namespace headrace::calendar {
 
-// Calendars have times from the one until before the other.
+// All calendar times are at or after kFirstTime, and before kEndOfTimes.
 inline constexpr std::chrono::sys_seconds kFirstTime =
     std::chrono::sys_days{std::chrono::year{1} / 1 / 1};
 inline constexpr std::chrono::sys_seconds kEndOfTimes =
@@ -23,7 +23,7 @@ inline constexpr std::chrono::sys_seconds kEndOfTimes =
 
 WallTime first_showing(const Zone& zone, std::chrono::local_time<Micros> reading);
 
-// From `from` on, which is kFirstTime to kEndOfTimes. What it finds may lie behind the latter.
+// The first due time at or after `from` (kFirstTime to kEndOfTimes). May exceed kEndOfTimes.
 std::optional<std::chrono::sys_seconds> first_due(const Cron& cron, const Zone& zone,
                                                   std::chrono::sys_seconds from);
 

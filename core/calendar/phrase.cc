@@ -13,7 +13,7 @@ enum Place : std::size_t { kSeconds, kMinutes, kHours, kDays, kMonths, kWeekdays
 using Line = std::array<std::string_view, 6>;
 using WordList = std::vector<std::string_view>;
 
-// Into the fields from `first` down to the seconds.
+// Writes the parts of `clock` into the fields from `first` down to the seconds.
 bool put_clock(Line& line, std::string_view clock, Place first) {
   const auto parts = split(clock, ':');
   if (parts.size() > first + 1 || !std::all_of(parts.begin(), parts.end(), whole_number))
@@ -22,7 +22,7 @@ bool put_clock(Line& line, std::string_view clock, Place first) {
   return true;
 }
 
-// Takes it out of the words, if there is one.
+// Moves the time of day, if there is one, from `words` into `line`.
 bool put_time_of_day(Line& line, WordList& words) {
   const auto clock = std::find_if(words.begin(), words.end(), [](std::string_view word) {
     return word.find(':') != std::string_view::npos;

@@ -1,8 +1,8 @@
-// Words for cron lines. Pure.
+// Parses the phrases that stand for cron lines. Pure.
 //   hourly :15[:30]      daily 03:00[:30]      weekly mon 03:00      monthly 15 03:00
 //   yearly 03-01 03:00   yearly mar 1 03:00    and each with @ before it
-// `at` and `on` may stand between. Without a time it is 00:00; the first word alone is its period's
-// beginning, where a week begins with Sunday. Days are fields of a cron line: mon-fri, 1,15, last.
+// The words `at` and `on` are ignored. The default time is 00:00. The first word alone means the
+// start of its period, and weeks start on Sunday. Days are cron fields: mon-fri, 1,15, last.
 #pragma once
 
 #include "core/calendar/cron.h"
@@ -11,7 +11,7 @@
 
 namespace headrace::calendar {
 
-// None if the first word, which must be there, begins no phrase. kInvalid.
+// `words` must not be empty. Returns nothing if the first word begins no phrase. kInvalid.
 std::optional<Result<Cron>> parse_phrase(Words words);
 
 }  // namespace headrace::calendar

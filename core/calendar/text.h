@@ -1,4 +1,4 @@
-// What the readers of a `when` share. Pure.
+// Helpers for the parsers of `when` expressions. Pure.
 #pragma once
 
 #include <optional>
@@ -8,13 +8,13 @@
 
 namespace headrace::calendar {
 
-// In small letters, none of them empty.
+// Each word is in lower case and not empty.
 using Words = std::span<const std::string_view>;
 
-// With the empty pieces; so there is at least one.
+// Keeps empty pieces, so the result has at least one piece.
 std::vector<std::string_view> split(std::string_view text, char at);
 
-// Digits and nothing else; the largest number for one that is larger.
+// Accepts only digits. A number that is too large becomes the largest `unsigned`.
 std::optional<unsigned> whole_number(std::string_view text);
 
 inline bool starts_with_digit(std::string_view text) {

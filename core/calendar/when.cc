@@ -11,7 +11,7 @@
 namespace headrace::calendar {
 namespace {
 
-// In small letters, with one blank between two words and none around them.
+// Returns `text` trimmed, in lower case, and with single spaces between words.
 std::string plain_text(std::string_view text) {
   std::string plain;
   for (const char c : text) {

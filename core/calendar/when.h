@@ -1,6 +1,6 @@
-// When: one text of a schedule's `when`, read. In any letter case, with any blanks:
+// When: one parsed `when` expression of a schedule. Letter case and extra spaces are ignored.
 //   0 3 * * mon-fri, @daily     a cron line (cron_line.h)
-//   weekly mon 03:00            words for one (phrase.h)
+//    weekly mon 03:00            a phrase for a cron line (phrase.h)
 //   every 5m, @every 5m         an interval
 //   at 2027-01-01 09:00         one time (date_time.h)
 #pragma once
@@ -14,16 +14,16 @@
 
 namespace headrace::calendar {
 
-inline constexpr Millis kShortestInterval{10};  // a firing may be that late
+inline constexpr Millis kShortestInterval{10};  // A firing may be this late.
 
-// 1970 plus `phase` plus any multiple of `length`.
+// Fires at the Unix epoch plus `phase` plus any multiple of `length`.
 struct Interval {
   Micros length, phase;
 };
 
 using When = std::variant<Cron, Interval, WallTime>;
 
-// kInvalid says what is wrong and a form that is right, but does not repeat the whole text.
+// The message of kInvalid names the fault and a valid form, but does not repeat the whole text.
 Result<When> parse_when(std::string_view text, const Zone& zone, WallTime anchor);
 
 }  // namespace headrace::calendar

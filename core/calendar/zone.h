@@ -1,5 +1,5 @@
-// A time zone, as far as a calendar has to know one. core reads no file: who has the system's
-// database hands zones in (nodes/zones/zones.h). Any thread.
+// The interface through which a calendar uses a time zone. `core` reads no files, so the caller
+// supplies the zones from the system's database (nodes/zones/zones.h). Any thread may call.
 #pragma once
 
 #include <chrono>
@@ -13,7 +13,7 @@ namespace headrace::calendar {
 
 class Zone {
  public:
-  // From `begin` until before `end`, clocks there show UTC plus `offset`.
+  // From `begin` until before `end`, local time is UTC plus `offset`.
   struct Period {
     std::chrono::sys_seconds begin, end;
     std::chrono::seconds offset;
