@@ -1,5 +1,5 @@
-// The terms in which a call type says what its caller wants to do, and which node serves the call.
-// core/router authorizes and routes every call by these.
+// The types with which a call declares what its caller wants to do, and which node serves the call.
+// core/router authorizes and routes every call by these declarations.
 #pragma once
 
 #include <cstdint>

@@ -15,7 +15,7 @@
 namespace headrace::call {
 namespace {
 
-// As in fields.h: what of a row crosses the wire, and in which order.
+// These structs list the fields that cross the wire, in order. See fields.h.
 struct MemberRow {
   Member& member;
   WallTime now;

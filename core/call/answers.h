@@ -1,4 +1,4 @@
-// Answers to calls. Those of which a node has more to say than numbers are the rows that programs see.
+// The answers to calls. Detailed answers use the public info structs, such as JobInfo.
 #pragma once
 
 #include <algorithm>
@@ -26,12 +26,12 @@
 
 namespace headrace {
 
-struct Nothing {  // more to say than that it was done
+struct Nothing {  // Reports only that the call succeeded.
   template <typename Fields>
   void fields(Fields&) {}
 };
 
-// Who a client has met.
+// The answer to Hello, which describes the node that a client has reached.
 struct Greeting {
   NodeId id{};
   Incarnation incarnation = 0;
@@ -42,7 +42,7 @@ struct Greeting {
   // Released programs read these three flags. Other code uses level().
   bool has_queues = false;
   bool has_metrics = false;
-  // Releases 0.1 and 0.2 have neither the call Revoke nor the fields below, which Listening explains.
+  // Releases 0.1 and 0.2 have neither the call Revoke nor the fields below (see Listening).
   bool has_security = false;
   std::string listen_host{};
   bool lan = false;
@@ -51,8 +51,8 @@ struct Greeting {
   // The node that stores the jobs which are added here. Zero if that is not known yet. A client may
   // repeat an add at another node that names the same owner.
   NodeId owner{};
-  bool owner_away =
-      false;  // That owner is a replica set, which the node does not reach at present.
+  // The owner is a replica set, which the node does not reach at present.
+  bool owner_away = false;
   ProtocolLevel stated_level = kUnknownLevel;  // Releases 0.1 to 0.3 state none.
   // Release 0.3 sends none of the fields below.
   std::string owner_name{};  // Empty if the owner is this node.
@@ -93,8 +93,8 @@ struct Added {
 
   std::vector<JobId> ids{};
   Level level = Level::kDisk;
-  std::vector<std::size_t> existing{};  // of these, ascending: that held their unique keys already
-  std::size_t repeats = 0;              // ids that had their jobs already; not sent
+  std::vector<std::size_t> existing{};  // Ascending indexes of jobs whose unique key was taken.
+  std::size_t repeats = 0;              // The number of IDs whose jobs existed already. Not sent.
   std::vector<Refusal> refused{};       // Only in the answer to a joined add.
 
   bool existed(std::size_t i) const {
@@ -111,12 +111,12 @@ struct Added {
   }
 };
 
-// Of a queue's move, or of a node that hands its jobs over.
+// The progress of a queue's move, or of a node's hand-over.
 struct Headway {
-  std::string awaited{};   // empty: it is done
-  NodeId node{};           // the queue's home; the heir
-  std::uint64_t jobs = 0;  // that have left
-  // How the move that was asked about stands. Release 0.2 does not say.
+  std::string awaited{};   // What the operation waits for. Empty when it is done.
+  NodeId node{};           // The queue's home node, or the successor node.
+  std::uint64_t jobs = 0;  // The number of jobs that have left.
+  // The state of the move in question. Release 0.2 does not report the state.
   enum class Move : std::uint8_t { kUnknown, kNone, kUnderWay, kUndone } move = Move::kUnknown;
 
   void fields(auto& f) {
@@ -126,19 +126,19 @@ struct Headway {
 
 struct FoundJobs {
   std::vector<JobInfo> jobs{};
-  std::uint64_t end =
-      0;  // above the numbers of all of the owner's jobs; 0: JobQuery::Detail::kAsReleased
+  // Greater than all job numbers of the owner. 0 for JobQuery::Detail::kAsReleased.
+  std::uint64_t end = 0;
   std::uint64_t count = 0;
-  bool cut = false;      // before the limit, as they are large: there may be more
+  bool cut = false;      // Large jobs ended the page before the limit, so there may be more.
   bool refined = false;  // The owner has applied the conditions of is_refined().
 
   template <typename Fields>
-  void fields(Fields& f) {  // behind the jobs
+  void fields(Fields& f) {  // These fields follow the jobs.
     f.number(end).number(count).flag(cut).later(refined, false);
   }
 };
 
-// The part of it that was asked for.
+// Only the part that the call asked for is filled in.
 struct QueueView {
   std::vector<QueueInfo> queues{};
   std::vector<QueueConsumer> consumers{};
@@ -147,10 +147,10 @@ struct QueueView {
 };
 
 struct ChangedJobs {
-  std::uint64_t count = 0;   // that now are as was asked, by this call or one before
-  std::vector<JobId> ids{};  // of their new lives
+  std::uint64_t count = 0;   // Jobs now in the requested state, by this call or an earlier one.
+  std::vector<JobId> ids{};  // The IDs of the new jobs that a retry has created.
   std::uint64_t refused = 0;
-  Error why{};  // the first of those
+  Error why{};  // The reason for the first refusal.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -163,7 +163,7 @@ struct ChangedJobs {
 };
 
 struct SettingChanged {
-  std::uint64_t version = 0;  // with the node that made it
+  std::uint64_t version = 0;  // Identifies the change, together with `node`.
   NodeId node{};
 
   template <typename Fields>
@@ -172,12 +172,12 @@ struct SettingChanged {
   }
 };
 
-// To a request.
+// One reply to a request event.
 struct RawAnswer {
   NodeId node{};
   Bytes params{};       // encoded
-  Bytes payload{};      // or why it failed
-  bool failed = false;  // the callback did
+  Bytes payload{};      // If `failed`, the error message.
+  bool failed = false;  // The callback failed.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -188,24 +188,24 @@ struct RawAnswer {
   }
 };
 
-// Bytes: the body of a reply that was made outside of the Peer, by the event plane or a daemon.
+// Bytes is the encoded body of a reply, such as one from the event plane or a daemon.
 using Answer = std::variant<Nothing, Greeting, Added, JobInfo, FoundJobs, ChangedJobs, QueueView,
                             std::vector<Member>, std::vector<RegistrationInfo>, SettingChanged,
                             std::vector<Setting>, std::vector<Metric>, Committed, Bytes>;
 
 namespace call {
 
-// What the asker's side says of itself.
+// The caller's limit and clock, on which the encoding of an answer depends.
 struct Terms {
-  std::uint64_t result_bytes = limits::kResultInRow;  // the largest result of a job that it takes
-  WallTime
-      now{};  // clocks of two machines are never compared: ages cross the wire, and become times there
+  std::uint64_t result_bytes = limits::kResultInRow;  // The largest job result that is accepted.
+  // Ages cross the wire and become times on arrival, so two machines' clocks are never compared.
+  WallTime now{};
 };
 
-// The body of a reply. kFull: beyond the terms.
+// Encodes the body of a reply. kFull: the answer exceeds the limit in `terms`.
 Result<Bytes> to_body(const Answer& answer, const Terms& terms);
 Bytes to_body(QueueView view);
-// False: malformed.
+// These functions return false for a malformed body.
 bool from_body(BytesView body, const Terms& terms, Nothing& answer);
 bool from_body(BytesView body, const Terms& terms, Greeting& answer);
 bool from_body(BytesView body, const Terms& terms, Added& answer);
@@ -221,7 +221,7 @@ bool from_body(BytesView body, const Terms& terms, std::vector<Metric>& answer);
 bool from_body(BytesView body, const Terms& terms, Committed& answer);
 bool from_body(BytesView body, const Terms& terms, Bytes& answer);
 
-// Of the calls that the event plane answers.
+// The answers of the calls that the event plane serves.
 Bytes to_body(const Published& published);
 bool from_body(BytesView body, Published& published);
 Bytes to_body(const std::vector<RawAnswer>& answers);

@@ -1,18 +1,19 @@
-// Calls: what a program asks of its node, a client of a node elsewhere, and a node without a store of its
-// owner. Each is one type: its kind on the wire, its answer, and its fields, for all who ask, pass on and
-// answer it. `kChanges`: without an answer nobody knows whether it was done, and that is told.
+// Calls: the requests from a program to its node, from a client to a remote node, and from a node
+// without a store to its owner node. Each call is one type, which declares its kind on the wire,
+// its answer and its fields. `kChanges` marks a call that changes state. If such a call gets no
+// answer, the error tells the caller that the outcome is unknown.
 //
 // For authorization, each type declares its action (`kAction`, or `action()` if the fields decide).
 // For routing, each type declares `kServer`.
 //
-// The types stand in the headers *_calls.h. Include only the header that you need, because each new
+// The types are in the headers *_calls.h. Include only the header that you need, because each new
 // call recompiles all users of this one. docs/internals/contributing.md shows how to add a call.
 //
-// On the wire a call is [kind, number, fields...]: `number` is the caller's, and comes back in the reply. One
-// that was not answered is asked again: with `repeat` set, or an id that says that it is the same.
+// On the wire, a call is [kind, number, fields...]. The caller chooses `number`, and the reply
+// repeats it. An unanswered call is sent again, with `repeat` set or with an ID that identifies it.
 //
-// Calls with a payload take the data lane, pieces of large payloads first. A reply that says kFull: too much
-// is under way, ask again later.
+// Calls with a payload take the data lane, and the pieces of a large payload go first. The reply
+// kFull means that too much is in progress, and that the caller should try again later.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +36,7 @@
 
 namespace headrace::call {
 
-// All of them: who passes calls on, or answers them, sees from here what there is.
+// All call types, for the code that forwards or answers calls.
 using Any =
     std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
                  ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
@@ -45,7 +46,7 @@ using Any =
                  Revoke, Reload, PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity,
                  ViewReplica, ChangeReplicas>;
 
-// A node of release 0.1 would leave it without an answer; and what its caller is told instead.
+// Whether a node of release 0.1 would leave the call unanswered, and the error to return instead.
 bool needs_queues(const Any& call);
 Error has_no_queues(const std::string& node, const Any& call);
 // What the call's type declares as its Need, or null.
@@ -53,22 +54,22 @@ const Need* need_of(const Any& call);
 // The error for a node of this level, which lacks the feature.
 Error needs_upgrade(const std::string& node, ProtocolLevel level, const Need& need);
 
-// kInvalid names the job.
+// Checks the specs and builds the call. The message of kInvalid names the invalid job.
 Result<AddJobs> add_of(std::vector<JobSpec> specs);
 
-// What it holds, about.
+// The approximate size in memory.
 std::size_t bytes_of(const NewJob& job);
 std::size_t bytes_of(const Any& call);
 bool changes(const Any& call);
-bool adds(const Any& call);  // jobs or durable events
+bool adds(const Any& call);  // Whether the call stores jobs or durable events.
 Action action_of(const Any& call);
 // The field `follows` of a call that keeps its order, or null for any other call.
 std::uint64_t* follows_of(Any& call);
 
-// Appends the message. `repeat`: it was asked before.
+// Appends the message to `out`. `repeat` says that the call was sent before.
 void encode(Bytes& out, std::uint64_t number, Any& call, bool repeat, const Cut& cut);
-// `in`: behind the number, at the end of which the message ends. Nothing if there is no such kind, a piece of
-// the payload was lost, or the message is malformed; then `in` has failed.
+// `in` must be positioned after the call number, and end with the message. Returns nothing if the
+// kind is unknown, a piece of the payload was lost, or the message is malformed (then `in` fails).
 std::optional<Any> decode(wire::Reader& in, Kind kind, const Join& join);
 bool is_call(Kind kind);
 

@@ -1,5 +1,4 @@
-// Calls about durable events.
-// calls.h explains what a call type declares.
+// Calls about durable events. calls.h explains what a call type declares.
 #pragma once
 
 #include <cstdint>
@@ -16,13 +15,13 @@
 
 namespace headrace::call {
 
-struct Transact {  // all or none
+struct Transact {  // Commits all items or none.
   static constexpr Kind kKind{110};
   static constexpr Server kServer = Server::kOwner;
   static constexpr bool kChanges = true;
   using Answer = Committed;
-  bool repeat = false;         // its jobs may have been added before
-  Level level = Level::kDisk;  // or, without jobs, kOs
+  bool repeat = false;         // The jobs may have been added before.
+  Level level = Level::kDisk;  // kOs is allowed only without jobs.
   Bytes items{};               // see event_row.h
   std::uint64_t follows = 0;   // as in AddJobs
   Bytes announced{};           // see NewDurables
@@ -36,7 +35,7 @@ struct Transact {  // all or none
   }
 };
 
-// A durable registration. Only a node's own program asks for it.
+// Declares a durable registration. Only a node's own program makes this call.
 struct Declare {
   static constexpr Kind kKind{111};
   static constexpr Server kServer = Server::kOwner;
@@ -60,7 +59,7 @@ struct ViewOutbox {
   static constexpr Kind kKind{112};
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kRead;
-  using Answer = Bytes;  // an OutboxInfo; with a limit, a RowPage
+  using Answer = Bytes;  // An OutboxInfo, or a RowPage if `limit` is set.
   std::string destination{};
   RowState state = RowState::kDead;
   std::optional<EventId> id{};

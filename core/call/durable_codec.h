@@ -1,4 +1,4 @@
-// What is told of durable events and registrations, as bytes. False: malformed.
+// Encodes the data about durable events and registrations. from_body() returns false if malformed.
 #pragma once
 
 #include "headrace/durable.h"
@@ -6,18 +6,18 @@
 
 namespace headrace {
 
-// A durable registration, as its shared record has it.
+// The replicated record of a durable registration.
 struct DurableRecord {
   Wanted wanted{};
   DurableOptions options{};
   std::string node_name{};
-  std::uint64_t generation =
-      1;  // one more after each removal, which a node that is away may never see
+  // Grows with each removal, because an offline node may never see the removal itself.
+  std::uint64_t generation = 1;
 };
 
 struct RowPage {
   std::vector<OutboxRow> rows{};
-  std::uint64_t next = 0;  // more may follow behind this number; 0: none
+  std::uint64_t next = 0;  // More rows may follow after this number. 0 means that none follow.
 };
 
 namespace call {

@@ -1,6 +1,5 @@
-// Calls of clients about best-effort events, and about the registrations that a daemon keeps, with
-// an action for each event (see wire/registration_calls.h).
-// calls.h explains what a call type declares.
+// Calls of clients about best-effort events, and about a daemon's registrations, which run an
+// action for each event (wire/registration_calls.h). calls.h explains what a call type declares.
 #pragma once
 
 #include <cstdint>
@@ -21,15 +20,15 @@ struct Publish {
   static constexpr Kind kKind{96};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kPublish;
-  using Answer = Bytes;  // a Published; of a request, a list of RawAnswer
+  using Answer = Bytes;  // A Published, or for a request a list of RawAnswer.
   std::string topic{};
   Bytes params{};  // encoded
   Bytes payload{};
-  Millis patience{1000};  // how long it may wait for room
+  Millis patience{1000};  // The timeout for waiting under backpressure.
   Bytes headers{};        // encoded, as in EventExtras
-  // A request instead, for which `patience` is the time for answers.
+  // Any value but kNone makes the event a request, and `patience` the timeout for replies.
   enum class Answers : std::uint8_t { kNone, kFirst, kAll } answers = Answers::kNone;
-  bool retain = false;  // the node keeps it as the last one of its topic
+  bool retain = false;  // The node retains the event as the last value of its topic.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -41,13 +40,13 @@ struct Publish {
   }
 };
 
-// Events come as wire::ClientEventMessage until Unsubscribe, or until nothing was heard of the client for a while.
+// Events arrive as wire::ClientEventMessage until Unsubscribe, or until the client falls silent.
 struct Subscribe {
   static constexpr Kind kKind{97};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kSubscribe;
   using Answer = Nothing;
-  std::uint64_t subscription = 0;  // the client's number
+  std::uint64_t subscription = 0;  // Chosen by the client.
   Wanted wanted{};
 
   template <typename Fields>
@@ -74,7 +73,7 @@ struct KeepRegistration {
   static constexpr Kind kKind{140};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
-  using Answer = Bytes;  // its number, once it is on disk
+  using Answer = Bytes;  // The registration's number, sent once the registration is on disk.
   wire::RequestId request{};
   wire::RegistrationText text{};
 
@@ -98,8 +97,8 @@ struct RemoveKept {
   static constexpr Kind kKind{142};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
-  using Answer = Bytes;  // empty, once that is on disk
-  bool repeat = false;   // it may be gone already
+  using Answer = Bytes;  // Empty, and sent once the removal is on disk.
+  bool repeat = false;   // The registration may have been removed already.
   std::uint64_t number = 0;
 
   template <typename Fields>

@@ -1,8 +1,9 @@
-// A durable event as it is stored and travels: the same bytes from its publisher's call to the inbox.
+// The encoding of a durable event. The same bytes go from the publisher's call to the inbox.
 //
-//   id 16, flags 1, node 16, time 8, seq 8; then in msgpack: require, topic, params, headers, payload
+//    id 16, flags 1, node 16, time 8, seq 8
+//   then in msgpack: require, topic, params, headers, payload
 //
-// What is filled in on the way has a fixed place. Pure functions.
+// The fields that are filled in on the way have fixed offsets. All functions are pure.
 #pragma once
 
 #include <optional>
@@ -13,23 +14,23 @@
 
 namespace headrace {
 
-// Headers of Headrace's own, which no callback sees. The first marks what plain registrations get of a
-// durable event, and has its id.
+// Headrace's own headers, which no callback sees. kDurableHeader marks the best-effort copy of a
+// durable event, and holds the event's ID.
 inline constexpr const char* kDurableHeader = "headrace_durable";
 inline constexpr const char* kLocalHeader = "headrace_local";
 Bytes with_header(BytesView encoded, std::string_view name, std::string_view text = {});
-// kInvalid unless there is room for both.
+// Returns kInvalid unless the headers leave room for both of Headrace's own.
 Result<void> check_room_for_own(const Headers& headers, BytesView encoded);
 
-// Looks into its bytes.
+// A decoded event, whose views point into the encoded bytes.
 struct EventRow {
   enum Flag : std::uint8_t {
-    kAgain = 1,  // was DEAD
+    kAgain = 1,  // The event was DEAD, and is being retried.
     kRetain = 2,
     kLocal = 4,
-    kPlain = 8,    // was not published as durable
-    kChosen = 16,  // by the `where` of its destination, whatever that says by now
-    kNamed = 32,   // the caller chose the id; set in the publishing call only
+    kPlain = 8,    // The event was published as best effort.
+    kChosen = 16,  // The destination's `where` has matched, and a changed `where` is ignored.
+    kNamed = 32,   // The caller chose the ID. Set only in the publishing call.
   };
   static constexpr std::size_t kFixedBytes = 49;
 
@@ -43,10 +44,10 @@ struct EventRow {
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
   Bytes bytes() const;
-  // Nothing unless it is whole and its topic is one.
+  // Returns nothing unless the row is complete and its topic is valid.
   static std::optional<EventRow> read(BytesView bytes);
 
-  // Of bytes that have kFixedBytes at least.
+  // These functions need a row of at least kFixedBytes.
   static EventId id_of(BytesView row) { return EventId::from_raw(row.substr(0, 16)); }
   static bool is_again(BytesView row) { return (row[16] & kAgain) != 0; }
   static void set(Bytes& row, Flag flag, bool on = true) {
@@ -55,13 +56,13 @@ struct EventRow {
   static void set_origin(Bytes& row, const NodeId& node, WallTime time, std::uint64_t seq);
 };
 
-// What commits together, of a transaction or with a job's success: jobs as NewJob, and events as
-// their rows in a bin each, one after the other.
+// The items that commit together, in a transaction or with a job's success. The encoding is a
+// sequence in which a job is a NewJob, and an event is its row in a msgpack bin.
 struct Items {
   std::vector<NewJob> jobs{};
   std::vector<BytesView> events{};
 };
-// Both with kInvalid, naming the value and the rule; kForbidden: `$sys`.
+// Both return kInvalid with the value and the broken rule, or kForbidden for a topic under `$sys`.
 Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId& id);
 Result<Items> read_items(BytesView items, std::size_t most);
 // Reads `items` only as far as it is well-formed, and decodes no item.

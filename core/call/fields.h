@@ -1,10 +1,10 @@
-// A call's fields are listed once, for both ways: its fields() names them in the order of the wire, and Put
-// writes them, or Get reads them.
+// Serialization of calls. A type lists its fields once, in wire order, in its function fields().
+// Put writes the fields, and Get reads them.
 //
-//   template <typename Fields> void fields(Fields& f) { f.text(topic, limits::kTopicBytes).number(limit); }
+//   void fields(auto& f) { f.text(topic, limits::kTopicBytes).number(limit); }
 //
-// A field that is added later goes to the end, by later(): it is not sent while it says what older programs
-// take for granted, and has that value where they left it out. So each understands the other.
+// Append a new field with later(). Such a field is omitted while it has the value that older
+// programs assume, and gets that value if the sender omitted it. So all releases work together.
 #pragma once
 
 #include <algorithm>
@@ -27,13 +27,13 @@
 
 namespace headrace::call {
 
-// A payload too large for one message goes ahead of it in pieces (core/wire/blob.h): sends them, and gives
-// their number.
+// Sends a payload that is too large for one message ahead of the message, in pieces
+// (core/wire/blob.h). Returns the number that identifies the payload.
 using Cut = std::function<std::uint64_t(BytesView payload)>;
-// The other way; nothing if a piece was lost.
+// Reassembles such a payload. Returns nothing if a piece was lost.
 using Join = std::function<std::optional<Bytes>(std::uint64_t blob)>;
 
-// Specialised for a public row, which knows nothing of the wire.
+// Specialize this template for a public struct, which has no fields() of its own.
 template <typename T>
 struct Row {
   template <typename Fields>
@@ -42,17 +42,17 @@ struct Row {
   }
 };
 
-// The fields of one array.
+// Writes fields as one msgpack array.
 class Put final {
  public:
-  // Without a `cut` payloads of any size stand in it.
+  // Without `cut`, payloads of any size are written inline.
   template <typename T>
   static void whole(Bytes& out, T& value, const Cut* cut = nullptr) {
     Put fields(out, cut);
     Row<T>::fields(fields, value);
     fields.close();
   }
-  // A message: its kind, the number of the call, and its fields.
+  // Writes a message: the kind, the call number and the fields.
   template <typename T>
   static void message(Bytes& out, wire::Kind kind, std::uint64_t number, T& value, const Cut* cut) {
     Put fields(out, cut);
@@ -65,7 +65,7 @@ class Put final {
   Put& number(const T& value, std::uint64_t = 0) {
     return wrote(writer_.u64(static_cast<std::uint64_t>(value)));
   }
-  // 0 on the wire stands for none.
+  // An empty value is written as 0.
   template <typename T>
   Put& number(const std::optional<T>& value, std::uint64_t = 0) {
     return number(value.value_or(T{}));
@@ -116,7 +116,7 @@ class Put final {
   Put& params(const std::optional<ParamSet>& value) {
     return value ? params(*value) : wrote(writer_.nil());
   }
-  // From nothing to kLongestDuration.
+  // Clamps the value to the range from 0 to kLongestDuration.
   Put& millis(Millis value) {
     return number(std::clamp(value, Millis{0}, kLongestDuration).count());
   }
@@ -140,7 +140,7 @@ class Put final {
     const auto blob = large ? (*cut_)(value) : 0;
     return bin(large ? Bytes{} : value, 0).number(blob);
   }
-  // What has a form of its own, by wire::put().
+  // For a type with its own encoding, which an overload of wire::put() writes.
   template <typename T>
   Put& other(const T& value) {
     put(writer_, value);
@@ -169,10 +169,10 @@ class Put final {
     } else {
       number(value);
     }
-    if (value == usual) needed_ = needed, end_ = end;  // unless one behind it is needed
+    if (value == usual) needed_ = needed, end_ = end;  // Omitted, unless a later field is sent.
     return *this;
   }
-  // Like later(), for a field of any type, which `field` names. The field is left out unless it is set.
+  // Like later(), for a field of any type, which `field` writes. Omitted unless `is_set`.
   Put& later_if(bool is_set, const auto& field) {
     const auto needed = needed_, end = end_;
     field();
@@ -195,7 +195,7 @@ class Put final {
       out_[head_] = static_cast<char>(0x90 | needed_);
       return;
     }
-    Bytes head;  // it takes more than the byte that was left for it
+    Bytes head;  // The array header needs more than the one byte that was reserved.
     wire::Writer(head).array(needed_);
     out_.replace(head_, 1, head);
   }
@@ -214,18 +214,18 @@ class Put final {
   std::size_t end_ = head_ + 1;
 };
 
-// Likewise. What does not fit fails in the Reader.
+// Reads the fields that Put has written. A malformed or oversized field makes the Reader fail.
 class Get final {
  public:
-  // False if a piece of a payload was lost: as if nothing had come.
+  // Returns false if a piece of a payload was lost. Treat the message as never received.
   template <typename T>
   static bool whole(wire::Reader& in, T& value, const Join* join = nullptr) {
     Get fields(in, join, in.array(kFieldsMost));
     Row<T>::fields(fields, value);
-    for (; fields.left_ > 0 && in.ok(); --fields.left_) in.skip();  // of newer programs
+    for (; fields.left_ > 0 && in.ok(); --fields.left_) in.skip();  // Fields of newer releases.
     return !fields.lost_;
   }
-  // All that is left in `in`, of an array that has been begun.
+  // Reads the rest of `in`, whose array header has been read already.
   template <typename T>
   static bool rest(wire::Reader& in, T& value, const Join* join) {
     Get fields(in, join, kToTheEnd);
@@ -394,7 +394,7 @@ class Get final {
     if (!next().try_nil()) lost_ |= !whole(in_, value.emplace(T{}), join_);
     return *this;
   }
-  // False where an older program has ended.
+  // False once no field is left, as in a message from an older release.
   bool more() const { return left_ == kToTheEnd ? !in_.at_end() : left_ > 0; }
 
  private:
@@ -438,7 +438,7 @@ Bytes to_bytes(T value) {
   return bytes;
 }
 
-// False: malformed.
+// Returns false if `bytes` is malformed.
 template <typename T>
 bool from_bytes(BytesView bytes, T& value) {
   wire::Reader in(bytes);
@@ -453,7 +453,7 @@ Bytes to_message(Message message) {
   return bytes;
 }
 
-// `in`: behind the kind.
+// `in` must be positioned after the kind.
 template <typename Message>
 bool read_message(wire::Reader& in, Message& message) {
   message.number = in.u64();

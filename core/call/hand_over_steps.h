@@ -14,8 +14,8 @@ class HandOverSteps final {
  public:
   static constexpr Millis kAskEvery{20};
 
-  // Running jobs may go on until `drained`, which may be kNever. The timeout begins then, and begins
-  // again whenever jobs have left.
+  // Running jobs may go on until `drained`, which may be kNever. The timeout begins then, and
+  // begins again whenever jobs have left.
   HandOverSteps(MonoTime drained, Millis timeout) : drained_(drained), timeout_(timeout) {}
 
   HandOver::Step next(MonoTime now) const {

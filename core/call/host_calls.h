@@ -21,7 +21,7 @@ struct RetireDaemon {
   static constexpr bool kChanges = true;
   static constexpr Need kNeeds{Feature::kHosts, "retires only with `headrace node --retire`"};
   using Answer = Bytes;           // Empty.
-  std::string heir{};             // As HandOverOptions::to.
+  std::string heir{};             // The successor node, as in HandOverOptions::to.
   std::optional<Micros> drain{};  // As HandOverOptions::drain. Empty: the daemon's --drain.
 
   std::string change_text() const { return "retire this daemon"; }

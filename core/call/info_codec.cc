@@ -25,7 +25,7 @@ namespace {
 constexpr std::size_t kFields = 18;
 constexpr std::size_t kFieldsAtFirst = 17;  // of release 0.1
 
-// Two more follow those, if the owner tells of them: what the job is, and how it fares.
+// Two optional fields follow: the job's immutable contents, and its extended state.
 template <typename Info>
 struct InfoContents {
   Info& of;
@@ -85,7 +85,7 @@ std::optional<WallTime> read_time(wire::Reader& in) {
   return in.time();
 }
 
-// `result`: encoded, if there is one.
+// `result` is the encoded result, if the job has one.
 void put(wire::Writer& out, const JobInfo& info, BytesView result) {
   out.array(info.added_by ? kFields + 2 : kFields)
       .id(info.id)

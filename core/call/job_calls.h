@@ -1,5 +1,4 @@
-// Calls about jobs.
-// calls.h explains what a call type declares.
+// Calls about jobs. calls.h explains what a call type declares.
 #pragma once
 
 #include <cstdint>
@@ -15,16 +14,16 @@
 
 namespace headrace::call {
 
-struct AddJobs {  // all or none, unless `joined`
+struct AddJobs {  // Stores all jobs or none, unless `joined`.
   static constexpr Kind kKind{91};
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kAddJobs;
   static constexpr bool kChanges = true;
   using Answer = Added;
-  bool repeat = false;  // they may have been added before
+  bool repeat = false;  // The jobs may have been added before.
   std::vector<NewJob> jobs{};
-  bool hears =
-      false;  // the node that asks listens to $sys.job, which its advert may not have told yet
+  // The calling node subscribes to `$sys.job`, which its advert may not show yet.
+  bool hears = false;
   std::uint64_t follows = 0;  // the caller's previous unanswered add: see add_order.h
   bool joined = false;        // Each job is an add of its own: see joined_adds.h.
 
@@ -38,16 +37,17 @@ struct AddJobs {  // all or none, unless `joined`
   }
 };
 
-// Of an add that is too large for one message. All of its parts have one call number.
+// One part of an add that is too large for one message. All parts have the same call number.
 struct AddPart {
   static constexpr Kind kKind{106};
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kAddJobs;
   static constexpr bool kChanges = true;
-  // A number: of its jobs that the owner has. Once it says all they are added, and an Added follows if some existed.
+  // The number of jobs that the owner has received. The full number means that the jobs are added.
+  // An Added then follows if some of the jobs existed already.
   using Answer = Bytes;
-  bool look_up = false;     // they may have been added before
-  std::uint64_t first = 0;  // of these, among all
+  bool look_up = false;     // The jobs may have been added before.
+  std::uint64_t first = 0;  // The index of this part's first job in the whole add.
   std::uint64_t total = 0;
   std::vector<NewJob> jobs{};
 
@@ -66,7 +66,7 @@ struct GetJob {
   static constexpr Action kAction = Action::kGetJob;
   using Answer = JobInfo;
   JobId id{};
-  std::uint64_t result_bytes = limits::kResultBytes;  // the largest result that the caller takes
+  std::uint64_t result_bytes = limits::kResultBytes;  // The caller's limit for a result.
   bool payload = false;
 
   template <typename Fields>
@@ -94,7 +94,7 @@ struct FindJobs {
   }
 };
 
-// The answer comes when the job has ended, or says how it stands after `patience`: then it is asked again.
+// Answered when the job finishes, or after the timeout `patience`. The caller then asks again.
 struct WaitJob {
   static constexpr Kind kKind{94};
   static constexpr Server kServer = Server::kOwner;
@@ -102,7 +102,7 @@ struct WaitJob {
   using Answer = JobInfo;
   JobId id{};
   Millis patience{1000};
-  std::uint64_t result_bytes = limits::kResultBytes;  // likewise
+  std::uint64_t result_bytes = limits::kResultBytes;  // The caller's limit for a result.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -110,7 +110,7 @@ struct WaitJob {
   }
 };
 
-// Done twice, each is as done once.
+// Every change is idempotent.
 struct ChangeJobs {
   static constexpr Kind kKind{107};
   static constexpr Server kServer = Server::kOwner;

@@ -1,4 +1,4 @@
-// What a search asks of one owner beyond its JobFilter, and the filter's fields since release 0.1.
+// The parts of a search at one owner that JobFilter lacks, and the encoding of newer filter fields.
 #pragma once
 
 #include <algorithm>
@@ -13,13 +13,13 @@ namespace headrace {
 
 struct JobQuery {
   enum class Detail : std::uint8_t {
-    kAsReleased,  // what release 0.1 tells; none of the other fields is sent
+    kAsReleased,  // The fields that release 0.1 reports. The rest of the query is not sent.
     kAll,
-    kBrief,  // without results, errors, parameters and notes
-    kCount,  // no rows, and no limit
+    kBrief,  // Without results, errors, parameters, progress, checkpoint and log.
+    kCount,  // Only counts the jobs, without a limit.
   } detail = Detail::kAsReleased;
-  NodeId owner{};  // zero: the store of the node that is asked, or its owner's
-  std::uint64_t above = 0, below = UINT64_MAX;  // numbers of jobs
+  NodeId owner{};  // Zero means the receiving node's store, or else that node's owner.
+  std::uint64_t above = 0, below = UINT64_MAX;  // Bounds for the job numbers.
   std::vector<NodeId> workers{};                // The members that JobFilter::worker names.
   // Unless `queues` is empty, a job must be in one of them, or with `other_queues` in none of them.
   std::vector<std::string> queues{};
@@ -53,7 +53,7 @@ inline bool takes_worker(const JobFilter& filter, const JobQuery& query,
          (node && std::ranges::find(query.workers, *node) != query.workers.end());
 }
 
-// Whether an owner of release 0.1 would pass over some of it.
+// Whether an owner of release 0.1 would ignore a part of the filter.
 bool is_beyond_release(const JobFilter& filter);
 
 namespace call {

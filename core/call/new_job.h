@@ -1,4 +1,4 @@
-// A job to be added, as it travels: from a program to its node, from there to the owner.
+// NewJob: a job to be added, on its way from a program to its node, and from there to the owner.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace headrace {
 
-// What few jobs have, as in JobSpec. It travels and is stored in this form. A new option needs a
+// The rarely used options of JobSpec, in the form that is sent and stored. A new option needs a
 // member at the end, and no change of fields(): see job_options_sent_by_name().
 struct JobExtras {
   std::string queue{}, key{}, unique{}, title{};
@@ -29,7 +29,7 @@ struct JobExtras {
   std::string correlation_id{};
 
   bool operator==(const JobExtras&) const = default;
-  std::size_t bytes() const;  // in memory, and more than on the wire
+  std::size_t bytes() const;  // The size in memory, which exceeds the size on the wire.
   template <typename Fields>
   void fields(Fields& f) {
     f.text(queue, limits::kQueueNameBytes)
@@ -54,7 +54,7 @@ struct JobExtras {
 };
 
 struct NewJob {
-  std::optional<JobId> id{};  // made by the caller's side
+  std::optional<JobId> id{};  // Generated on the caller's side.
   std::string topic{};
   std::uint8_t priority = 4;
   std::optional<WallTime> not_before{};
@@ -72,7 +72,7 @@ struct NewJob {
   void fields(Fields& f) {
     if (!id) id.emplace();
     f.id(*id).text(topic, limits::kTopicBytes).number(priority, 9).time(not_before);
-    // Release 0.1 would pass over the extras, and run at once what is to wait. It refuses such a level.
+    // Extras make the level invalid for release 0.1, which would ignore them and run the job early.
     constexpr unsigned kLevels = 3;
     unsigned form = static_cast<unsigned>(level) + (extras ? kLevels : 0);
     f.number(max_attempts).number(form, 2 * kLevels - 1);
@@ -83,14 +83,14 @@ struct NewJob {
   }
 };
 
-// kInvalid, naming the value and the rule.
+// The message of kInvalid names the value and the broken rule.
 Result<void> check_new(const NewJob& job);
 Result<void> check_new(const std::vector<NewJob>& jobs);
-// What a program gives, checked and with its parameters encoded.
+// Checks the spec, and encodes its parameters.
 Result<NewJob> to_new_job(JobSpec&& spec);
-// What the answer to their add can promise.
+// The durability level that the answer to an add of these jobs can report.
 Level weakest_level(const std::vector<NewJob>& jobs);
-// kInvalid: a topic, selector or name that is none, or more jobs than one answer takes.
+// kInvalid: an invalid topic, selector or name, or a limit above what one answer can hold.
 Result<void> check_filter(const JobFilter& filter);
 
 }  // namespace headrace

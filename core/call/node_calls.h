@@ -1,5 +1,4 @@
-// Calls about what a node sees and has, and about shared records.
-// calls.h explains what a call type declares.
+// Calls about a node's state and the shared records. calls.h explains what a call type declares.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +16,8 @@
 
 namespace headrace::call {
 
-// A client's first call: until it is answered its frames name cluster 0 and no receiver, and a node answers it
-// whatever the head says.
+// A client's first call. Until the answer arrives, the client's frames name cluster 0 and no
+// receiver. A node therefore answers this call whatever the frame header says.
 struct Hello {
   static constexpr Kind kKind{101};
   static constexpr Server kServer = Server::kNode;
@@ -38,7 +37,7 @@ struct ListMembers {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
   using Answer = std::vector<Member>;
-  NodeId node{};  // Whose view. Zero, and at releases 0.1 and 0.2: the node that receives the call.
+  NodeId node{};  // The node to ask. Zero, and always in releases 0.1 and 0.2: the receiver.
 
   NodeId addressee() const { return node; }
   template <typename Fields>
@@ -47,7 +46,7 @@ struct ListMembers {
   }
 };
 
-struct ListRegistrations {  // of the node itself
+struct ListRegistrations {  // Lists only the answering node's registrations.
   static constexpr Kind kKind{105};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
@@ -63,9 +62,9 @@ struct ChangeSetting {
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
   using Answer = SettingChanged;
-  wire::ChangeId change{};  // the same for all repetitions
+  wire::ChangeId change{};  // The same in every repeat of the call.
   std::string name{};
-  std::optional<Bytes> value{};  // encoded; nothing: remove it
+  std::optional<Bytes> value{};  // Encoded. No value removes the setting.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -79,8 +78,8 @@ struct ReadSettings {
   static constexpr Action kAction = Action::kRead;
   using Answer = std::vector<Setting>;
   std::string name{};
-  bool prefix = false;  // a page of those whose names begin with it
-  std::string after{};  // the last name of the page before
+  bool prefix = false;  // Asks for a page of the settings whose names begin with `name`.
+  std::string after{};  // The last name of the previous page.
 
   template <typename Fields>
   void fields(Fields& f) {

@@ -30,7 +30,7 @@ struct WaitingWork {
     kUnrelayed = 9,        // The rows of an outbox table.
     kStranded = 10,        // Jobs that must start at another node do not get there.
     kWrittenOff = 11,      // The other stores ignore this store.
-    // Somebody has asked for the wait, or the lack of a worker is reported in another way.
+    // From here on, the wait is intended, or the lack of a worker is reported in another way.
     kBusyWorkers = 12,
     kLimited = 13,  // By a concurrency or a rate.
     kSuspended = 14,

@@ -1,5 +1,4 @@
-// Calls about queues, and about jobs that move between owners.
-// calls.h explains what a call type declares.
+// Calls about queues and job transfers between owners. calls.h explains what a call type declares.
 #pragma once
 
 #include <cstdint>
@@ -19,12 +18,12 @@ struct ChangeQueue {
   static constexpr Server kServer = Server::kAnyStore;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
-  using Answer = Bytes;  // its options then, encoded
+  using Answer = Bytes;  // The queue's encoded options after the change.
   enum class How : std::uint8_t {
-    kSet,      // these options, and makes it if need be
-    kAmend,    // of one that is there
-    kDeclare,  // unless it is there
-    kReplace,  // all options, but whether it is suspended or draining
+    kSet,      // Sets these options, and creates the queue if necessary.
+    kAmend,    // Sets these options of an existing queue.
+    kDeclare,  // Creates the queue, unless it exists.
+    kReplace,  // Replaces all options, but keeps the suspended and draining states.
   };
   wire::ChangeId change{};
   How how = How::kSet;
@@ -47,8 +46,8 @@ struct ViewQueues {
   using Answer = QueueView;
   enum class Part : std::uint8_t { kOwners, kQueues, kConsumers };
   Part part = Part::kOwners;
-  NodeId node{};       // whose; zero: of any with a store
-  std::string name{};  // of one queue, which is told in full
+  NodeId node{};       // The node to ask. Zero means any node with a store.
+  std::string name{};  // Selects one queue, which is reported in full.
 
   NodeId addressee() const { return node; }
   template <typename Fields>
@@ -71,21 +70,21 @@ struct ReadQueueMetrics {
   void fields(auto& f) { f.id(node); }
 };
 
-// These two begin or go on with something that takes time, and are asked again until it is done.
+// MoveQueue and HandOver begin or continue a long operation, and are repeated until it is done.
 struct MoveQueue {
   static constexpr Kind kKind{114};
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
   using Answer = Bytes;  // a Headway
-  NodeId at{};           // who answers: only its home begins a move, unless by force
+  NodeId at{};           // The answering node. Only the home node begins a move, unless `force`.
   std::string name{};
   NodeId to{};
   bool force = false;
   enum class Step : std::uint8_t {
-    kBegin,   // unless it is under way
-    kFollow,  // it has begun, and is not to begin again if it was undone
-    kCancel,  // whichever move is under way; `to` is zero
+    kBegin,   // Begins the move, unless it is in progress.
+    kFollow,  // Watches a move that has begun, and does not restart a move that was undone.
+    kCancel,  // Cancels any move in progress. `to` is zero.
   };
   Step step = Step::kBegin;
 
@@ -95,17 +94,18 @@ struct MoveQueue {
   }
 };
 
-struct HandOver {  // only a node's own program asks for it
+struct HandOver {  // Only a node's own program makes this call.
   static constexpr Kind kKind{115};
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kHandOver;
   using Answer = Bytes;  // a Headway
   enum class Step : std::uint8_t {
     kGo,
-    kPress,  // jobs that still run are taken back
-    kStay,   // it is given up
+    kPress,  // Requeues the jobs that are still running.
+    kStay,   // Abandons the hand-over.
   };
   Step step = Step::kGo;
+  // The successor node, as in HandOverOptions::to.
   std::string heir{};
   bool retire = false;
 
@@ -125,7 +125,7 @@ struct ResumeWorkers {
 
     void fields(auto& f) { f.number(count); }
   };
-  NodeId at{};  // who answers
+  NodeId at{};  // The answering node.
   NodeId worker{};
 
   NodeId addressee() const { return at; }
@@ -133,7 +133,7 @@ struct ResumeWorkers {
   void fields(auto& f) { f.id(at).id(worker); }
 };
 
-// Which of the jobs that came to an owner from elsewhere it still remembers.
+// Asks an owner which of these jobs, transferred from another node, the owner still remembers.
 struct FindIds {
   static constexpr Kind kKind{118};
   static constexpr Server kServer = Server::kOwner;
@@ -144,9 +144,9 @@ struct FindIds {
 
     void fields(auto& f) { f.numbers(indexes, limits::kIdsInQuestion, limits::kIdsInQuestion - 1); }
   };
-  NodeId at{};  // who answers
+  NodeId at{};  // The answering node.
   std::vector<JobId> ids{};
-  bool tombstones = true;  // a job that has moved on counts as well
+  bool tombstones = true;  // Also finds the jobs that have moved on to another node.
 
   NodeId addressee() const { return at; }
   void fields(auto& f) { f.id(at).ids(ids, limits::kIdsInQuestion).flag(tombstones); }

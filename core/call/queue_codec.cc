@@ -1,4 +1,4 @@
-// How queues and owners stand, in the replies of calls.
+// The encoding of queue and owner statistics in the replies of calls.
 #include "core/call/answers.h"
 #include "core/call/fields.h"
 #include "headrace/limits/fields.h"

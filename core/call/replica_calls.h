@@ -25,8 +25,8 @@ struct ReplicaView {
   enum class State : std::uint8_t {
     kNone,  // The node hosts no set.
     kPrimary,
-    kBackup,      // It hears a primary.
-    kElecting,    // It hears no primary.
+    kBackup,      // The host is in contact with a primary.
+    kElecting,    // The host is in contact with no primary.
     kEmpty,       // It has no usable replica, and waits for a copy.
     kCopying,     // It receives a copy.
     kFailing,     // Its replica cannot be opened or written at present.
@@ -37,7 +37,7 @@ struct ReplicaView {
     NodeId id{};
     std::string name{};
     bool voter = false;
-    bool in_touch = false;  // Its replica has answered lately. A backup hears only the primary.
+    bool in_touch = false;  // The replica has answered lately. A backup tracks only the primary.
     bool copying = false;
     bool full = false;
     std::uint64_t lag_entries = 0, lag_bytes = 0;
@@ -67,7 +67,7 @@ struct ReplicaView {
   SetPhase phase = SetPhase::kForming;
   std::uint64_t term = 0;
   std::uint64_t last_index = 0;  // Of its log.
-  NodeId primary{};              // Zero if it hears none.
+  NodeId primary{};              // Zero if the host is in contact with no primary.
   bool open = false;             // The set's node runs at this host.
   bool changing = false;         // The last change of `hosts` or `phase` is not committed yet.
   std::vector<Host> hosts{};
@@ -108,7 +108,7 @@ struct ChangeReplicas {
   using Answer = Bytes;  // Empty.
   enum class How : std::uint8_t {
     kCreate,    // At the first of `hosts`.
-    kAdd,       // These four go to the primary. `hosts` holds the one host, or the heir.
+    kAdd,       // These four go to the primary. `hosts` holds the one host, or the successor.
     kRemove,    //
     kPromote,   //
     kDissolve,  //

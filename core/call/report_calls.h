@@ -41,7 +41,7 @@ struct NodeReport {
   std::optional<Micros> last_backup{};  // The age of the backup.
   Bytes outbox{};                       // An encoded OutboxInfo. Empty without a store.
   Bytes move{};  // An encoded MoveReport. Empty without a store, and from release 0.3.
-  // An endpoint that the node was told to join, and at which it has never met a node.
+  // An endpoint that the node is configured to join, and at which it has never met a node.
   std::string silent_seed{};
   Bytes progress{};  // An encoded ProgressReport. Empty from release 0.3.
 

@@ -1,5 +1,4 @@
-// Calls about schedules. Both are answered by a ScheduleAnswer.
-// calls.h explains what a call type declares.
+// Calls about schedules, answered by a ScheduleAnswer. calls.h explains what a call type declares.
 #pragma once
 
 #include <cstdint>
@@ -24,14 +23,14 @@ struct ChangeSchedule {
   enum class How : std::uint8_t { kSet, kSuspend, kResume, kRemove, kPrune, kRun, kMove };
   How how = How::kSet;
   std::string name{};
-  wire::ChangeId change{};  // of kRun: the id of what it makes
+  wire::ChangeId change{};  // For kRun, the ID of the new job or event.
   Declarer by{};
   ScheduleDefinition definition{};
-  std::vector<std::uint64_t> keep{};  // of kPrune: schedule::name_hash(), ascending
-  NodeId at{};                        // who answers; zero: any with a store
-  WallTime time{};  // of kRun: `$due`. Of others: when the call came, as who answers notes it
+  std::vector<std::uint64_t> keep{};  // For kPrune, ascending values of schedule::name_hash().
+  NodeId at{};                        // The answering node. Zero means any node with a store.
+  WallTime time{};  // For kRun, `$due`. Otherwise the answering node sets the time of arrival.
   bool repeat = false;
-  std::uint64_t handler = 0;    // of kSet, for the advert of the caller's own node; not sent
+  std::uint64_t handler = 0;  // For kSet, goes into the advert of the caller's own node. Not sent.
   bool changes_advert = false;  // The call has changed what this node declares. Not sent.
   NodeId to{};                  // The new home node of kMove.
 
@@ -56,8 +55,8 @@ struct ViewSchedules {
   static constexpr Action kAction = Action::kRead;
   using Answer = Bytes;
   std::string name{};
-  bool page = false;      // of those behind that name
-  bool outdated = false;  // only those that the calling node has to correct: schedule::Redeclarer
+  bool page = false;      // Asks for a page of the schedules that sort after `name`.
+  bool outdated = false;  // Only schedules that the caller must correct: see schedule::Redeclarer.
 
   void fields(auto& f) {
     f.text(name, limits::kScheduleNameBytes).flag(page).later(outdated, false);

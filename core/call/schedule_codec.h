@@ -1,4 +1,4 @@
-// Schedules as they travel and are stored. Pure functions.
+// The encoding of schedules in messages and in the store. All functions are pure.
 #pragma once
 
 #include "core/call/fields.h"
@@ -10,13 +10,13 @@ namespace headrace {
 
 inline constexpr std::size_t kDeclarerBytes = 512;
 
-// A ScheduleSpec: two that mean the same are equal.
+// A ScheduleSpec in canonical form, so that equivalent specs compare equal.
 struct ScheduleDefinition {
   enum class Suspended : std::uint8_t { kAsItIs, kNo, kYes };
 
   std::vector<std::string> when{};
   std::string tz{};
-  Bytes item{};  // its job or event: see Items
+  Bytes item{};  // The job or event, encoded like Items.
   CatchUp catch_up = CatchUp::kOne;
   Overlap overlap = Overlap::kSkip;
   Millis jitter{};
@@ -32,23 +32,23 @@ struct ScheduleDefinition {
   }
 };
 
-// kInvalid. Whether it can fire, core/schedule knows.
+// These two return kInvalid. Only core/schedule checks whether a schedule can fire.
 Result<void> check_schedule_name(std::string_view name);
 Result<ScheduleDefinition> to_definition(ScheduleSpec spec);
 ScheduleSpec to_spec(const ScheduleDefinition& definition);
 
 struct ScheduleRow {
-  ScheduleInfo info{};  // but for its `spec`
+  ScheduleInfo info{};  // `info.spec` is not set.
   ScheduleDefinition definition{};
 };
 
-// To each call about schedules: the part that it asks for.
+// The answer to every call about schedules. Only the requested part is filled in.
 struct ScheduleAnswer {
   std::vector<ScheduleRow> rows{};
   bool more = false;
   std::vector<std::string> ended{};
   ScheduleRun run{};
-  std::string warning{};  // for the log of the node whose program has asked
+  std::string warning{};  // For the log of the calling program's node.
 };
 
 namespace call {
@@ -84,7 +84,7 @@ struct Row<ScheduleCounts> {
   }
 };
 
-// A list of times.
+// Writes or reads a list of times.
 inline void instants(auto& f, std::vector<WallTime>& times, std::size_t most) {
   std::vector<std::uint64_t> micros;
   micros.reserve(times.size());

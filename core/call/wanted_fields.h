@@ -1,4 +1,4 @@
-// The fields of a registration, of a Wanted as of a RegistrationInfo.
+// Lists the wire fields of a registration. `T` is Wanted or RegistrationInfo.
 #pragma once
 
 #include "headrace/limits/fields.h"
