@@ -1,8 +1,8 @@
-// DrainRate: how long a registration takes for each event of a full queue, so that it can be said whether room
-// there is worth waiting for.
+// DrainRate: measures how long a registration takes for each event of a full queue. The result
+// decides whether a publisher should wait for room in that queue.
 //
-// Plain state; the time is handed in. Measured over half a second from when the queue is first found full:
-// who is kept from the CPU, or from Python's lock, for a moment is not slow.
+// The caller supplies the time. A measurement takes half a second from when the queue is first
+// found full, so a callback that briefly waits for the CPU or the GIL does not count as slow.
 #pragma once
 
 #include <algorithm>
@@ -17,8 +17,8 @@ class DrainRate final {
  public:
   static constexpr Millis kMeasured{500};
 
-  // While `ended` counts the events that it is done with; 0 as long as nothing is known. Who stands still
-  // takes the longer the longer he does. The queue must not have been empty since the first call.
+  // Returns the time per event, or 0 while unknown. `ended` counts the finished events. The result
+  // keeps growing for a stalled callback. The queue must not have been empty since the first call.
   Nanos look(std::uint64_t ended, MonoTime now) {
     if (!since_) {
       since_ = now;
@@ -37,7 +37,7 @@ class DrainRate final {
 
  private:
   std::optional<MonoTime> since_;
-  std::uint64_t ended_ = 0;  // at that time
+  std::uint64_t ended_ = 0;  // The count at `since_`.
   Nanos took_{0};
 };
 

@@ -55,7 +55,7 @@ bool EventIntake::take_shared(Source& source, Pending& pending, wire::EventMessa
   } else {
     ++counts_.lost;
   }
-  if (next.size > limits::kChunkBytes) source.window.report();  // Few of these are under way.
+  if (next.size > limits::kChunkBytes) source.window.report();  // Few of these are in flight.
   pending.shared_bytes -= next.size;
   pending.shared.pop_back();
   return true;

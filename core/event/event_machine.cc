@@ -17,10 +17,10 @@
 namespace headrace {
 namespace {
 
-constexpr Millis kLocalRetry{10};  // while a queue that holds back may stop moving
-// Headrace's own events are numbered apart, so that the program's have no gaps for their receivers.
+constexpr Millis kLocalRetry{10};  // For noticing that a full queue has stalled.
+// `$sys` events are numbered separately, so that receivers see no gaps in the program's events.
 constexpr std::uint64_t kSystemSeq = 1ULL << 63;
-constexpr std::size_t kSystemWaiting = 1024;  // of them, for a queue that holds back
+constexpr std::size_t kSystemWaiting = 1024;  // The most `$sys` events that wait for a full queue.
 
 template <typename T>
 void append(std::vector<T>& to, std::vector<T> more) {
@@ -70,10 +70,10 @@ std::shared_ptr<EventParcel> EventMachine::place(wire::EventMessage event, const
   return parcel;
 }
 
-// For this node's own registrations: at once, or in its turn if it may wait. Else it is dropped.
+// Delivers to this node's registrations. Without room, the event waits if it may, or is dropped.
 void EventMachine::place_local(const std::shared_ptr<EventParcel>& parcel, MonoTime now) {
   EventOrigin origin{self_.node, self_.life, parcel, parcel->size()};
-  if (!local_.empty()) resume_local(now);  // those who wait come first
+  if (!local_.empty()) resume_local(now);  // Waiting events go first.
   const bool behind = std::any_of(local_.begin(), local_.end(), [&](const Local& earlier) {
     return earlier.parcel->event.topic == parcel->event.topic;
   });
@@ -83,7 +83,7 @@ void EventMachine::place_local(const std::shared_ptr<EventParcel>& parcel, MonoT
     local_.push_back({parcel, std::move(origin)});
     ++parcel->waiting;
     local_at_ = std::min(local_at_, now + kLocalRetry);
-    resume_due_ = true;  // so that whoever waits for next_timer() learns of that time
+    resume_due_ = true;  // Makes the sending thread read next_timer() again.
   } else if (placed == EventIntake::Placed::kNoRoom) {
     drop_local(*parcel);
   } else if (placed != EventIntake::Placed::kTaken) {
@@ -92,7 +92,7 @@ void EventMachine::place_local(const std::shared_ptr<EventParcel>& parcel, MonoT
   }
 }
 
-// For want of room at registrations that move: none of them is to blame for it.
+// For an event that found no room although the registrations make progress, so none is blamed.
 void EventMachine::drop_local(EventParcel& parcel) {
   ++parcel.dropped;
   ++local_dropped_;
@@ -100,9 +100,9 @@ void EventMachine::drop_local(EventParcel& parcel) {
   sender_.slow().dropped(self_.node, 1);
 }
 
-// Those of one topic keep their order; a slow registration holds up no others.
+// Events of one topic keep their order. A slow registration delays no other topic.
 void EventMachine::resume_local(MonoTime now) {
-  std::unordered_set<std::string_view> full;  // topics; looks into what stays
+  std::unordered_set<std::string_view> full;  // Topics, as views into events that stay in `local_`.
   std::erase_if(local_, [&](const Local& local) {
     const auto& [parcel, origin] = local;
     if (full.contains(parcel->event.topic)) return false;
@@ -189,7 +189,7 @@ Result<void> EventMachine::ask(std::uint64_t number, wire::EventMessage event, c
     request.parcel = place(event, offered, payload, kPublishTimeout, now);
   }
   requests_.open(number, std::move(request));
-  resume_due_ = true;  // so that whoever waits for next_timer() learns of the deadline
+  resume_due_ = true;  // Makes the sending thread read next_timer() again.
   return {};
 }
 
@@ -212,8 +212,8 @@ Result<const EventMachine::Offered*> EventMachine::answer(Asked& asked, bool fai
   return offered;
 }
 
-// What the intake found: opens lanes for answers to come, takes in those to this node's requests,
-// and tells whoever waits in vain.
+// Opens lanes for the replies to new requests, and accepts the replies to this node's requests.
+// Also notifies the requesters that will get no reply.
 void EventMachine::see_to_requests(MonoTime now) {
   for (const auto& [node, life, request] : intake_.take_askers()) {
     if (intake_.hears(node, life)) sender_.meet(node, life);
@@ -239,14 +239,14 @@ void EventMachine::see_to_requests(MonoTime now) {
 
 // --- Registrations of this node
 
-// The advert follows with the next turn; this node's own publishes know at once.
+// This node's own publishes see the change at once. The advert follows in the next turn.
 void EventMachine::apply(const LocalRegistrations::Changed& changed) {
   if (!changed) return;
-  // A pattern that was parsed: nothing to refuse.
+  // The pattern has been parsed already, so the change cannot fail.
   HEADRACE_CHECK(sender_.router().change_interest(self_.node, *changed).has_value());
   if (is_system_topic(changed->interest.topic)) {
     HEADRACE_CHECK(system_.change_interest(self_.node, *changed).has_value());
-    // Other nodes need to know only whether there are some for jobs.
+    // Other nodes need to know only whether a registration matches `$sys.job`.
     if (!hears_of_jobs(changed->interest.topic)) return;
     changed->held ? ++of_jobs_ : --of_jobs_;
   }
@@ -264,7 +264,7 @@ Result<RegistrationId> EventMachine::add(LocalRegistration registration, MonoTim
   return last_id_;
 }
 
-// What this node itself has retained. The others send theirs when they hear of the registration.
+// Delivers this node's retained events. Other nodes send theirs when they see the registration.
 void EventMachine::place_latest(const Interest& interest, MonoTime now) {
   for (const auto& retained : sender_.latest_for(interest)) {
     wire::EventMessage event = retained->event;
@@ -324,8 +324,8 @@ void EventMachine::cancel_removal(const NodeId& node) {
   std::erase_if(leaving_, [&](const auto& one) { return one.first == node; });
 }
 
-// The receiving end of a lane goes only if remove_leaving_member() has just been called. A node that was
-// taken for dead may return in the same life, and its next events then belong to the old session.
+// The receiving end of a lane is freed only right after remove_leaving_member(). A node that was
+// taken for dead may return in the same incarnation, and then continues its old session.
 void EventMachine::forget_member(const NodeId& node, MonoTime now) {
   const bool has_left =
       std::ranges::any_of(leaving_, [&](const auto& one) { return one.first == node; });
@@ -367,7 +367,7 @@ void EventMachine::receive(const NodeId& from, Incarnation life, BytesView messa
   if (!in.ok()) intake_.count_malformed();
 }
 
-// --- What follows
+// --- Output
 
 void EventMachine::settle(MonoTime now) {
   if (intake_.has_spent()) {
@@ -388,7 +388,7 @@ EventMachine::Output EventMachine::take_output(MonoTime now) {
   return std::exchange(output_, {});
 }
 
-// Who loses events for want of room, as the events of `$sys.slow`.
+// Publishes `$sys.slow` events about the nodes and registrations that lose events for lack of room.
 void EventMachine::tell_slow(const Now& now) {
   const auto tell = [&](const SlowNews& news) { publish_system(news.topic, news.params, now); };
   for (const auto& news : sender_.take_slow(now.mono)) tell(slow_news("node", news));

@@ -1,14 +1,12 @@
-// EventMachine: all best-effort events of one node: what it publishes, what its registrations are
-// offered, its requests and their answers, and what it keeps as the last of a topic. It puts
-// EventSender, EventIntake and OpenRequests together.
+// EventMachine: the state machine for all best-effort events of one node: publishing, delivery to
+// registrations, requests with their replies, and retained events. It composes EventSender,
+// EventIntake and OpenRequests. It has no lock, clock or thread. A node's event plane locks around
+// it, and the simulator runs many in one thread.
 //
-// Neither lock nor clock nor thread: the event plane of a node locks around it, and the simulator runs
-// many in one thread.
-//
-// To publish: offer(); what that did not serve at once goes on with place(), for which alone the time
-// is needed. All that comes of inputs leaves as one Output: take_output(), after any of them. In each
-// turn of whoever sends: collect(); tick() at next_timer(). Events themselves stay in their bounded
-// queues until somebody has room: a socket asks for next_frame(), a worker for next_batch().
+// To publish, call offer(). If some destinations could not be served at once, continue with
+// place(), which alone needs the time. After any input, take_output() returns all effects. The
+// sending thread calls collect() in each turn, and tick() at next_timer(). Events stay in their
+// bounded queues until a socket calls next_frame() or a worker calls next_batch().
 #pragma once
 
 #include <algorithm>
@@ -40,34 +38,34 @@ class EventMachine final {
  public:
   using Self = EventSender::Self;
   using Offered = EventSender::Offered;
-  // Of a payload that goes in pieces or through shared memory. Null: it is made where it is needed.
+  // The copy of a payload for pieces or shared memory. If null, the copy is made on demand.
   using Copy = PayloadCopy;
 
-  // A publisher that does not stand and wait. `published` is right when it is over.
+  // An asynchronous publish. `published` is valid once the publish has finished.
   struct Waiting {
     std::shared_ptr<EventParcel> parcel;
     MonoTime deadline{};
     Result<Published> published{};
     std::function<void(Result<Published>)> done{};  // may be empty
   };
-  // What is to be done by others, and without a lock.
+  // The effects that the caller carries out, without holding the lock.
   struct Output {
-    std::vector<RegistrationId> runnable;      // have a next_batch(), and no worker yet
-    std::vector<RegistrationId> ended;         // their count has run out, and their callbacks too
-    std::vector<OpenRequests::Over> requests;  // that are over
-    // Only after collect() and tick(), so for whoever sends:
-    std::vector<Waiting> publishes;                  // that are over
-    std::optional<Bytes> advert;                     // of this node's registrations, if it changed
+    std::vector<RegistrationId> runnable;      // These have a next_batch(), and no worker yet.
+    std::vector<RegistrationId> ended;         // Their count ran out, and their callbacks finished.
+    std::vector<OpenRequests::Over> requests;  // Finished requests.
+    // Only collect() and tick() fill the remaining fields, which are for the sending thread.
+    std::vector<Waiting> publishes;                  // Finished publishes.
+    std::optional<Bytes> advert;                     // This node's registrations, if they changed.
     std::vector<std::pair<NodeId, Bytes>> control;   // messages for the control lane
-    std::vector<std::shared_ptr<EventParcel>> sent;  // large: to be freed
+    std::vector<std::shared_ptr<EventParcel>> sent;  // Large events, for the caller to free.
   };
 
-  // `watch`: see EventIntake. Asked for no registration before add() has told its id.
+  // See EventIntake for `watch`. It is not called for a registration until add() returns the ID.
   EventMachine(const Self& self, EventIntake::Watch watch);
-  // Under another incarnation, knowing no member. What was under way is dropped; registrations, and
-  // what waits for their callbacks, stay.
+  // Continues under a new incarnation, with no known members. Drops the events in flight, but keeps
+  // the registrations and their queued events.
   void restart(Incarnation life);
-  // Ends all requests so, and with the next collect() or tick() the publishes that wait.
+  // Fails all requests with `why`. The next collect() or tick() fails the waiting publishes too.
   void close(const Error& why);
   // `memory` must outlive its use. Null: all payloads travel in frames.
   void use_shared_memory(SharedMemory* memory) {
@@ -78,9 +76,9 @@ class EventMachine final {
   bool shares_with(const NodeId& node) { return sender_.shares_with(node); }
 
   // --- Events of this node
-  // Numbers the event, whose time, topic, parameters, payload and extras are given, and sends it to
-  // all nodes that have room. The answer stands until the next offer. kInvalid, kForbidden: `$sys`.
-  // `timeout` as in place().
+  // Numbers the event and sends it to all nodes that have room. The caller sets the time, topic,
+  // parameters, payload and extras. The result is valid until the next offer. See place() for
+  // `timeout`. Returns kInvalid, or kForbidden for a topic under `$sys`.
   Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, Scope scope = {},
                                const Copy* payload = nullptr) {
     return is_system_topic(event.topic) ? forbidden()
@@ -89,58 +87,58 @@ class EventMachine final {
   std::shared_ptr<const Route> selective_route(std::string_view topic, Scope scope) {
     return sender_.selective_route(topic, scope);
   }
-  // Keeps the event that was offered last as the last one of its topic.
+  // Retains the most recently offered event as the last value of its topic.
   void retain(const wire::EventMessage& event, Copy payload) {
     sender_.retain(event, std::move(payload));
   }
   Published published(const wire::EventMessage& event, const Offered& offered) const {
     return {EventId::from_halves(id_base_, event.seq), offered.destinations, 0};
   }
-  // For the destinations that offer() did not serve: this node, and those without room. The parcel
-  // says for how many the event is `waiting`, and how many have `dropped` it. `timeout`: how long its
-  // publisher waits; 0, or kForever, is possible.
+  // Serves the destinations that offer() left: this node, and the nodes without room. The result
+  // counts the destinations for which the event is `waiting` or was `dropped`. `timeout` is how
+  // long the publisher waits, and may be 0 or kForever.
   std::shared_ptr<EventParcel> place(wire::EventMessage event, const Offered& offered,
                                      const Copy& payload, Millis timeout, MonoTime now);
-  // It waits no longer.
+  // Drops the event for the destinations that it still waits for.
   void cancel(EventParcel& parcel, MonoTime now);
   void wait(Waiting waiting) { waiting_.push_back(std::move(waiting)); }
   // Makes has_work() true, so that a sleeping sender learns of a new deadline.
   void wake_sender() { resume_due_ = true; }
-  // Headrace's own, for this node's registrations alone. What finds no room in time is dropped.
+  // Publishes a `$sys` event to this node only. The event is dropped if it finds no room in time.
   void publish_system(std::string_view topic, BytesView params, const Now& now);
-  // See EventPort::on_stored(). Waits for nobody.
+  // See EventPort::on_stored(). Never waits for room.
   void on_stored(const EventRow& row, std::optional<unsigned> depth, MonoTime now);
   bool hears_jobs() const { return of_jobs_ > 0; }
-  // Nodes that an event there would go to; 0 for what is no topic.
+  // The number of nodes that an event on `topic` would go to. 0 for an invalid topic.
   std::size_t match_count(std::string_view topic) const {
     return sender_.router().match_count(topic);
   }
 
   // --- Requests
-  // As offer() and place(), for an event whose extras name the request; `request` says `all`,
-  // `deadline` and `done`, and is left alone if there is an error. kFull, kNotFound.
+  // Like offer() and place(), for an event whose extras name the request. The caller sets `all`,
+  // `deadline` and `done` in `request`, which an error leaves unchanged. kFull, kNotFound.
   Result<void> ask(std::uint64_t number, wire::EventMessage event, const Copy& payload,
                    OpenRequests::Request& request, MonoTime now);
   void forget_request(std::uint64_t number) { requests_.forget(number); }
-  // One more answer of a callback that was asked, offered to who asked as if by offer(); null if that
-  // is this node, which has it. kUnreachable.
+  // Offers a callback's next reply to the requesting node, like offer(). Returns null if this node
+  // made the request, and so has the reply already. kUnreachable.
   Result<const Offered*> answer(Asked& asked, bool failed, wire::EventMessage& event,
                                 const Copy* payload = nullptr);
 
   // --- Registrations of this node
   Result<RegistrationId> add(LocalRegistration registration, MonoTime now);
   void remove(RegistrationId id);
-  // What its callbacks are to be run for: but for requests that nobody waits for any more. Until it gives
-  // nothing: then the registration may become runnable again.
+  // The next events for the registration's callback, without the requests that nobody waits for any
+  // more. Call this until it returns nothing. Only then can the registration become runnable again.
   std::optional<EventBatch> next_batch(RegistrationId id, MonoTime now);
   void finish(RegistrationId id, EventBatch batch);
   void put_back(RegistrationId id, EventBatch batch) { intake_.put_back(id, std::move(batch)); }
   bool idle() const { return local_.empty() && intake_.idle(); }
-  // What was held back can go on, with the next collect().
+  // Whether the next collect() can resume events that were held back.
   bool resumes() const { return resume_due_; }
 
   // --- Other nodes
-  // Also says so if the advert can't be read; then the old one stands.
+  // Returns an error if the advert cannot be read. The previous advert then stays in effect.
   Result<void> set_member(const NodeId& node, Incarnation life, BytesView advert, MonoTime now);
   void remove_member(const NodeId& node, MonoTime now);
   // Sends the node nothing more. Its pool stays open, and requests to it stay open, until
@@ -148,25 +146,25 @@ class EventMachine final {
   void remove_leaving_member(const NodeId& node, MonoTime now);
   static constexpr Millis kLastFramesWithin{500};
   void forget_member(const NodeId& node, MonoTime now);
-  // `now.wall`: by the sender's clock, as far as that is known.
+  // `now.wall` is the time on the sender's clock, as far as that clock is known.
   void receive(const NodeId& from, Incarnation life, BytesView message,
                const std::shared_ptr<const void>& frame, const Now& now);
-  // Takes in no more of their events, so that callbacks come to an end.
+  // Accepts no more events from other nodes, so that the callbacks can finish.
   void refuse_events() { intake_.refuse(); }
 
-  // --- What follows
-  bool has_output() const {  // false spares reading the clock
+  // --- Output
+  bool has_output() const {  // If false, the caller need not read the clock.
     return collected_ || intake_.has_spent() || intake_.has_requests() || requests_.has_over() ||
            intake_.has_runnable();
   }
   Output take_output(MonoTime now);
-  // Grows with each event that no longer waits, and with what is known of registrations.
+  // Grows when an event stops waiting, and when the known registrations change.
   std::uint64_t changes() const {
     return sender_.settled() + local_settled_ + sender_.router().changes();
   }
 
   // --- Sending
-  bool has_work() const {  // for the two below
+  bool has_work() const {  // Whether collect() or next_frame() has something to do.
     return sender_.has_frames() || sender_.has_control() || intake_.has_control() || resume_due_ ||
            advert_due_ || sender_.slow().due() || intake_.has_slow();
   }
@@ -174,7 +172,7 @@ class EventMachine final {
   std::optional<EventFrameOut> next_frame(MonoTime now) { return sender_.take(now); }
   void put_back(EventFrameOut frame, MonoTime now) { sender_.put_back(std::move(frame), now); }
   void on_room(const NodeId& node) { sender_.on_room(node); }
-  bool all_arrived(MonoTime now) { return sender_.all_arrived(now); }  // see there
+  bool all_arrived(MonoTime now) { return sender_.all_arrived(now); }  // See EventSender.
   void add_spare(std::vector<Bytes> buffers) { sender_.add_spare(std::move(buffers)); }
   void tick(MonoTime now);
   MonoTime next_timer() const;
@@ -183,7 +181,7 @@ class EventMachine final {
   EventIntake& intake() { return intake_; }
   const EventIntake& intake() const { return intake_; }
   const OpenRequests& requests() const { return requests_; }
-  std::uint64_t dropped() const { return sender_.dropped() + local_dropped_; }  // copies
+  std::uint64_t dropped() const { return sender_.dropped() + local_dropped_; }  // Counts copies.
   void metrics(MetricList& out) const;
   void begin_activity_period() {
     sender_.topics().begin_period();
@@ -211,21 +209,21 @@ class EventMachine final {
   void tell_slow(const Now& now);
 
   Self self_;
-  std::uint64_t id_base_;  // of the ids of this node's events
+  std::uint64_t id_base_;  // The high half of this node's event IDs.
   EventSender sender_;
-  std::size_t of_jobs_ = 0;  // interests that may hear of `$sys.job`
-  EventRouter system_;       // of this node's registrations in `$sys`
+  std::size_t of_jobs_ = 0;  // The number of interests that can match `$sys.job`.
+  EventRouter system_;       // Routes to this node's registrations under `$sys`.
   std::uint64_t system_seq_ = 0;
   EventIntake intake_;
   OpenRequests requests_;
   Bytes answer_extras_;
-  std::deque<Local> local_;     // events that its own registrations have no room for
+  std::deque<Local> local_;     // Events that wait for room in this node's registrations.
   MonoTime local_at_ = kNever;  // when to try again
   std::vector<Waiting> waiting_;
   std::vector<std::pair<NodeId, MonoTime>> leaving_;  // When each is removed, the earliest first.
   std::optional<Error> closed_;
   Output output_;
-  bool collected_ = false;  // something may stand there
+  bool collected_ = false;  // `output_` may hold something.
   RegistrationId last_id_ = 0;
   bool advert_due_ = false;
   bool resume_due_ = false;

@@ -1,7 +1,6 @@
-// NamedFilter: an evaluator by its name, with parameters, as a registration asks it. The code is that of
-// whichever program offers it. A publisher's answers travel with the event, as verdicts.
-//
-// A value that never changes; any thread.
+// NamedFilter: a registration's reference to a filter function (an evaluator), by name and with
+// parameters. Any program that offers the name supplies the code. The publisher's results, called
+// verdicts, travel with the event. An immutable value that any thread may use.
 #pragma once
 
 #include <cstdint>
@@ -23,13 +22,13 @@ class NamedFilter final {
   using Shared = std::shared_ptr<const NamedFilter>;
 
   static Result<Shared> make(std::string name, ParamSet params);  // kInvalid
-  // Takes a text() off the front of `where`. Null, and nothing is taken, if none stands there.
+  // Removes a text() from the front of `where`. If there is none, returns null and removes nothing.
   static Shared take(std::string_view& where);
 
   const std::string& name() const { return name_; }
   const ParamSet& params() const { return params_; }
-  // What stands before the selector of an interest. Release 0.1 can't read that, and so sends each
-  // event; a field of its own would make interests that are the same to it, which it refuses.
+  // The prefix of an interest's selector. Release 0.1 cannot parse it, and so sends every event.
+  // With a separate field, release 0.1 would see duplicate interests and refuse them.
   const std::string& text() const { return text_; }
 
   void add_verdict(Bytes& verdicts, bool answer) const;
@@ -41,7 +40,7 @@ class NamedFilter final {
   std::string name_;
   ParamSet params_;
   std::string text_;
-  Bytes no_, yes_;  // its two verdicts
+  Bytes no_, yes_;  // The two encoded verdicts.
 };
 
 }  // namespace headrace
