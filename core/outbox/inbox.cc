@@ -28,7 +28,7 @@ void Inbox::offer(Turn& turn, const Registered& registration, const EventRow& ev
                   BytesView row) {
   const Wanted& wanted = registration.record.wanted;
   bool yes = event.has(EventRow::kChosen) ? wanted.phase : registration.selects(event);
-  // By the events' times, since those that have waited come all at once.
+  // The interval uses the events' own times, because a backlog arrives all at once.
   if (yes && wanted.every > Micros{0}) {
     const auto time = std::max(event.time, WallTime{});
     const auto& last = head().inbox.last_yes;
@@ -58,7 +58,7 @@ void Inbox::handled(std::uint64_t count, std::optional<std::string> error, bool 
   wake();
 }
 
-// False: not yet. Some may have been dropped meanwhile.
+// Returns false if the outcome cannot be recorded yet. Rows may have been dropped meanwhile.
 bool Inbox::record_outcome(Turn& turn) {
   if (!handled_) return false;
   const Number next = first_ + *handled_;

@@ -10,10 +10,10 @@ namespace headrace::outbox {
 namespace {
 
 constexpr std::size_t kHandBytes = 2 * limits::kStreamWindowBytes;
-constexpr std::size_t kHandsBytes = 64 << 20;  // of all lines; beyond it each has one chunk
+constexpr std::size_t kHandsBytes = 64 << 20;  // For all lines. Beyond it, each caches one chunk.
 constexpr std::size_t kReadAtOnce = 1 << 20;
 constexpr Millis kReadAgain{10'000}, kTellEvery{10'000};
-// In which a node that has started meets the others, and its program registers.
+// Time for a node that has started to meet the other nodes, and for its program to register.
 constexpr Millis kLeastGrace{2'000}, kGrace{60'000};
 constexpr std::string_view kBecameDead = "became DEAD";
 
@@ -29,7 +29,7 @@ Line::Line(Lines& lines, const FoundLine& found)
       label_(name_.name),
       written_(head_.tail),
       sealed_(head_.tail),
-      synced_(head_.tail) {  // nothing leaves a node before its opening is synced
+      synced_(head_.tail) {  // Nothing leaves a node before the opening of its store is synced.
   wake();
   if (found.rebuilt) {
     changed_ = true;
@@ -65,7 +65,7 @@ Head& Line::change(Turn& turn, Level level) {
 }
 
 void Line::append(Turn& turn, BytesView row) {
-  // So rows without a head are damage, and never what a crash has left.
+  // The head goes first, so rows without a head mean damage, and never a crash.
   if (head_.tail == 0) put_row(turn.batch(Level::kDisk), name_.key(LineName::Part::kHead), head_);
   if (open_.data.size() + row.size() > limits::kBatchBytes) put_chunk(turn);
   open_.starts.push_back(static_cast<std::uint32_t>(open_.data.size()));
@@ -96,7 +96,7 @@ void Line::seal(Turn& turn) {
   });
 }
 
-// --- What is at hand.
+// --- The read-ahead cache.
 
 bool Line::stands_still() const {
   return !shedding_ && !missed_ && (!present_ || head_.paused || bound_ <= head_.done);
@@ -175,13 +175,13 @@ Number Line::last_free(MonoTime now) {
   return std::min({synced_, bound_, head_.front.attempts > 0 ? head_.done + 1 : kLastNumber});
 }
 
-// Within the first chunk.
+// `done` must be in the first cached chunk.
 void Line::advance(Turn& turn, Number done) {
   change(turn).bytes -= std::min(head_.bytes, row(done).size());
   head_.done = done;
   stamp_.reset();
   missed_ = false;
-  if (done == head_.tail) head_.bytes = 0;  // of damaged rows they are not known
+  if (done == head_.tail) head_.bytes = 0;  // The size of damaged rows is unknown.
   if (head_.front.attempts + head_.front.crashes > 0) head_.front = {};
   retry_at_ = {};
   if (done < hand_.front().last) return;
@@ -217,7 +217,7 @@ void Line::charge(Turn& turn, std::string_view error, bool for_good) {
   retry_at_ = turn.mono + std::chrono::ceil<Micros>(pause);
 }
 
-// Of the first row.
+// Why the first row has expired, or null.
 const char* Line::why_expired(Turn& turn) {
   if (present_ || name_.name == kTransfers) return nullptr;
   const bool heavy =
@@ -330,7 +330,7 @@ void Line::set_generation(Turn& turn, std::uint64_t generation) {
   if (head_.generation == generation) return;
   const auto before = std::exchange(change(turn).generation, generation);
   if (before == 0 || before > generation)
-    return;  // lost with a store, here or there: nobody has removed it
+    return;  // One of the two stores has lost the generation. Nobody removed the registration.
   drop(turn);
   head_.paused = false;
 }

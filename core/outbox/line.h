@@ -1,7 +1,7 @@
-// Line: rows that wait in the store, and leave in their order as SENT, DEAD or dropped. Who takes them
-// says a subclass: another node's store (Stream), a callback (Inbox), or the router.
+// Line: a persistent FIFO of rows, which leave in order as SENT, DEAD or dropped. A subclass passes
+// the rows on: to another node's store (Stream), a callback (Inbox) or the streams (Unrouted).
 //
-// Only its front is in memory, and only the first row can have failed. One thread; nothing blocks.
+// Only the front is cached, and only the first row can have failed. One thread. Nothing blocks.
 #pragma once
 
 #include <deque>
@@ -13,7 +13,7 @@ namespace headrace::outbox {
 
 class Line {
  public:
-  // To be told when this turn's batch is synced.
+  // Receives the number of affected rows. Report that number only after this turn's sync.
   using Counted = std::function<void(Turn&, Result<std::uint64_t>)>;
 
   Line(Lines& lines, const FoundLine& found);
@@ -23,26 +23,26 @@ class Line {
 
   virtual void append(Turn& turn, BytesView row);
 
-  // `label`: what notes call it.
+  // `label` names the line in log messages.
   void set_options(std::string label, const DurableOptions& options);
-  // Whether its taker is there. Rows expire only while not.
+  // Whether the receiver is present. Rows expire only while the receiver is absent.
   void set_present(bool present);
-  // No row behind this one is handed on, for the reason `why`; kLastNumber lets all.
+  // Holds back the rows after `last`, for the reason `why`. kLastNumber holds back none.
   void set_bound(Number last, const char* why = "");
   void pause(Turn& turn, bool paused);
-  virtual void nudge();                     // what waits for its time is tried now
-  std::uint64_t drop(Turn& turn);           // all that wait
-  void part_with(Turn& turn, Number last);  // Another line has taken the rows up to this one.
+  virtual void nudge();                     // Retries now instead of after the backoff.
+  std::uint64_t drop(Turn& turn);           // Drops all pending rows.
+  void part_with(Turn& turn, Number last);  // Another line has taken the rows up to `last`.
 
-  // Of its registration. What is of an earlier one is dropped, and its pause is over.
+  // Sets the registration's generation. A newer generation drops the old rows and ends a pause.
   void set_generation(Turn& turn, std::uint64_t generation);
 
-  // Of the DEAD rows all, or that of one event. One that is retried joins the end.
-  // Unless `most` is 0, only the oldest `most` rows are taken.
+  // These two act on all DEAD rows, or on the rows of the event `only`. A retried row is appended
+  // again. Unless `most` is 0, only the oldest `most` rows are taken.
   void retry(Turn& turn, const std::optional<EventId>& only, Counted done, std::uint64_t most = 0);
   void discard(Turn& turn, const std::optional<EventId>& only, Counted done,
                std::uint64_t most = 0);
-  void purge(Turn& turn, Counted done);  // SENT rows that were kept long enough
+  void purge(Turn& turn, Counted done);  // Erases the SENT rows whose retention has passed.
   bool is_sweeping() const { return !sweeps_.empty(); }
   // The DEAD rows up to `last` move to another store, so retry() and discard() leave them alone.
   void hold_dead(Number last) { held_dead_ = last; }
@@ -56,34 +56,35 @@ class Line {
   const Head& head() const { return head_; }
   std::uint64_t pending() const { return head_.tail - std::max(head_.done, head_.drop_to); }
   Number last_written() const { return written_; }  // The last row that look() can find.
-  // Why nothing moves; empty if it would.
+  // Why delivery is stalled. Empty if it is not.
   virtual std::string why() const;
   DestinationInfo info(MonoTime now) const;
 
   void invariants() const;  // see core/base/invariant.h
 
  protected:
-  // Hands on what it can. Called at the end of a turn after wake().
+  // Passes on as many rows as possible. Called at the end of a turn after wake().
   virtual void move(Turn& turn) = 0;
   void wake();
   void wake_at(MonoTime when);
 
   Head& change(Turn& turn, Level level = Level::kOs);
-  // The last one that may be handed on now: synced, and none behind one that has failed.
+  // The last row that may be passed on now. It is synced, and follows no row that has failed.
   Number last_free(MonoTime now);
-  // Empty if it is not at hand, or damaged; then the line is woken when that changes.
+  // Empty if the row is not cached, or is damaged. The line is then woken when that changes.
   BytesView row(Number number) const;
-  // Both of the first row; the first needs it at hand.
+  // pass() removes the first row, which must be cached. charge() counts a failed attempt of it.
   void pass(Turn& turn, RowState as);
   void charge(Turn& turn, std::string_view error, bool for_good);
 
-  Number last_sealed() const { return sealed_; }  // written with a head, though perhaps not synced
+  Number last_sealed() const { return sealed_; }  // The head covers it, perhaps without a sync.
   Lines& lines() const { return lines_; }
   const std::string& label() const { return label_; }
   bool present() const { return present_; }
 
  private:
   friend Lines;
+  // A pass over the DEAD or SENT rows.
   struct Sweep {
     enum class How { kRetry, kDiscard, kPurge } how;
     std::optional<EventId> only;
@@ -125,22 +126,22 @@ class Line {
   const char* bound_for_ = "";
   MonoTime retry_at_{};
 
-  Chunk open_;  // of this turn
+  Chunk open_;  // The rows appended in this turn.
   Number written_, sealed_, synced_;
-  std::deque<Chunk> hand_;  // from the first row on
+  std::deque<Chunk> hand_;  // The read-ahead cache, from the first row on.
   std::size_t hand_bytes_ = 0;
-  std::optional<Micros> stamp_;  // of the first row, where that is too large to wait at hand
-  mutable bool missed_ = false;  // a row was asked for in vain
+  std::optional<Micros> stamp_;  // The first row's time, if its chunk is too large to cache.
+  mutable bool missed_ = false;  // row() has missed the cache.
   bool reading_ = false, shedding_ = false;
-  MonoTime read_at_{};  // after a failure
-  std::string unread_;  // ... which
+  MonoTime read_at_{};  // When to retry a failed read.
+  std::string unread_;  // The error of that read.
 
   bool changed_ = false, woken_ = false;
   std::optional<std::multimap<MonoTime, Line*>::iterator> timer_;
-  std::map<std::string_view, std::uint64_t> untold_;  // rows, by what became of them
+  std::map<std::string_view, std::uint64_t> untold_;  // Rows not logged yet, by their fate.
   std::string last_error_;
   MonoTime tell_at_{};
-  std::deque<Sweep> sweeps_;  // one at a time, so that no row is retried twice
+  std::deque<Sweep> sweeps_;  // They run one at a time, so that no row is retried twice.
   Number held_dead_ = 0;
   MonoTime purge_at_{};
 };

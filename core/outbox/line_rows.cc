@@ -15,7 +15,7 @@ constexpr std::size_t kNameAt = 18, kBehindName = 10;  // in a key
 // The DEAD rows above kAdoptedRows. Release 0.3 would erase them from Part::kDead.
 constexpr auto kAdoptedPart = static_cast<Part>('e');
 
-// Calls use(number, value) for the rows of one part, while it says true.
+// Calls use(number, value) for the rows of one part, while it returns true.
 Result<void> walk_part(const Snapshot& store, const LineName& line, Part part, Number first,
                        const std::function<bool(Number, BytesView)>& use) {
   return walk(store, line.prefix() + static_cast<char>(part), line.key(part, first),
@@ -38,7 +38,7 @@ std::optional<Chunk> read_chunk(Number last, BytesView sealed) {
   return chunk;
 }
 
-// From the rows that are there. Its counts begin anew.
+// Derives the head from the rows that exist. The counters restart at 0.
 Result<void> rebuild_head(const Snapshot& store, FoundLine& line) {
   Head& head = line.head = {};
   line.rebuilt = true;
@@ -204,7 +204,7 @@ Result<std::vector<FoundLine>> find_lines(const Snapshot& store, WriteBatch& men
     if (end == BytesView::npos || end + kBehindName != key.size() ||
         key[end + 1] < static_cast<char>(Part::kHead) ||
         key[end + 1] > static_cast<char>(Part::kSent)) {
-      at->next();  // of a later release
+      at->next();  // A later release has written this key.
       continue;
     }
     FoundLine& line = lines.emplace_back();

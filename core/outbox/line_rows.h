@@ -1,4 +1,4 @@
-// What a line has in the store, and how that is read: docs/internals/store.md. Any thread; failures are kStore.
+// The stored form of a Line: see docs/internals/store.md. Any thread may call. Errors are kStore.
 #pragma once
 
 #include <functional>
@@ -16,24 +16,24 @@
 
 namespace headrace::outbox {
 
-using Number = std::uint64_t;  // of a row in its line, from 1, through all lives of the store
-using Epoch = std::uint64_t;   // one life of a node: drawn, as a restored store may count anew
+using Number = std::uint64_t;  // A row's position in its line. Counts from 1, across restarts.
+using Epoch = std::uint64_t;   // One start of a node. Random, as a restored store reuses numbers.
 inline constexpr std::uint8_t kRowVersion = 1;
 inline constexpr Number kLastNumber = limits::kWindowCount;
 // The DEAD rows that a stream has taken from other stores have no place in its order. They are
 // numbered from here on, which is above every other row, and is still exact in JSON.
 inline constexpr Number kAdoptedRows = 1'000'000'000'000'000;
 
-// Of the stream that takes jobs to a node. No registration can have it, and operators don't see it.
+// The name of a job transfer stream. No registration can have the name, and operators never see it.
 inline constexpr const char* kTransfers = "/jobs";
 
 struct LineName {
   enum class Kind : char { kInbox = 'i', kStream = 's', kUnrouted = 'u' };
-  // The head comes first, so that no walk to it passes over what was erased.
+  // The head sorts first, so that a seek to the head passes no erased keys. kLife holds the epochs.
   enum class Part : char { kHead = 'a', kLife = 'b', kChunk = 'c', kDead = 'd', kSent = 's' };
 
   Kind kind = Kind::kUnrouted;
-  NodeId node{};  // that a stream leads to
+  NodeId node{};  // The destination of a stream.
   std::string name{};
 
   Bytes prefix() const;
@@ -41,18 +41,18 @@ struct LineName {
   auto operator<=>(const LineName&) const = default;
 };
 
-// Makes the other rows of its line count.
+// A line's cursor record. The other rows of the line are valid only as far as the head covers them.
 struct Head {
-  Number tail = 0;          // the last one given
-  Number done = 0;          // rows up to this one have left
-  Number drop_to = 0;       // ... are to be dropped
-  Number purged = 0;        // ... are not kept as SENT any more
-  std::uint64_t bytes = 0;  // of those that wait
+  Number tail = 0;          // The last appended row.
+  Number done = 0;          // The rows up to this one have left.
+  Number drop_to = 0;       // The rows up to this one are to be dropped.
+  Number purged = 0;        // The rows up to this one are no longer kept as SENT.
+  std::uint64_t bytes = 0;  // The size of the pending rows.
   bool paused = false;
-  std::uint64_t generation = 0;  // see DurableRecord; 0: not known
+  std::uint64_t generation = 0;  // See DurableRecord. 0 means unknown.
   struct Front {
     std::uint64_t attempts = 0, crashes = 0;
-    bool doomed = false;  // it is tried no more
+    bool doomed = false;  // The first row gets no further attempt.
     std::string error{};
     void fields(auto& f) {
       f.number(attempts).number(crashes).flag(doomed).text(error, limits::kErrorBytes);
@@ -67,9 +67,9 @@ struct Head {
     }
   } counts{};
   struct OfStream {
-    Number acked = 0;        // the receiver has passed it; those from there to `done` were dropped
-    bool rejoining = false;  // a divergence is counted
-    // For kTransfers: the jobs in all rows that the receiver has taken, and in the row under way.
+    Number acked = 0;        // The receiver's mark. Later rows up to `done` were dropped.
+    bool rejoining = false;  // The present divergence has been counted.
+    // For kTransfers: the jobs in all rows that the receiver has taken, and in the row in flight.
     std::uint64_t jobs = 0, jobs_under_way = 0;
     Number moved_to = 0;  // The rows up to this one that had not left have moved to another store.
     std::uint64_t adopted = 0;  // How many DEAD rows have ever come from other stores.
@@ -84,11 +84,11 @@ struct Head {
     }
   } stream{};
   struct OfInbox {
-    Number running_to = 0;  // with the callback
-    Number alone_to = 0;    // were, when the process ended
+    Number running_to = 0;  // The callback has the rows up to this one.
+    Number alone_to = 0;    // The same at a crash. These rows are delivered one by one.
     std::uint64_t evaluated = 0;
-    bool spent = false;                  // its `count`
-    std::optional<WallTime> last_yes{};  // for `every`
+    bool spent = false;                  // The registration's `count` has run out.
+    std::optional<WallTime> last_yes{};  // The last event that passed `every`.
     void fields(auto& f) {
       f.number(running_to).number(alone_to).number(evaluated).flag(spent).time(last_yes);
     }
@@ -100,57 +100,58 @@ struct Head {
   }
 };
 
-// Rows that one turn appended.
+// Rows that one turn appended, which are stored under one key.
 struct Chunk {
   Number first = 0, last = 0;
   Micros stamp{};                       // by the store's clock
-  Bytes data{};                         // a bin for each
-  std::vector<std::uint32_t> starts{};  // of these; none: they are damaged or missing
-  Bytes damaged{};                      // what was found in their place
+  Bytes data{};                         // One msgpack bin for each row.
+  std::vector<std::uint32_t> starts{};  // Offsets in `data`. Empty if damaged or missing.
+  Bytes damaged{};                      // The stored bytes, if they are damaged.
 
   bool readable() const { return !starts.empty(); }
   BytesView row(Number number) const;
   void put(WriteBatch& batch, const LineName& line) const;
 };
-// Those with the rows from `first` to `last`, without a gap, until they have `bytes`; one at least.
+// Reads the consecutive chunks for the rows `first` to `last`, up to `bytes`, but at least one.
 Result<std::vector<Chunk>> read_chunks(const Snapshot& store, const LineName& line, Number first,
                                        Number last, std::size_t bytes);
 
-// A row by itself: DEAD, or SENT and kept.
+// A row under its own key: a DEAD row, or a SENT row that is retained.
 struct ArchivedRow {
   Number number = 0;
-  Micros stamp{};  // since when
+  Micros stamp{};  // When the row was archived.
   std::uint64_t attempts = 0;
   std::string error{};
   Bytes row{};
-  bool damaged = false;  // `row` is what was found
+  bool damaged = false;  // If set, `row` holds the damaged bytes.
 
   void fields(auto& f) {
     f.span(stamp).number(attempts).text(error, limits::kErrorBytes);
     f.bin(row, limits::kDurableRowBytes);
   }
 };
+// The key range of the DEAD or SENT rows.
 inline LineName::Part shelf_of(RowState state) {
   return state == RowState::kDead ? LineName::Part::kDead : LineName::Part::kSent;
 }
 struct Page {
   std::vector<ArchivedRow> rows{};
-  Number next = 0;  // more may follow behind it; 0: none
+  Number next = 0;  // More rows may follow after this number. 0 means that none follow.
 };
-// Some of those behind `after`, up to `last`.
+// Reads one page of the rows after `after`, up to `last`.
 Result<Page> read_page(const Snapshot& store, const LineName& line, RowState state, Number after,
                        Number last);
 
 struct FoundLine {
   LineName name{};
   Head head{};
-  std::map<Number, Epoch> lives{};  // by the first number that each gave
-  bool rebuilt = false;             // its head was damaged or missing
+  std::map<Number, Epoch> lives{};  // Each epoch, by the first row that it appended.
+  bool rebuilt = false;             // The head was damaged or missing.
 };
-// What a crash has left ahead of a head is erased by `mend`, and what is damaged set aside.
+// Fills `mend` to erase the rows that a crash has left beyond a head, and to quarantine damage.
 Result<std::vector<FoundLine>> find_lines(const Snapshot& store, WriteBatch& mend);
 
-// Calls use(rest of the key, value) from `from` on, while keys begin with `prefix` and it says true.
+// Calls use(rest of key, value) for the keys with `prefix`, from `from` on, while it returns true.
 Result<void> walk(const Snapshot& store, BytesView prefix, BytesView from,
                   const std::function<bool(BytesView, BytesView)>& use);
 
@@ -161,7 +162,7 @@ void put_row(WriteBatch& batch, BytesView key, T& value) {
   record::put(batch, key, kRowVersion, body);
 }
 
-// Empty if it is damaged.
+// Returns the body of a checksummed record, or an empty view if the record is damaged.
 BytesView unsealed(BytesView sealed);
 
 }  // namespace headrace::outbox

@@ -1,4 +1,4 @@
-// Line: the rows that have left it and are kept, DEAD or SENT.
+// Line: the DEAD and SENT rows, which have left the queue but are still stored.
 #include "core/call/event_row.h"
 #include "core/outbox/line.h"
 #include "core/store/quarantine.h"
@@ -85,7 +85,7 @@ void Line::sweep_on(Turn& turn) {
   });
 }
 
-// False: nor any behind it.
+// Returns false if the sweep ends at this row.
 bool Line::sweep_one(Turn& turn, Sweep& sweep, ArchivedRow& row) {
   const bool purges = sweep.how == Sweep::How::kPurge;
   if (row.number > sweep.last && row.number <= kAdoptedRows) return head_.stream.adopted > 0;

@@ -1,10 +1,10 @@
-// Lines: what the lines of one store share: its clock, the batch that makes their changes count, and
-// their turn to move. A turn costs what has changed in it, however many lines there are.
+// Lines: the state that all lines of one store share: the clock, the batch that commits their
+// changes, and their timers. The cost of a turn depends only on the lines that have changed.
 //
-// Rows go ahead, in earlier batches if need be, and mean nothing without the heads. Those are written
-// together, so whatever was done between two calls of seal() is there as a whole, or not at all.
+// Rows may be written in earlier batches, but are valid only with their heads. All heads are
+// written together, so the changes between two calls of seal() are atomic.
 //
-// One thread. Its lines end with it, none before.
+// One thread. No Line may be destroyed while its Lines is still in use.
 #pragma once
 
 #include <map>
@@ -21,7 +21,7 @@ class Line;
 
 class Lines final {
  public:
-  // `time`: what the store's clock shows `now`. `disk_bytes` 0: not known.
+  // `time` is the store's clock at `now`. A `disk_bytes` of 0 means unknown.
   Lines(std::uint64_t seed, MonoTime now, Micros time, std::uint64_t disk_bytes)
       : random_(seed), life_(random_.next() | 1), zero_(now - time), disk_bytes_(disk_bytes) {}
 
@@ -29,18 +29,18 @@ class Lines final {
   Micros time(MonoTime now) const { return std::chrono::floor<Micros>(now - zero_); }
   Uptime& uptime() { return uptime_; }
 
-  // For what counts together with the heads.
+  // The batch for writes that must be atomic with the heads.
   WriteBatch& closing(Turn& turn, Level level) {
     turn.batch(level);
     return closing_;
   }
-  // The caller writes it in this turn, ahead of the next.
+  // Returns the batch with the changed heads. The caller writes it in this turn, before the next.
   WriteBatch seal(Turn& turn);
-  // Lets those lines move that may be able to, and writes what is left.
+  // Lets the woken lines pass rows on, and writes the remaining changes.
   void end_turn(Turn& turn);
   MonoTime next_timer() const;
 
-  // Of the inboxes over whose first rows the process has ended, one runs at a time: so one is to blame.
+  // Inboxes whose first row was running at a crash run one at a time, to identify the culprit.
   const Line* suspect = nullptr;
 
   void invariants() const;  // see core/base/invariant.h
@@ -56,7 +56,7 @@ class Lines final {
   WriteBatch closing_;
   std::vector<Line*> changed_, woken_;
   std::multimap<MonoTime, Line*> timers_;
-  std::size_t at_hand_ = 0;  // bytes
+  std::size_t at_hand_ = 0;  // The cached bytes of all lines.
 };
 
 }  // namespace headrace::outbox

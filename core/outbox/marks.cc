@@ -9,7 +9,7 @@
 namespace headrace::outbox {
 namespace {
 
-// The past changes seldom, and has a row of its own.
+// A stream's history seldom changes, so it has its own row.
 constexpr char kMarkRow = 'm', kPastRow = 'p';
 
 template <typename T>
@@ -116,7 +116,7 @@ void Marks::on_rows(Turn& turn, const NodeId& from, const Rows& rows) {
       unsynced_ >= limits::kUnwrittenBytes)
     return;
   if (rows.before != end.mark) return;
-  // A late copy meets its predecessor again where a rejoin went back.
+  // After a rejoin has moved the mark back, a late duplicate could match the mark again.
   if (rows.before.number < end.past.passed_in(rows.epoch)) return;
   end.refusal.reset();
   if (rows.skip > 0) {
@@ -135,7 +135,7 @@ void Marks::on_rows(Turn& turn, const NodeId& from, const Rows& rows) {
   taken_ += rows.rows.size();
 }
 
-// Up to the first that is refused. True if one of them had been DEAD.
+// Accepts rows up to the first refusal. Returns whether one of them was a retried DEAD row.
 bool Marks::take(Turn& turn, End& end, const Rows& rows) {
   bool retried = false;
   Number number = rows.before.number;

@@ -1,8 +1,9 @@
-// Marks: the receiving ends of all streams to this node. A row is taken only if the one before it is
-// the stream's mark, and is written with the new mark; acks tell what is synced.
+// Marks: the receiving ends of all streams to this node. A stream's mark is the position of the
+// last row that the receiver has passed, by accepting or skipping it. Only the next row is
+// accepted, and is written together with the new mark. Acks report only what is synced.
 //
-// A mark is never forgotten. What else is known of a stream's past matters only when a store is
-// restored, and is bounded by limits::kStreamMemory. One thread; nothing blocks but open().
+// A mark is never forgotten. The rest of a stream's history matters only after a restore, and is
+// bounded by limits::kStreamMemory. One thread. Only open() blocks.
 #pragma once
 
 #include "core/outbox/lines.h"
@@ -16,10 +17,10 @@ class Marks final {
   class Taker {
    public:
     virtual ~Taker() = default;
-    // Why it takes no rows of that stream now; empty: it does.
+    // Why the stream's rows are not accepted now. Empty if they are.
     virtual std::string_view closed(const NodeId& from, const std::string& name,
                                     std::uint64_t generation) const = 0;
-    // Appends it to a line, passes it over, or refuses it.
+    // Appends the row to a line, ignores it, or refuses it.
     virtual std::optional<Refusal> take(Turn& turn, const std::string& name, BytesView row) = 0;
     virtual void skipped(Turn& turn, const NodeId& from, const std::string& name,
                          std::uint64_t rows) = 0;
@@ -29,20 +30,20 @@ class Marks final {
 
   Marks(Lines& lines, Taker& taker) : lines_(lines), taker_(taker) {}
   Result<void> open(Turn& turn, const Snapshot& store);
-  void tell_all();  // windows have opened or closed
+  void tell_all();  // Acknowledges every stream, because windows have opened or closed.
   void on_open(Turn& turn, const NodeId& from, const Open& open);
   void on_rows(Turn& turn, const NodeId& from, const Rows& rows);
   void end_turn(Turn& turn);
-  // Of the streams by that name: the last row of each, if it was taken.
+  // The receipt of the last row of each stream with this name, unless that row was skipped.
   std::vector<std::uint64_t> receipts(std::string_view name) const;
 
   void invariants() const;  // see core/base/invariant.h
 
  private:
-  struct Past {  // the newest last
+  struct Past {  // Each list is oldest first.
     std::vector<Position> passed{};
     std::vector<Range> skipped{};
-    std::vector<EventId> again{};  // stored after a retry, which an older copy would make again
+    std::vector<EventId> again{};  // Accepted retries, which a restored sender could repeat.
 
     void pass(const Position& position);
     void skip(const Range& range);
@@ -55,11 +56,11 @@ class Marks final {
   struct End {
     Position mark{};
     Past past{};
-    Epoch sender = 0;  // that opened last
+    Epoch sender = 0;  // The epoch of the last Open.
     std::uint64_t nonce = 0, generation = 0;
     Number settled = 0;
     std::optional<Refusal> refusal{};
-    bool due = false;        // an ack
+    bool due = false;        // An ack is due.
     std::uint64_t jobs = 0;  // See Ack::jobs.
   };
   struct MarkRow {
@@ -81,8 +82,8 @@ class Marks final {
   Ends ends_;
   std::vector<Ends::iterator> due_;
   std::uint64_t acks_ = 0;
-  bool wrote_ = false;                    // in this turn
-  std::size_t unsynced_ = 0, taken_ = 0;  // bytes; of those in this turn
+  bool wrote_ = false;                    // A mark was written in this turn.
+  std::size_t unsynced_ = 0, taken_ = 0;  // Accepted bytes: not yet synced, and of this turn.
 };
 
 }  // namespace headrace::outbox

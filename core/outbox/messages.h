@@ -1,5 +1,5 @@
-// What the two ends of a stream say: [kind, the sender's life, fields...]. Any of it may be lost,
-// repeated or late.
+// The messages between the two ends of a stream: [kind, the sender's epoch, fields...]. Any message
+// may be lost, duplicated or late.
 #pragma once
 
 #include "core/outbox/line_rows.h"
@@ -9,13 +9,13 @@
 
 namespace headrace::outbox {
 
-// Names a row: a store that was restored gives its numbers again, but in another life.
+// Identifies a row. A restored store reuses numbers, but in another epoch.
 struct Position {
   Epoch epoch = 0;
   Number number = 0;
 
   bool operator==(const Position&) const = default;
-  std::uint64_t receipt() const { return epoch + number; }  // of no other row, as epochs are drawn
+  std::uint64_t receipt() const { return epoch + number; }  // Unique, because epochs are random.
   void fields(auto& f) { f.number(epoch).number(number, kLastNumber); }
 };
 
@@ -26,11 +26,11 @@ struct Range {
   void fields(auto& f) { f.number(epoch).number(last, kLastNumber).number(first, last); }
 };
 
-// The receiver's mark is not where the sender is: it is to be.
+// Moves the receiver's mark to the sender's position, after the two ends have diverged.
 struct Rejoin {
   Epoch receiver = 0;
   Position from{}, to{};
-  std::uint64_t count = 0;  // of rows that were sent, and are not there
+  std::uint64_t count = 0;  // The rows that were sent, but are missing at the receiver.
   std::vector<Range> lost{};
   std::uint64_t jobs = 0;       // As Rows::jobs, at `to`.
   std::uint64_t lost_jobs = 0;  // The jobs in the `count` rows. 0: none, or not known.
@@ -41,15 +41,15 @@ struct Rejoin {
   }
 };
 
-// Asks where the receiver is. On the data lane, so that it comes behind all rows that come at all.
+// Asks for the receiver's mark. Uses the data lane, so it arrives after all rows that arrive.
 struct Open {
   static constexpr wire::Kind kKind = wire::Kind::kStreamOpen;
   Epoch sender = 0;
   std::string name{};
   std::uint64_t nonce = 0;
-  Number settled = 0;  // up to here the sender knows what was skipped
+  Number settled = 0;  // The sender knows which rows up to this one were skipped.
   std::optional<Rejoin> rejoin{};
-  std::uint64_t generation = 0;  // of the registration, as the sender knows it
+  std::uint64_t generation = 0;  // The registration's generation, as the sender knows it.
 
   void fields(auto& f) {
     f.text(name, limits::kDurableNameBytes)
@@ -60,18 +60,18 @@ struct Open {
   }
 };
 
-// Those behind `before`, all of one epoch.
+// The rows that follow `before`. All have the same epoch.
 struct Rows {
   static constexpr wire::Kind kKind = wire::Kind::kStreamRows;
   Epoch sender = 0;
   std::string name{};
   Epoch receiver = 0;
-  std::uint64_t round = 0;  // no row is sent twice in one
+  std::uint64_t round = 0;  // No row is sent twice in one round.
   Number settled = 0;
   Position before{};
   Epoch epoch = 0;
-  std::uint64_t skip = 0;  // so many will not come
-  Bytes rows{};            // else: a bin for each
+  std::uint64_t skip = 0;  // The number of rows that will never be sent.
+  Bytes rows{};            // If `skip` is 0, one msgpack bin for each row.
   std::uint64_t jobs = 0;  // For kTransfers: the jobs of the stream so far, including these rows.
   bool moved = false;      // The skipped rows will come from another store.
 
@@ -82,7 +82,7 @@ struct Rows {
   }
 };
 
-// Of the row behind the mark.
+// Why the row after the mark was refused.
 struct Refusal {
   bool for_good = false;
   std::string why{};
@@ -91,19 +91,19 @@ struct Refusal {
   void fields(auto& f) { f.flag(for_good).text(why, limits::kErrorBytes).number(round); }
 };
 
-// What is on the receiver's disk.
+// Reports what the receiver has on disk.
 struct Ack {
   static constexpr wire::Kind kKind = wire::Kind::kStreamAck;
   Epoch sender = 0;
   std::string name{};
   Epoch receiver = 0;
-  std::uint64_t nonce = 0;    // of the Open that it answers
-  std::uint64_t counter = 0;  // of acks in that life
+  std::uint64_t nonce = 0;    // The nonce of the Open that this ack answers.
+  std::uint64_t counter = 0;  // Counts the acks in the receiver's epoch.
   Position mark{};
   std::uint64_t window = 0;        // bytes
-  std::string closed{};            // why that is 0
-  std::vector<Position> passed{};  // with a nonce: the highest of each epoch
-  std::vector<Range> skipped{};    // passed and not stored
+  std::string closed{};            // Why the window is 0.
+  std::vector<Position> passed{};  // Only with a nonce: the highest position of each epoch.
+  std::vector<Range> skipped{};    // The rows that were passed but not stored.
   std::optional<Refusal> refusal{};
   std::uint64_t jobs = 0;  // As Rows::jobs, at `mark`. 0: none, or not known.
 
@@ -122,7 +122,7 @@ Bytes to_message(Message message, const call::Cut* cut = nullptr) {
   return bytes;
 }
 
-// `in`: behind the kind.
+// `in` must be positioned after the kind.
 template <typename Message>
 bool read_message(wire::Reader& in, Message& message, const call::Join* join = nullptr) {
   message.sender = in.u64();

@@ -9,8 +9,8 @@ namespace {
 constexpr Micros kIdsKept = std::chrono::minutes{10};
 constexpr Micros kRunGrows = std::chrono::seconds{10};
 constexpr Micros kRunsKept = kIdsKept + kRunGrows;
-// A client repeats its open calls when the node is back. The node's clock may then be far ahead, for
-// example at another host of a replica set. Generated ids never come again, so keeping them is safe.
+// A client repeats its open calls when the node is back. The node's clock may then be far ahead,
+// for example at another host of a replica set. Generated IDs never recur, so keeping them is safe.
 constexpr Micros kRunsKeptAfterStart = std::chrono::minutes{1};
 
 // Headers and options are left out: a repeated call may well carry a new trace id.
@@ -96,7 +96,7 @@ RecentIds::Known RecentIds::add(Micros now, const EventRow& event) {
   return Known::kNo;
 }
 
-// Two go for each that comes: never many at once, and yet they get fewer.
+// Forgets up to two entries for each new one, so the table shrinks without a long pause.
 void RecentIds::forget_some(Micros now) {
   const auto is_due = [now](const auto& ages, Micros kept) {
     return ages.size() >= limits::kRecentIdRuns ||

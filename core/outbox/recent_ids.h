@@ -1,9 +1,9 @@
-// RecentIds: the ids of the durable events that were published here in the last ten minutes, so
+// RecentIds: the IDs of the durable events that were published here in the last ten minutes, so
 // that a repeated call stores nothing twice.
 //
-// An id that a caller chose has an entry of its own, with a fingerprint of its event. The ids that a
-// node or client makes count up, and those of ten seconds share one entry, a run. Each entry is one
-// row, and each kind has limits::kRecentIdRuns entries at most. Times are those of the store's
+// An ID that a caller chose has its own entry, with a fingerprint of its event. The IDs that a node
+// or client generates count up, and those of ten seconds share one entry, a run. Each entry is one
+// row, and each kind has at most limits::kRecentIdRuns entries. Times are those of the store's
 // clock, which also counts the time for which the node was down. A start keeps all runs for one
 // more minute. One thread.
 #pragma once
@@ -54,7 +54,7 @@ class RecentIds final {
   void change(const Halves& key);
 
   tsl::robin_map<Halves, Named, Mix> named_;
-  std::deque<Age> named_ages_;  // the oldest first; an id that came again stands here twice
+  std::deque<Age> named_ages_;  // Oldest first. An ID that was used again appears twice.
   Runs runs_;
   std::list<Age> run_ages_;  // the oldest first
   std::vector<Halves> changed_;

@@ -1,5 +1,5 @@
-// Registrations: the durable ones of a cluster, and which of them an event is for. The walk is that of
-// plain events (core/event/event_router.h), over these alone. Plain state.
+// Registrations: the cluster's durable registrations, and the routing of events to them. The rule
+// is that of best-effort events (core/event/event_router.h), applied to durable registrations only.
 #pragma once
 
 #include <map>
@@ -14,7 +14,7 @@ namespace headrace::outbox {
 
 class Stream;
 
-// And its node's id, a dot and its name: the shared record of a registration.
+// The prefix of a registration's shared record. The node's ID, a dot and the name follow.
 inline constexpr std::string_view kDurableRecords = "$durable.";
 
 struct Registered {
@@ -24,10 +24,10 @@ struct Registered {
   Selector where;
   Stream* stream = nullptr;
 
-  // kInvalid, naming the value and the rule.
+  // The message of kInvalid names the value and the broken rule.
   static Result<Registered> make(const NodeId& node, const std::string& name, DurableRecord record);
   bool selects(const EventRow& event) const;
-  // Who counts evaluations, or acts on what only its own node would refuse, is sent each event.
+  // A registration with a `count`, or with an inverted `every`, must be sent every event.
   bool sees_all() const {
     return record.wanted.count || (record.wanted.every > Micros{0} && !record.wanted.phase);
   }
@@ -36,7 +36,7 @@ struct Registered {
 class Registrations final {
  public:
   struct Route {
-    unsigned depth = 0;  // at which it counts as delivered
+    unsigned depth = 0;  // The topic level at which a registration claims the event.
     std::vector<const Registered*> to{};
   };
 
@@ -44,13 +44,13 @@ class Registrations final {
   bool remove(const NodeId& node, const std::string& name);
   const Registered* find(const NodeId& node, const std::string& name) const;
   std::size_t size() const { return all_.size(); }
-  // Stands until the next one.
+  // The result is valid until the next call.
   const Route& route(const EventRow& event);
 
  private:
   std::map<std::pair<NodeId, std::string>, Registered> all_;
   TopicTree<std::vector<const Registered*>> tree_;
-  std::vector<std::pair<std::size_t, const Registered*>> met_;  // kept for its memory
+  std::vector<std::pair<std::size_t, const Registered*>> met_;  // Reused to avoid allocations.
   Route route_;
 };
 

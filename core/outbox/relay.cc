@@ -150,7 +150,7 @@ void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& 
   registrations_.set(name, std::move(*made));
 }
 
-// --- What comes in.
+// --- Incoming messages.
 
 bool Relay::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in,
                     const call::Join& join) {
@@ -176,7 +176,7 @@ std::string_view Relay::closed(const NodeId& from, const std::string& name,
   const Registered* registration = registrations_.find(config_.self, name);
   if (registration != nullptr && generation != 0 && generation < registration->record.generation)
     return "the registration was removed and created again";
-  // A transfer batch is refused instead: a closed window would keep its jobs frozen at their sender.
+  // A transfer batch is refused instead. A closed window would keep its jobs frozen at the sender.
   if (conditions_.room || name == kTransfers) return {};
   // This node's own rows give their space back only by way of the callback.
   const Inbox* inbox =
@@ -192,7 +192,7 @@ std::optional<Refusal> Relay::take(Turn& turn, const std::string& name, BytesVie
   const bool known = at != inboxes_.end();
   if (known && at->second->head().inbox.spent) return {};
   const Registered* registration = registrations_.find(config_.self, name);
-  // A store that was restored from before the registration hears of it from the others.
+  // A store restored from before the registration learns of the registration from other nodes.
   if (registration == nullptr) {
     const bool had = known && at->second->head().generation > 0;
     return Refusal{had && conditions_.view, "node " + config_.name + " has no such registration"};

@@ -1,8 +1,8 @@
-// Relay: the durable events of one node with a store. It routes what is published here into a Stream
-// for each registration, and puts what streams bring into the Inboxes of this node's own.
+// Relay: the durable events of one node with a store. The Relay routes published events into a
+// Stream for each registration, and puts arriving events into the Inboxes of this node.
 //
-// Owned by the StoreEngine, which tells it of members and shared records; one thread; nothing
-// blocks but open().
+// The StoreEngine owns the Relay, and reports members and shared records to it. One thread. Only
+// open() blocks.
 #pragma once
 
 #include <memory>
@@ -26,21 +26,21 @@ class Relay final : private Marks::Taker {
     std::uint64_t seed = 0;
     Micros time{};  // by the store's clock
     std::uint64_t disk_bytes = 0;
-    bool reopened = false;  // by the process of its last life
-    // For plain registrations, once it is on disk. No depth: it was retained in an earlier life.
+    bool reopened = false;  // The same process had the store open before, so it did not crash.
+    // Passes a synced event to best-effort registrations. No depth: retained before this start.
     std::function<void(const EventRow&, std::optional<unsigned> depth)> stored;
   };
   struct Conditions {
     bool view = false;  // SharedSettings::up_to_date()
     bool room = true;
     bool held = false;
-    bool lacks_record = false;  // that an advert names
+    bool lacks_record = false;  // An advert names a record that has not arrived.
 
     bool routes() const { return view && !lacks_record; }
     bool operator==(const Conditions&) const = default;
   };
 
-  // Who sends and gets jobs, over a stream to each node (kTransfers).
+  // Sends and receives transferred jobs, over one stream to each node (kTransfers).
   class Carrier {
    public:
     virtual ~Carrier() = default;
@@ -53,31 +53,31 @@ class Relay final : private Marks::Taker {
 
   Relay(MonoTime now, Config config);
   ~Relay() override;
-  // Once, first. kStore.
+  // Call this once, before anything else. kStore.
   Result<void> open(Turn& turn, const Snapshot& store);
 
   void set_conditions(const Conditions& conditions);
   const Conditions& conditions() const { return conditions_; }
-  // A member has come, started anew, or gone.
+  // Reports that a member has joined, restarted or gone.
   void meet(const NodeId& node, bool there);
-  // With none it is removed, and what waits for it is dropped.
+  // An empty `record` removes the registration, and drops its pending events.
   void set_registration(Turn& turn, const NodeId& node, const std::string& name,
                         std::optional<DurableRecord> record);
   const Registrations& registrations() const { return registrations_; }
   bool has_destination(const EventRow& event) { return !registrations_.route(event).to.empty(); }
-  // Of this node's: whose `count` has run out.
+  // This node's registrations whose `count` has run out.
   std::vector<std::string> take_spent() { return std::exchange(spent_, {}); }
 
-  // All of them or none: kNotFound, kFull. `of_job`: they come once, and are taken on a full disk, too.
+  // All or none: kNotFound, kFull. With `of_job`, rows are never repeats, and a full disk is fine.
   Result<std::vector<Stored>> publish(Turn& turn, const std::vector<BytesView>& rows,
                                       bool of_job = false);
-  // For a batch of the caller's in this turn: makes all that was done so far count.
+  // Returns the batch that commits all changes so far. The caller writes it in this turn.
   WriteBatch seal(Turn& turn);
-  // False if the kind is unknown; `in` fails if the message is bad.
+  // Returns false if the kind is unknown. A malformed message makes `in` fail.
   bool receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in,
                const call::Join& join);
 
-  // Right after open(). Gives the last row that waits for each node; empty if it is damaged. kStore.
+  // Call right after open(). Returns the last pending row for each node, empty if damaged. kStore.
   Result<std::map<NodeId, Bytes>> carry_for(Carrier& carrier, const Snapshot& store);
   void take_rows(Turn& turn, const NodeId& from, const Rows& rows) {
     marks_.on_rows(turn, from, rows);
@@ -89,23 +89,23 @@ class Relay final : private Marks::Taker {
 
   // relay_moves.cc
   std::uint64_t events_to_move() const;
-  // Reads the next events of a stream that stands still, or else the next DEAD events. Returns
-  // false if there are none.
-  // `packed` gets no bytes if the read has found nothing.
+  // Reads the next events of a stalled stream, or else the next DEAD events. Returns false if there
+  // are none. `packed` gets no bytes if the read has found nothing.
   bool pack_events(Turn& turn, std::function<void(Turn&, Bytes)> packed);
-  // Packed events are sent, and are then parted with or kept.
+  // After send_events(), call part_with_events() if the other store took them, or keep_events().
   void send_events(BytesView events);
   void part_with_events(Turn& turn, BytesView events);
   void keep_events();
   std::string take_events(Turn& turn, BytesView events);  // Returns why they are refused.
 
   Inbox& inbox(const std::string& name);
+  // Offers a best-effort event to a durable registration of this node.
   void hear_plain(Turn& turn, const std::string& name, BytesView row);
-  void leave(Turn& turn);  // callbacks that still run have not crashed
+  void leave(Turn& turn);  // For a shutdown. Callbacks that still run do not count as crashes.
   std::uint64_t unrouted() const { return unrouted_->pending(); }
   bool callbacks_idle() const;
-  bool streams_idle() const;  // or stand still
-  bool inboxes_idle() const;  // likewise
+  bool streams_idle() const;  // Every stream is empty or stalled.
+  bool inboxes_idle() const;  // Every inbox is empty or stalled.
 
   // relay_operations.cc
   OutboxInfo info(MonoTime now, const std::string& only = {}) const;
@@ -113,7 +113,7 @@ class Relay final : private Marks::Taker {
   void count_links(call::LinkTotals& links) const;
   TopicCounters& topics() { return topics_; }  // Counts the durable events that inboxes accept.
   void look(Turn& turn, const call::ViewOutbox& call, std::function<void(Result<Bytes>)> seen);
-  void change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done);  // but kRemove
+  void change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done);  // Except kRemove.
 
   void end_turn(Turn& turn);
   MonoTime next_timer() const;
@@ -121,7 +121,7 @@ class Relay final : private Marks::Taker {
   void invariants() const;  // see core/base/invariant.h
 
  private:
-  struct Pass {  // of relay_once
+  struct Pass {  // One call of relay_once().
     std::vector<std::pair<Stream*, Number>> until;
     std::uint64_t sent_before = 0;
     Line::Counted done;
@@ -187,8 +187,8 @@ class Relay final : private Marks::Taker {
   MonoTime tell_skips_at_{}, warn_of_ids_at_{};
 
   std::uint64_t seq_ = 0;
-  Bytes row_;     // kept for its memory
-  Bytes stored_;  // in this turn: the depth and the row of each
+  Bytes row_;     // Reused to avoid allocations.
+  Bytes stored_;  // The depth and the row of each event of this turn.
   std::map<std::string, std::size_t, std::less<>> retained_;  // bytes, by topic
   std::size_t retained_bytes_ = 0;
 };

@@ -27,7 +27,7 @@ struct MovedDeadRow {
   void fields(auto& f) { f.number(shelved.number, kLastNumber).one(shelved); }
 };
 
-// False if the transfer batch is malformed.
+// Returns false if `events` is malformed.
 bool read_moved_rows(BytesView events, MovedRows& moved, std::vector<ArchivedRow>& rows) {
   wire::Reader in(events);
   call::Get::whole(in, moved);

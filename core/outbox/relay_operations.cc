@@ -1,4 +1,4 @@
-// Relay: what operators ask of it.
+// Relay: the operator commands and statistics.
 #include "core/base/utf8.h"
 #include "core/outbox/relay.h"
 
@@ -27,7 +27,7 @@ RowPage to_shown(const Page& page, const call::ViewOutbox& call, const Head& hea
   return shown;
 }
 
-// For so many lines: tells the sum of theirs when the last is done.
+// Returns a callback that sums the counts of `lines` lines, and calls `done` after the last one.
 Line::Counted sum_of(std::size_t lines, Line::Counted done) {
   auto state = std::make_shared<std::pair<std::size_t, Result<std::uint64_t>>>(lines, 0);
   return [state, done = std::move(done)](Turn& turn, const Result<std::uint64_t>& count) {
@@ -48,7 +48,7 @@ DestinationInfo Relay::info_of(const Line& line, MonoTime now) const {
   return info;
 }
 
-// NAME, NAME@NODE or NAME/inbox; empty for all.
+// `destination` is NAME, NAME@NODE or NAME/inbox, or empty for all lines.
 std::vector<Line*> Relay::named(const std::string& destination) const {
   const auto name = destination.substr(0, destination.find_first_of("@/"));
   std::vector<Line*> lines;
@@ -128,7 +128,7 @@ void Relay::begin_pass(Line::Counted done) {
   }
 }
 
-// When each of its streams has sent what waited, or stands still.
+// A pass ends when each of its streams has sent the rows that were pending, or is stalled.
 void Relay::end_passes(Turn& turn) {
   std::erase_if(passes_, [&](const Pass& pass) {
     std::uint64_t sent = 0;

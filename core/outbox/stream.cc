@@ -7,7 +7,7 @@
 namespace headrace::outbox {
 namespace {
 
-constexpr Millis kPatience{500};  // doubles
+constexpr Millis kPatience{500};  // The timeout for an ack, which doubles with each silence.
 constexpr unsigned kDoublings = 3;
 
 }  // namespace
@@ -54,7 +54,7 @@ Number Stream::end_of_life(Number number) const {
 void Stream::meet(bool there, bool held) {
   phase_ = held ? Phase::kHeld : Phase::kClosed;
   silences_ = 0;
-  set_present(there || held);  // nothing expires that may not be sent
+  set_present(there || held);  // Rows must not expire while they may not be sent.
 }
 
 void Stream::nudge() {
@@ -68,7 +68,7 @@ std::string Stream::why() const {
   return pending() > 0 && phase_ == Phase::kOpen ? told_.closed : "";
 }
 
-// Who has passed a row has passed all before it.
+// A receiver that has passed a row has also passed all earlier rows.
 Number Stream::last_passed(const Ack& ack) const {
   std::map<Epoch, Number> passed{{ack.mark.epoch, ack.mark.number}};
   for (const auto& [epoch, number] : ack.passed) passed[epoch] = std::max(passed[epoch], number);
@@ -104,7 +104,7 @@ void Stream::on_ack(const Now& now, Ack ack) {
   wake();
 }
 
-// What is under way counts as lost.
+// Treats all rows in flight as lost.
 void Stream::rewind() {
   ++round_;
   sent_ = flying_ = 0;
@@ -112,7 +112,7 @@ void Stream::rewind() {
 }
 
 void Stream::open(Turn& turn, std::optional<Rejoin> rejoin) {
-  // Asked again it is the same question, or a slow answer would never count.
+  // A repeated Open keeps its nonce, or else a slow answer would never be accepted.
   if (std::exchange(phase_, Phase::kOpening) != Phase::kOpening) ++nonce_;
   asked_ = turn.mono;
   const auto after = rejoin ? turn.after(Level::kDisk) : After{};
@@ -139,7 +139,7 @@ void Stream::move(Turn& turn) {
   wake_at(due());
 }
 
-// Of rows of one life.
+// Counts the skipped rows in a range that lies within one epoch.
 std::uint64_t Stream::skipped(Number first, Number last) const {
   std::uint64_t count = 0;
   for (const Range& range : told_.skipped) {
@@ -149,11 +149,11 @@ std::uint64_t Stream::skipped(Number first, Number last) const {
   return std::min(count, last - first + 1);
 }
 
-// Those that the receiver has passed. False: some have to be read first.
+// Removes the rows that the receiver has passed. Returns false if some must be read first.
 bool Stream::settle(Turn& turn) {
   while (head().stream.acked < passed_) {
     const Number first = head().stream.acked + 1;
-    if (first <= head().done) {  // dropped here, but some may have arrived before
+    if (first <= head().done) {  // These rows were dropped here, but some may have arrived before.
       Head& mine = change(turn);
       const Number last = mine.stream.acked = std::min({mine.done, passed_, end_of_life(first)});
       const auto stored = std::min(last - first + 1 - skipped(first, last), mine.counts.dropped);

@@ -1,7 +1,8 @@
-// Stream: a line whose rows go to another node's store, in their order and once. The other end is Marks.
+// Stream: a Line whose rows go to another node's store, in order and once. Marks is the other end.
 //
-// Only the receiver knows what became of a row that was sent: so one that is given up is skipped first,
-// and is DEAD when an ack lists it as skipped. Silence and a closed window charge nothing.
+// Only the receiver knows whether a sent row arrived. So the sender first asks it to skip a row
+// that is given up, and the row becomes DEAD when an ack lists it as skipped. Neither silence nor a
+// closed window counts as a failed attempt.
 #pragma once
 
 #include "core/outbox/line.h"
@@ -14,23 +15,23 @@ class Stream final : public Line {
   Stream(Lines& lines, const FoundLine& found) : Line(lines, found), lives_(found.lives) {}
 
   void append(Turn& turn, BytesView row) override;
-  // For kTransfers, which has one row under way at a time.
+  // For kTransfers, which has one row in flight at a time.
   void append_transfer(Turn& turn, BytesView row, std::uint64_t jobs);
   // From now on, the registration of the same name at `node` is offered every routed row too.
   void share_with(Turn& turn, const NodeId& node);
-  // Call it after appending rows that were not routed here, because the namesake may lack those.
+  // Call this after appending rows that were not routed here, which that registration may lack.
   void restart_sharing(Turn& turn);
-  // Its node has come, started anew, or gone. While `held` not even a mark is asked for.
+  // The receiving node has joined, restarted or gone. While `held`, the stream sends nothing.
   void meet(bool there, bool held = false);
   void on_ack(const Now& now, Ack ack);
   void nudge() override;
   std::string why() const override;
   Position last_position() const { return position(head().tail); }
-  // Hears what became of each row, which then is never DEAD.
+  // Receives the outcome of each row. With this callback, no row becomes DEAD.
   using Settled = std::function<void(Turn&, const std::optional<std::string>& refusal)>;
   void on_settled(Settled settled) { settled_ = std::move(settled); }
 
-  void invariants() const;  // with those of Line
+  void invariants() const;  // Includes the invariants of Line.
 
  private:
   void move(Turn& turn) override;
@@ -46,16 +47,16 @@ class Stream final : public Line {
   void pump(Turn& turn);
   Rows next_rows() const;
 
-  std::map<Number, Epoch> lives_;  // by the first number that each gave
+  std::map<Number, Epoch> lives_;  // Each epoch, by the first row that it appended.
   Settled settled_;
   enum class Phase { kHeld, kClosed, kOpening, kOpen } phase_ = Phase::kClosed;
   std::uint64_t nonce_ = 0, round_ = 0;
-  Ack told_;           // the newest
-  Number passed_ = 0;  // by the receiver, of these rows
+  Ack told_;           // The newest ack.
+  Number passed_ = 0;  // The last row that the receiver has accepted or skipped.
   Number sent_ = 0;
-  std::deque<std::pair<Number, std::size_t>> flights_;  // the last row of each, and its bytes
+  std::deque<std::pair<Number, std::size_t>> flights_;  // Each message's last row and size.
   std::size_t flying_ = 0;
-  MonoTime asked_{};  // or was last answered
+  MonoTime asked_{};  // When the stream last asked, or last got an answer.
   unsigned silences_ = 0;
 };
 

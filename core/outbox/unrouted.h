@@ -31,8 +31,8 @@ class Unrouted final : public Line {
   void count_unwanted(Turn& turn, std::string_view topic);
 
   Registrations& registrations_;
-  bool writing_ = false;                       // so much that it waits for the disk
-  std::set<std::string, std::less<>> warned_;  // topics, since the start
+  bool writing_ = false;                       // Routing pauses until a large batch is written.
+  std::set<std::string, std::less<>> warned_;  // The topics that were logged since the start.
 };
 
 }  // namespace headrace::outbox

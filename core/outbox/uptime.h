@@ -1,4 +1,4 @@
-// Uptime tells how long a store has been open since a given time of the store's clock.
+// Uptime measures how long a store has been open since a given time of the store's clock.
 //
 // The store's clock learns from the wall clock how long the store was closed. A start with a wrong
 // date therefore looks like decades of absence, and nothing can tell it from a real one. Waiting
