@@ -12,7 +12,7 @@ class Backup final {
 
   void on_heartbeat(const NodeId& from, const Head& head, const Heartbeat& heartbeat);
   void on_append(const NodeId& from, const Head& head, Append append);
-  // Also answers a heartbeat of an earlier term or for another replica ID, to tell the sender so.
+  // Also answers a heartbeat of an earlier term or for another replica ID, to inform the sender.
   void answer(const NodeId& from, const Head& head, const Heartbeat& heartbeat);
   bool has_diverged_from(const Heartbeat& heartbeat) const;
 

@@ -64,7 +64,7 @@ struct Context {
   void send(const NodeId& host, const ReplicaId& to, Body body) {
     output.sends.push_back(message_to(host, to, std::move(body)));
   }
-  // Sends the message once the ballot and the log are on disk as they are now.
+  // Defers the message until the present ballot and log are synced. `promises` holds such messages.
   void promise(const NodeId& host, const ReplicaId& to, Body body) {
     promises.push_back(message_to(host, to, std::move(body)));
   }
@@ -84,13 +84,13 @@ struct Context {
   std::optional<Config> blank;  // What a blank replica knows of its set, which may be nothing.
 
   NodeId primary;       // Of this term, if known.
-  MonoTime heard_at{};  // When a primary was last heard, or else when this replica started.
+  MonoTime heard_at{};  // The last message from a primary, or else this replica's start.
   bool room = true;
   bool node_is_open = false;        // The set's node runs at this host.
   std::vector<NodeId> unreached;    // The members that do not answer probes.
   MonoTime writing_since = kNever;  // When the oldest unfinished write began.
-  // The last number given to an Append or a copy. All feeds share the series, because a member that
-  // is removed and added again gets a new feed, and must not take a new copy for the rest of an old one.
+  // The last number given to an Append or a copy. All followers share the series: a re-added member
+  // has a new FollowerProgress, and must not take a new copy for the rest of an old one.
   std::uint64_t serial = 0;
   // What has reached the disk. The synced index counts only in the term of that entry.
   BaseRow synced;
@@ -102,7 +102,7 @@ struct Context {
   CommitPoint announced;                 // By the last heartbeat.
 
   Output output;
-  std::vector<Send> promises;  // Of this turn.
+  std::vector<Send> promises;  // The deferred messages of this turn.
   std::optional<Ending> ending;
 };
 

@@ -113,7 +113,7 @@ void CopySender::cut(const Entry& entry, Index end) {
   }
 }
 
-// A blank replica that turns to another set or generation takes a new ID, and its terms begin again.
+// A blank replica that turns to another set or generation takes a new ID, and its terms restart.
 CopyProgress CopyReceiver::progress() const {
   return term_ == self_.ballot.term && receiver_ == self_.ballot.id ? progress_ : CopyProgress{};
 }

@@ -19,7 +19,7 @@ class CopySender final {
  public:
   CopySender(Context& context, Member to, std::uint64_t number);
 
-  // Returns whether the receiver has come further.
+  // Returns whether the receiver has made progress.
   bool on_progress(const CopyProgress& progress);
   // Reads and sends as much as the window allows.
   void pump();
@@ -69,8 +69,8 @@ class CopyReceiver final {
   // The progress of a copy from the primary of this term.
   CopyProgress progress() const;
   bool is_active() const;
-  // The last write has been handed out. The new store has today's term and vote, so this replica
-  // must do nothing more.
+  // The last write has been handed out. The new store has the present term and vote, so this
+  // replica must do nothing more.
   bool is_complete() const { return complete_; }
 
  private:

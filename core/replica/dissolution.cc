@@ -2,7 +2,7 @@
 
 namespace headrace::replica {
 
-// A change of the set fails only while another change is in progress, and the next turn tries again.
+// A change of the set fails only while another is in progress, so the next turn tries again.
 std::optional<NodeId> Dissolution::advance(const Now& now, Replica& replica) {
   const Config* config = replica.config();
   if (config == nullptr) return {};

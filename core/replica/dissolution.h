@@ -1,8 +1,8 @@
 // Dissolution: the steps with which a primary ends its replica set. Nodes and the simulator share
 // them.
 //
-// While the set's phase is "dissolving", the set's node hands its jobs over and retires. The primary
-// then disbands the set. If the hand-over fails, the primary makes the set active again.
+// While the set's phase is "dissolving", the set's node hands its jobs over and retires. The
+// primary then disbands the set. If the hand-over fails, the primary makes the set active again.
 //
 // One object serves one run of the set's node. After a failover, the next primary starts over.
 #pragma once

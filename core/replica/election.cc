@@ -7,7 +7,7 @@ namespace {
 
 constexpr Millis kStandSpread{1'000};
 constexpr Millis kPreVoteRound{300};  // And up to twice as long.
-constexpr Millis kVoteRound{500};     // Likewise. Doubles with each failure, for slow disks.
+constexpr Millis kVoteRound{500};     // The same. Doubles with each failure, for slow disks.
 constexpr unsigned kMostDoublings = 4;
 
 }  // namespace

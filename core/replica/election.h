@@ -1,4 +1,4 @@
-// Election: how a replica votes, and how it stands for election when it hears no primary.
+// Election: how a replica votes, and how it stands for election when it has lost the primary.
 //
 // A replica first asks for pre-votes, which change nothing. So a replica that is cut off does not
 // raise its term, and does not disturb the primary when it returns. Learners and blank replicas ask

@@ -150,7 +150,7 @@ void FollowerProgress::pump_copy() {
     self_.note(LogCode::warning("replica.copy_stalled"),
                "the copy to node " + member_.name + " makes no progress, and will start again");
     copy_.reset();
-    needs_copy_ = false;  // The next answer of the member tells.
+    needs_copy_ = false;  // The member's next answer shows whether it needs a copy.
     return go_back(self_.log.last());
   }
   if (!in_touch()) return;

@@ -1,8 +1,8 @@
-// FollowerProgress: what the primary knows about one other member, and how it sends that member the log.
+// FollowerProgress: what the primary knows about one other member, and how it sends the log there.
 //
-// A feed first probes for the last entry on which both logs agree. It then streams entries without
-// waiting for answers, up to a window of bytes. After a refusal it probes again. If the member needs
-// entries that have been trimmed, the feed sends a copy.
+// The primary first probes for the last entry on which both logs agree. It then streams entries
+// without waiting for answers, up to a window of bytes. After a refusal it probes again. If the
+// member needs entries that have been trimmed, the primary sends a copy.
 #pragma once
 
 #include <deque>
@@ -35,9 +35,9 @@ class FollowerProgress final {
   bool in_touch() const { return self_.turn.mono < confirmed_at_ + limits::kReplicaLease; }
   bool has_room() const { return room_; }
   bool has_caught_up() const;
-  // It answers, and its disk and its replica are not late.
+  // The member answers, and its disk and its replica are not late.
   bool keeps_up() const;
-  // It keeps up, and neither needs a copy nor is about to give up its replica.
+  // The member keeps up, and neither needs a copy nor is about to give up its replica.
   bool works() const { return keeps_up() && !needs_copy_ && !dismissed_; }
   bool has_diverged() const { return diverged_; }
   bool sends_probes() const { return condition_.has_value(); }
@@ -45,11 +45,11 @@ class FollowerProgress final {
   // Since when the member has reported damage, or kNever.
   MonoTime damaged_since() const { return damaged_since_; }
   bool is_damaged() const { return damaged_since_ != kNever; }
-  // The member is told to give up its replica, and may do so at any moment.
+  // The member has been asked to give up its replica, and may do so at any moment.
   void dismiss() { dismissed_ = true; }
   // The log may be trimmed up to here. `limit` is the index that the log's size limit demands.
   Index may_trim(Index limit) const;
-  // The host has answered with another replica than the member's.
+  // A replica that answers at the member's host, but with another replica ID.
   struct Stranger {
     ReplicaId replica{};
     bool blank = false;

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kRecoveredAtOnce = 4 << 20;
 
-// Adds the local rows of a replica with an empty log, whose host is the first member and sole voter.
+// Adds the local rows of a replica with an empty log. Its host is the first member and sole voter.
 Result<Config> begin_log(Store& store, WriteBatch batch, Random& random, Config config) {
   Member& own = config.members.front();
   own.replica = random_id<ReplicaId>(random);

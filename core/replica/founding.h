@@ -15,9 +15,9 @@ namespace headrace::replica {
 Result<Config> found_set(Store& store, Random& random, const std::string& name,
                          std::vector<Member> hosts);
 
-// Makes the replica in `store` the only member of a new generation of its set. All entries that
-// can be read are applied, because any of them may have been acknowledged. `remembered` stands in
-// for a Config that cannot be read. kStore.
+// Makes the replica in `store` the only member of a new generation of its set. All entries that can
+// be read are applied, because any of them may have been acknowledged. `remembered` is used if the
+// Config cannot be read. kStore.
 Result<Config> recover_set(Store& store, Random& random, const Member& host, WallTime now,
                            const std::optional<Config>& remembered);
 

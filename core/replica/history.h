@@ -7,7 +7,7 @@
 
 namespace headrace::replica {
 
-// What a replica tells of its log. An ID is the one of the term's TermStart, or 0 if unknown.
+// What a replica reports about its log. An ID is that of the term's TermStart, or 0 if unknown.
 struct Position {
   Index committed = 0;
   Term term = 0;  // Of the entry at `committed`.
@@ -23,8 +23,8 @@ struct Position {
 
 Position position_of(const Log& log);
 
-// Whether the replica at `other` has committed another entry than `log`, or has had another primary
-// in the same term. `is_complete`: the log is a primary's, and so holds all that `other` has committed.
+// Whether the replica at `other` has committed a different entry than `log`, or had a different
+// primary in the same term. `is_complete`: `log` is a primary's, so it has all committed entries.
 bool has_diverged(const Log& log, const Position& other, bool is_complete);
 
 // The Config with which a primary begins its term.

@@ -40,7 +40,7 @@ struct ConfigRow {
   void fields(auto& f) { f.one(config); }
 };
 
-// Who this replica is, and what it has promised.
+// The replica's persistent Raft state: its identity, term and vote.
 struct BallotRow {
   static constexpr char kName = 'd';
   ReplicaId id{};

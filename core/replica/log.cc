@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint64_t kEntryAllowance = 256;
 constexpr Index kTrimmedAtOnce = 20'000;
 
-// Returns nothing unless the cursor stands at that entry, and the entry is intact.
+// Returns nothing unless the cursor is at that entry, and the entry is intact.
 std::optional<Entry> entry_at(const Cursor& cursor, Index index) {
   if (!cursor.valid() || cursor.key() != entry_key(index).view()) return {};
   return Entry::open(Bytes(cursor.value()));

@@ -59,9 +59,9 @@ struct Config {
   std::string name{};
   std::uint64_t generation = 0;  // 1 at first. Each recovery raises it.
   Phase phase = Phase::kForming;
-  NodeId heir{};  // Of Phase::kDissolving.
+  NodeId heir{};  // The successor node, for Phase::kDissolving.
   std::vector<Member> members{};
-  std::vector<NodeId> former{};  // Hosts that a recovery has left behind. They are told to stop.
+  std::vector<NodeId> former{};  // Hosts that a recovery has left behind. They must stop.
   // The latest terms of the log, in ascending order. Release 0.3 adds none, and drops the list.
   std::vector<TermStart> terms{};
 

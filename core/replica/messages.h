@@ -126,7 +126,7 @@ struct VoteReply {
   bool pre_vote = false;
   Term asked_in = 0;  // Head::term of the request.
   bool granted = false;
-  NodeId primary{};  // The host whose heartbeats the sender hears, or zero.
+  NodeId primary{};  // The host whose heartbeats the sender receives, or zero.
 
   void fields(auto& f) { f.flag(pre_vote).number(asked_in).flag(granted).id(primary); }
 };
@@ -188,7 +188,7 @@ struct Message {
 };
 
 Bytes encode(Message message);
-// `in` stands behind the kind. Returns nothing for a type of a newer release, or if `in` has failed.
+// `in` is positioned after the kind. Returns nothing for an unknown type, or if `in` has failed.
 std::optional<Message> decode(wire::Reader& in);
 wire::Lane lane_of(const Body& body);
 

@@ -1,4 +1,4 @@
-// What a Replica is told when it is made, and what it asks of its driver in return.
+// The options of a Replica, and the output that its driver carries out.
 #pragma once
 
 #include <optional>
@@ -39,7 +39,7 @@ struct Output {
   std::vector<Note> notes;
 };
 
-// Why a Replica has stopped for good.
+// Why a Replica has stopped permanently.
 struct Ending {
   enum class Why : std::uint8_t {
     kDamaged,     // Never use these files again. Keep them until a copy replaces them.

@@ -7,7 +7,7 @@ namespace headrace::replica {
 namespace {
 
 constexpr Millis kTransferWithin{2'000};
-constexpr Millis kDisbandFor{600};  // Long enough to repeat the news a few times.
+constexpr Millis kDisbandFor{600};  // Long enough to repeat the notice a few times.
 constexpr Millis kTellFormerEvery{2'000};
 constexpr Millis kRepeatRemovalWithin{10'000};  // A later request counts as a new one.
 
@@ -159,7 +159,7 @@ std::optional<Lease> Primary::lease() const {
 }
 
 // The set's node reads the clock before it proposes, so nothing that follows from a wrong time is
-// committed. The primary stays in office without a lease, because its log may be the only complete one.
+// committed. The host stays primary without a lease, because its log may be the only complete one.
 void Primary::check_clock() {
   if (had_wrong_clock_ || !self_.has_wrong_clock(self_.options.host)) return;
   had_wrong_clock_ = true;
@@ -354,8 +354,8 @@ bool Primary::quorum_works(const Config& config, const Demand& demand) const {
   });
 }
 
-// Damaged replicas may be the rest of the quorum only if no intact voter leaves. Otherwise a set with
-// damage could never get rid of a lost host.
+// Damaged replicas may be the rest of the quorum only if no intact voter leaves. Otherwise a set
+// with damage could never get rid of a lost host.
 Result<void> Primary::check_quorum_stays(const Config& rest, const Member& leaving) {
   const auto host = describe(leaving);
   Demand demand{.room = quorum_has_room(),

@@ -2,7 +2,7 @@
 //
 // The primary sends heartbeats, decides what is committed, and changes the members one at a time.
 // It replaces a replica that has lost its files, and makes a learner a voter when the learner has
-// caught up. It never removes itself, but transfers its office first.
+// caught up. It never removes itself, but transfers the leadership first.
 #pragma once
 
 #include <map>
@@ -19,7 +19,7 @@ class Primary final {
   explicit Primary(Context& context);
 
   void on_reply(const NodeId& from, const Head& head, const Body& reply);
-  // A replica hears no primary. If it is no member, it is told so.
+  // The sender has lost its primary. If the sender is not a member, it gets a RemovalNotice.
   void on_vote_request(const NodeId& from, const Head& head);
   void on_probe_of_node(const NodeId& from, Probe::Way way) {
     node_reach_.on_probe(self_.turn.mono, from, way);
@@ -81,7 +81,7 @@ class Primary final {
   void tend_damage();
   Index renew(TestEntry& entry, Millis lifetime);
   bool quorum_works(const Config& config, const Demand& demand) const;
-  // The voter that is best able to take over, or zero. Unless `only` is zero, no other is considered.
+  // The best voter to take over, or zero. Unless `only` is zero, no other voter is considered.
   NodeId best_successor(const NodeId& only) const;
   NodeId intact_successor() const;
   void beat();
@@ -101,7 +101,7 @@ class Primary final {
   MonoTime appended_at_{};
   bool had_wrong_clock_ = false;
   std::map<NodeId, TestEntry> removals_, rebuilds_;
-  std::optional<Member> removed_;  // To be told, once its removal is committed.
+  std::optional<Member> removed_;  // Notified once its removal is committed.
   std::optional<Transfer> transfer_;
   MonoTime disbanded_at_ = kNever;
 };

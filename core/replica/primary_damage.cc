@@ -1,8 +1,8 @@
 // What the primary does about a replica that is damaged but still works.
 //
-// Such a replica keeps voting and storing entries, because a blank replica can be replaced only while
-// the other voters are a quorum. Only the primary starts a rebuild, so two damaged backups cannot give
-// up their votes together.
+// Such a replica keeps voting and storing entries, because a blank replica can be replaced only
+// while the other voters are a quorum. Only the primary starts a rebuild, so two damaged backups
+// cannot give up their votes together.
 #include <algorithm>
 
 #include "core/replica/primary.h"
@@ -47,7 +47,7 @@ bool Primary::may_keep_vote() const {
                                   !quorum_works(self_.config(), {.without = self_.options.host}));
 }
 
-// A full host would hand the office back.
+// A host with a full disk would transfer the leadership back.
 NodeId Primary::intact_successor() const {
   const NodeId best = best_successor({});
   const FollowerProgress* follower = follower_of(best);

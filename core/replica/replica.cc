@@ -24,7 +24,7 @@ Result<void> Replica::open(const Now& now, const Snapshot& store) {
   if (ballot->term < self_.log.last_term()) return fail(Code::kStore, "its term has gone back");
   self_.ballot = std::move(*ballot);
   if (!options.place.empty()) self_.ballot.place = options.place;
-  self_.save_ballot();  // Also syncs what has been found, before anything is promised.
+  self_.save_ballot();  // Also syncs what has been found, before any vote or acknowledgement.
   election_.wait();
   return {};
 }
@@ -144,7 +144,7 @@ void Replica::on_dismissal(const Head& head, RemovalNotice::Why why) {
   }
 }
 
-// --- The office of the primary.
+// --- Leadership.
 
 void Replica::review_office() {
   // A sole voter wins before its own vote is on disk. If it sent entries in that term, it could win
@@ -285,7 +285,7 @@ Output Replica::end_turn(const Now& now) {
   return std::exchange(output, {});
 }
 
-// A mistake here would damage every replica, so the process ends before it writes or sends anything.
+// A mistake here would damage every replica, so the process ends before it writes or sends.
 void Replica::check_marks() {
   if (self_.is_blank()) return;
   const Log& log = self_.log;
@@ -319,7 +319,7 @@ MonoTime Replica::next_timer() const {
   return std::min(probes_.next_timer(), primary_ ? primary_->next_timer() : election_.next_timer());
 }
 
-// --- What it knows.
+// --- Queries.
 
 const Config* Replica::config() const {
   const Config& known = self_.blank ? *self_.blank : self_.log.applied_config();

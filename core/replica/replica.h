@@ -3,7 +3,7 @@
 // batches of sealed records (core/store/record.h), and the Replica knows nothing about their
 // meaning. See docs/internals/replication.md.
 //
-// Owned by a driver (nodes/replica, or the simulator), and called by one thread. Only open() blocks.
+// Owned by a driver (nodes/replica or the simulator), and called by one thread. Only open() blocks.
 // A turn is any number of inputs, and then end_turn(). A turn is due at next_timer() at the latest.
 // The clock must go on while the machine is suspended, because leases depend on that clock.
 //
@@ -38,7 +38,7 @@ class Replica final {
 
   // --- Inputs.
   // A message of the kind wire::Kind::kReplica, for this host or for the set's node that runs at
-  // this host. `in` stands behind the kind.
+  // this host. `in` must be positioned after the kind.
   void receive(const Now& now, const NodeId& from, wire::Reader& in);
   void on_commit(const Now& now, CommitNumber written, CommitNumber synced);
   void on_read(const Now& now, const Continuation& continuation) { continuation(at(now)); }
@@ -46,20 +46,20 @@ class Replica final {
   void set_room(bool room) { self_.room = room; }
   void set_node_open(bool open) { self_.node_is_open = open; }
   // What the driver knows about the files. A damaged replica works on until the primary can spare
-  // its vote, and then ends as kDamaged. `intact_at` is when the last verification that found nothing
-  // began.
+  // its vote, and then ends as kDamaged. `intact_at` is when the last clean verification began.
   void set_damage(bool damaged, MonoTime intact_at) {
     self_.damaged = damaged;
     self_.intact_at = intact_at;
   }
 
   // --- For the primary. Errors have the meaning that call::ChangeReplicas describes.
-  // Appends an entry, and returns its index. Returns 0 without a lease. While the lease has the same
-  // term, the entry is safe when committed() reaches that index, and in the store when applied() does.
+  // Appends an entry, and returns its index, or 0 without a lease. While the lease has the same
+  // term, the entry is safe when committed() reaches that index, and stored when applied() does.
   Index propose(const Now& now, const WriteBatch& rows);
   Result<void> add(const Now& now, const NodeId& host, const std::string& name);
   // Returns kFull until the remaining hosts have shown that they are online, so repeat the call.
   Result<void> remove(const Now& now, const NodeId& host);
+  // `heir` is the successor node for Phase::kDissolving.
   Result<void> set_phase(const Now& now, Phase phase, const NodeId& heir = {});
   // Ends the lease, and makes `host` the primary. Zero means the host that suits best.
   Result<void> transfer(const Now& now, const NodeId& host = {});
@@ -81,7 +81,7 @@ class Replica final {
   bool has_room() const { return primary_ && primary_->has_room(); }
   // The rebuild of a backup waits for a new verification of this replica's files.
   bool wants_verification() const { return primary_ && primary_->wants_verification(); }
-  // If this primary is damaged, a host with an intact replica can take over and arrange the rebuild.
+  // Whether an intact host can take over from this damaged primary, and arrange the rebuild.
   bool may_keep_vote() const { return primary_ && primary_->may_keep_vote(); }
   // The committed Config, or the remembered one. Null while a blank replica remembers none.
   const Config* config() const;
@@ -137,7 +137,7 @@ class Replica final {
 
   std::deque<Write> writes_;
   CommitNumber written_ = 0, synced_ = 0, last_to_sync_ = 0;
-  std::deque<std::pair<CommitNumber, Send>> promises_;  // Each waits for that commit's sync.
+  std::deque<std::pair<CommitNumber, Send>> promises_;  // Messages that wait for that sync.
   std::deque<Read> reads_;
 };
 

@@ -1,5 +1,5 @@
 // What the views of a set's hosts say about failures: how many hosts may fail, and from which host
-// a set without a quorum is recovered. The commands and the simulator both call these pure functions.
+// a set without a quorum is recovered. The commands and the simulator share these pure functions.
 #pragma once
 
 #include <string>
@@ -11,11 +11,10 @@ namespace headrace::replica {
 
 // Whether the host's disk or its replica has fallen behind by limits::kReplicaLateAfter.
 bool is_late(const call::ReplicaView::Host& host);
-// Whether a quorum can rely on this host: it votes, answers, has room, is intact and stores entries
-// in time.
+// Whether a quorum can rely on this host: it votes, answers, has room, is intact and is not late.
 bool is_dependable(const call::ReplicaView::Host& host);
 
-// The names of the hosts that are in touch with the primary, and whose probes `host` does not answer.
+// The names of the hosts in touch with the primary whose probes `host` does not answer.
 std::vector<std::string> unreached_by(const call::ReplicaView& primary,
                                       const call::ReplicaView::Host& host);
 
@@ -29,9 +28,9 @@ bool is_opening(const call::ReplicaView& view);
 bool is_intact(const call::ReplicaView& view);
 // Whether the host, which is no primary, has found damage in a replica that still opens.
 bool has_found_damage(const call::ReplicaView& view);
-// Of these views of one generation, the intact one with the most recent log. That log holds every
-// acknowledged entry of the others. Of equal logs, one without damage is chosen. Null if none is intact. kInvalid if the logs cannot be compared,
-// because a host of release 0.3 does not report the term of its last entry.
+// Returns the intact view with the most recent log, or null. All views must be of one generation.
+// That log holds every acknowledged entry of the others. Among equal logs, one without damage wins.
+// kInvalid: the logs cannot be compared, because a host of release 0.3 reports no last term.
 Result<const call::ReplicaView*> most_recent_log(
     const std::vector<const call::ReplicaView*>& survivors);
 
