@@ -23,7 +23,7 @@ std::uint64_t take_hash(BytesView& bytes) {
 }  // namespace
 
 std::uint64_t definition_hash(ScheduleDefinition definition) {
-  if (definition.tz.empty()) definition.tz = "UTC";  // as the record has it
+  if (definition.tz.empty()) definition.tz = "UTC";  // The record stores it this way.
   return name_hash(call::to_bytes(std::move(definition)));
 }
 

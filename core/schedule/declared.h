@@ -1,6 +1,6 @@
-// Declared: the schedules that programs and files of running nodes declare, by name_hash(). Each
-// node has its own in its advert, so a declaration ends with its process, and nothing is written
-// for that. Every node has one, with a store or not. One thread.
+// Declared: the schedules that the programs and files of running nodes declare, by name_hash(). A
+// node lists its declarations in its advert, so they end with its process, without any write. Every
+// node has a Declared, with or without a store. One thread.
 #pragma once
 
 #include <map>
@@ -12,9 +12,9 @@
 
 namespace headrace::schedule {
 
-// A program that has started takes a moment to declare, and its advert another to get around.
+// The time for a program that has started to declare its schedules, and for its advert to spread.
 inline constexpr Millis kDeclaredWithin{3'000};
-// Of a declarer that is known from its advert alone, until it declares again.
+// The source of a declarer that is known only from its advert, until it declares again.
 inline constexpr const char* kSomeSource = "(not known)";
 
 // Part of the protocol: all nodes must compute the same value.
@@ -34,10 +34,10 @@ class Declared final {
     Hashes hashes{};
   };
   struct Own {
-    using Names = std::map<std::uint64_t, std::uint64_t>;  // to the hash of the declarer's source
-    Names declared, removed;                               // the last: until it resumes them
-    std::map<std::uint64_t, Declaration> declarations;     // of the names in those two
-    std::optional<Declarer> pruner;  // has said that its declarations are complete
+    using Names = std::map<std::uint64_t, std::uint64_t>;  // Name hash to the source's hash.
+    Names declared, removed;  // A resume moves a name back from `removed` to `declared`.
+    std::map<std::uint64_t, Declaration> declarations;  // For the names in both maps.
+    std::optional<Declarer> pruner;  // The declarer that has called its declarations complete.
   };
   // A schedule for which another node has a different handler.
   struct Clash {
@@ -45,11 +45,11 @@ class Declared final {
     NodeId node;
   };
 
-  // `own` belongs to the process, which may have several Peers one after the other. Null: none yet.
+  // `own` belongs to the process, and outlives each of its successive Peers. Null means empty.
   Declared(NodeId self, std::shared_ptr<Own> own)
       : self_(self), own_(own ? std::move(own) : std::make_shared<Own>()) {}
 
-  // A call of this node's program; fills in what is known here. Whether the advert has changed.
+  // Tracks and completes a call of this node's program. Returns whether the advert has changed.
   bool follow(call::ChangeSchedule& call);
   const Own& own() const { return *own_; }
 
@@ -59,7 +59,7 @@ class Declared final {
   void set(const NodeId& node, BytesView advert, BytesView hashes = {});
 
   bool at(const NodeId& node, std::uint64_t name) const { return find(node, name).has_value(); }
-  // One that does; zero: none.
+  // Returns a node other than `but` that declares the name, or zero.
   NodeId by_whom(std::uint64_t name, const NodeId& but = {}) const;
   bool anywhere(std::uint64_t name) const { return !by_whom(name).is_zero(); }
 

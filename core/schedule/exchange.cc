@@ -9,7 +9,7 @@ namespace {
 
 constexpr Millis kAskAgain{250};
 constexpr Millis kAskInTurn{2'000};
-constexpr std::size_t kMarksAtOnce = 256;  // some 40 kB; with all that a mark may have, 800
+constexpr std::size_t kMarksAtOnce = 256;  // About 40 kB, and at most 800 kB.
 
 }  // namespace
 
@@ -59,7 +59,7 @@ bool Exchange::end_round(MonoTime now) {
 void Exchange::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in) {
   const auto other = others_.find(from);
   if (other == others_.end())
-    return;  // as long as it is not known to be there, it may be stood in for
+    return;  // The sender is not known to be online, so this node may still be firing in its place.
   if (AskMarks ask; kind == AskMarks::kKind && read_message(in, ask)) {
     asked_[from] = ask;
     hears_.has(from, ask.after);

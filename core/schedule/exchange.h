@@ -1,10 +1,10 @@
-// Exchange: how the nodes with a store learn each other's marks.
+// Exchange: how the nodes with a store learn each other's schedule marks (marks.h).
 //
-// Who has changed some tells all at once, when that is on its disk. What gets lost of it is asked
-// for: of one who has just come, of each in turn, and of all in a **round**, with which a node finds
-// out what was done while it did not look. A cluster without schedules says nothing.
+// A node sends its changed marks to all others once the change is on disk. To repair losses, a node
+// asks each new member, and all members in turn. In a *round* it asks all members at once, to learn
+// what fired while it was not watching. A cluster without schedules sends nothing.
 //
-// Owned by the Scheduler; one thread. Any message may be lost, or come twice.
+// Owned by the Scheduler. One thread. Any message may be lost or duplicated.
 #pragma once
 
 #include <functional>
@@ -16,19 +16,19 @@ namespace headrace::schedule {
 
 struct AskMarks {
   static constexpr wire::Kind kKind = wire::Kind::kMarksAsk;
-  std::uint64_t number = 0;  // of the round
-  std::uint64_t after = 0;   // up to this serial the asker has them
+  std::uint64_t number = 0;  // The number of the round.
+  std::uint64_t after = 0;   // The asking node has the marks up to this serial.
 
   void fields(auto& f) { f.number(after); }
 };
 
 struct TellMarks {
   static constexpr wire::Kind kKind = wire::Kind::kMarksTell;
-  std::uint64_t number = 0;  // of the question; 0: there was none
+  std::uint64_t number = 0;  // AskMarks::number, or 0 if nobody asked.
   std::vector<Mark> marks{};
-  std::uint64_t after = 0, through = 0;  // serials
+  std::uint64_t after = 0, through = 0;  // The range of serials that `marks` covers.
   bool more = false;
-  std::uint64_t digest = 0;  // of the teller's records of schedules
+  std::uint64_t digest = 0;  // A hash of the sender's schedule records.
 
   void fields(auto& f) {
     f.list(marks, limits::kSettingEntries).number(after).number(through).flag(more).number(digest);
@@ -40,29 +40,30 @@ using call::to_message;
 
 class Exchange final {
  public:
+  // The callbacks for what arrives.
   struct Hears {
-    // False: there is no such schedule here, or not yet.
+    // Returns false if the schedule is not known here, or not yet.
     std::function<bool(const Mark& mark)> mark;
-    std::function<void(const NodeId& node, std::uint64_t serial)>
-        has;                                                        // this node's marks up to there
-    std::function<void(MonoTime now, const NodeId& node)> differs;  // in its records
+    // `node` has this node's marks up to `serial`.
+    std::function<void(const NodeId& node, std::uint64_t serial)> has;
+    std::function<void(MonoTime now, const NodeId& node)> differs;  // `node` has different records.
   };
   Exchange(Marks& marks, Hears hears) : marks_(marks), hears_(std::move(hears)) {}
 
-  // Whether that has changed. One that has started anew is told as gone first.
+  // Returns whether the state has changed. Report a restarted node as gone first.
   bool set_there(const NodeId& node, bool there);
   bool is_there(const NodeId& node) const { return others_.contains(node); }
   std::optional<NodeId> lowest() const;
   void set_digest(std::uint64_t digest);
 
   void begin_round(MonoTime now);
-  // Once for each: all who are there have told what they know, and have the same records. Or
-  // kLongestRound has passed, and one that is silent is taken for cut off.
+  // Returns true once for each round: when all live nodes have sent their marks and have the same
+  // records, or after kLongestRound. A silent node is then assumed to be cut off.
   bool end_round(MonoTime now);
 
-  // `in`: behind the kind. It fails if the message is bad.
+  // `in` must be positioned after the kind. A malformed message makes `in` fail.
   void receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in);
-  // Once a turn. `stored`: what the marks wait for to be safe.
+  // Call once in each turn. Outgoing marks wait for `stored`, which makes them durable.
   void end_turn(Turn& turn, const After& stored);
   MonoTime next_timer() const;
 
@@ -70,9 +71,9 @@ class Exchange final {
   static constexpr Millis kLongestRound{10'000};
 
   struct Other {
-    std::uint64_t has = 0;                 // its marks, up to this serial
-    std::optional<std::uint64_t> again{};  // from here, when records have come that were missing
-    std::uint64_t answered = 0;            // this round
+    std::uint64_t has = 0;                 // This node has its marks up to this serial.
+    std::optional<std::uint64_t> again{};  // Where to ask again once missing records have arrived.
+    std::uint64_t answered = 0;            // The last round that it has answered.
     MonoTime ask_at{};
   };
   void on(Turn& turn, const NodeId& from, Other& other, const TellMarks& tell);
@@ -83,7 +84,7 @@ class Exchange final {
   Marks& marks_;
   const Hears hears_;
   std::map<NodeId, Other> others_;
-  std::map<NodeId, AskMarks> asked_;  // in this turn
+  std::map<NodeId, AskMarks> asked_;  // The requests of this turn.
   std::uint64_t digest_ = 0;          // 0: there are no schedules
   std::uint64_t round_ = 1;
   std::optional<MonoTime> round_until_;

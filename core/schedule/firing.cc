@@ -6,7 +6,7 @@
 namespace headrace::schedule {
 namespace {
 
-// The finalizer of SplitMix64: one to one.
+// The finalizer of SplitMix64, which is a bijection.
 std::uint64_t mixed(std::uint64_t x) {
   x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9ULL;
   x = (x ^ x >> 27) * 0x94d049bb133111ebULL;
@@ -23,14 +23,14 @@ Result<Bytes> with_occasion(BytesView params, const FiringContext& occasion) {
       });
 }
 
-// The overlap rule is kept by what any job may have: a key puts it in line, and a unique key lets
-// it give way. So it holds through crashes, among the jobs of one owner or of a cluster's queue.
+// Ordinary job options implement the overlap rule: an ordering key queues the job, and a unique key
+// skips it. So the rule survives crashes, and holds within one owner or one cluster queue.
 void set_overlap(JobExtras& extras, const ScheduleDefinition& of, const FiringContext& occasion,
                  const std::string& tag) {
   if (of.overlap == Overlap::kAllow) return;
   const bool skips = of.overlap == Overlap::kSkip, all = of.catch_up == CatchUp::kAll;
   if ((!skips || all) && extras.key.empty()) extras.key = tag;
-  // Or all that are caught up would give way to the first of them.
+  // Catching up all missed times needs no unique key, which would skip all but the first job.
   if (skips && !(all && occasion.caught_up) && extras.unique.empty()) extras.unique = tag;
 }
 

@@ -1,4 +1,4 @@
-// What one firing of a schedule makes. Pure functions.
+// Builds the job or event of one firing of a schedule. All functions are pure.
 #pragma once
 
 #include "core/call/event_row.h"
@@ -6,9 +6,10 @@
 
 namespace headrace::schedule {
 
-inline constexpr std::string_view kTag = "schedule:";  // and its name: of each of its jobs
+// Each job of a schedule has a tag that consists of this prefix and the schedule's name.
+inline constexpr std::string_view kTag = "schedule:";
 
-// These two are part of the protocol: all nodes, of all releases, must come to the same.
+// These two are part of the protocol. All nodes of all releases must compute the same values.
 std::uint64_t name_hash(std::string_view name);
 JobId firing_id(std::string_view name, WallTime due);
 
@@ -18,16 +19,16 @@ struct FiringContext {
   JobId id{};
   bool caught_up = false;
   bool by_hand = false;
-  bool may_repeat = false;            // a job may exist for this time already
-  std::optional<WallTime> expires{};  // for a job that has no expiry of its own; its delay is added
+  bool may_repeat = false;            // A job may already exist for this time.
+  std::optional<WallTime> expires{};  // For a job without its own expiry. The job's delay is added.
 };
 
 struct FiringOutput {
   std::optional<NewJob> job{};
-  Bytes event{};  // else: an EventRow
+  Bytes event{};  // An EventRow, if there is no job.
 };
 
-// kInvalid: the definition is none that can fire, whatever the occasion.
+// kInvalid: the definition can never fire, whatever the context.
 Result<FiringOutput> make(const ScheduleDefinition& definition, const FiringContext& occasion);
 
 }  // namespace headrace::schedule

@@ -109,7 +109,7 @@ WriteBatch Marks::row_of(const Mark& mark) {
 
 WriteBatch Marks::take_rows() {
   WriteBatch rows;
-  // What is left goes with the next turn, so that no commit grows large.
+  // The remaining rows go with the next turn, so that no commit grows large.
   while (!unwritten_.empty() && rows.bytes() < limits::kCommitBytes / 8) {
     const auto name = std::move(unwritten_.extract(unwritten_.begin()).value());
     const auto at = held_.find(name);

@@ -1,8 +1,8 @@
-// Marks: how far each schedule has come, as far as this node knows, and the rows that say so.
+// Marks: the last-fired time (the mark) of each schedule, as this node knows it, and its storage.
 //
-// Who fires writes the mark with the job. The other nodes with a store keep a copy: to stand in from
-// there, and to show it. Two marks merge to one that is behind neither, in whatever order they meet.
-// Owned by the Scheduler; one thread.
+// The firing node writes the mark together with the job. The other nodes with a store keep a copy,
+// for failover and for display. Merging two marks in any order gives one that is behind neither.
+// Owned by the Scheduler. One thread.
 #pragma once
 
 #include <map>
@@ -18,17 +18,17 @@ namespace headrace::schedule {
 
 struct Mark {
   std::string name{};
-  std::uint64_t born = 0;  // as its record
-  WallTime through{};      // all times up to here are seen to
+  std::uint64_t born = 0;  // Equals Record::born.
+  WallTime through{};      // All times up to here have been handled.
   std::optional<Firing> last{};
   std::optional<ScheduleOutcome> outcome{};
   ScheduleCounts counts{};
-  std::string refusal{};  // of the last time, if it was refused
-  // What the node did itself; never merged.
-  std::vector<WallTime> stood_in{};  // has jobs for these, of which the home has not heard
-  WallTime made{};                   // the last time for which it made a job as the home
+  std::string refusal{};  // Why the last firing was refused, if it was.
+  // These two fields describe this node's own firings, and are never merged.
+  std::vector<WallTime> stood_in{};  // Failover firings that the home node does not know yet.
+  WallTime made{};                   // The last time for which it added a job as the home node.
 
-  // Whether anything has changed.
+  // These return whether the mark has changed.
   bool merge(const Mark& other);
   bool merge(const ScheduleOutcome& ended);
   bool last_is_open() const { return last && (!outcome || outcome->job != last->id); }
@@ -43,17 +43,17 @@ struct Mark {
 
 class Marks final {
  public:
-  // Once, first. Rows that cannot be read are set aside, with a note. kStore.
+  // Call this once, first. Unreadable rows are quarantined and logged. kStore.
   Result<void> open(Turn& turn, const Snapshot& store);
 
-  // Valid until erase(). Empty if there was none, or that of an earlier schedule of this name.
+  // Valid until erase(). Creates an empty mark if there is none, or only one with another `born`.
   Mark& of(const std::string& name, std::uint64_t born);
   void erase(const std::string& name);
   std::vector<std::string> names() const;
 
-  // `own`: by this node, which then tells the others.
+  // `own` means that this node made the change, and so sends the mark to the others.
   void changed(const Mark& mark, bool own);
-  // Each change has the next serial of this life.
+  // Each change gets the next serial. Serials begin again at each start.
   std::uint64_t serial() const { return serial_; }
   std::uint64_t serial_of(const std::string& name) const { return held_.at(name).serial; }
   const std::map<std::uint64_t, const Mark*>& by_serial() const { return by_serial_; }
@@ -66,7 +66,7 @@ class Marks final {
  private:
   struct Held {
     Mark mark;
-    std::uint64_t serial = 0;  // 0: it is empty
+    std::uint64_t serial = 0;  // 0 while the mark is empty.
   };
   void number(Held& held);
 

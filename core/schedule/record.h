@@ -6,14 +6,14 @@
 
 namespace headrace::schedule {
 
-inline constexpr std::string_view kRecords = "$schedule.";  // and its name
+inline constexpr std::string_view kRecords = "$schedule.";  // The schedule's name follows.
 
 struct Record {
-  // Remembered, since somebody may declare it again without knowing.
+  // A removal is remembered, because a program that is unaware of it may declare the name again.
   struct Ended {
     Declarer by{};
     WallTime at{};
-    bool pruned = false;  // it was no longer declared
+    bool pruned = false;  // Removed because it was no longer declared.
 
     void fields(auto& f) {
       f.one(by);
@@ -23,13 +23,13 @@ struct Record {
 
   ScheduleDefinition definition{};
   Declarer declarer{};
-  NodeId home{};  // where it was first declared, or where it has moved since
+  NodeId home{};  // The node where the schedule was first declared, or to which it has moved.
   std::string home_name{};
-  std::uint64_t born = 0;  // by chance: tells it from an earlier one of its name
-  WallTime since{};  // no time up to here fires: it was declared, resumed or given other times then
+  std::uint64_t born = 0;  // Random. Distinguishes schedules that have had the same name.
+  WallTime since{};  // Only later times fire. Set at a declaration, a resume or a change of times.
   bool suspended = false;
   std::optional<Ended> ended{};
-  // How far it had come before it was given a new `born`. Times up to here may have fired already.
+  // The last-fired time before `born` changed. Times up to here may have fired already.
   WallTime reached{};
   // The definition asks for failover, but it is stored without, because the home is a replica set.
   bool failover_withheld = false;

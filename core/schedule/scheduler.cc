@@ -1,12 +1,12 @@
-// Scheduler: which schedules there are, who fires them, and what others have fired.
+// Scheduler: which schedules exist, which node fires them, and what other nodes have fired.
 #include "core/schedule/scheduler.h"
 
 namespace headrace::schedule {
 namespace {
 
-constexpr Millis kMetWithin{
-    5'000};  // a home that lives, by a node that has started or has only heard of it
-// The clock on the wall may be set, and the machine sleep.
+// The time to meet a live home node, for a node that has just started or only knows of that home.
+constexpr Millis kMetWithin{5'000};
+// The wall clock may be set, and the machine may be suspended.
 constexpr Millis kLookAtClock{1'000};
 constexpr std::uint64_t kStepsATurn = 1'000;
 
@@ -48,7 +48,7 @@ Result<void> Scheduler::open(Turn& turn, const Snapshot& store) {
 
 void Scheduler::follow_record(Turn& turn, const std::string& record) {
   if (record.starts_with(kRecords)) follow(turn, record.substr(kRecords.size()));
-  if (record.starts_with(kStoreNames)) assign_at_ = {};  // one may have retired
+  if (record.starts_with(kStoreNames)) assign_at_ = {};  // A node may have retired.
 }
 
 Scheduler::Entry* Scheduler::find(const std::string& name, std::uint64_t born) {
@@ -82,7 +82,7 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
   entry.declared_at = turn.mono;
   entry.catches_up = {};
   entry.told_orphan = false;
-  if (is_new && made_here) {  // nobody has fired it
+  if (is_new && made_here) {  // No node can have fired it yet.
     entry.role = Role::kHome;
     entry.informed = true;
   }
@@ -149,7 +149,7 @@ void Scheduler::set_there(const NodeId& node, bool there) {
   }
 }
 
-// Zero: nobody.
+// Returns zero if no node fires the schedule.
 NodeId Scheduler::who_fires(const Record& record) const {
   const auto home = port_.successor(record.home);
   const bool gone = settings_.is_retired(home);
@@ -214,7 +214,7 @@ bool Scheduler::hear(const Mark& told) {
   if (entry == nullptr) return false;
   Mark& mark = *entry->mark;
   for (const auto due : told.stood_in) {
-    // Only a home gives way, and only with what it has made as one: so never both do.
+    // Only a home node drops a duplicate, and only one that it added as the home. So one job stays.
     if (entry->role != Role::kHome || due > mark.made || std::ranges::count(mark.stood_in, due) > 0)
       continue;
     ++dropping_;

@@ -1,12 +1,13 @@
-// Scheduler: the schedules of a cluster, as one node with a store has them, and the firing of those
-// that are its to fire. What users see of it: docs/guides/schedules.md.
+// Scheduler: one store's copy of the cluster's schedules. It fires the schedules for which this
+// node is responsible. docs/guides/schedules.md describes the behavior for users.
 //
-// A schedule is a shared record. Its **home** fires it; while that is away, and if it has
-// `failover`, the node with the lowest id **stands in**. A job and the mark that says so are one
-// batch. A node that begins to fire a schedule, or has stood still, holds a round first (Exchange).
+// A schedule is a shared record, and its *home* node fires it. With `failover`, the node with the
+// lowest ID fires while the home is offline, and is called the *stand-in*. A job and its last-fired
+// time (Mark) are written in one batch. Before a node takes a schedule over, and after a stall, it
+// asks all other nodes for their marks in a round (Exchange).
 //
-// Owned by the StoreEngine; one thread; nothing blocks but the first use of a time zone. A turn
-// costs what is due in it.
+// Owned by the StoreEngine. One thread. Only the first use of a time zone blocks. The cost of a
+// turn depends only on the schedules that are due.
 #pragma once
 
 #include "core/base/metric_list.h"
@@ -20,47 +21,47 @@
 
 namespace headrace::schedule {
 
-// What the rest of the node does for it.
+// The services that the Scheduler needs from the rest of the node.
 struct Port {
-  // When the job or event is sure to be taken: gives rows that are written with it, or refuses it.
+  // Called just before the job or event is stored. Returns rows for the same batch, or a refusal.
   using Beside = std::function<Result<WriteBatch>(Turn& turn)>;
   struct Run : ScheduleRun {
-    bool found = false;  // the job was there already: another node may have handed it over
+    bool found = false;  // The job existed already, for example after a hand-over.
   };
-  // Once, now or in a later turn.
+  // Called once, now or in a later turn.
   using Done = std::function<void(Turn& turn, const Result<Run>& run)>;
 
-  // `look_up`: a job may have that id already, and is then the one.
+  // Stores the job or event. With `look_up`, an existing job with the same ID is used instead.
   std::function<void(Turn& turn, FiringOutput made, bool look_up, Beside beside, Done done)> make;
-  std::function<void(Turn& turn, const WriteBatch& rows)> write;  // behind those of Beside
-  std::function<void(const JobId& job)> stop;                     // wherever it is
-  // If this node has made it and it has not begun.
+  std::function<void(Turn& turn, const WriteBatch& rows)> write;  // Ordered after Beside's rows.
+  std::function<void(const JobId& job)> stop;                     // At whichever owner has the job.
+  // Drops the job if this node has added it and it has not started.
   std::function<void(const JobId& job, std::function<void()> done)> drop;
-  std::function<NodeId(const NodeId& node)> successor;     // of one that has retired; else itself
-  std::function<std::string(const NodeId& node)> name_of;  // empty: it is not known
+  std::function<NodeId(const NodeId& node)> successor;     // `node` itself unless it retired.
+  std::function<std::string(const NodeId& node)> name_of;  // Empty if the name is unknown.
   std::function<bool(const std::string& name)> has_queue;
-  std::function<bool(const std::string& topic)> has_consumer;  // at any node that runs
+  std::function<bool(const std::string& topic)> has_consumer;  // At any running node.
   calendar::FindZone find_zone;
-  std::function<NodeId()> new_home;  // of a schedule that is created here
+  std::function<NodeId()> new_home;  // The home node for a schedule that is created here.
   std::function<bool(const NodeId& node)> is_set;
 };
 
 class Scheduler final {
  public:
   struct Conditions {
-    bool view = false;  // the node has compared its records with another, or found none
-    bool open = false;  // it takes new work
+    bool view = false;  // The node has compared its records with another node, or found none.
+    bool open = false;  // The node accepts new work.
   };
   using Answered = std::function<void(Result<ScheduleAnswer> answer, const After& after)>;
 
   // The references must outlive this.
   Scheduler(NodeId self, SharedSettings& settings, const Declared& declared, Random& random,
             Port port);
-  // Once, first. kStore.
+  // Call this once, first. kStore.
   Result<void> open(Turn& turn, const Snapshot& store);
 
-  void follow_record(Turn& turn, const std::string& record);  // any that has changed
-  void set_there(const NodeId& node, bool there);             // with a store, and knows schedules
+  void follow_record(Turn& turn, const std::string& record);  // For every changed record.
+  void set_there(const NodeId& node, bool there);             // For stores that support schedules.
   void receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in) {
     exchange_.receive(turn, from, kind, in);
   }
@@ -82,11 +83,11 @@ class Scheduler final {
   // gives, each with the time through which it has fired.
   std::vector<std::pair<std::string, WallTime>> find_late(WallTime now) const;
 
-  // Once a turn, before the jobs end theirs; and behind that.
+  // Call fire_due() before the job engine ends each turn, and end_turn() afterwards.
   void fire_due(Turn& turn, Conditions conditions);
   void end_turn(Turn& turn);
   MonoTime next_timer(const Now& now) const;
-  // Some that wait here may have been made elsewhere, too.
+  // Whether waiting jobs must not start yet, because a failover node may have added them too.
   bool holds_jobs() const { return holds_jobs_ || (holding_ && dropping_ > 0); }
 
   void invariants() const;  // see core/base/invariant.h
@@ -95,17 +96,17 @@ class Scheduler final {
   enum class Role : std::uint8_t { kNone, kHome, kStandIn };
   struct Entry {
     Record record{};
-    std::uint64_t version = 0;     // of that, as a hash
+    std::uint64_t version = 0;     // A hash of the record's version.
     std::uint64_t definition = 0;  // definition_hash()
     Result<Times> times = fail(Code::kInvalid, "");
     Mark* mark = nullptr;
     Role role = Role::kNone;
-    bool informed = false;  // of what others have fired
-    bool firing = false;    // and not done with that
+    bool informed = false;  // This node knows what other nodes have fired.
+    bool firing = false;    // A firing is in progress.
     bool told_orphan = false;
     bool awaited_daemon = false;      // when its role was last assigned
-    std::optional<WallTime> wakes{};  // as in timers_
-    WallTime catches_up{};            // all times through this one
+    std::optional<WallTime> wakes{};  // The key in `timers_`.
+    WallTime catches_up{};            // All missed times up to here are caught up.
     MonoTime declared_at{};
 
     const std::string& name() const { return mark->name; }
@@ -169,8 +170,8 @@ class Scheduler final {
   Error not_found(const std::string& name) const;
   ScheduleRow row_of(const Now& now, const Entry& entry) const;
 
-  static constexpr Millis kStoodStill{2'000};  // less than it takes to be taken for dead
-  static constexpr Millis kFarAhead{60'000};   // more than the clocks of a network differ
+  static constexpr Millis kStoodStill{2'000};  // Shorter than the failure detection time.
+  static constexpr Millis kFarAhead{60'000};   // More than the clocks of a network differ.
 
   const NodeId self_;
   SharedSettings& settings_;
@@ -180,26 +181,26 @@ class Scheduler final {
   Marks marks_;
   Exchange exchange_;
   std::map<std::string, Entry, std::less<>> entries_;
-  std::uint64_t digest_ = 0;  // the sum of their versions, but of those that are ended
+  std::uint64_t digest_ = 0;  // The sum of the versions of all schedules that are not removed.
   std::set<std::pair<WallTime, std::string>> ended_;
   std::size_t ended_bytes_ = 0;
   std::set<std::pair<WallTime, std::string_view>> timers_;
 
   MonoTime opened_{};
   Conditions conditions_;
-  std::map<NodeId, MonoTime> absent_;  // homes: from when on they are stood in for
-  std::set<NodeId> away_;              // those whose time has come
+  std::map<NodeId, MonoTime> absent_;  // When the failover begins for each missing home node.
+  std::set<NodeId> away_;              // The home nodes whose failover has begun.
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
-  bool may_be_home_ = false;       // of some schedule
-  std::set<std::string> to_mend_;  // this set is their home, and their records allow failover
-  std::uint64_t doubts_ = 0;       // so far: what was decided before the last is decided again
+  bool may_be_home_ = false;       // This node may be the home of some schedule.
+  std::set<std::string> to_mend_;  // This set is their home, but their records allow failover.
+  std::uint64_t doubts_ = 0;       // Counts doubt(), which invalidates firings in progress.
   bool holds_jobs_ = false, holding_ = false;
   std::size_t dropping_ = 0;
-  std::map<std::string, std::uint64_t> stood_in_;  // the serial of its mark, when it last did
-  std::optional<WallTime> looked_at_;              // the clock, in the last turn
-  MonoTime tell_restart_at_{};                     // thousands may restart together
-  bool has_fired_ = false;                         // in this turn
+  std::map<std::string, std::uint64_t> stood_in_;  // A mark's serial at its last failover firing.
+  std::optional<WallTime> looked_at_;              // The wall clock in the last turn.
+  MonoTime tell_restart_at_{};  // Limits the log, as thousands may restart together.
+  bool has_fired_ = false;      // in this turn
   After stored_;
   ScheduleCounts totals_;  // of this node, over all schedules
 };

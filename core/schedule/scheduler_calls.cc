@@ -11,7 +11,7 @@ namespace {
 using How = call::ChangeSchedule::How;
 using Suspended = ScheduleDefinition::Suspended;
 
-// What has passed by now is not caught up.
+// Times up to `now` are not caught up.
 void go_on_from(Record& record, WallTime now) {
   if (now >= kClockIsSet || record.since < kClockIsSet) record.since = now;
 }
@@ -67,8 +67,8 @@ void Scheduler::change(Turn& turn, const call::ChangeSchedule& call, bool room,
   answered(std::move(answer), settings_.stored(turn));
 }
 
-// A set fails over by itself, and a stand-in could fire a time twice. The stored definition says
-// so, because nodes of earlier releases know nothing of sets.
+// A set fails over by itself, and a failover node could fire a time twice. Failover is turned off
+// in the stored definition, because nodes of earlier releases know nothing of sets.
 void Scheduler::withhold_failover(Record& record) const {
   const NodeId home = port_.successor(record.home);
   const bool was_withheld = record.failover_withheld && home == record.home;
@@ -164,8 +164,8 @@ Record Scheduler::begin_anew(Record record, WallTime now) {
           .reached = record.reached};
 }
 
-// A node with a store is known again by its id. One without has another at each start. A file is
-// the same for all nodes of a host that read it.
+// A node with a store is recognized by its ID. A node without a store has a new ID at each start. A
+// file is the same declarer for all nodes of a host that read it.
 bool Scheduler::is_same(const Declarer& one, const Declarer& other) const {
   if (one.source == kSomeSource) return one.node == other.node && other.kind != DeclaredBy::kPerson;
   if (one.kind != other.kind) return false;
@@ -188,7 +188,7 @@ bool Scheduler::stays_removed(const Record& before, const Declarer& by, bool cha
          !is_same(before.ended->by, by);
 }
 
-// Where a declaration undoes what somebody else has done, or will be undone.
+// Warns if a declaration undoes another declarer's change, or will itself be undone.
 std::string Scheduler::warning_for(const Record& before, const call::ChangeSchedule& call,
                                    bool changes) const {
   const auto declares = describe(call.by) + " defines schedule " + call.name;
@@ -230,8 +230,8 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
   if (!known || !stays_removed(at->second.record, call.by, changes)) {
     Record record = known ? at->second.record : Record{};
     if (!known || record.ended) record = begin_anew({.reached = record.reached}, call.time);
-    // To write it for nothing could undo a change that is on its way here. So of several that
-    // declare the same, the first stays on record while it runs.
+    // A needless write could undo a change that is on its way here. So if several nodes declare the
+    // same definition, the first stays on record while it runs.
     const Declarer& first = record.declarer;
     const bool stays =
         is_same(first, call.by) ||
@@ -246,7 +246,7 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
     if (auto kept = put(turn, call.name, record, call.change); !kept) return fail(kept.error());
   }
   const auto now = entries_.find(call.name);
-  if (now == entries_.end()) return fail(not_found(call.name));  // a repeat, behind its removal
+  if (now == entries_.end()) return fail(not_found(call.name));  // A repeat after the removal.
   now->second.declared_at = turn.mono;
   if (!times->warning().empty())
     warning += (warning.empty() ? "schedule " + call.name + ": " : "; ") + times->warning();
@@ -283,7 +283,7 @@ Result<void> Scheduler::end(Turn& turn, const std::string& name, const call::Cha
   if (call.how == How::kPrune) record.declarer = call.by;
   record.ended = {call.by, call.time, call.how == How::kPrune};
   auto ended = put(turn, name, record, call.change);
-  if (!ended) ended = put(turn, name, {}, call.change);  // there is no room to remember it
+  if (!ended) ended = put(turn, name, {}, call.change);  // No room to remember the removal.
   while (ended_.size() > limits::kEndedSchedules || ended_bytes_ > kEndedBytes) {
     const auto oldest = ended_.begin()->second;
     if (!put(turn, oldest, {}, random_id<wire::ChangeId>(random_))) break;
@@ -291,7 +291,7 @@ Result<void> Scheduler::end(Turn& turn, const std::string& name, const call::Cha
   return ended;
 }
 
-// By who is on record as its declarer, unless that is another instance which still declares it.
+// Only the recorded declarer prunes a schedule, and not while another instance still declares it.
 bool Scheduler::is_pruned(const Entry& entry, const call::ChangeSchedule& call) const {
   const Declarer& declarer = entry.record.declarer;
   const auto name = name_hash(entry.name());
@@ -313,7 +313,7 @@ Result<ScheduleAnswer> Scheduler::prune(Turn& turn, const call::ChangeSchedule& 
   ScheduleAnswer answer;
   for (const auto& name : names) {
     if (const auto other = declared_.by_whom(name_hash(name), call.by.node); !other.is_zero()) {
-      Record record = entries_.at(name).record;  // that node's Redeclarer takes it from here
+      Record record = entries_.at(name).record;  // That node's Redeclarer takes over.
       record.declarer = {call.by.kind, kSomeSource, other, port_.name_of(other)};
       if (auto kept = put(turn, name, record, call.change); !kept) return fail(kept.error());
       continue;

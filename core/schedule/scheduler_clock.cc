@@ -1,4 +1,4 @@
-// Scheduler: a clock that jumps.
+// Scheduler: the handling of jumps of the wall clock.
 #include "core/base/random_id.h"
 #include "core/schedule/scheduler.h"
 
@@ -14,13 +14,13 @@ constexpr std::chrono::minutes kTellRestartAgain{1};
 }  // namespace
 
 void Scheduler::follow_clock(Turn& turn) {
-  if (digest_ == 0) return looked_at_.reset();  // those that are removed have no times
+  if (digest_ == 0) return looked_at_.reset();  // Removed schedules have no times.
   const auto before = std::exchange(looked_at_, turn.wall);
   if (before && turn.wall > *before + kStoodStill) doubt();
   if (before && turn.wall >= *before) return;
   bool told = false;
   for (auto& [name, entry] : entries_) {
-    arm(entry);  // one that was put off would wait for the time to come again
+    arm(entry);  // A postponed schedule would otherwise wait until its wake-up time comes again.
     const bool waits = entry.role != Role::kNone && entry.floor() > turn.wall + kFarAhead &&
                        !is_stranded(entry, turn.wall);
     if (waits && !std::exchange(told, true))

@@ -1,4 +1,4 @@
-// Scheduler: the times that have come.
+// Scheduler: fires the times that are due.
 #include "core/schedule/scheduler.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/schedules.h"
@@ -8,9 +8,9 @@ namespace {
 
 constexpr Millis kLookAgain{100};
 constexpr Millis kTryAgain{1'000};
-constexpr std::uint64_t kTimesAStep = 16;  // looking at so many costs about as much as a firing
+constexpr std::uint64_t kTimesAStep = 16;  // Checking this many costs about one firing.
 
-// Not for the firing's own sake: it is tried again, if it is still to be done.
+// Whether the error is transient. The firing is then tried again, if it is still due.
 bool may_pass(const Error& error) {
   return error.code == Code::kClosed || error.code == Code::kStore;
 }
@@ -35,7 +35,7 @@ void Scheduler::arm(Entry& entry, WallTime not_before) {
   timers_.emplace(entry.wakes.emplace(wakes), entry.name());
 }
 
-// Gives what it has cost, in firings.
+// Returns the cost of the step, measured in firings.
 std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
   HEADRACE_CHECK(is_armed(entry) && !entry.firing);
   Mark& mark = *entry.mark;
@@ -43,11 +43,11 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
   const bool starting = turn.mono - opened_ < kDeclaredWithin;
   if (starting && entry.record.declarer.kind != DeclaredBy::kPerson &&
       !declared_.anywhere(name_hash(mark.name))) {
-    arm(entry, turn.wall + kLookAgain);  // its declarer may be about to change or end it
+    arm(entry, turn.wall + kLookAgain);  // Its declarer may be about to change or remove it.
     return 1;
   }
   const bool was_set = entry.floor() < kClockIsSet && turn.wall >= kClockIsSet;
-  if (!was_set && due > turn.wall) {  // it was stranded when it was armed
+  if (!was_set && due > turn.wall) {  // is_stranded() was true when the timer was set.
     is_stranded(entry, turn.wall) ? restart(turn, entry) : arm(entry);
     return 1;
   }
@@ -58,7 +58,7 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
   if (was_set) {
     pause.passed = turn.wall;
   } else if (is_missed && due <= reached && reached - turn.wall <= kFarAhead) {
-    pause.passed = reached;  // the clock was behind and is right again: these times have fired
+    pause.passed = reached;  // The clock was behind and is right again. These times have fired.
   } else if (is_missed) {
     pause = entry.times->sort_out(due, turn.wall);
     if (entry.record.definition.catch_up == CatchUp::kAll) entry.catches_up = pause.through;
@@ -140,7 +140,7 @@ void Scheduler::fired(Turn& turn, Entry& entry, const FiringContext& occasion,
                       const Result<Port::Run>& run) {
   Mark& mark = *entry.mark;
   if (!occasion.by_hand) entry.firing = false;
-  if (!run && occasion.by_hand) return;  // its caller is told
+  if (!run && occasion.by_hand) return;  // The caller gets the error.
   if (!run && (may_pass(run.error()) || !conditions_.open))
     return arm(entry, run.error().code == Code::kClosed ? WallTime{} : turn.wall + kTryAgain);
   const auto refusal = run ? std::string() : fit_text(run.error().message, limits::kErrorBytes / 2);
@@ -164,7 +164,7 @@ void Scheduler::fired(Turn& turn, Entry& entry, const FiringContext& occasion,
     mark.counts.caught_up += occasion.caught_up ? 1 : 0;
   }
   marks_.changed(mark, true);
-  // One that was only found may be the home's own, which would then give way to itself.
+  // A job that was only found may be the home node's own, which the home would then drop.
   if (run && !run->skipped && !run->event && !run->found && !occasion.by_hand) {
     if (entry.role == Role::kHome) {
       mark.made = occasion.due;

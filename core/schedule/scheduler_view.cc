@@ -1,4 +1,4 @@
-// Scheduler: what people are told.
+// Scheduler: the reports about schedules.
 #include "core/base/utf8.h"
 #include "core/schedule/scheduler.h"
 #include "headrace/limits/messages.h"
@@ -7,7 +7,7 @@ namespace headrace::schedule {
 namespace {
 
 constexpr std::size_t kPreview = 12;
-constexpr std::size_t kRowBytes = 600;  // beside its job or event, about
+constexpr std::size_t kRowBytes = 600;  // The approximate size without the job or event.
 
 }  // namespace
 

@@ -10,10 +10,10 @@ namespace headrace::schedule {
 namespace {
 
 constexpr Micros kTick{1};
-constexpr std::uint64_t kSearch = 30;  // what before() costs
+constexpr std::uint64_t kSearch = 30;  // The cost of before(), in calls of next().
 constexpr Micros kLeastGrace = std::chrono::seconds{1}, kMostGrace = std::chrono::minutes{1};
-constexpr std::size_t kDefinitionBytes =
-    60 << 10;  // leaves its record room for who declared and ended it
+// Leaves room in the record for the declarer and the remover.
+constexpr std::size_t kDefinitionBytes = 60 << 10;
 static_assert(kDefinitionBytes + 4 * (kDeclarerBytes + 2 * limits::kNameBytes) <=
               limits::kSettingBytes);
 
@@ -102,7 +102,7 @@ WallTime Times::before(WallTime time, WallTime first) const {
   return std::max(calendar_.previous(most).value_or(first), first);
 }
 
-// From the end: the pause may have millions of times.
+// Searches backwards, because a pause may contain millions of times.
 Times::Pause Times::sort_out(WallTime first, WallTime now) const {
   auto through = before(now - jitter_ - kLeastGrace, first);
   if (!is_missed(through, now)) through = before(through, first);

@@ -1,4 +1,4 @@
-// Times: when a schedule fires, and what it owes after a pause. A value; pure.
+// Times: when a schedule fires, and which times it catches up after a pause. A pure value type.
 #pragma once
 
 #include "core/calendar/calendar.h"
@@ -6,12 +6,12 @@
 
 namespace headrace::schedule {
 
-// A clock that shows less has not been set since its machine started.
+// A clock that shows an earlier time has not been set since its machine started.
 inline constexpr WallTime kClockIsSet = std::chrono::sys_days{std::chrono::year{2020} / 1 / 1};
 
 class Times final {
  public:
-  // Checks all of the definition; without `find_zone` there is UTC alone. kInvalid.
+  // Checks the whole definition. Without `find_zone`, only UTC is known. kInvalid.
   static Result<Times> make(std::string_view name, const ScheduleDefinition& definition,
                             const calendar::FindZone& find_zone);
 
@@ -20,8 +20,8 @@ class Times final {
   std::optional<WallTime> next(WallTime after) const;
   Micros jitter_of(const JobId& firing) const;
 
-  // It can't pass for being in time any more: later than a tenth of the way to the next, which
-  // counts as a second at least and a minute at most.
+  // Whether a firing at `now` is too late for `time`. The tolerance is the jitter, plus a tenth of
+  // the interval to the next time, clamped to between a second and a minute.
   bool is_missed(WallTime time, WallTime now) const;
   WallTime missed_after(WallTime time) const;
 
@@ -30,12 +30,12 @@ class Times final {
   WallTime since_for_first(WallTime now) const;
 
   struct Pause {
-    WallTime passed{};   // no time up to here fires,
-    WallTime through{};  // and those from there up to here are caught up
+    WallTime passed{};   // No time up to here fires.
+    WallTime through{};  // The times after `passed` and up to here are caught up.
     std::uint64_t missed = 0;
-    std::uint64_t cost = 0;  // of finding that out, in calls of next(), about
+    std::uint64_t cost = 0;  // The cost of sort_out(), roughly in calls of next().
   };
-  // `first`: the next one that has not been seen to, which is_missed().
+  // `first` is the earliest time that has not been handled. is_missed() must be true for it.
   Pause sort_out(WallTime first, WallTime now) const;
 
  private:

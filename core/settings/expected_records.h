@@ -29,7 +29,7 @@ class ExpectedRecords final {
   explicit ExpectedRecords(NameOfNode name_of) : name_of_(std::move(name_of)) {}
 
   // Replaces what the advert of `node` names. The advert of release 0.2 names no records. For such
-  // a node, `unnamed` is a hash of what hints at them, and a new hash makes one pull necessary.
+  // a node, `unnamed` is a hash of the advert's hints at records. A new hash requires one pull.
   void set(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
            std::uint64_t unnamed);
   // A third node has seen an advert of `node` that names `record`. This node may never meet `node`,
@@ -38,7 +38,7 @@ class ExpectedRecords final {
   // This node now has all records that `node` had when its highest counter was `top`. A named
   // record that is still missing then was removed or refused, and is not awaited.
   void pulled(const NodeId& node, std::uint64_t top);
-  // The process of `node` has ended. Other stores may have its records, so the wait goes on briefly.
+  // The process of `node` has ended. Other stores may have its records, so a short wait remains.
   void gone(MonoTime now, const NodeId& node);
   void forget(const NodeId& node) { lacking_.erase(node); }
   // Drops what has arrived. Call it at next_timer() and after any input.

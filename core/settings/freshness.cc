@@ -8,11 +8,10 @@ namespace headrace {
 namespace {
 
 // Each of these counts from the beginning of the wait.
-constexpr Millis kDiscoveryTime{500};      // other nodes answer a beacon within it
-constexpr Millis kAbsentStoreWait{2'000};  // for stores that are no live members, and for seeds
-constexpr Millis kSilentStoreWait{
-    10'000};                            // for live members; longer than it takes to find one dead
-constexpr std::size_t kNamesShown = 5;  // of each kind, so that a message stays readable
+constexpr Millis kDiscoveryTime{500};       // other nodes answer a beacon within it
+constexpr Millis kAbsentStoreWait{2'000};   // for stores that are not live, and for seeds
+constexpr Millis kSilentStoreWait{10'000};  // for live members; exceeds failure detection
+constexpr std::size_t kNamesShown = 5;      // of each kind, so that a message stays readable
 
 std::string some_of(const auto& all, const auto& name_of) {
   std::string text;

@@ -43,7 +43,7 @@ class Freshness final {
   void held_up(Nanos duration) { began_ += duration; }
   void set_discovery(Discovery discovery) { discovery_ = std::move(discovery); }
   void set_written_off(MonoTime now, bool written_off);
-  // This node now has all records that `store` had. Returns false if that is no news.
+  // This node now has all records that `store` had. Returns false if that was known already.
   bool pulled(const NodeId& store, bool store_up_to_date);
   // Decides. Call it at next_timer() and after any input, as long as up_to_date() is false.
   void review(MonoTime now, const Stores& stores);

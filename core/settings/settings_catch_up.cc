@@ -89,7 +89,7 @@ void SharedSettings::ask_around(MonoTime now) {
 
 // This node now has all records that `from` had when it sent `digest`.
 void SharedSettings::pulled(MonoTime now, const NodeId& from, const wire::SettingDigest& digest) {
-  if (digest.up_to_date) refusers_.clear();  // they may be gone for good
+  if (digest.up_to_date) refusers_.clear();  // The refusing stores may never return.
   review(now);
   expected_.pulled(from, digest.top);
   if (freshness_.pulled(from, digest.up_to_date)) sync_at_ = now;
