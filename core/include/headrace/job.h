@@ -36,7 +36,7 @@ enum class JobState : std::uint8_t {
 inline constexpr JobState kLastJobState = JobState::kExpired;
 
 constexpr bool is_terminal(JobState state) { return state >= JobState::kSucceeded; }
-// The final states in which a job has failed for good. STOPPED and DROPPED are not failures.
+// The final states in which a job has failed permanently. STOPPED and DROPPED are not failures.
 inline constexpr JobState kFailedStates[] = {JobState::kGivenUp, JobState::kError,
                                              JobState::kExpired};
 constexpr bool is_failure(JobState state) {
@@ -202,7 +202,7 @@ struct JobInfo {
   std::string correlation_id{};
   // The name of the node in `consumer`, as HOST/NAME for a worker that follows a daemon. The owner
   // stores the name, so it outlasts the worker. Empty if the owner does not know the name. An owner
-  // of release 0.3 names only the worker of a job that has failed for good.
+  // of release 0.3 names only the worker of a job that has failed permanently.
   std::string worker{};
   // The last 20 deliveries, oldest first, and then the active or successful delivery. A worker that
   // returns a prefetched job unstarted leaves no entry. Empty in lists, and at an owner of an older
@@ -226,7 +226,7 @@ struct JobFilter {
   unsigned min_attempts = 0, max_attempts = kUnlimited;  // Bounds for JobInfo::attempt.
   bool everywhere = false;  // Search all owner nodes of the cluster, not only this node's owner.
   std::string after{};      // JobPage::cursor of the previous page.
-  // The job has failed for good (see is_failure()) and has not been retried.
+  // The job has failed permanently (see is_failure()) and has not been retried.
   bool failed = false;
   std::optional<bool> retried{};  // Whether JobControl::retry() has made a copy of the job.
   // The name or ID of the node that runs the job or ran it last. A host's name selects its workers.

@@ -26,8 +26,8 @@ struct Member {
   std::optional<Micros> round_trip = {};  // Smoothed ping time. Unset for the reporting node.
   // How far the member's clock is ahead of the reporting node's. For display only.
   std::optional<Micros> clock_skew = {};
-  // How the member listens and dials: "plain", "plain+migrate", "secure+migrate" or "secure". A node
-  // with a credential reports "unknown" until the member has told its mode. See
+  // How the member listens and dials: "plain", "plain+migrate", "secure+migrate" or "secure". A
+  // node with a credential reports "unknown" until the member has announced its mode. See
   // docs/operations/security.md.
   std::string security = "plain";
   std::string credential = {};  // The name of the member's credential. Empty if it has none.

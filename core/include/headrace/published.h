@@ -18,8 +18,7 @@ inline constexpr Millis kForever = Millis::max();
 struct Published {
   EventId id{};
   std::uint32_t destinations = 0;  // The nodes that the event was addressed to, this node included.
-  // The nodes that had no room for the event. This node counts if one of its registrations had
-  // none.
+  // The nodes without room for the event. This node counts if one of its registrations had none.
   std::uint32_t dropped = 0;
 };
 

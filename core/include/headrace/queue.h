@@ -40,9 +40,9 @@ struct JobFigures {
   // Jobs that succeeded in the last hour, since each owner node started. It is 0 for a topic.
   std::uint64_t succeeded_last_hour = 0;
   // The two parts of `cancelled`. An owner node of release 0.2 reports neither part.
-  std::uint64_t failed_jobs = 0;  // Jobs that failed for good: GIVEN_UP, ERROR or EXPIRED.
+  std::uint64_t failed_jobs = 0;  // Permanent failures: GIVEN_UP, ERROR or EXPIRED.
   std::uint64_t stopped = 0;      // Jobs that finished as STOPPED or DROPPED.
-  // Jobs that failed for good, are still retained and have not been retried (JobFilter::failed).
+  // Jobs that failed permanently, are retained and have not been retried (JobFilter::failed).
   // This count survives a restart. It is 0 for a topic, and at an owner node of release 0.2.
   std::uint64_t unhandled = 0;
 

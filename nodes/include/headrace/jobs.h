@@ -101,7 +101,7 @@ class RunningJob {
   const ParamSet& params() const;
   BytesView payload() const;
   unsigned attempt() const;  // 1 for the first attempt.
-  // Whether a failure of this attempt ends the job. Unset if the owner node runs release 0.3 or older.
+  // Whether a failure of this attempt ends the job. Unset if the owner runs release 0.3 or older.
   std::optional<bool> is_last_attempt() const;
   unsigned deliveries() const;  // See JobInfo::deliveries.
   WallTime added() const;
@@ -197,7 +197,7 @@ class [[nodiscard]] JobHandle {
   // A handler that waits here lends its slot to jobs that some handler waits for. The call
   // returns only when a slot is free again, which can be after `timeout`. The handler's share of
   // its queue's limits goes to the awaited job only. See docs/reference/jobs.md.
-  // - kClosed: the handler's consumer was interrupted. If the handler then fails, its job is requeued.
+  // - kClosed: the handler's consumer was interrupted. If the handler fails, its job is requeued.
   // - kInvalid: the awaited job is ordered after the handler's own job, so it could never start.
   // - kFull: the awaited job needs this slot, but too many handlers of this consumer are waiting.
   //   The limit is `hwm` - 1 if you set `hwm`, and otherwise 1,024 (limits::kWaitingHandlers).

@@ -29,7 +29,7 @@ class CallTarget;
 struct ReplicaInfo {
   NodeId id{};
   std::string name{};
-  // "primary", "backup", "electing" (it hears no primary), "joining" (it waits for a copy, or
+  // "primary", "backup", "electing" (it has lost the primary), "joining" (it waits for a copy, or
   // catches up after one), "copying", "damaged", "recovering" or "offline".
   std::string state{};
   bool voter = false;  // It counts for the quorum.
@@ -89,13 +89,13 @@ class Replicas {
   // Makes that host the primary.
   Result<ReplicaSetInfo> promote(const std::string& name, const std::string& host,
                                  Millis timeout = Millis{30000});
-  // For a set whose quorum is lost for good: restarts the set with one surviving host as its only
-  // host. Work that only the lost hosts had is lost. An empty `host` means the surviving host with
-  // the most recent log. The warnings say which host was chosen, and what may be lost.
+  // For a set whose quorum is lost permanently: restarts the set with one surviving host as its
+  // only host. Work that only the lost hosts had is lost. An empty `host` means the surviving host
+  // with the most recent log. The warnings say which host was chosen, and what may be lost.
   // kInvalid: the set has a primary.
   Result<ReplicaSetInfo> recover(const std::string& name, const std::string& host = {},
                                  Millis timeout = Millis{600000});
-  // Hands the set's jobs and queues over to `heir`, and ends the set.
+  // Hands the set's jobs and queues over to the successor node `heir`, and ends the set.
   Result<void> dissolve(const std::string& name, const std::string& heir,
                         Millis timeout = Millis{600000});
 

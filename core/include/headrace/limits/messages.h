@@ -4,7 +4,6 @@
 #include <cstddef>
 
 namespace headrace::limits {
-// clang-format off
 
 // Topics: deep enough for any naming scheme, short enough to be a key.
 inline constexpr std::size_t kTopicWords = 128;
@@ -19,22 +18,22 @@ inline constexpr std::size_t kEndpointBytes = 256;
 
 // Values: a decoder's stack and memory stay bounded whatever arrives.
 inline constexpr std::size_t kValueDepth = 32;
-inline constexpr std::size_t kValueElements = 1'000'000;    // in one array, map or ParamSet
-inline constexpr std::size_t kParamsBytes = 1 << 20;        // an encoded ParamSet; bulk belongs into the payload
+inline constexpr std::size_t kValueElements = 1'000'000;  // In one array, map or ParamSet.
+inline constexpr std::size_t kParamsBytes = 1 << 20;  // Encoded. Bulk data belongs in the payload.
 inline constexpr std::size_t kParamNameBytes = 255;
 
 // Payloads.
 inline constexpr std::size_t kJobPayloadBytes = 16 << 20;
 inline constexpr std::size_t kEventPayloadBytes = 64 << 20;
-inline constexpr std::size_t kChunkBytes = 256 << 10;       // larger payloads travel in chunks, so that a lane stays shared
+// A larger payload travels in chunks, so that other messages can share the lane.
+inline constexpr std::size_t kChunkBytes = 256 << 10;
 
-// Frames: a batch closes here; small enough to cross the kernel in one piece, large enough to amortise it.
+// A batch closes at this size, which crosses the kernel in one piece and amortizes that cost.
 inline constexpr std::size_t kBatchBytes = 64 << 10;
-// The largest frame taken: one chunk, its parameters and its head, with room to spare.
+// The largest accepted frame: one chunk, its parameters and its header, with room to spare.
 inline constexpr std::size_t kFrameBytes = 2 << 20;
 inline constexpr std::size_t kMessagesPerFrame = 65'536;
 
 inline constexpr std::size_t kErrorBytes = 2'000;
 
-// clang-format on
 }  // namespace headrace::limits

@@ -4,16 +4,14 @@
 #include <cstddef>
 
 namespace headrace::limits {
-// clang-format off
 
-// Queues. One that has jobs has a window with each consumer.
+// A queue that has jobs has a window with each consumer.
 inline constexpr std::size_t kQueues = 256;
 // An owner reports the job counts of this many queues, the longest first, to the other owners. Each
 // report costs them a sync, so it must stay small.
 inline constexpr std::size_t kBacklogQueues = 32;
-inline constexpr std::size_t kQueuePatterns = 64;           // of one queue
-inline constexpr std::size_t kQueueTopics = 1'000;          // of one queue, with figures of their own: up to 5 kB each
-inline constexpr std::size_t kParcelBytes = 1 << 20;        // of the kParcelJobs jobs that travel together, unless it is one
+inline constexpr std::size_t kQueuePatterns = 64;     // Per queue.
+inline constexpr std::size_t kQueueTopics = 1'000;    // Per queue, with up to 5 kB of statistics.
+inline constexpr std::size_t kParcelBytes = 1 << 20;  // A transfer batch, unless it has one job.
 
-// clang-format on
 }  // namespace headrace::limits

@@ -13,8 +13,8 @@ inline constexpr std::size_t kReplicaHosts = 5;
 inline constexpr Millis kReplicaHeartbeat{200};
 // A primary acts for this long after it sent the last heartbeat that a quorum has answered.
 inline constexpr Millis kReplicaLease{2'000};
-// A replica grants no vote for this long after it heard a primary. The difference to the lease
-// allows for clocks that run at different speeds.
+// A replica grants no vote for this long after its last contact with a primary. The difference to
+// the lease allows for clocks that run at different speeds.
 inline constexpr Millis kReplicaSilence{2'500};
 // A primary steps down if one write to its disk takes this long, or if a quorum stores nothing.
 inline constexpr Millis kReplicaDiskHang{10'000};
@@ -31,7 +31,7 @@ inline constexpr Millis kReplicaCopyStall{10'000};
 
 // The most that a primary sends to one backup without an acknowledgement.
 inline constexpr std::size_t kReplicaWindowBytes = 16 << 20;
-// The log that is kept for a backup that is away. A backup that needs more gets a copy instead.
+// The log that is kept for an offline backup. A backup that needs more gets a copy instead.
 inline constexpr std::size_t kReplicaLogBytes = 256 << 20;
 
 }  // namespace headrace::limits

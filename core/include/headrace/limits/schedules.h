@@ -4,13 +4,15 @@
 #include <cstddef>
 
 namespace headrace::limits {
-// clang-format off
 
-// Schedules. Each is a shared record, so kSettings bounds their number, and kSettingBytes the size of one.
-inline constexpr std::size_t kCatchUp = 1'000;              // times that fire after one pause: a queue is not flooded
-inline constexpr std::size_t kCountedMisses = 10'000;       // of one pause, which are counted one by one
-inline constexpr std::size_t kStoodIn = 100;                // times that a home is told were fired for it: the first ones
-inline constexpr std::size_t kEndedSchedules = 1'000;       // that are remembered, so that no old file brings them back unseen
+// A schedule is a shared record, so kSettings bounds their number, and kSettingBytes their size.
+// The missed times that fire after one pause. The limit keeps a queue from being flooded.
+inline constexpr std::size_t kCatchUp = 1'000;
+// The missed times of one pause that are counted, which happens one by one.
+inline constexpr std::size_t kCountedMisses = 10'000;
+// The failover firings that are reported to a home node. The earliest ones are kept.
+inline constexpr std::size_t kStoodIn = 100;
+// The ended schedules that are remembered, so that an old file cannot restore them unnoticed.
+inline constexpr std::size_t kEndedSchedules = 1'000;
 
-// clang-format on
 }  // namespace headrace::limits

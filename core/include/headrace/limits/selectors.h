@@ -4,14 +4,13 @@
 #include <cstddef>
 
 namespace headrace::limits {
-// clang-format off
 
-// Selectors: whoever registers has them evaluated at every publisher, so each costs little.
-inline constexpr std::size_t kSelectorDepth = 64;           // of parentheses, signs and NOTs: bounds the stack
-inline constexpr std::size_t kSelectorNodes = 1'024;        // operands and operators: some 10 ns each
-inline constexpr std::size_t kSelectorNames = 64;           // different parameters and fields
-inline constexpr std::size_t kSelectorInList = 512;         // texts of one IN
-inline constexpr std::size_t kSelectorLikeSteps = 256;      // characters of one pattern: each may cost a pass over the text
+// Every publisher evaluates the selectors of all registrations, so each selector must be cheap.
+inline constexpr std::size_t kSelectorDepth = 64;     // Nested (), signs and NOT. Bounds the stack.
+inline constexpr std::size_t kSelectorNodes = 1'024;  // Operands and operators: about 10 ns each.
+inline constexpr std::size_t kSelectorNames = 64;     // Distinct parameters and fields.
+inline constexpr std::size_t kSelectorInList = 512;   // The strings of one IN.
+// The characters of one LIKE pattern. Each may cost a pass over the string.
+inline constexpr std::size_t kSelectorLikeSteps = 256;
 
-// clang-format on
 }  // namespace headrace::limits

@@ -19,7 +19,7 @@ inline constexpr std::size_t kSharedKeptPayloads = 1'024;
 // The pools of departed publishers of which one process still has views. Each view costs a mapping.
 // At this number, the process copies all further payloads.
 inline constexpr std::size_t kSharedDepartedPools = 8;
-// The most that one payload takes from the window, like the pieces that would be under way instead.
+// The most that one payload takes from the window: as much as its pieces in flight would take.
 inline constexpr std::size_t kSharedWindowBytes = 1 << 20;
 // The payloads that one frame refers to: the largest payload, and a window of others.
 inline constexpr std::size_t kSharedFrameBytes = 68 << 20;
