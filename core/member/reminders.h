@@ -1,8 +1,8 @@
-// Tells a member again and again that this node suspects it, until the suspicion ends.
+// Reminders: repeatedly tells a member that this node suspects it, until the suspicion ends.
 //
-// Gossip about a suspicion stops after about a second. If the suspect was cut off during that
-// time, it might otherwise hear of the suspicion too late to refute it. Only a node whose own
-// probe has failed sends reminders, so a real death costs few messages and no new connection.
+// Gossip about a suspicion stops after about a second. If the suspect was cut off during that time,
+// it might otherwise learn of the suspicion too late to refute it. Only a node whose own probe has
+// failed sends reminders, so a real death costs few messages and no new connection.
 #pragma once
 
 #include <set>

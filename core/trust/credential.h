@@ -27,7 +27,7 @@ Result<Credential> make_credential(const Key& secret, BytesView signed_certifica
 
 // One line of ASCII without a line end.
 std::string credential_text(const Credential& credential);
-// Skips white space behind the prefix. kInvalid.
+// Skips white space after the prefix. kInvalid.
 Result<Credential> parse_credential(std::string_view text);
 
 }  // namespace headrace::trust

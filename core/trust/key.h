@@ -26,7 +26,7 @@ std::optional<Key> key_from(BytesView bytes);
 std::string to_base64(BytesView bytes);
 std::optional<Bytes> from_base64(std::string_view text);
 
-// The contents of `signed_data` behind `tag`, if `authority` has signed the data.
+// The contents of `signed_data` after `tag`, if `authority` has signed the data.
 std::optional<Bytes> open_signed(BytesView signed_data, std::string_view tag, const Key& authority);
 
 // Prepares libsodium. Call this function before any direct use of that library.

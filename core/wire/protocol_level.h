@@ -22,7 +22,7 @@ enum class Feature : std::uint8_t {
   kQueues = 2,  // Also job options, changes of jobs, and durable events.
   kSchedules = 2,
   kJobTransfer = 2,
-  kJobOrders = 2,  // A consumer takes terms, orders and recalls, and sends reports.
+  kJobOrders = 2,  // A consumer accepts dispatch options, commands and recalls, and reports.
   kPlainSubscriptions = 2,
 
   kMetrics = 3,

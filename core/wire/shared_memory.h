@@ -24,7 +24,7 @@ void decode(Reader& in, PoolOffer& offer);
 struct PoolBlock {
   std::uint64_t offset = 0;
   std::uint64_t size = 0;   // Of the payload.
-  std::uint64_t stamp = 0;  // Tells this use of the place from all others. Never 0.
+  std::uint64_t stamp = 0;  // Distinguishes this use of the block from all others. Never 0.
 
   bool operator==(const PoolBlock&) const = default;
 };
