@@ -19,7 +19,7 @@ inline constexpr std::uint16_t kDefaultPort = 7420;
 // loopback. Empty text and text with another scheme stay as they are, for the parser to refuse.
 std::string complete_address(std::string_view typed, std::uint16_t default_port = kDefaultPort);
 
-// Completes the address and parses it. kInvalid.
+// Completes the address and parses it. Fails with kInvalid.
 Result<Endpoint> parse_address(std::string_view typed, std::uint16_t default_port = kDefaultPort);
 
 // Splits at commas, and drops the white space around each item. Returns at least one item.

@@ -216,7 +216,8 @@ void ClientChannel::Impl::continue_exchange() {
   ended_at_ = SteadyClock::now();
 }
 
-// To libzmq, a certificate server looks like a connection that breaks. Blocks for up to kLookForCertificateServer.
+// To libzmq, a certificate server looks like a connection that breaks. This check blocks for up to
+// kLookForCertificateServer.
 std::optional<Error> ClientChannel::Impl::look_for_certificate_server() {
   if (security_.credential || !at_) return std::nullopt;
   CertificateClient look(*at_, security_, {}, steady_now());

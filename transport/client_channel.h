@@ -13,10 +13,10 @@
 // Of a node that was given by its name all addresses are tried in turn, and they are looked up again
 // while none answers.
 //
-// With a credential, each connection begins with a CertificateClient at the node's address. Such a channel
-// accepts a plain node only on this machine, or if its Security says so. It queues nothing while it has
-// no connection, only connect() and recv() make a new connection, and each new connection needs
-// set_data_endpoint() again.
+// With a credential, a certificate exchange at the node's address precedes each connection. Such a
+// channel accepts a plain node only on this machine, or if its Security says so. It queues nothing
+// while it has no connection, only connect() and recv() make a new connection, and each new
+// connection needs set_data_endpoint() again.
 #pragma once
 
 #include <functional>
@@ -37,7 +37,7 @@ namespace headrace::transport {
 
 class ClientChannel final {
  public:
-  // Starts to dial. kInvalid for what can't be dialled. `look_up`: see Names.
+  // Starts to dial. kInvalid for what can't be dialled. `look_up`: see Resolver.
   static Result<ClientChannel> open(const Endpoint& node, Resolver::LookUp look_up = {},
                                     Security security = {});
   ~ClientChannel();

@@ -1,7 +1,7 @@
 // Where a socket listens or whom it dials: tcp://host:port. A plain value; any thread.
 //
 // The host is an IPv4 address, an IPv6 address in brackets (a link-local one with its interface:
-// tcp://[fe80::1%eth0]:7420), a name (see Names), or
+// tcp://[fe80::1%eth0]:7420), a name (see Resolver), or
 // `*` for all interfaces. Port 0, also written `*`, means "a free one". Both only make sense for
 // listening. Text longer than limits::kEndpointBytes or anything else is kInvalid; the error names
 // the text and the way out.

@@ -1,5 +1,5 @@
-// What becomes of connections when the machine loses an address, by a new lease or an interface that
-// goes: the kernel keeps those that were made from there open, and they carry nothing any more.
+// When the machine loses an address, through a new DHCP lease or a removed interface, the kernel
+// keeps the connections from that address open, although they no longer carry anything.
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@
 
 namespace headrace::transport {
 
-// Ends this process's TCP connections from `lost`, numeric addresses, to any of `dialled`. libzmq
-// notices, and dials anew from an address that is there; what it has not sent yet goes that way.
+// Shuts down this process's TCP connections from the numeric addresses `lost` to any of `dialled`.
+// libzmq then redials from a remaining address, and sends its queued frames over that connection.
 void end_connections(const std::vector<std::string>& lost, const std::vector<Endpoint>& dialled);
 
 }  // namespace headrace::transport

@@ -1,5 +1,5 @@
-// News: what the parts of a Transport have to tell its owner. The acceptor's thread and senders put
-// items in, and Transport::poll() takes them out.
+// News: a queue of notifications from the parts of a Transport to its owner. The acceptor's thread
+// and the senders add items, and Transport::poll() removes them.
 //
 // Any thread. Nothing blocks.
 #pragma once

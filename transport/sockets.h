@@ -43,7 +43,7 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
 void prepare_after_exchange(zmq::socket_t& dealer, const trust::Credential& credential,
                          const std::optional<trust::Key>& listener);
 // libzmq dials, and redials until the socket is closed or a protocol error occurs: see RedialWatch.
-// kInvalid for a name, which it would look up on the thread that carries the lane: see Names.
+// kInvalid for a name, which it would look up on the thread that carries the lane: see Resolver.
 Result<void> dial(zmq::socket_t& dealer, const Endpoint& to);
 // Undoes dial(). The DEALER discards its queue, and looks full from then on.
 void hang_up(zmq::socket_t& dealer, const Endpoint& to);

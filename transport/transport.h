@@ -17,8 +17,8 @@
 // that is possible (see unix_socket.h). Its frames arrive with a nameless routing id. The frames that
 // the kernel does not take at once leave in poll() or close().
 //
-// Security (see Security). A secure node has a third port, its certificate server, which is then the node's
-// address. The Acceptor checks who connects, and Dealers checks whom this node connects to.
+// Security (see Security). A secure node has a third port for its CertificateServer, and that port
+// is the node's address. The Acceptor checks who connects, and Dealers checks whom this node dials.
 //
 // Limits. limits::kFrameBytes a frame, both ways: a larger one cuts the connection. Queues are
 // counted in frames: control 1,000 each way (small frames); data 64, some 4 MiB of full batches, so

@@ -16,7 +16,7 @@ namespace {
 
 // A dial that is over soon keeps no old greetings for somebody who comes up later.
 constexpr std::chrono::seconds kDialKept{5};
-constexpr std::size_t kDialFrames = 8;  // the newest wait while the dial is at the certificate server
+constexpr std::size_t kDialFrames = 8;  // the newest frames wait during the certificate exchange
 constexpr Millis kUnanswered{400};      // a dial that is used after this time has had no answer
 // Longer than it takes until each of a few hundred members was pinged: otherwise each ping is a
 // dial.

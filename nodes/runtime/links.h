@@ -98,8 +98,9 @@ class Links final {
     transport::LinkId id{};
     wire::FrameBuilder frames;
     MonoTime used{};
-    MonoTime look_at = kNever;  // for a certificate server, if the dial is still in use then
-    std::vector<Bytes> waiting{};  // Frames that wait for the certificate exchange, the oldest first.
+    // When to check for a certificate server, if the dial is still in use then.
+    MonoTime look_at = kNever;
+    std::vector<Bytes> waiting{};  // Queued during the certificate exchange, the oldest first.
   };
 
   wire::FrameHead head(const NodeId& to, Incarnation incarnation) const;

@@ -1,6 +1,6 @@
-// CertificateClient: the dialler's side of the certificate server (see CertificateServer). A certificate exchange finds out what listens at an address,
-// checks a secure listener's certificate, and has that listener admit the dialler's key. A plain
-// listener is sent nothing.
+// CertificateClient: the dialler's side of one certificate exchange (see CertificateServer). It
+// finds out whether the listener at an address is plain or secure. It checks a secure listener's
+// certificate, and asks that listener to admit the dialler's key. A plain listener is sent nothing.
 //
 // One thread. Nothing blocks.
 #pragma once
@@ -20,25 +20,25 @@ inline constexpr Millis kExchangeTime{3'000};
 // A listener that the dialler may connect to.
 struct Listener {
   Endpoint control;                 // The host is spelled as libzmq spells it.
-  std::uint16_t data_port = 0;      // A plain listener does not tell it.
-  std::optional<trust::Key> key{};  // Nothing: the listener is plain.
+  std::uint16_t data_port = 0;      // A plain listener does not announce this port.
+  std::optional<trust::Key> key{};  // Empty if the listener is plain.
 };
 
 class CertificateClient final {
  public:
   using IsRevoked = std::function<bool(const trust::Key& key)>;
 
-  // `at` is numeric. `security` must outlive the certificate exchange. Without a credential, the certificate exchange only finds
-  // out whether the listener is secure.
+  // `at` is numeric. `security` must outlive this object. Without a credential, the client only
+  // finds out whether the listener is secure.
   CertificateClient(Endpoint at, const Security& security, IsRevoked is_revoked, MonoTime now);
 
   // Call step() when fd() is readable, and at deadline() at the latest.
   int fd() const { return socket_.get(); }
   MonoTime deadline() const { return deadline_; }
-  // Nothing while the certificate exchange goes on. kUnreachable: no node answers. kForbidden: one side refuses
-  // the other, and the message says why.
+  // Returns nothing until the exchange is over. kUnreachable: no node answers. kForbidden: one side
+  // refuses the other, and the message says why.
   std::optional<Result<Listener>> step(MonoTime now);
-  // The certificate server has shown a certificate that this side trusts.
+  // Whether the server has presented a certificate that this side trusts.
   bool has_met_server() const { return offered_.has_value(); }
 
  private:
@@ -57,7 +57,7 @@ class CertificateClient final {
   std::optional<Listener> offered_;
 };
 
-// The pauses between certificate exchanges that fail: they double from 200 ms to 5 s, like libzmq's.
+// The delay after a failed exchange. It doubles from 200 ms to 5 s, like libzmq's redial interval.
 class Backoff final {
  public:
   void failed(MonoTime now);

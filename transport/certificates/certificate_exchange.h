@@ -1,6 +1,6 @@
-// The three items that a listener and a dialler exchange at the certificate server: the listener's offer, the
-// dialler's certificate, and the listener's verdict. docs/internals/protocol.md gives the format.
-// Pure functions; any thread.
+// The three messages ("items") of a certificate exchange: the server's offer, the dialler's
+// certificate, and the server's decision. docs/internals/protocol.md gives the format. Pure
+// functions; any thread.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace headrace::transport {
 inline constexpr std::string_view kExchangeTag = "HRD1";
 inline constexpr std::size_t kExchangeContentBytes = 4096;
 inline constexpr std::size_t kExchangeItemBytes = kExchangeTag.size() + 2 + kExchangeContentBytes;
-// The first byte that a ZeroMQ socket sends, by which a plain peer is known.
+// The first byte that a ZeroMQ socket sends. It identifies a plain peer.
 inline constexpr char kZeroMqSignature = '\xff';
 
 Bytes exchange_item(BytesView contents);
@@ -24,7 +24,7 @@ struct ExchangeItem {
   State state = State::kIncomplete;
   BytesView contents{};
 };
-// `received` must hold nothing behind the item, because each side then waits for the other.
+// Bytes after the item make it malformed, because a side that has sent an item waits for the reply.
 ExchangeItem read_exchange_item(BytesView received);
 
 struct ServerOffer {
@@ -35,7 +35,7 @@ struct ServerOffer {
 Bytes encode_offer(const ServerOffer& offer);
 std::optional<ServerOffer> decode_offer(BytesView contents);
 
-// Not authenticated, so a verdict only serves error messages.
+// The server's decision on the dialler's key. Not authenticated, so only used for error messages.
 enum class Verdict : std::uint8_t { kAdmitted, kOtherAuthority, kRevoked };
 Bytes encode_verdict(Verdict verdict);
 std::optional<Verdict> decode_verdict(BytesView contents);

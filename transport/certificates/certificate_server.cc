@@ -14,7 +14,7 @@ namespace headrace::transport {
 namespace {
 
 constexpr Millis kAcceptAgain{100};
-constexpr int kAcceptsAtOnce = 32;  // The visitors that are there get their turn in between.
+constexpr int kAcceptsAtOnce = 32;  // Open exchanges are served between the batches.
 
 std::string visitor_host(const sockaddr_storage& address) {
   constexpr std::string_view kMapped = "::ffff:";
@@ -71,7 +71,7 @@ void CertificateServer::accept(MonoTime now) {
   }
 }
 
-// False when the certificate exchange is over.
+// Continues the exchange. Returns false when the exchange is over.
 bool CertificateServer::attend(Visitor& visitor) {
   const bool open = tcp_receive(visitor.socket, visitor.received, kExchangeItemBytes);
   const auto item = read_exchange_item(visitor.received);

@@ -1,10 +1,10 @@
-// CertificateServer: the TCP service at a secure node's address, where the node and a dialler show each other
-// their certificates. CURVE needs that: a dialler must know the listener's key beforehand, and ZAP
-// sees only the dialler's key. A copied certificate is useless without its secret key, so the
-// exchange needs no secrecy.
+// CertificateServer: the TCP service at a secure node's address, where the node and a dialler
+// exchange certificates. CURVE needs this step, because a dialler must know the listener's key
+// beforehand, and ZAP sees only the dialler's key. A copied certificate is useless without its
+// secret key, so the exchange needs no secrecy.
 //
-// Owned by the Acceptor and used by its thread. Nothing blocks. A certificate exchange lasts at most kExchangeTime, and
-// beyond limits::kDoorVisits the oldest certificate exchange ends.
+// Owned by the Acceptor and used by its thread. Nothing blocks. An exchange lasts at most
+// kExchangeTime. If more than limits::kDoorVisits are in progress, the server ends the oldest.
 #pragma once
 
 #include <atomic>
@@ -23,7 +23,7 @@ namespace headrace::transport {
 
 class CertificateServer final {
  public:
-  // `keys` and `news` must outlive the certificate server.
+  // `keys` and `news` must outlive the server.
   CertificateServer(Descriptor listener, const trust::Credential& credential,
                     const ServerOffer& offer, KeyTable& keys, News& news);
 
@@ -32,10 +32,11 @@ class CertificateServer final {
   MonoTime next() const;
   void serve(MonoTime now);
 
-  // Any thread.
+  // The number of refused diallers. Any thread.
   std::uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
 
  private:
+  // A dialler whose exchange is in progress.
   struct Visitor {
     Descriptor socket;
     MonoTime deadline{};

@@ -1,5 +1,5 @@
-// KeyTable: the keys that may connect to a secure node. The certificate server adds the key of each valid
-// certificate, so only the authority can make the table grow.
+// KeyTable: the keys that may connect to a secure node. The CertificateServer adds the key of each
+// valid certificate, so only the certificate authority can make the table grow.
 //
 // Any thread. Nothing blocks.
 #pragma once

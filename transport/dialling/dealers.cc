@@ -11,8 +11,8 @@
 namespace headrace::transport {
 namespace {
 
-constexpr int kMadeFree = 8;  // DEALERs closed at a time for want of descriptors
-// A DEALER that is closed to make room may still hold mail for a peer that is alive.
+constexpr int kMadeFree = 8;  // The most DEALERs closed at a time to free descriptors.
+// A DEALER that is closed to make room may still hold messages for a live peer.
 constexpr Millis kEvictLinger{250};
 constexpr std::size_t kLooksAtOnce = 8;
 
@@ -66,7 +66,7 @@ void Dealers::close_idle(Nanos idle) {
     }
   }
   close_spare();
-  // Clients and connections of data are not met one by one.
+  // met() is not called for clients and data connections, which also use descriptors.
   for (int i = 0; i < kMadeFree; ++i) keep_reserve(Lane::kControl);
 }
 
@@ -80,7 +80,7 @@ void Dealers::lost_addresses(const std::vector<std::string>& hosts) const {
   end_connections(hosts, dialled);
 }
 
-// The oldest first.
+// Closes idle control DEALERs beyond `kept_control`, the least recently used first.
 void Dealers::close_spare() {
   if (open_[index(Lane::kControl)] <= options_.kept_control) return;
   std::vector<std::optional<Dealer>*> silent;
@@ -107,8 +107,9 @@ void Dealers::drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linge
   --stats_.dealers;
 }
 
-// False if there is none. A DEALER stays until it has taken a frame. Otherwise two lanes could end each
-// other's certificate exchanges for ever, and neither would send. A UnixSender cannot linger, so it stays while frames wait.
+// Returns false if no DEALER can be evicted. A DEALER stays until it has accepted a frame.
+// Otherwise two lanes could end each other's certificate exchanges for ever, and neither would
+// send. A UnixSender cannot linger, so it stays while frames wait.
 bool Dealers::evict_oldest(Lane lane) {
   std::optional<Dealer>* oldest = nullptr;
   for (auto& [id, link] : links_) {
@@ -129,7 +130,7 @@ void Dealers::keep_limit(Lane lane, std::size_t to_open) {
     continue;
 }
 
-// Whoever dials in takes descriptors, too: of those that are left some are kept for them.
+// Incoming connections need descriptors too, so some free descriptors are reserved for them.
 void Dealers::keep_reserve(Lane lane) {
   if (!spare_descriptors_.fewer_than(limits::kDescriptorReserve)) return;
   ++stats_.starved;
@@ -143,7 +144,7 @@ Dealers::Dealer* Dealers::dealer_of(const LaneOf& lane) {
   return dealer ? &*dealer : nullptr;
 }
 
-// Both lanes of a secure peer begin at its certificate server.
+// Both lanes to a secure peer begin with an exchange at the peer's CertificateServer.
 Endpoint Dealers::address_for(const Link& link, Lane lane) const {
   const auto first = options_.security.credential ? Lane::kControl : lane;
   return zones_.here(link.endpoints[index(first)].value_or(Endpoint{}));
@@ -202,14 +203,14 @@ void Dealers::continue_exchange(const LaneOf& lane, Dealer& dealer) {
     return;
   }
   const Listener& listener = **outcome;
-  if (listener.key && keys_.is_revoked(*listener.key)) return;  // During the certificate exchange.
+  if (listener.key && keys_.is_revoked(*listener.key)) return;  // Revoked during the exchange.
   auto to = listener.control;
   if (lane.lane == Lane::kData) {
     const auto& told = links_.at(lane.link).endpoints[index(Lane::kData)];
     to.port = listener.key || !told ? listener.data_port : told->port;
   }
   dealer.key = listener.key;
-  keep_limit(lane.lane, 0);  // Certificate exchanges may have exceeded the limit.
+  keep_limit(lane.lane, 0);  // DEALERs that were still in their exchange could not be evicted.
   static_cast<void>(connect(dealer, lane.lane, to));
 }
 
@@ -306,8 +307,8 @@ void Dealers::close_revoked() {
   }
 }
 
-// The first frame of a connection tells over which interface its sender is reached. Who was dialled
-// over another is dialled anew.
+// The first frame of a connection shows over which interface its sender is reached. Links that were
+// dialled over another interface are dialled again.
 void Dealers::met(std::string_view source) {
   keep_reserve(Lane::kControl);
   if (!zones_.saw(source)) return;
@@ -350,8 +351,8 @@ Nanos Dealers::prepare_wait(std::vector<pollfd>& items) {
   return until - now;
 }
 
-// Asks each socket anew, since the callbacks before may have closed some. Room found is taken off
-// the list before its owner is told: the owner may fill it again at once.
+// Looks up each DEALER again, because earlier callbacks may have closed some. A lane with room
+// leaves the list before its owner is notified, because the owner may fill the lane again at once.
 void Dealers::tell_room(TransportEvents& events) {
   if (!looks_.empty()) go_on_looking();
   go_on_sending();

@@ -1,9 +1,9 @@
 // Dealers: the dialling side of a Transport. Transport's header describes links and their limits.
 //
-// Without a credential, libzmq dials and redials each DEALER. With a credential, each DEALER begins
-// with a CertificateClient at the peer's address, and its lane counts as full meanwhile. Such a DEALER is never
-// redialled, because a restarted peer has forgotten the dialler's key. When its connection ends, the
-// DEALER looks full, RedialWatch notices that, and the next DEALER begins with another certificate exchange.
+// Without a credential, libzmq dials and redials each DEALER. With a credential, a certificate
+// exchange (see CertificateClient) comes first, and the lane counts as full meanwhile. libzmq never
+// redials such a DEALER, because a restarted peer has forgotten the dialler's key. When the
+// connection ends, the DEALER looks full. RedialWatch notices that, and a new exchange begins.
 //
 // A plain data lane begins with a UnixSender, if the peer listens for one. If that sender fails, a
 // DEALER takes its place and its waiting frames.
@@ -42,7 +42,7 @@ class Dealers final {
           TransportStats& stats)
       : context_(context), options_(options), keys_(keys), news_(news), stats_(stats) {}
 
-  // As in Transport.
+  // Transport describes these methods.
   Result<LinkId> open_link(const Endpoint& control, const std::optional<Endpoint>& data);
   Result<void> set_data_endpoint(LinkId id, const Endpoint& data);
   Endpoint dialled(const Endpoint& told) const { return zones_.here(told); }
@@ -56,28 +56,28 @@ class Dealers final {
 
   // Closes the DEALERs to keys that the KeyTable has revoked.
   void close_revoked();
-  // A node has connected from the numeric address `source`, which may be empty.
+  // Reports that a node has connected from the numeric address `source`, which may be empty.
   void met(std::string_view source);
 
-  // The number of Unix sockets for which frames wait. A wait must begin again when it grows.
+  // The number of Unix sockets with queued frames. If it grows, the current wait must begin again.
   std::size_t backlogs() const { return backlogs_.size(); }
   // Before a wait: adds the descriptors that announce room, and returns how long the wait may be.
   Nanos prepare_wait(std::vector<pollfd>& items);
-  // After a wait. Ages are measured by this time.
+  // Call this after a wait. Ages are measured against this time.
   void set_time(MonoTime now) { now_ = now; }
-  // Goes on with the backlogs and the certificate exchanges, and reports the full lanes that have room again.
+  // Advances the backlogs and the exchanges, and reports the full lanes that have room again.
   void tell_room(TransportEvents& events);
 
  private:
   struct Dealer {
-    Endpoint at;  // The peer's address for this lane, or its certificate server.
+    Endpoint at;  // The peer's address for this lane, or that of its CertificateServer.
     RedialWatch watch;
     MonoTime used{};
     MonoTime opened{};
     bool full = false;
     zmq::socket_t socket{};  // None until a certificate exchange has succeeded.
     Endpoint connected_to{};
-    std::optional<trust::Key> key{};  // Of a secure peer.
+    std::optional<trust::Key> key{};  // Set if the peer is secure.
     std::optional<CertificateClient> exchange{};
     Backoff backoff{};
     std::unique_ptr<UnixSender> sender{};  // In place of `socket`.
@@ -121,12 +121,12 @@ class Dealers final {
   std::array<std::size_t, 2> open_{};
   std::unordered_map<LinkId, Link> links_;
   std::uint64_t links_made_ = 0;
-  // Numbers the DEALERs. Not from 0: a node restarted, or its twin, must not meet the names of the
-  // other.
+  // Numbers the DEALERs. The start is random, so that a restarted node, or a second node with the
+  // same identity, does not reuse routing ids.
   std::uint32_t dealers_made_ = std::random_device{}();
   std::vector<LaneOf> full_;              // Lanes whose owner waits for on_room().
   std::vector<LinkId> backlogs_;          // Links whose UnixSender may have frames that wait.
-  std::vector<CertificateClient> looks_;  // Of look_for_certificate_server().
+  std::vector<CertificateClient> looks_;  // Started by look_for_certificate_server().
   MonoTime now_ = steady_now();
 };
 

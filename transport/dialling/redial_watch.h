@@ -26,7 +26,7 @@ inline constexpr Millis kRedialAfterError{500};
 
 // A DEALER is also replaced if its first frame stays queued for this long, in three cases:
 // - libzmq does not redial the DEALER, which then gives no other sign of a refused connection.
-// - The DEALER is of the control lane, whose messages are repeated by their senders.
+// - The DEALER belongs to the control lane, whose messages are repeated by their senders.
 // - No descriptors were left for the monitor.
 // Any other DEALER keeps its frames until the peer listens.
 inline constexpr std::chrono::seconds kFirstFrameWithin{5};
@@ -35,11 +35,11 @@ class RedialWatch final {
  public:
   explicit RedialWatch(wire::Lane lane) : lane_(lane) {}
 
-  // As dial() of sockets.h, for a new DEALER that has no monitor.
+  // Like dial() in sockets.h, for a new DEALER that has no monitor.
   static Result<RedialWatch> dial(zmq::context_t& context, zmq::socket_t& dealer, wire::Lane lane,
                                   const Endpoint& to);
 
-  // As put_frame(). Every frame of the DEALER must be sent through this call.
+  // Like put_frame(). Every frame of the DEALER must be sent through this call.
   Put put(zmq::socket_t& dealer, Bytes& frame, const std::shared_ptr<SpareFrames>& spare = nullptr);
 
   bool has_put() const { return used_; }

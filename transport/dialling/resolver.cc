@@ -58,7 +58,7 @@ struct Resolver::Shared {
     auto hosts = ask(name);
     const MutexLock lock(mutex);
     auto& known = names[name];
-    // An address that was good may still be: servers fail more often than hosts vanish.
+    // Keep the old addresses if the lookup fails: name servers fail more often than hosts vanish.
     if (!hosts.empty() || !known.hosts) known.hosts = std::move(hosts);
     known.asking = false;
     known.answered = Clock::now();
@@ -67,7 +67,7 @@ struct Resolver::Shared {
   }
 
   Mutex mutex;
-  std::function<void()> answered HEADRACE_GUARDED_BY(mutex);  // empty once its owner is gone
+  std::function<void()> answered HEADRACE_GUARDED_BY(mutex);  // Cleared by ~Resolver().
   LookUp ask;
   std::map<std::string, Name> names HEADRACE_GUARDED_BY(mutex);
   std::size_t asking HEADRACE_GUARDED_BY(mutex) = 0;
@@ -91,7 +91,7 @@ std::optional<Resolver::Hosts> Resolver::addresses(const std::string& name) {
   if (known.due() && shared_->asking < kAtATime) {
     auto thread = start_thread("hr-name", [shared = shared_, name] { shared->look_up(name); });
     if (thread) thread->detach();
-    known.asking = thread.has_value();  // else it is asked for again
+    known.asking = thread.has_value();  // Without a thread, the next call tries again.
     shared_->asking += known.asking ? 1 : 0;
   }
   return known.hosts;

@@ -1,11 +1,10 @@
-// Names: looks up the addresses of hosts, each on a thread of its own. A name server that does not
-// answer holds up whoever asks it for half a minute, and libzmq would ask it on the thread that
-// carries a lane, again at each redial. So libzmq is given numbers only.
+// Resolver: looks up host names, each on its own thread. A silent name server blocks a lookup for
+// half a minute. libzmq would resolve on the thread that carries a lane, and again at each redial,
+// so libzmq gets only numeric addresses.
 //
-// Owned and called by one thread; nothing blocks. A lookup can't be broken off: one that is under
-// way when this ends goes on by itself and is then forgotten. Limits: kAtATime lookups; further names
-// are looked up when they are asked for again. limits::kMembers names are kept, further ones have no
-// address.
+// Owned and called by one thread. Nothing blocks. A lookup cannot be cancelled, so it may outlive
+// the Resolver, and its result is then discarded. At most kAtATime lookups run at once. A further
+// name is looked up when the caller asks again. Names beyond limits::kMembers get no address.
 #pragma once
 
 #include <cstddef>
@@ -22,22 +21,22 @@ namespace headrace::transport {
 class Resolver final {
  public:
   static constexpr std::size_t kAtATime = 16;
-  static constexpr std::size_t kAddresses = 16;  // of one name
-  static constexpr Millis kFresh{10'000};        // an address; then it is asked for again
-  static constexpr Millis kMissing{1'000};       // likewise, that there is none
+  static constexpr std::size_t kAddresses = 16;  // The most addresses kept for one name.
+  static constexpr Millis kFresh{10'000};        // How long addresses are cached.
+  static constexpr Millis kMissing{1'000};       // How long a failed lookup is cached.
 
-  using Hosts = std::vector<std::string>;  // numeric, the IPv4 ones first
-  // May block. The system's by default.
+  using Hosts = std::vector<std::string>;  // Numeric addresses, IPv4 first.
+  // May block. The default is the system's resolver.
   using LookUp = std::function<Hosts(const std::string& name)>;
 
-  // `answered` is called when there is something new, on any thread, but never after the end of this.
+  // `answered` is called on any thread when a lookup ends, but never after the destructor.
   explicit Resolver(std::function<void()> answered, LookUp look_up = {});
   ~Resolver();
   Resolver(const Resolver&) = delete;
   Resolver& operator=(const Resolver&) = delete;
 
-  // As last heard; nothing until there is an answer, an empty list if there is no such host. Whoever
-  // dials in vain asks again, and so hears of a new address.
+  // Returns the latest answer: nothing before the first, and an empty list for an unknown host. A
+  // caller whose dial fails should call again, and so learns of a changed address.
   std::optional<Hosts> addresses(const std::string& name);
 
  private:

@@ -17,7 +17,7 @@
 namespace headrace::transport {
 namespace {
 
-// A ZAP request, behind the routing id and the empty part (ZeroMQ RFC 27).
+// The parts of a ZAP request, which follow the routing id and the empty part (ZeroMQ RFC 27).
 enum ZapPart : std::uint8_t {
   kZapRequestId = 3,
   kZapDomain = 4,
@@ -25,10 +25,10 @@ enum ZapPart : std::uint8_t {
   kZapMechanism = 7,
   kZapKey = 8,
 };
-constexpr int kZapAnswersAtOnce = 32;  // The certificate server gets its turn in between.
+constexpr int kZapAnswersAtOnce = 32;  // The CertificateServer is served between the batches.
 constexpr int kRouterEvents = ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_ACCEPT_FAILED | ZMQ_EVENT_DISCONNECTED;
-// Without a free descriptor, libzmq repeats accept() without a pause and reports each failure. The acceptor
-// reads those reports in batches, so that its thread does not spin too.
+// Without a free descriptor, libzmq repeats accept() without a pause and reports each failure. The
+// acceptor reads those reports in batches, so that its thread does not spin too.
 constexpr Millis kPauseInShortage{1};
 
 }  // namespace

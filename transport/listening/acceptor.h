@@ -1,6 +1,6 @@
-// Acceptor: the listening side of a Transport. It binds the two ROUTERs, and the CertificateServer of a secure node
-// or the UnixListener of a plain node. Its thread, hr-gate, serves these two, answers ZAP and keeps
-// the connections within their limits. That work is not the loop's, so a busy loop neither delays
+// Acceptor: the listening side of a Transport. It binds the two ROUTERs, and the CertificateServer
+// of a secure node or the UnixListener of a plain node. Its thread, hr-gate, runs that server or
+// listener, answers ZAP and enforces the connection limits. So a busy loop neither delays
 // handshakes nor lets a flood of connections use up the process's descriptors.
 //
 // Owned by the Transport and called by its thread. Only close() blocks.
@@ -29,15 +29,15 @@ class Acceptor final {
   Acceptor(const Acceptor&) = delete;
   Acceptor& operator=(const Acceptor&) = delete;
 
-  // Once, first. Each further listener takes the next port, or a free one if that is taken.
-  // kInUse, kForbidden, kInvalid, kFull.
+  // Call this first, and once. Each further listener takes the next port, or a free port if the
+  // next is taken. Fails with kInUse, kForbidden, kInvalid or kFull.
   Result<void> open(const Endpoint& listen, bool unix_socket);
-  // Replies that are queued have `flush` to leave, while the context closes.
+  // Queued replies get the time `flush` to leave, while the context closes.
   void close(Millis flush);
-  // After the context has closed: a forked child has no port to close any more.
+  // Call this after the context has closed. A forked child then has no port left to close.
   void forget_ports() { not_for_children_.clear(); }
 
-  // The node's address: the certificate server of a secure node, or the control ROUTER of a plain node.
+  // The node's address: a secure node's CertificateServer, or a plain node's control ROUTER.
   const Endpoint& endpoint() const { return endpoint_; }
   const Endpoint& data_endpoint() const { return bound_[1]; }
   zmq::socket_t& router(wire::Lane lane) { return routers_.at(static_cast<std::size_t>(lane)); }
@@ -46,8 +46,8 @@ class Acceptor final {
     Origin origin;
     bool first = false;  // The frame is the first of its connection.
   };
-  // Nothing: the frame must be dropped. Only a certificate with the role `node`, or an admitted
-  // user, may send a node's frames, whatever the routing id claims.
+  // Returns nothing if the frame must be dropped. Only a certificate with the role `node`, or an
+  // admitted user, may send a node's frames, whatever the routing id claims.
   std::optional<Checked> check(wire::Lane lane, const RoutingId& from, zmq::message_t& frame,
                                MonoTime now);
   // Closes the connections of revoked keys, and returns the clients among them.
@@ -81,7 +81,7 @@ class Acceptor final {
   std::atomic<std::uint64_t> handshakes_refused_{0};
   std::atomic<std::uint64_t> closed_for_limits_{0};
 
-  // Of hr-gate, while it runs.
+  // Only hr-gate uses these members while it runs.
   zmq::socket_t zap_;
   std::array<zmq::socket_t, 2> monitors_;
   std::optional<CertificateServer> certificate_server_;

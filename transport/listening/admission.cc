@@ -22,8 +22,8 @@ std::optional<std::string_view> listed_user(std::string_view list, std::string_v
   return rest.substr(0, rest.find(kEntryEnd));
 }
 
-// A User-Id cannot hold a zero byte, so each half of a key's bytes becomes one of the letters a to p.
-// Every frame is decoded, which makes base64 too slow.
+// A User-Id cannot hold a zero byte, so each nibble of a key becomes one of the letters a to p. The
+// id is decoded for every frame, which makes base64 too slow.
 std::string letters_of(const trust::Key& key) {
   std::string letters;
   for (const auto byte : key) {

@@ -20,9 +20,9 @@
 namespace headrace::transport {
 namespace {
 
-// Before ZAP has answered, a ROUTER sends only ZMTP's greeting and, with CURVE, the WELCOME command.
-// The READY command that follows is longer than the slack. The ERROR command of a refusal is shorter,
-// so a refused connection still counts as a handshake.
+// Before ZAP has answered, a ROUTER sends only ZMTP's greeting and, with CURVE, the WELCOME
+// command. The READY command that follows is longer than the slack. The ERROR command of a refusal
+// is shorter, so a refused connection still counts as a handshake.
 constexpr std::uint64_t kGreetingBytes = 64;
 constexpr std::uint64_t kWelcomeBytes = 170;
 constexpr std::uint64_t kSlackBytes = 16;
@@ -31,8 +31,8 @@ constexpr std::size_t kSilentInShortage = 16;
 
 constexpr Millis kBetweenLooks{4'000};
 
-// Whether the bytes between two looks can be a part of one large frame. Such a frame comes steadily,
-// at 50 kbit/s or more, and in full segments.
+// Whether the bytes between two checks can be part of one large frame. Such a frame arrives
+// steadily, at 50 kbit/s or more, and in full segments.
 bool is_bulk_transfer(const TcpCounts& before, const TcpCounts& after) {
   constexpr std::uint64_t kLeastBytes = std::uint64_t{32} << 10;
   constexpr std::uint64_t kLeastSegmentBytes = 500;
@@ -119,7 +119,7 @@ std::size_t Connections::enforce_limits(MonoTime now) {
     surplus.insert(surplus.end(), open.begin(), kept);
     open.erase(open.begin(), kept);
   };
-  // The places that the connections which do not match leave free.
+  // The number of connections that the limit allows besides those that do not match.
   const auto places_for = [&](const auto& matches) {
     const auto others = static_cast<std::size_t>(std::ranges::count_if(open, std::not_fn(matches)));
     return most - std::min(most, others);
@@ -133,7 +133,7 @@ std::size_t Connections::enforce_limits(MonoTime now) {
   keep_only(limits::kHandshakes, [&](Connection* connection) {
     return now - connection->accepted <= kHandshakeTime && !is_answered(*connection);
   });
-  // Nobody misses these two kinds, because a client dials again when it has a call.
+  // Closing these two kinds does no harm, because a client dials again when it has a call.
   keep_only(places_for(is_unused), is_unused);
   keep_only(places_for(is_idle_client), is_idle_client);
   // Newcomers get a share, so that a flood of them cannot displace the connections that are in use.

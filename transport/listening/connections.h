@@ -44,10 +44,10 @@ class Connections final {
   // Closes the connections beyond the limits, and returns their number.
   std::size_t enforce_limits(MonoTime now);
 
-  // CURVE does not protect the length of a frame. After an altered length, libzmq waits for bytes that
-  // never come and swallows the later frames. This closes the secure connections whose bytes have
-  // long given no frame, and returns their number. Call it every few seconds, on the thread that
-  // reads the frames.
+  // CURVE does not protect the length of a frame. After an altered length, libzmq waits for bytes
+  // that never come and swallows the later frames. This method closes the secure connections that
+  // have received bytes but no frame for several seconds, and returns their number. Call it every
+  // few seconds, on the thread that reads the frames.
   std::size_t close_stalled(MonoTime now);
 
   // The descriptors of a plain lane that may still wait for ZAP's answer, with their diallers.
@@ -62,7 +62,7 @@ class Connections final {
     std::uint64_t ticket = 0;
   };
   std::uint64_t ticket();
-  // A frame has come. Returns whether it is the connection's first.
+  // Records that a frame has arrived. Returns whether the frame is the connection's first.
   bool heard(const Source& source, const RoutingId& from, const trust::Certificate* certificate,
              MonoTime now);
   void close(const Source& source);

@@ -24,33 +24,33 @@ namespace {
 
 struct Entry {
   std::uint64_t number;
-  int fd;       // -1: a port or a connection
-  Endpoint at;  // a port has no host
+  int fd;       // -1 for a port or a connection.
+  Endpoint at;  // The host is empty for a port.
 };
 
-// One that is watched by an epoll descriptor; or that itself, as `inode` 0.
+// A descriptor that an epoll descriptor watches. With `inode` 0, the epoll descriptor itself.
 struct Watched {
   int fd;
   std::uint64_t inode;
 };
 
-// Descriptors are the process's, and so is this.
+// The registry is global, because descriptors belong to the whole process.
 struct Entries {
   Mutex mutex;
   std::vector<Entry> all HEADRACE_GUARDED_BY(mutex);
-  std::vector<Watched> sockets HEADRACE_GUARDED_BY(mutex);  // from before a fork until after it
+  std::vector<Watched> sockets HEADRACE_GUARDED_BY(mutex);  // Filled only during a fork.
   std::uint64_t last HEADRACE_GUARDED_BY(mutex) = 0;
 };
 Entries& entries();
 
-// A path below /proc/self and a number, without memory from the heap.
+// Appends a number to a path below /proc/self, without allocating.
 std::array<char, 48> path_of(std::string_view folder, int number) {
   std::array<char, 48> path{};
   std::to_chars(std::copy(folder.begin(), folder.end(), path.begin()), path.end() - 1, number);
   return path;
 }
 
-// The number behind `label`.
+// The number after `label`.
 std::uint64_t field(std::string_view line, std::string_view label, int base) {
   const auto at = line.find(label);
   if (at == std::string_view::npos) return 0;
@@ -112,9 +112,9 @@ bool is_epoll(int fd) {
   return size > 0 && std::string_view(name.data(), static_cast<std::size_t>(size)) == kEpoll;
 }
 
-// libzmq tells nobody its descriptors, but each of its threads watches all of its own with one epoll
-// descriptor. A moment after the socket was bound that is yet to begin, so listeners are looked for
-// by themselves, too.
+// libzmq does not expose its descriptors, but each of its threads watches all of its own with one
+// epoll descriptor. A socket that has just been bound is not watched yet, so listening sockets are
+// also searched for directly.
 std::vector<Watched> sockets_of(const std::vector<Entry>& all) {
   std::vector<Watched> sockets;
   DIR* const folder = ::opendir("/proc/self/fd");
@@ -141,8 +141,8 @@ std::vector<Watched> sockets_of(const std::vector<Entry>& all) {
   return sockets;
 }
 
-// The sockets are looked up here, as the epoll descriptor is one with the parent's: what that closes
-// before the child has a processor would no longer stand in it.
+// The sockets are looked up before the fork, because parent and child share the epoll instance. A
+// socket that the parent closes before the child runs would no longer be listed there.
 void before_fork() HEADRACE_ACQUIRES(entries().mutex) {
   entries().mutex.lock();
   if (std::ranges::any_of(entries().all, [](const Entry& entry) { return entry.fd < 0; })) {
@@ -161,17 +161,17 @@ void in_child() HEADRACE_RELEASES(entries().mutex) {
     if (entry.fd >= 0) ::close(entry.fd);
   }
   for (const auto& [fd, inode] : entries().sockets) {
-    // Other threads went on until the fork: the number may mean something else by now.
+    // Other threads ran until the fork, so the descriptor may have been reused.
     struct stat now {};
     const bool same = inode == 0 ? is_epoll(fd) : ::fstat(fd, &now) == 0 && now.st_ino == inode;
     if (same) ::close(fd);
   }
-  entries().all.clear();  // the numbers are free for others
+  entries().all.clear();  // The descriptor numbers may now be reused.
   entries().sockets.clear();
   entries().mutex.unlock();
 }
 
-// Made when first asked for, which may be before main(); never destroyed, as threads may outlive that.
+// Created at first use, which may be before main(). Never destroyed, as threads may outlive main().
 Entries& entries() {
   static Entries& all = []() -> Entries& {
     ::pthread_atfork(before_fork, in_parent, in_child);

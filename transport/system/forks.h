@@ -1,13 +1,12 @@
-// What a child made by fork must not keep of its parent's nodes.
+// Closes the descriptors of the parent's nodes in a forked child.
 //
-// It has a copy of each descriptor and none of the threads. Left as they are, the copies would hold
-// the data directory, the ports and the connections after the parent's end, and nobody would hear it
-// die. So the child closes, before fork() returns there, what stands here; the parent's own
-// descriptors stay as they are. What else there is of a node in the child is the parent's: neither
-// used nor freed.
+// The child has a copy of each descriptor, but none of the threads. The copies would hold the data
+// directory, the ports and the connections after the parent's death, which no peer would notice. So
+// before fork() returns, the child closes the descriptors that a NotForChildren has registered. The
+// parent's descriptors stay open. The child neither uses nor frees the rest of a node.
 //
-// Any thread. Costs each fork one look at all descriptors, if a port or a connection stands here. vfork,
-// posix_spawn and what is made of them don't come by here: exec closes everything anyway.
+// Any thread. While a port or a connection is registered, each fork scans all descriptors once.
+// vfork, posix_spawn and their wrappers skip this step, but exec closes the descriptors anyway.
 #pragma once
 
 #include <atomic>
@@ -21,15 +20,15 @@ namespace detail {
 inline std::atomic<unsigned> fork_count{0};
 }
 
-// Counts the forks up to this process: what was made under another number is the parent's.
+// The number of forks that led to this process. An object made under another number is inherited.
 inline unsigned forks() { return detail::fork_count.load(std::memory_order_relaxed); }
 
 class NotForChildren final {
  public:
-  static NotForChildren descriptor(int fd);  // let go of this before you close it
+  static NotForChildren descriptor(int fd);  // Destroy the result before closing `fd`.
   // All sockets of the libzmq thread that listens at this TCP port.
   static NotForChildren port(std::uint16_t port);
-  // The same of the thread that has a connection to there.
+  // All sockets of the libzmq thread that has a connection to `to`.
   static NotForChildren connection(const Endpoint& to);
   ~NotForChildren();
   NotForChildren(NotForChildren&& other) noexcept;
@@ -38,7 +37,7 @@ class NotForChildren final {
  private:
   NotForChildren(int fd, const Endpoint& at);
 
-  std::uint64_t number_;  // 0: moved from
+  std::uint64_t number_;  // 0 after a move.
 };
 
 }  // namespace headrace::transport

@@ -1,6 +1,5 @@
-// A mutex that clang's analysis of locks understands, for new classes: what is guarded by it
-// can only be touched while its mutex is held, or tools/lint says where it is not. (libstdc++'s own
-// has no annotations.)
+// A mutex with annotations for clang's thread-safety analysis, which libstdc++'s mutex lacks. Use
+// it in new classes. tools/lint then reports each access to a guarded member without the lock.
 //
 //   Mutex mutex_;
 //   std::deque<Task> tasks_ HEADRACE_GUARDED_BY(mutex_);
@@ -45,7 +44,7 @@ class HEADRACE_ANALYSIS(scoped_lockable) MutexLock final {
 
   void lock() HEADRACE_ACQUIRES() { lock_.lock(); }
   void unlock() HEADRACE_RELEASES() { lock_.unlock(); }
-  // For a function that is handed the lock: there the analysis must be told which mutex it has.
+  // For a function that receives the lock as an argument. The analysis must be told its mutex.
   void lock([[maybe_unused]] Mutex& its) HEADRACE_ACQUIRES(its) HEADRACE_UNCHECKED { lock_.lock(); }
   void unlock([[maybe_unused]] Mutex& its) HEADRACE_RELEASES(its) HEADRACE_UNCHECKED {
     lock_.unlock();
@@ -56,7 +55,7 @@ class HEADRACE_ANALYSIS(scoped_lockable) MutexLock final {
   std::unique_lock<std::mutex> lock_;
 };
 
-// For many who read, or one who writes.
+// A reader-writer mutex.
 class HEADRACE_ANALYSIS(capability("mutex")) SharedMutex final {
   friend class ReadLock;
   friend class WriteLock;

@@ -42,7 +42,7 @@ std::optional<SocketAddress> address_of(const Endpoint& at);
 
 // The error for a failed bind. `error` is an errno value.
 Error listen_error(const Endpoint& at, int error);
-// Listens at `at`, and sets its port to the one taken. kInUse, kForbidden, kInvalid.
+// Listens at `at`, and sets its port to the bound port. Fails with kInUse, kForbidden or kInvalid.
 Result<Descriptor> tcp_listen(Endpoint& at);
 // Begins to connect. Returns no descriptor if the attempt fails at once.
 Descriptor tcp_connect(const Endpoint& to);

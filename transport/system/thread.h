@@ -1,5 +1,5 @@
-// A thread of Headrace's own: named, and closed to signals, which so reach the program's threads as if
-// it were not there. For those that run the program's code see nodes/threads/signal_mask.h.
+// Starts Headrace's own threads. They have names and block signals, so that signals reach the
+// program's threads. For threads that run the program's code, see nodes/threads/signal_mask.h.
 #pragma once
 
 #include <functional>
@@ -11,11 +11,12 @@
 
 namespace headrace::transport {
 
-// `name` is cut to the 15 bytes that Linux shows. kFull if the system gives no more threads.
+// `name` is cut to the 15 bytes that Linux shows. Returns kFull if no thread can be created.
 Result<std::thread> start_thread(const std::string& name, std::function<void()> body);
 
-// Stands where such a thread calls the program's code. If that forks, and returns in the child, there is
-// nothing left to go on with: the child ends, as by _exit(0). On the program's own threads it goes on.
+// Put this guard around a call of the program's code. If that code forks and returns in the child,
+// a Headrace thread cannot continue, so the child ends as by _exit(0). On the program's own
+// threads, the child continues.
 class ChildEndsHere final {
  public:
   ChildEndsHere() = default;

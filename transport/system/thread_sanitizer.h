@@ -1,5 +1,4 @@
-// Tells the thread sanitizer what it cannot see, because libzmq is not instrumented. Other builds are
-// not affected.
+// Annotations for the thread sanitizer, because libzmq is not instrumented. No-ops in other builds.
 #pragma once
 
 #if defined(__SANITIZE_THREAD__)

@@ -1,6 +1,6 @@
 // UnixListener: accepts the connections to a node's Unix socket (see unix_socket.h), and hands them
-// to the Transport's thread through the News. It closes the connections of other users, and those
-// beyond limits::kUnixConnections. Their diallers then use TCP, where the usual checks apply.
+// to the Transport's thread through the News queue. It closes the connections of other users, and
+// those beyond limits::kUnixConnections. Their diallers then use TCP, where the usual checks apply.
 //
 // Owned by the Acceptor and used by its thread. Nothing blocks.
 #pragma once

@@ -17,7 +17,7 @@ namespace headrace::transport {
 
 class UnixReceiver final {
  public:
-  // The receiver holds `place` for as long as it lives. The listener counts its connections by that.
+  // The receiver holds a reference to `place`, whose use count is the listener's connection count.
   UnixReceiver(Descriptor socket, std::shared_ptr<const void> place)
       : socket_(std::move(socket)), place_(std::move(place)) {}
 

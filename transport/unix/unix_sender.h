@@ -1,5 +1,5 @@
-// UnixSender: the dialling end of a Unix socket (see unix_socket.h). It writes a frame at once if it
-// can. Frames wait in its queue until the listener has admitted the connection, and while the
+// UnixSender: the dialling end of a Unix socket (see unix_socket.h). It writes a frame at once if
+// it can. Frames wait in its queue until the listener has admitted the connection, and while the
 // kernel's buffer is full. After a failure, the owner sends the waiting frames over TCP.
 //
 // Owned by Dealers, and used by one thread at a time. Nothing blocks.
