@@ -13,8 +13,8 @@ namespace headrace::daemon {
 
 using ExitCodes = std::bitset<256>;
 
-// Parses codes from 1 to 255 and ranges of them, such as "1,3-5", or "any". A line break counts as a
-// comma, because the daemon's file gives a list as lines. kInvalid.
+// Parses codes from 1 to 255 and ranges of them, such as "1,3-5", or "any". A line break counts as
+// a comma, because the daemon's file gives a list as lines. kInvalid.
 Result<ExitCodes> parse_exit_codes(std::string_view text);
 
 // Parses "headrace-progress: " followed by "40/64", "40" or "62%". A fraction after a number is

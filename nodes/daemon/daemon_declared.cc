@@ -1,4 +1,4 @@
-// The Daemon's registrations of its own file: at its start, and when the file is read again.
+// The registrations that the Daemon's file declares, at the start and at each reload.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -19,7 +19,7 @@ wire::RegistrationText text_of(const Declared& declared) {
   return text;
 }
 
-// Nobody says which line of a file another was before.
+// Entries in the file have no ID, so an entry with the same topic and action is the successor.
 bool may_follow(const wire::RegistrationText& newer, const wire::RegistrationText& older) {
   return newer.topic == older.topic && newer.action == older.action;
 }
@@ -41,7 +41,7 @@ bool Daemon::has_room(std::size_t registrations, const Declared& another) const 
   return false;
 }
 
-// What may pass is no reason to refuse the file.
+// A transient error is no reason to refuse the file.
 Result<Daemon::Declaration> Daemon::prepare(const Declared& declared) const {
   Declaration made{{}, fail(Code::kInternal, "")};
   made.entry.text = text_of(declared);
@@ -61,7 +61,7 @@ Daemon::Entry Daemon::declare(Declaration made, Entry* before) {
       prepared ? begin(entry, std::move(*prepared), before) : Result<void>(fail(prepared.error()));
   if (begun) return std::move(entry);
   set_aside(entry, begun.error());
-  if (before != nullptr) {  // whose action does what waits, unless the new one comes earlier
+  if (before != nullptr) {  // The old action handles buffered events until the new one starts.
     before->registration.reset();
     entry.runner = std::move(before->runner);
   }
@@ -112,7 +112,7 @@ Result<void> Daemon::replace_declared(const std::vector<Declared>& declared) {
     begun.push_back(declare(std::move(fresh[i]), other));
   }
   std::vector<Entry> all;
-  std::vector<std::string> durables;  // of the entries that end
+  std::vector<std::string> durables;  // The durable names of the entries that end.
   for (auto& entry : entries_) {
     if (entry.number != 0 || go_on.contains(&entry)) {
       all.push_back(std::move(entry));

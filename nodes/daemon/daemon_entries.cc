@@ -1,4 +1,4 @@
-// The Daemon's registrations: how one comes to hear events, and how it ends by itself.
+// How the Daemon starts a registration, and ends one that has reached its count.
 #include <algorithm>
 #include <utility>
 
@@ -41,7 +41,7 @@ void Daemon::close(Entry& entry) {
   if (entry.runner) entry.runner->stop();
 }
 
-// `settings` are those of the entry, with what is known of where they stand.
+// `settings` are the entry's settings, with their locations in the file if those are known.
 Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValue> settings,
                                          bool other_user) const {
   auto topic = TopicPattern::parse(entry.text.topic);
@@ -76,8 +76,8 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValu
   return Prepared{options, {std::move(*action), note, count, totals_}};
 }
 
-// In the place of `before`, if that is given: its runner goes on with what waits. If it fails, all is
-// as it was.
+// If `before` is given, the entry replaces it and takes over its runner and buffered events. After
+// a failure, `before` keeps running or is marked for a restart.
 Result<void> Daemon::begin(Entry& entry, Prepared prepared, Entry* before) {
   const auto count = prepared.work.count;
   auto runner = before != nullptr ? before->runner : nullptr;
@@ -101,7 +101,7 @@ Result<void> Daemon::begin(Entry& entry, Prepared prepared, Entry* before) {
     // A durable name has one receiver at a time. Events wait in the inbox meanwhile.
     if (before != nullptr && durable_name(before->text) == prepared.options.durable) {
       before->registration.reset();
-      before->again = true;  // in case the new one fails
+      before->again = true;  // Restart the old entry if the new one fails.
     }
     auto opened = DurableFeed::open(*node_, entry.text.topic, prepared.options, true);
     if (!opened) return fail(opened.error());
@@ -136,7 +136,7 @@ Result<void> Daemon::open(Entry& entry) {
   return begin(entry, std::move(*prepared), &entry);
 }
 
-// It stays with the reason, which the log tells once.
+// Keeps the entry as inactive, with the reason. Each new reason is logged once.
 void Daemon::set_aside(Entry& entry, const Error& error) {
   entry.again = may_pass(error.code) || error.code == Code::kInUse;
   if (std::exchange(entry.why, error.message) == error.message) return;
@@ -146,7 +146,7 @@ void Daemon::set_aside(Entry& entry, const Error& error) {
                     printable(without_secrets(error.message)));
 }
 
-// On disk too, so that what has done its count does not begin again with the daemon.
+// Also stores the counts, so that a finished registration does not restart with the daemon.
 void Daemon::settle_counts() {
   WriteBatch rows;
   for (auto& entry : entries_) {

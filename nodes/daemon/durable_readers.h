@@ -3,7 +3,7 @@
 //
 // A reader gets the same event until it acknowledges the event. The daemon detaches from the
 // registration when the reader leaves or falls silent, so the limits for an absent receiver apply.
-// Only the daemon's calls' thread uses this class.
+// Only the thread that serves the daemon's calls uses this class.
 #pragma once
 
 #include <chrono>

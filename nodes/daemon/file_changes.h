@@ -14,8 +14,8 @@ namespace headrace::daemon {
 std::vector<FileOption> changed_options(const std::vector<FileOption>& before,
                                         const std::vector<FileOption>& after);
 
-// Compares the tables of one `part`, in whatever order they stand. A table counts as changed if it
-// keeps its topic and its action.
+// Compares the tables of one `part`, ignoring their order. A table counts as changed, not as
+// replaced, if it keeps its topic and its action.
 std::vector<ReloadChange> changed_tables(const std::string& part, std::vector<Declared> before,
                                          std::vector<Declared> after);
 

@@ -29,8 +29,8 @@ class HostService final {
   void start(Node& node, Millis drain);
   // Whether the daemon should exit. It has retired, and the caller knows that or has gone.
   bool has_retired();
-  // Refuses further requests to retire, and waits up to `patience` for the end of a retirement that
-  // is under way. Returns whether the daemon has retired.
+  // Refuses further requests to retire, and waits for a retirement in progress, with `patience` as
+  // the timeout. Returns whether the daemon has retired.
   bool finish_retirement(Millis patience);
   // Call this after the node has closed, and before the node is destroyed.
   void stop();

@@ -27,13 +27,13 @@ namespace {
 constexpr Millis kCommandGrace{3000};
 constexpr int kNotExecutable = 126, kCommandNotFound = 127;  // The exit codes of a shell.
 
-// Its id is that of all attempts, so that who gets it twice can tell.
+// The event's ID is the same for all attempts, so that a receiver can detect duplicates.
 ActionEvent as_event(const RunningJob& job, const NodeId& node) {
   return {std::string(job.topic()),          job.params(), Bytes(job.payload()), node,
           EventId::from_raw(job.id().raw()), job.added(),  job.attempt()};
 }
 
-// Of a command's standard error.
+// Turns a command's standard error into the job's log lines and progress.
 class LogLines final {
  public:
   explicit LogLines(RunningJob& job) : job_(job) {}
@@ -113,7 +113,7 @@ JobOutcome run_command(const std::vector<std::string>& arguments, const ExitCode
   return outcome_of_failed_start(end.error().message, start_error, retry_on);
 }
 
-// One for each slot.
+// Holds one Action for each concurrency slot.
 class ActionPool final {
  public:
   void put(std::unique_ptr<Action> action) {

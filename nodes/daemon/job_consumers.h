@@ -1,13 +1,15 @@
-// JobConsumers: consumers whose handlers are no program's own code, but a command, a webhook or a mail.
+// JobConsumers: consumers whose handler is a command, a webhook or a mail instead of program code.
 //
-// A command gets the job's parameters in its environment (command_environment.h, and HEADRACE_ATTEMPT, HEADRACE_KEY) and
-// the payload on its standard input. What it prints is the result, and its standard error the job's log, except for
-// lines that report progress (command_syntax.h). When the job is to stop it gets SIGTERM, and SIGKILL three seconds later.
+// A command gets the job's parameters in its environment (see command_environment.h), together with
+// HEADRACE_ATTEMPT and HEADRACE_KEY, and the payload on its standard input. Its standard output is
+// the result. Its standard error is the job's log, except for progress lines (command_syntax.h). To
+// stop a job, the worker sends SIGTERM, and SIGKILL three seconds later.
 //
-// Exit code 0 is success. Code 75, a signal and the codes in `retry_on` fail the attempt, and any other code gives the
-// job up. If the command cannot be started, or exits with 126 or 127, other workers try the job first.
+// Exit code 0 is success. Code 75, a signal and the codes in `retry_on` fail the attempt, and any
+// other code gives the job up. If the command cannot be started, or exits with 126 or 127, other
+// workers try the job first.
 //
-// One thread, and the node's for the handlers. Ends before its node does.
+// Called by one thread. Handlers run on the node's threads. Destroy this object before its node.
 #pragma once
 
 #include <atomic>
@@ -38,7 +40,8 @@ class JobConsumers final {
   // began. kInvalid names the line.
   Result<void> replace(const std::vector<Declared>& declared, const DaemonOptions& options);
 
-  // Takes no more jobs, and waits so long for those that run. Closing the node then hands the rest back.
+  // Stops accepting jobs, and waits for the running jobs, with `patience` as the timeout. Closing
+  // the node then requeues the unfinished jobs.
   void drain(Millis patience);
 
  private:
@@ -46,7 +49,7 @@ class JobConsumers final {
     std::optional<Declared> declared;  // Empty unless the file has this consumer now.
     bool stopped = false;
     std::shared_ptr<std::atomic<unsigned>> running;
-    Consumer consumer;  // which waits for its handlers
+    Consumer consumer;  // Its destructor waits for the running handlers.
 
     void stop();
   };

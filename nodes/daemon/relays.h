@@ -1,6 +1,5 @@
-// Relays: those of a daemon for other programs' databases, each on a thread of its own.
-//
-// One thread. stop() comes before the end of the node.
+// Relays: a daemon's relays for the outbox tables of other programs, each on its own thread. Called
+// by one thread. Call stop() before the node is destroyed.
 #pragma once
 
 #include <future>
@@ -14,10 +13,10 @@ namespace headrace::daemon {
 
 class Relays final {
  public:
-  // A [[relay]] of the daemon's file. kInvalid names the line, and never the database's URL.
+  // Adds a [[relay]] of the daemon's file. kInvalid names the line, and never the database's URL.
   Result<void> add(KeyValues settings);
   Result<void> start(Node& node, const Log& note);
-  // False: one still waits for its database, and uses the node.
+  // Returns false if a relay still waits for its database, and so uses the node, after the timeout.
   bool stop(Millis patience);
 
  private:

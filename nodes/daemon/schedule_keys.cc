@@ -40,7 +40,7 @@ Result<std::vector<std::string>> to_whens(const Value& value) {
   return all;
 }
 
-// `of_day`: what a date alone stands for.
+// `of_day` is the time of day for a date without a time.
 Result<WallTime> to_bound(const Value& value, const std::string& tz, const char* of_day) {
   if (value.as_time()) return value.as_time();
   const auto text = job::OptionValue(value).text();
@@ -78,7 +78,7 @@ std::string hint_for_key(const std::string& key) {
   return {};
 }
 
-// The others depend on these.
+// The other keys depend on these.
 bool is_read_first(const ScheduleKey& key) {
   constexpr std::array<std::string_view, 4> kFirst{"name", "tz", "job", "event"};
   return std::ranges::find(kFirst, plain_name(key.name)) != kFirst.end();
@@ -91,7 +91,7 @@ Result<void> take_key(NamedSchedule& schedule, const ScheduleKey& key) {
   return set;
 }
 
-// The key with which a schedule that was good comes to have that fault.
+// Applies the keys to a valid schedule one by one, and returns the first that causes `fault`.
 const ScheduleKey* to_blame(const std::vector<ScheduleKey>& keys, const Error& fault) {
   NamedSchedule schedule{"a", {.when = {"@daily"}}};
   for (const auto& key : keys) {

@@ -1,5 +1,5 @@
-// A schedule as people write it: the keys of a [[schedule]] in a daemon's file (docs/reference/node.toml),
-// which are the options of `headrace schedule set` too. Reads the machine's time zones; any thread.
+// Parses the keys of a [[schedule]] in a daemon's file (docs/reference/node.toml), which are also
+// the options of `headrace schedule set`. Reads the machine's time zones. Any thread.
 #pragma once
 
 #include <string>
@@ -10,9 +10,9 @@
 namespace headrace::daemon {
 
 struct ScheduleKey {
-  std::string name;  // with `-` or `_` between its words
+  std::string name;  // Words are separated by `-` or `_`.
   Value value;
-  std::string where;  // "FILE:12: "; goes before what is said of it
+  std::string where;  // The prefix of error messages, such as "FILE:12: ".
 };
 
 struct NamedSchedule {
@@ -20,12 +20,12 @@ struct NamedSchedule {
   ScheduleSpec spec;
 };
 
-// A text may stand for any value of the schedule's own keys. `first` and `last` without an offset
-// are in the zone that `spec` has by then; other keys go to its job or event. kInvalid.
+// The schedule's own keys also accept their values as strings. `first` and `last` without an offset
+// use the zone already set in `spec`. Other keys go to the schedule's job or event. kInvalid.
 Result<void> set_schedule_key(ScheduleSpec& spec, const std::string& name, const Value& value);
 
-// One that check_schedule() takes. kInvalid begins with the place of the key that is to blame, else
-// with `where`.
+// The result has passed check_schedule(). A kInvalid message begins with the location of the key at
+// fault, or otherwise with `where`.
 Result<NamedSchedule> read_schedule(std::vector<ScheduleKey> keys, const std::string& where);
 
 }  // namespace headrace::daemon

@@ -31,10 +31,10 @@ class ServiceManager final {
   void reloading() const;
   void stopping(std::string_view status);
 
-  // Until the result is destroyed, a thread asks the node's loop for a sign of life at intervals.
-  // Each answer feeds the watchdog, and extends the time limit of a start or a stop. A long drain
-  // is therefore not cut short, but a daemon that hangs is killed. Choose kStop if the start waits
-  // for other processes, because the loop also answers while those processes hang.
+  // Until the result is destroyed, a thread pings the node's loop at intervals. Each answer feeds
+  // the watchdog, and extends the time limit of a start or a stop. A long drain is therefore not
+  // cut short, but a daemon that hangs is killed. Choose kStop if the start waits for other
+  // processes, because the loop also answers while those processes hang.
   enum class Extend : std::uint8_t { kStartAndStop, kStop };
   [[nodiscard]] std::jthread watch(const Node& node, Extend extend = Extend::kStartAndStop) const;
 

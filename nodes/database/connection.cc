@@ -11,8 +11,8 @@
 namespace headrace::database {
 namespace {
 
-constexpr Micros kSqliteRetry{500};     // while another connection has the lock
-constexpr Millis kLockPatience{4'000};  // then the log says so
+constexpr Micros kSqliteRetry{500};     // The pause while another connection has the lock.
+constexpr Millis kLockPatience{4'000};  // A longer wait for a lock fails, and is logged.
 
 // set_config(..., true) is SET LOCAL. The planner's statistics are of no use for a table that is
 // nearly always empty and sometimes large. A mark that is lost in a crash only repeats a row, so
@@ -61,7 +61,7 @@ Result<void> Connection::set_up_sqlite() {
     return run("PRAGMA journal_mode");
   });
   if (!mode) return fail(mode.error());
-  if (*mode == Rows{{"wal"}}) {  // in other modes this would risk the file
+  if (*mode == Rows{{"wal"}}) {  // In other journal modes, NORMAL could corrupt the file.
     if (const auto set = run("PRAGMA synchronous = NORMAL"); !set) return fail(set.error());
   }
   return run("PRAGMA database_list").map([&](const Rows& databases) {
@@ -123,7 +123,7 @@ Result<void> Connection::check_file() {
   return run("PRAGMA wal_checkpoint(PASSIVE)").and_then([&](const Rows& rows) {
     const Cells& counts = rows.at(0);  // busy, pages in the log, pages copied
     files_.checkpointed(counts[0] == "0" && counts[1] == counts[2], now);
-    return drop_cache();  // the watch takes a copy at this very moment for the checkpoint
+    return drop_cache();  // The watch would mistake a concurrent restore for the checkpoint.
   });
 }
 

@@ -1,4 +1,4 @@
-// Database: a connection to somebody else's database, as little of it as a relay needs.
+// Database: the minimal interface that a relay needs to an application's database.
 //
 // One thread. Each statement commits by itself, and may block for as long as the database takes. No
 // error shows a password.
@@ -17,7 +17,7 @@ namespace headrace::database {
 
 enum class Dialect : std::uint8_t { kSqlite, kPostgresql };
 
-using Cells = std::vector<std::string>;  // text or bytes; NULL is empty
+using Cells = std::vector<std::string>;  // Text or bytes. NULL is an empty string.
 using Rows = std::vector<Cells>;
 
 class Database {
@@ -38,7 +38,7 @@ class Database {
   virtual int backend_pid() const { return 0; }
   virtual int socket() const { return -1; }
 
-  // SQLite: the path that was opened, if it is known. SQLite itself tells it without symbolic links.
+  // SQLite: the path that was opened, if known. SQLite's own report resolves symbolic links.
   virtual std::string path() const { return {}; }
 };
 

@@ -6,7 +6,7 @@
 namespace headrace::database {
 namespace {
 
-constexpr Millis kToMeetOthers{2'000};  // who may know a queue that this node does not
+constexpr Millis kToMeetOthers{2'000};  // Other nodes may know a queue that this node does not.
 constexpr Millis kAskOthersAgain{100};
 constexpr Millis kLeastCommitTime{1'000};
 constexpr Millis kReportEvery{60'000};
@@ -29,7 +29,7 @@ Delivery::Delivery(Node& node, const RelayOptions& options, Watchdog& watchdog,
       stop_(std::move(stop)),
       began_(runtime::mono_now()) {}
 
-// A retained event is kept in any case, and a row's own `require` has the last word.
+// A retained event is kept in any case, and a row's own `require` takes precedence.
 bool Delivery::needs_destination(const Row& row) const {
   const auto* event = event_of(row);
   return options_.no_destination != NoDestination::kDrop && event != nullptr &&
@@ -92,7 +92,7 @@ Result<Committed> Delivery::store_patiently(std::span<const Row> rows, MonoTime 
 Result<Committed> Delivery::store(std::span<const Row> rows) {
   auto all = node_.transaction();
   if (!all) return fail(all.error());
-  for (const Row& row : rows) {  // what one of them fails with, commit() tells
+  for (const Row& row : rows) {  // commit() reports the errors of these calls.
     if (needs_destination(row)) {
       DurableEvent event = *event_of(row);
       event.require = 1;

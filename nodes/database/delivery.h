@@ -1,7 +1,7 @@
-// Delivery: hands rows to the node in their order, and decides what becomes of each.
+// Delivery: passes rows to the node in order, and decides the outcome of each row.
 //
-// A batch is one transaction of the node, so that no row passes another when one is refused. A
-// refused batch is halved until the row at fault is found. One thread at a time; calls block.
+// A batch is one transaction of the node, so that no row overtakes a refused row. A refused batch
+// is halved until the row at fault is found. One thread at a time; calls block.
 #pragma once
 
 #include <span>
@@ -16,9 +16,9 @@ class Delivery final {
  public:
   Delivery(Node& node, const RelayOptions& options, Watchdog& watchdog, std::stop_token stop);
 
-  // Adds to `verdicts`, up to the first row that must wait. The error says why that row waits.
+  // Records outcomes up to the first row that must wait. The error says why that row waits.
   Result<void> deliver(std::span<const Row> rows, RowOutcomes& verdicts);
-  // Logs how many events were erased without being stored. Unless `finally`, once a minute at most.
+  // Logs how many events were erased without being stored, at most once a minute unless `finally`.
   void report(bool finally);
 
  private:

@@ -1,4 +1,4 @@
-// The databases that the program reaches by itself, over libsqlite3 and libpq.
+// The database drivers that are built into the program: libsqlite3 and libpq.
 #pragma once
 
 #include <optional>
@@ -9,18 +9,18 @@ namespace headrace::database {
 
 struct Source {
   Dialect dialect = Dialect::kSqlite;
-  std::string shown;  // where it is, without a password
+  std::string shown;  // The location for messages, without a password.
   Connect connect;
   bool url_has_password = false;
 };
 
-// Takes what parse_url() takes. No database is opened yet. `password_file` is checked now, and read
-// again for each connection. kInvalid.
+// Accepts the same URLs as parse_url(), and opens no database. `password_file` is checked now, and
+// read again for each connection. kInvalid.
 Result<Source> to_source(const std::string& url,
                          const std::optional<std::string>& password_file = {});
 
 // Each takes Url::target.
-Source sqlite_source(const std::string& target);  // the file is never created
+Source sqlite_source(const std::string& target);  // Never creates the file.
 Result<Source> postgresql_source(const std::string& target,
                                  const std::optional<std::string>& password_file);
 

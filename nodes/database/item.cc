@@ -76,7 +76,7 @@ Result<void> check(JobSpec job) {
 
 template <typename Kind, typename Id>
 Result<Item> make(Written& row) {
-  std::erase(row.id, '-');  // of a UUID
+  std::erase(row.id, '-');  // A UUID has dashes.
   const auto id = about("id", Id::parse(row.id));
   if (!id) return fail(id.error());
   const auto options = about("options", to_object(row.options));

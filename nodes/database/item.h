@@ -1,4 +1,4 @@
-// What a row of the outbox stands for: a durable event or a job. Pure functions.
+// Converts a row of the outbox table into a durable event or a job. Pure functions.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace headrace::database {
 
-// The columns that a writer fills, as the database has them.
+// The columns that the application writes, as stored in the database.
 struct Written {
   std::string id, kind, topic, params, options;
   Bytes payload;
@@ -16,10 +16,10 @@ struct Written {
 
 using Item = std::variant<DurableEvent, JobSpec>;
 
-// An error says why no node would ever take it.
+// An error means that no node would ever accept the row, and says why.
 Result<Item> to_item(Written row);
 
-// One of its `options`, named as the fields are. kInvalid: no such option, or no such value.
+// Sets the field `name` from the row's `options`. kInvalid: an unknown option or an invalid value.
 Result<void> set_option(DurableEvent& event, const std::string& name, const Value& given);
 
 }  // namespace headrace::database

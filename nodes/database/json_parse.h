@@ -1,4 +1,4 @@
-// JSON to Value, without the detour over doubles that would round large integers. Any thread.
+// Parses JSON into a Value, without passing integers through doubles. Any thread.
 #pragma once
 
 #include <string_view>

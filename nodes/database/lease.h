@@ -1,10 +1,10 @@
-// Lease: which node relays a table. One row beside it has the holder, and a beat that this counts up
-// while rows wait.
+// Lease: decides which node relays a table. The single row of a second table names the holder, and
+// has a counter ("beat") that the holder increments while rows wait.
 //
-// Another node takes over when it has itself seen the same row wait, and the beat stand still, for the
-// holder's whole term. So no two clocks are compared, an idle table is never written to, and it stays with
-// its node. A lease keeps the order and spares repeats; that no row is lost does not depend on it.
-// One thread; calls fail as the Connection does.
+// Another node takes over when it has seen the same row wait, and the counter unchanged, for the
+// holder's whole term. So no two clocks are compared, and an idle table causes no writes and keeps
+// its holder. The lease preserves order and avoids duplicates. No row is lost even without it. One
+// thread; calls fail as the Connection does.
 #pragma once
 
 #include <optional>
@@ -23,16 +23,17 @@ class Lease final {
   Lease(const TableName& table, const NodeId& self, Millis term)
       : table_(table.sql("_lease")), self_(self.hex()), term_(term) {}
 
-  // While rows wait, the first of them `first`. Unless refused, the lease is this node's for three quarters of a term.
+  // Call this while rows wait. `first` is the first of them. Unless the claim is refused, this node
+  // holds the lease for at least three quarters of a term.
   Result<Claim> claim(Connection& connection, Seq first, MonoTime now);
-  // For a moment at which the relay writes anyway, so that claim() need not disturb the application.
+  // Call this when the relay writes anyway, so that claim() need not disturb the application.
   Result<void> renew_early(Connection& connection, MonoTime now);
   Result<void> release(Connection& connection);
   bool held() const { return renewed_.has_value(); }
 
-  // Of the last refusal.
+  // The holder that the last refused claim found.
   const std::string& holder() const { return seen_.holder; }
-  // The same row has waited for so long that the holder should have relayed it or given way.
+  // Whether a row has waited so long that the holder should have relayed it or released the lease.
   bool holder_is_stuck(MonoTime now) const;
 
  private:

@@ -1,8 +1,8 @@
-// PollBackoff: how long a relay pauses between two polls of its table. Plain state.
+// PollBackoff: how long a relay pauses between two polls of its table. Does no I/O.
 //
-// A backlog is polled without a pause, and so is a single row, since another often follows. A steady
-// flow is gathered for a moment: a poll for each commit would cost the database more than the commit.
-// After empty polls the pause doubles up to its limit.
+// There is no pause during a backlog, or after a single row, since another often follows. A steady
+// flow is batched for a moment, because a poll for each commit would cost the database more than
+// the commit. After empty polls the pause doubles up to its limit.
 #pragma once
 
 #include <algorithm>

@@ -15,7 +15,7 @@ std::string first_line(std::string_view text) {
   return std::string(text.substr(0, text.find('\n')));
 }
 
-// $1, $2, ... for each `?`.
+// Replaces each `?` by $1, $2 and so on.
 std::string numbered(const std::string& sql) {
   std::string out;
   for (int count = 0; const char c : sql) {
@@ -33,7 +33,7 @@ class Postgresql final : public Database {
   // libpq ignores an empty `password`.
   static Result<std::unique_ptr<Database>> open(const std::string& url,
                                                 const std::string& password) {
-    // The URL overrides those before it. A server that has vanished is noticed within half a minute.
+    // The URL overrides the keys before `dbname`. A vanished server is noticed within 30 s.
     const auto keys = std::to_array<const char*>(
         {"connect_timeout", "keepalives_idle", "tcp_user_timeout", "fallback_application_name",
          "dbname", "client_encoding", "password", nullptr});
@@ -81,7 +81,7 @@ class Postgresql final : public Database {
   };
   using Answer = std::unique_ptr<PGresult, void (*)(PGresult*)>;
 
-  // Sends all statements in one round trip. Returns the rows of the `wanted` one, or the first error.
+  // Sends all statements in one round trip. Returns the rows of `wanted`, or the first error.
   Result<Rows> pipeline(const std::vector<Statement>& statements, std::size_t wanted) {
     PGconn* handle = handle_.get();
     if (PQenterPipelineMode(handle) == 0) return failure();
@@ -109,7 +109,7 @@ class Postgresql final : public Database {
   }
 
   bool send(const Statement& statement) {
-    constexpr int kBinary = 1;  // of text and bytes: as they are
+    constexpr int kBinary = 1;  // The binary format leaves text and bytes unchanged.
     std::vector<const char*> values;
     for (const auto& text : statement.texts) values.push_back(text.c_str());
     return PQsendQueryParams(handle_.get(), statement.sql.c_str(), static_cast<int>(values.size()),

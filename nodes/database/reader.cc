@@ -13,8 +13,8 @@ namespace {
 // JSON can take many times the bytes of the parameters that it stands for.
 constexpr std::size_t kMostRowBytes = limits::kDurableRowBytes + 16 * limits::kParamsBytes;
 
-// PostgreSQL: the oldest open transaction but for those that are seen not to write to the table `?`, so
-// that a long one elsewhere holds up nothing. Locks are only looked at if some transaction is open.
+// PostgreSQL: the oldest open transaction, except those known not to write to the table `?`. So a
+// long transaction on other tables blocks nothing. Locks are only read if a transaction is open.
 // Databases that were made from one template have tables with the same oid.
 constexpr const char* kOldestWriter = R"(
   SELECT x FROM pg_snapshot_xip(pg_current_snapshot()) AS x WHERE CAST(x AS xid) NOT IN (
@@ -52,7 +52,7 @@ std::string Reader::row_size() const {
   return sum;
 }
 
-// The columns of a Written. One that is longer than `most_bytes` is NULL.
+// The columns of the struct Written. A column that is longer than `most_bytes` is selected as NULL.
 std::string Reader::contents(std::optional<std::size_t> most_bytes) const {
   const auto bounded = [&](const char* column, const std::string& value) {
     if (!most_bytes) return ", " + value;
@@ -84,7 +84,7 @@ Result<Reader::First> Reader::first() {
   });
 }
 
-// Small rows come with the poll. Of larger ones it tells the size, which bounds a second statement.
+// The poll returns small rows whole. For larger rows it returns sizes, which bound a second query.
 Result<Batch> Reader::batch(std::size_t most) {
   const auto small = limits::kCommitBytes / most;
   const auto outline = std::string(", CAST(") + sql_stamp(connection_.dialect()) +

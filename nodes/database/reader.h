@@ -1,4 +1,4 @@
-// Reader: finds and reads the rows of an outbox that wait.
+// Reader: finds and reads the pending rows of an outbox table.
 //
 // Rows are found by their state, never by the last number seen, since numbers are not in the order
 // of commits. One thread; all calls block, and fail as the Connection does.
@@ -12,11 +12,11 @@
 
 namespace headrace::database {
 
-// The first rows that wait, by their numbers.
+// The first pending rows, ordered by sequence number.
 struct Batch {
   std::vector<Row> rows{};
-  bool held = false;  // the next one is younger than a transaction that writes here and is open
-  bool more = false;  // the batch is full
+  bool held = false;  // The next row waits for an older open transaction that writes to the table.
+  bool more = false;  // The batch is full.
 };
 
 class Reader final {
@@ -26,13 +26,13 @@ class Reader final {
     bool held = false;
   };
 
-  // The rows `but` are left out, because they are relayed already or about to be.
+  // The rows in `but` are skipped, because they are relayed already or about to be.
   Reader(Connection& connection, const TableName& name, std::vector<RowKey> but = {})
       : connection_(connection), name_(name), but_(std::move(but)) {}
 
-  Result<First> first();  // reads no contents
+  Result<First> first();  // Does not read the row's contents.
   Result<Batch> batch(std::size_t most);
-  // Says in words which open transaction holds up a row.
+  // Describes the open transaction that blocks a row.
   Result<std::string> oldest_writer();
 
  private:

@@ -23,18 +23,18 @@ namespace {
 
 using runtime::mono_now;
 
-constexpr Millis kLook{50};             // whether to end; at another's lease
-constexpr Millis kFirstRetry{100};      // doubles, up to a quarter of the lease or
-constexpr Millis kLastRetry{2'500};     // this
-constexpr Millis kForStandby{250};      // to find a lease that was given up
-constexpr Millis kHeldLong{5'000};      // by an open transaction: then that is noted
-constexpr Millis kPurgeEvery{60'000};   // at the latest
-constexpr Millis kStreamsEmpty{1'000};  // before the table is left to another node
-constexpr Millis kSqliteMarks{1'000};   // between two marks, or a fifth of the lease
-constexpr Millis kKeepDuplicates = std::chrono::hours{24};  // as long as results, by default
-constexpr std::size_t kDeadRowsLogged = 10;                 // of one batch
+constexpr Millis kLook{50};         // Between checks for a stop, or of another node's lease.
+constexpr Millis kFirstRetry{100};  // Doubles up to kLastRetry or a quarter of the lease.
+constexpr Millis kLastRetry{2'500};
+constexpr Millis kForStandby{250};      // Time for a standby relay to find a released lease.
+constexpr Millis kHeldLong{5'000};      // A longer wait for an open transaction is logged.
+constexpr Millis kPurgeEvery{60'000};   // The longest interval between two purges.
+constexpr Millis kStreamsEmpty{1'000};  // The wait for delivery before releasing the lease.
+constexpr Millis kSqliteMarks{1'000};   // Between two marks, but at most a fifth of the lease.
+constexpr Millis kKeepDuplicates = std::chrono::hours{24};  // The default retention of results.
+constexpr std::size_t kDeadRowsLogged = 10;                 // Per batch.
 
-// For a statement. A slow link to the database needs a longer lease in any case.
+// The timeout of a statement. A slow link to the database needs a longer lease in any case.
 Millis timeout_of(const RelayOptions& options) {
   return std::max(3 * options.lease, Millis{10'000});
 }
@@ -52,13 +52,13 @@ void add_to_metrics(const Node& node, const RowOutcomes& marked, std::uint64_t f
   runtime::count(node, out);
 }
 
-// How a pass leaves the table.
+// The state of the table after a pass. kToAnother means that another node holds the lease.
 enum class Left : std::uint8_t { kEmpty, kMore, kHeld, kToAnother };
 
 struct Pass {
   Left left = Left::kEmpty;
   std::size_t rows = 0;
-  Millis poll_took{0};  // if it found no row
+  Millis poll_took{0};  // Set if the poll found no row.
 };
 
 class Relay final {
@@ -113,7 +113,7 @@ class Relay final {
       std::this_thread::sleep_for(std::min(time, kLook));
   }
 
-  // What the database has answered: after an error its connection is given up.
+  // Passes on a result of the database, and drops the connection after an error.
   template <typename T>
   Result<T> asked(Result<T> answer) {
     if (answer) return answer;
@@ -138,12 +138,12 @@ class Relay final {
   Trouble trouble_;
   PollBackoff pace_;
   std::optional<Connection> connection_;
-  std::optional<Batch> ahead_;  // follows one that was marked whole
-  RowOutcomes unmarked_;        // of one batch of rows at most
-  bool flowing_ = false;        // the last pass has relayed rows, so the next one expects more
+  std::optional<Batch> ahead_;  // Read ahead. Used only if the batch before it was fully marked.
+  RowOutcomes unmarked_;        // At most one batch of rows.
+  bool flowing_ = false;        // The last pass relayed rows, so the next one expects more.
   std::uint64_t sent_ = 0;
-  std::string stands_behind_;              // the node that was last noted to have the table
-  std::optional<MonoTime> refused_since_;  // the node has taken no row
+  std::string stands_behind_;              // The lease holder that was logged last.
+  std::optional<MonoTime> refused_since_;  // The node has accepted no row since then.
   MonoTime trusts_holder_from_{};
   MonoTime moved_ = mono_now(), mark_at_{}, purge_at_{};
 };
@@ -177,7 +177,8 @@ Result<std::uint64_t> Relay::once() {
   }
 }
 
-// Order holds for the events of one node, so those that this one has are given a moment to arrive first.
+// Order holds only among the events of one node. So this node's events get a moment to arrive
+// before the lease is released.
 void Relay::leave(bool keep_lease) {
   delivery_.report(true);
   if (!connection_ || !asked(connection_->check_file())) return;
@@ -198,7 +199,7 @@ void Relay::leave(bool keep_lease) {
     if (!info || (info->unrouted == 0 && std::ranges::none_of(info->destinations, moves))) break;
     std::this_thread::sleep_for(Millis{5});
   }
-  static_cast<void>(lease_.release(*connection_));  // else it runs out
+  static_cast<void>(lease_.release(*connection_));  // If this fails, the lease expires.
 }
 
 Result<Pass> Relay::pass() {
@@ -226,7 +227,7 @@ Result<Pass> Relay::take_batch() {
   auto batch = ahead ? Result<Batch>(std::move(*ahead))
                      : asked(reader(unmarked_.keys()).batch(options_.batch - unmarked_.size()));
   if (!batch) return fail(batch.error());
-  // What has come since a batch was read ahead has not been looked for.
+  // A batch that was read ahead says nothing about rows that were added since.
   const auto left = ahead || batch->more ? Left::kMore : batch->held ? Left::kHeld : Left::kEmpty;
   if (batch->rows.empty()) return Pass{left};
   const auto claimed = claim(batch->rows.front().key.seq);
@@ -300,8 +301,8 @@ Result<void> Relay::relay(Batch& batch) {
   return {};
 }
 
-// In SQLite each commit of the relay fails the application's transactions that have read and are yet
-// to write. So the marks of a steady flow are collected.
+// In SQLite each commit of the relay fails the application's transactions that have read and are
+// yet to write. So the marks of a steady flow are collected.
 Result<void> Relay::mark_if_due() {
   const bool due =
       !connection_->is_sqlite() || mono_now() >= mark_at_ || unmarked_.size() >= options_.batch;
@@ -341,7 +342,7 @@ Result<void> Relay::purge() {
   return asked(std::move(more)).map([](bool) {});
 }
 
-// Until the next pass is worth its while.
+// Waits until the next pass is due.
 Result<void> Relay::rest(const Pass& pass) {
   const auto now = mono_now();
   if (pass.rows > 0 || pass.left != Left::kHeld) moved_ = now;
@@ -373,8 +374,8 @@ Result<void> Relay::rest(const Pass& pass) {
   return asked(connection_->wait(Millis{0}));  // notifications pile up unless they are taken
 }
 
-// A relay whose node takes nothing releases the lease, since the node of a standby may do better.
-// Letting the lease run out instead would allow both to relay the same batch.
+// A relay whose node accepts no rows releases the lease, since a standby's node may do better.
+// Letting the lease expire instead would allow both to relay the same batch.
 bool Relay::gives_way() {
   if (connection_) static_cast<void>(asked(connection_->wait(Millis{0})));
   if (!connection_ || !refused_since_ || mono_now() - *refused_since_ < options_.lease * 3 / 4)

@@ -1,10 +1,10 @@
-// The relay for somebody else's database: hands the rows of an outbox table to a node, as durable events
-// and jobs under their ids, and marks them when the node has them on disk. docs/guides/database-outbox.md.
+// The relay for an application's database. It passes the rows of an outbox table to a node, as
+// durable events and jobs with the rows' IDs. It marks a row only when the node has the row on
+// disk, so a failure in between repeats the row and loses nothing. See
+// docs/guides/database-outbox.md.
 //
-// A row is marked after it is stored, so whatever fails in between repeats it and loses nothing.
-//
-// Both calls block. They make a connection of their own, and use it on the caller's thread alone. `note`
-// is also called from a second thread, while the first one hangs.
+// Both functions block. Each opens its own connection, and uses it only on the caller's thread.
+// `note` is also called from a second thread, while the caller's thread hangs.
 #pragma once
 
 #include <stop_token>
@@ -15,7 +15,7 @@
 
 namespace headrace::database {
 
-inline constexpr std::size_t kMostBatch = 10'000;  // their numbers may stand in one statement
+inline constexpr std::size_t kMostBatch = 10'000;  // One statement may list all rows of a batch.
 inline constexpr Millis kLeastLease{200}, kMostLease{3'600'000};
 
 // What becomes of an event that no durable registration wants.
@@ -24,20 +24,20 @@ Result<NoDestination> parse_no_destination(std::string_view text);  // kInvalid
 
 struct RelayOptions {
   TableName table{};
-  std::size_t batch = 1'000;  // rows; and no more than limits::kCommitBytes, unless it is one
-  Millis lease{10'000};       // after so long another relay takes over from one that relays nothing
-  Millis keep_sent{0};        // for so long rows stay as SENT
+  std::size_t batch = 1'000;  // In rows. Several rows together stay within limits::kCommitBytes.
+  Millis lease{10'000};  // Another relay takes over if the holder relays nothing for this long.
+  Millis keep_sent{0};   // How long relayed rows stay in the table as SENT.
   NoDestination no_destination = NoDestination::kDrop;
   Log note = [](LogCode, const std::string&) {};
   bool create_queues = false;  // Creates a job's unknown queue, instead of marking the row DEAD.
 };
 
-// Until it is told to stop, or the node closes. What fails is noted, and tried again.
+// Runs until `stop` is requested or the node closes. Failures are logged and retried.
 void run_relay(Node& node, const Connect& connect, const RelayOptions& options,
                const std::stop_token& stop);
 
-// Hands on what waits, and tells how many rows. If another node has the table, waits up to a lease for that
-// to do it. `keep_lease`: the node has a relay running there.
+// Relays the pending rows, and returns their number. If another node holds the lease, waits up to
+// one lease term for that node. Set `keep_lease` if this node has a running relay for the table.
 Result<std::uint64_t> relay_once(Node& node, const Connect& connect, const RelayOptions& options,
                                  bool keep_lease);
 

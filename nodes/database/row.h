@@ -1,4 +1,4 @@
-// A row of the outbox on its way through a relay, and what becomes of it. Values.
+// Value types for a row of the outbox table and for its outcome in a relay.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@ using Seq = std::int64_t;
 // A number alone does not name a row, because the sequence may start again at any moment.
 struct RowKey {
   Seq seq = 0;
-  std::string stamp{};  // digits, which tell the row from a later one with the same number
+  std::string stamp{};  // Digits that distinguish the row from a later one with the same number.
 };
 
 struct Row {
@@ -30,8 +30,8 @@ struct RowError {
 // Rows that the relay is done with, and that are still PENDING in the table.
 struct RowOutcomes {
   std::vector<RowKey> sent{};
-  std::vector<RowError> dead{};        // with the reason
-  std::vector<RowError> duplicates{};  // with the id of the job that holds the unique key
+  std::vector<RowError> dead{};        // The text is the reason.
+  std::vector<RowError> duplicates{};  // The text is the ID of the job that holds the unique key.
 
   std::size_t size() const { return sent.size() + dead.size() + duplicates.size(); }
   std::vector<RowKey> keys() const {

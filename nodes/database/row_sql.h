@@ -10,7 +10,7 @@ namespace headrace::database {
 
 const char* sql_stamp(Dialect dialect);  // the expression for RowKey::stamp
 
-// Conditions.
+// Conditions that match the rows by number alone, and by number and stamp.
 std::string has_number(std::span<const RowKey> rows);
 std::string is_among(Dialect dialect, std::span<const RowKey> rows);
 

@@ -7,9 +7,9 @@
 namespace headrace::database {
 namespace {
 
-constexpr std::size_t kRemarksAtOnce = 200;  // the time for their CASE grows with the square
+constexpr std::size_t kRemarksAtOnce = 200;  // The time for a CASE is quadratic in its branches.
 constexpr std::int64_t kPurgedAtOnce = 10'000;
-constexpr int kRenumberings = 1'000;  // of one row in one pass
+constexpr int kRenumberings = 1'000;  // For one row in one pass.
 
 std::int64_t changed_by(const Rows& answer) { return to_number(answer.at(0).at(0)); }
 
@@ -48,7 +48,7 @@ Result<void> RowUpdater::change(const std::string& statement, const Cells& texts
                                 "policy, a rule or a trigger on the table");
 }
 
-// After the sequence has started again, older rows in `state` have the same primary keys. They give way.
+// After a restart of the sequence, deletes the older rows in `state` with the same primary keys.
 Result<void> RowUpdater::replace(const char* state, const std::string& statement,
                                  const Cells& texts, std::span<const RowKey> rows) {
   auto done = change(statement, texts, rows);
@@ -72,7 +72,7 @@ Result<void> RowUpdater::mark_remarks(bool dead, std::span<const RowError> remar
     }
     sql += " END";
     auto done = dead ? change(sql, texts, rows) : replace(state, sql, texts, rows);
-    // A DEAD row never gives way, so the new one draws other numbers until it finds a free one.
+    // A DEAD row is never deleted, so the new row draws sequence numbers until it finds a free one.
     for (int i = 0; dead && !done && done.error().code == Code::kInUse && i < kRenumberings; ++i)
       done = change(sql + ", seq = DEFAULT", texts, rows);
     if (!done) return done;

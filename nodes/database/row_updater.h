@@ -1,6 +1,5 @@
-// RowUpdater: writes to the rows of an outbox what became of them, and erases old ones.
-//
-// One thread; all calls block, and fail as the Connection does.
+// RowUpdater: writes the outcomes of rows to an outbox table, and erases old rows. One thread; all
+// calls block, and fail as the Connection does.
 #pragma once
 
 #include <span>
@@ -26,6 +25,7 @@ class RowUpdater final {
                       std::span<const RowKey> rows);
   Result<void> replace(const char* state, const std::string& statement, const Cells& texts,
                        std::span<const RowKey> rows);
+  // Marks rows as DEAD or DUPLICATE, and writes each row's text to its column `error`.
   Result<void> mark_remarks(bool dead, std::span<const RowError> remarks);
 
   Connection& connection_;

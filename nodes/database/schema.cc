@@ -47,8 +47,8 @@ const std::vector<std::string> kPostgresqlTrigger{
   AS $$ BEGIN PERFORM pg_notify(TG_TABLE_NAME, ''); RETURN NULL; END $$)",
     "CREATE TRIGGER notify AFTER INSERT ON {outbox} EXECUTE FUNCTION {notify}()"};
 
-// PL/pgSQL that runs `statements` if `missing` holds. CREATE TABLE IF NOT EXISTS is not safe against a
-// concurrent one without the lock.
+// PL/pgSQL that runs `statements` if `missing` holds. CREATE TABLE IF NOT EXISTS is not safe
+// against a concurrent one without the lock.
 std::string unless_there(const std::string& missing, const std::vector<std::string>& statements) {
   auto sql = "IF " + missing +
              " THEN PERFORM pg_advisory_xact_lock(hashtext('{outbox}')); END IF;\n" + "IF " +

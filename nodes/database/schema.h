@@ -1,4 +1,4 @@
-// The tables in somebody else's database, and their names. docs/guides/database-outbox.md. Pure functions.
+// The names and definitions of the relay's tables (docs/guides/database-outbox.md). Pure functions.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@ namespace headrace::database {
 
 inline constexpr const char* kDefaultTable = "headrace_outbox";
 
-// NAME or SCHEMA.NAME, of small letters, digits and `_`: so it means the same with quotes and without.
+// NAME or SCHEMA.NAME, in lower-case letters, digits and `_`, so that quoting changes nothing.
 class TableName final {
  public:
   TableName() = default;
@@ -26,14 +26,14 @@ class TableName final {
   std::string text_ = kDefaultTable;
 };
 
-// kInvalid: a schema in SQLite.
+// kInvalid if the name has a schema and the dialect is SQLite.
 Result<void> check_name(Dialect dialect, const TableName& name);
 
-// The statements that define the tables, for a migration tool. The outbox is the last table to appear.
-// `notify` adds PostgreSQL's trigger, and means nothing to SQLite.
+// The statements that define the tables, for a migration tool. The outbox table is created last.
+// `notify` adds PostgreSQL's trigger, and has no effect for SQLite.
 std::vector<std::string> schema(Dialect dialect, const TableName& name, bool notify);
-// The same for a running program. Several programs may run these at once, and none waits for a lock
-// if nothing is missing.
+// Like schema(), but for a running program. Several programs may run these statements at once, and
+// none waits for a lock if nothing is missing.
 std::vector<std::string> creation(Dialect dialect, const TableName& name, bool notify);
 
 // Expressions for the database's time.

@@ -7,10 +7,10 @@ namespace headrace::database {
 namespace {
 
 constexpr Millis kSurveyEvery{3'000};
-constexpr Millis kForRestore{10'000};  // new tables would collide with those that it writes
+constexpr Millis kForRestore{10'000};  // New tables would collide with those of a restore.
 
-// Takes the quoted names of the lease and the table, and the table's name without the schema. Other names are selected as bytes,
-// because they may be in any encoding.
+// Takes the quoted names of the lease and the table, and the table's name without the schema. Other
+// names are selected as bytes, because they may be in any encoding.
 constexpr const char* kFindings = R"(
   SELECT CASE WHEN id IS NOT NULL THEN 'yes' END AS present,
     CASE WHEN EXISTS (SELECT FROM pg_trigger WHERE tgrelid = id AND tgname = 'notify')
@@ -70,8 +70,8 @@ Result<void> Survey::prepare(Connection& connection, MonoTime now) {
   });
 }
 
-// A search_path of its own says that the relay is meant for that schema, as with one schema for each
-// tenant. Otherwise a second table would stay empty while the application fills the first.
+// A search_path of its own says that the relay is meant for that schema, as with one schema for
+// each tenant. Otherwise a second table would stay empty while the application fills the first.
 Result<void> Survey::create(Connection& connection, const Findings& found) {
   if (!found.others.empty() && !found.own_path) return fail(Code::kStore, advice(found));
   for (const auto& sql : creation(connection.dialect(), name_, false)) {

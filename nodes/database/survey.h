@@ -13,9 +13,9 @@ class Survey final {
  public:
   Survey(TableName name, Log note) : name_(std::move(name)), note_(std::move(note)) {}
 
-  // After each connect. kStore if the table seems to be in another schema.
+  // Call this after each connect. kStore if the table seems to be in another schema.
   Result<void> prepare(Connection& connection, MonoTime now);
-  // Before each pass. Asks the database only every few seconds.
+  // Call this before each pass. It queries the database only every few seconds.
   Result<void> repeat(Connection& connection, MonoTime now);
 
  private:
@@ -31,7 +31,7 @@ class Survey final {
 
   const TableName name_;
   const Log note_;
-  Findings told_;
+  Findings told_;  // The previous findings, whose warnings have been logged.
   MonoTime repeat_at_{};
   bool has_existed_ = false;
   std::optional<MonoTime> missing_since_;

@@ -9,7 +9,7 @@ class Trouble final {
  public:
   explicit Trouble(Log note) : note_(std::move(note)) {}
 
-  // A new cause is logged at once, and the same cause once a minute. Numbers make no cause new.
+  // Logs a new cause at once, and the same cause once a minute. The comparison ignores digits.
   void report(const std::string& cause, MonoTime now) {
     constexpr Millis kSayAgain{60'000};
     auto words = cause;

@@ -1,7 +1,8 @@
-// Watchdog: logs a call of the relay that does not return, and ends one that waits for a socket.
+// Watchdog: logs a call of the relay that hangs, and aborts the call if it waits for a socket.
 //
 // A server's own timeouts cannot help when the server is paused, the network drops packets, or a
-// pooler has no free connection. The watchdog has a thread of its own, which calls `warn` until `stop` is requested. All other calls come from the relay's threads.
+// pooler has no free connection. The watchdog's own thread calls `warn` until `stop` is requested.
+// All other calls come from the relay's threads.
 #pragma once
 
 #include <condition_variable>
@@ -20,7 +21,7 @@ class Watchdog final {
  public:
   using Warn = std::function<void(const std::string&)>;
 
-  // A socket is shut down when a call has waited for it for `patience`, and sooner after `stop`.
+  // `patience` is the timeout after which a call's socket is shut down. After `stop`, it is 3 s.
   Watchdog(Warn warn, Millis patience, const std::stop_token& stop);
   ~Watchdog();
   Watchdog(const Watchdog&) = delete;
@@ -47,7 +48,7 @@ class Watchdog final {
   using Waits = std::list<Wait>;
 
   Waits::iterator begin(const char* what, int socket);
-  bool end(Waits::iterator wait);  // true: the socket was shut down
+  bool end(Waits::iterator wait);  // Returns whether the socket was shut down.
   void look(const std::stop_token& stop);
 
   const Warn warn_;

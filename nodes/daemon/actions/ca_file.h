@@ -1,4 +1,4 @@
-// The setting `ca` of a webhook or a mail: a file with the certificates of the authorities to trust.
+// The setting `ca` of a webhook or a mail: a file with the certificates of trusted authorities.
 #pragma once
 
 #include <string>

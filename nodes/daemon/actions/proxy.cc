@@ -22,7 +22,7 @@ std::string mapped(std::string_view text, int (*change)(int)) {
   return out;
 }
 
-// In lower case, without brackets and the dot of the root.
+// The host in lower case, without brackets or a trailing dot.
 std::string plain(std::string_view host) {
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   if (host.ends_with('.')) host.remove_suffix(1);
@@ -31,7 +31,7 @@ std::string plain(std::string_view host) {
 
 struct Address {
   std::array<unsigned char, sizeof(in6_addr)> octets{};
-  unsigned bits = 0;  // that count
+  unsigned bits = 0;  // The prefix length.
 };
 
 // "192.168.0.0/16", or an address alone.
@@ -100,7 +100,7 @@ std::string proxy_for(const std::string& scheme, const std::string& host,
                       const Variable& variable) {
   const auto either = [&](const std::string& name) {
     auto value = variable(name);
-    // A web server's script finds a header of its client as HTTP_PROXY.
+    // HTTP_PROXY is ignored, because a CGI script receives its client's Proxy header in it.
     const bool upper_too = value.empty() && name != "http_proxy";
     return upper_too ? variable(mapped(name, std::toupper)) : value;
   };

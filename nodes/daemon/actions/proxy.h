@@ -1,7 +1,6 @@
-// Proxies that the environment names, as libcurl documents them: http_proxy, all_proxy, no_proxy.
-//
-// libcurl would go by these itself, but to this machine, too, and without a word about which it took.
-// Any thread.
+// Selects a proxy from the variables that libcurl documents: http_proxy, all_proxy and no_proxy.
+// libcurl would apply them itself, but also to hosts on this machine, and without reporting which
+// proxy it chose. Any thread.
 #pragma once
 
 #include <functional>
@@ -9,12 +8,12 @@
 
 namespace headrace::daemon {
 
-// By name or address; a name is not looked up. An IPv6 address may stand in brackets.
+// `host` is a name or an address. A name is not resolved. An IPv6 address may be in brackets.
 bool is_this_machine(const std::string& host);
 
-using Variable = std::function<std::string(const std::string& name)>;  // empty: not set
+using Variable = std::function<std::string(const std::string& name)>;  // Returns "" if unset.
 
-// The proxy to that host for URLs of that scheme; empty: none.
+// Returns the proxy for URLs with this scheme and host, or "" for none.
 std::string proxy_for(const std::string& scheme, const std::string& host, const Variable& variable);
 
 }  // namespace headrace::daemon

@@ -28,13 +28,13 @@ void SmtpTalk::received(std::string_view lines) {
   }
 }
 
-// "550-all but the last line have a dash", "550 here".
+// Each line of a reply but the last has a dash after its code: "550-first line", "550 last line".
 void SmtpTalk::take(std::string_view line) {
   const auto code = line.substr(0, kCode);
   const bool digits = code.size() == kCode && std::all_of(code.begin(), code.end(), [](char c) {
                         return std::isdigit(static_cast<unsigned char>(c)) != 0;
                       });
-  if (!digits || quitting_) return;  // a proxy may say something, too
+  if (!digits || quitting_) return;  // A line without a code may come from a proxy.
   const auto words = line.substr(std::min(line.size(), kCode + 1));
   if (std::exchange(whole_, line.size() <= kCode || line[kCode] != '-')) {
     last_ = {static_cast<unsigned>(std::stoul(std::string(code))), std::string(code)};

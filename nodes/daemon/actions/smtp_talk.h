@@ -1,7 +1,6 @@
-// SmtpTalk: what a mail server answered, read along while libcurl talks to it, which itself tells
-// the last status only: neither its words nor which recipients were refused.
-//
-// Plain state. A reply may have several lines, which arrive one by one or together.
+// SmtpTalk: records a mail server's replies while libcurl talks to the server. libcurl itself
+// reports only the last status, without the reply's text or the refused recipients. A reply may
+// have several lines, which arrive one by one or together. The class does no I/O.
 #pragma once
 
 #include <string>
@@ -13,23 +12,23 @@ namespace headrace::daemon {
 class SmtpTalk final {
  public:
   struct Answer {
-    unsigned status = 0;  // 0: none
-    std::string text{};   // with the status, its lines joined; cut if it is long
+    unsigned status = 0;  // 0 if there is no reply.
+    std::string text{};   // The status and the joined lines. A long text is truncated.
   };
 
   void sent(std::string_view command);
   void received(std::string_view lines);
 
-  // To the latest command but QUIT, by which libcurl leaves a server that refused.
+  // The reply to the latest command other than QUIT, which libcurl sends after a refusal.
   const Answer& last() const { return last_; }
-  // To each recipient that was named, in that order.
+  // The replies to the RCPT commands, in order.
   const std::vector<Answer>& recipients() const { return recipients_; }
 
  private:
   void take(std::string_view line);
 
   Answer last_;
-  bool whole_ = true;  // the next line begins another reply
+  bool whole_ = true;  // The next line begins a new reply.
   bool recipient_ = false;
   bool quitting_ = false;
   std::vector<Answer> recipients_;

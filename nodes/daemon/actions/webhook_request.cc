@@ -78,7 +78,7 @@ Result<WebhookRequest> WebhookRequest::take(KeyValues& settings, const ActionPla
     settings.refuse("is required, unless url-file names a file that holds the URL");
   } else if (!url->in_file()) {
     const auto good = url->read().and_then(Transfer::check_url);
-    if (!good) settings.refuse(good.error().message);  // not the text: it may hold a password
+    if (!good) settings.refuse(good.error().message);  // Never quote the URL's password.
   }
   request.url_ = std::move(*url);
   request.url_is_template_ = settings.flag("url-template", false);

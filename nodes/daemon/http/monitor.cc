@@ -63,8 +63,8 @@ HttpResponse Monitor::metrics(const State& state) const {
   return {200, prometheus_text(*scrape), "text/plain; version=0.0.4; charset=utf-8"};
 }
 
-// A supervisor restarts a daemon that is not healthy. A restart does not help a daemon that is still
-// opening its store, is finishing its jobs, or has a full disk.
+// A supervisor restarts a daemon that is not healthy. A restart does not help a daemon that is
+// still opening its store, is finishing its jobs, or has a full disk.
 HttpResponse Monitor::health(const State& state) {
   if (!state.trouble.empty()) return unavailable(state.trouble);
   const auto target = state.target.lock();

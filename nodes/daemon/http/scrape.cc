@@ -131,7 +131,7 @@ std::string set_label(const Scrape& scrape) {
   return scrape.replica_set.empty() ? "" : prometheus_label("replica_set", scrape.replica_set);
 }
 
-// The samples of one family must stand together.
+// The samples of one family must be adjacent.
 void write_node_series(PrometheusText& out, const Scrape& scrape) {
   const std::string of_set = set_label(scrape);
   for (const Metric& metric : scrape.metrics) {
