@@ -1,5 +1,5 @@
-// What an event callback throws that has shown its failure in a way of its own: Python's have
-// sys.unraisablehook, with a traceback. The failure is counted and answered, and no note is made of it.
+// Thrown by an event callback that has reported its own failure, as Python's do through
+// sys.unraisablehook. The node counts the failure and answers a request with it, but logs nothing.
 #pragma once
 
 #include <stdexcept>

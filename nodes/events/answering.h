@@ -1,6 +1,6 @@
-// Answering: how one callback answers one request. The callback, and whoever it hands the event to, may
-// reply from any thread, once; when the callback has ended it is too late, unless it said that the
-// answer comes later.
+// Answering: the reply of one callback to one request. The callback, or code to which it passes the
+// event, may reply once, from any thread. After the callback has returned, a reply is too late
+// unless the callback has called keep().
 #pragma once
 
 #include <atomic>
@@ -20,22 +20,22 @@ namespace headrace::runtime {
 
 class EventPlane;
 
-// From an answer back to the plane, which may be gone by then.
+// Carries replies to the EventPlane, which may have been destroyed by then.
 class ReplyPath final {
  public:
   explicit ReplyPath(EventPlane& plane) : plane_(&plane) {}
-  void close();  // waits for answers that are on it; they must end by then
+  void close();  // Waits for the replies in progress, which must be able to finish.
 
-  // kInvalid: nothing was sent, and another answer may be.
+  // After kInvalid, nothing was sent, and the caller may send another reply.
   Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed,
                       bool may_block);
-  // Nobody here answers any more.
+  // Reports that this callback will not reply any more.
   void let_go(std::shared_ptr<Asked> asked);
 
  private:
   bool leads_home() const {
     return forks_ == transport::forks();
-  }  // else the plane is the parent's
+  }  // False in a forked child, where the EventPlane belongs to the parent.
 
   const unsigned forks_ = transport::forks();
   transport::SharedMutex mutex_;
@@ -52,8 +52,8 @@ class Answering final : public Replier, public Handling {
 
   Result<void> reply(const ParamSet& params, BytesView payload) override;
   void keep() override;
-  // The callback has ended. `failure`, if there is one, is the answer unless one was given. Waits
-  // for a reply that is under way.
+  // Reports that the callback has ended. `failure`, if set, becomes the reply unless one was sent.
+  // Waits for a reply in progress.
   void finish(const std::optional<std::string>& failure) override;
   bool is_late(Nanos takes) override;
   // Leaves the request to the reader of an EventQueue. The end of the callback then has no effect,
@@ -66,7 +66,7 @@ class Answering final : public Replier, public Handling {
 
   const std::shared_ptr<ReplyPath> back_;
   transport::Mutex mutex_;
-  std::shared_ptr<Asked> asked_ HEADRACE_GUARDED_BY(mutex_);  // null: it is over
+  std::shared_ptr<Asked> asked_ HEADRACE_GUARDED_BY(mutex_);  // Null once the request is finished.
   std::atomic<bool> kept_{false};
   std::atomic<bool> deferred_{false};
 };

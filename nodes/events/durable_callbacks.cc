@@ -11,10 +11,10 @@
 namespace headrace::runtime {
 namespace {
 
-// What is handled within it comes again after a crash.
+// The time limit of a run. After a crash, the events of the last run are delivered again.
 constexpr Millis kDurableTurn{10};
 
-// Why it failed.
+// Returns the error if the callback fails.
 std::optional<std::string> call_with(const std::function<void(const Event&)>& callback,
                                      BytesView bytes, std::uint64_t failed) {
   const auto row = EventRow::read(bytes);
@@ -88,7 +88,7 @@ class DurableCallbacks::BufferedRun final : public Handling,
 };
 
 Result<void> DurableCallbacks::add(const std::shared_ptr<Entry>& entry) {
-  std::shared_ptr<Entry> before;  // ends after the lock, as what it holds may call the node
+  std::shared_ptr<Entry> before;  // Destroyed after the unlock, because it may call the node.
   const transport::MutexLock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
   auto& place = entries_[entry->name];
@@ -123,7 +123,7 @@ bool DurableCallbacks::has(const std::string& name) const {
 std::uint64_t DurableCallbacks::end(const std::string& name) {
   const transport::MutexLock lock(mutex_);
   const auto at = entries_.find(name);
-  if (at == entries_.end() || at->second->plain == 0) return 0;  // it is being made anew
+  if (at == entries_.end() || at->second->plain == 0) return 0;  // It is being registered again.
   at->second->ended = true;
   return at->second->plain;
 }
@@ -153,7 +153,7 @@ void DurableCallbacks::close() {
 void DurableCallbacks::run(const HandleRows& rows, Done done) {
   std::shared_ptr<Entry> entry;
   transport::MutexLock lock(mutex_);
-  // For one that began before the store was opened anew.
+  // Wait for a run that began before the store was reopened.
   left_.wait(lock.native(),
              [&]() HEADRACE_REQUIRES(mutex_) { return !running_.contains(rows.name); });
   const auto at = entries_.find(rows.name);

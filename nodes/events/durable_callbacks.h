@@ -1,4 +1,4 @@
-// DurableCallbacks: those of a node's durable registrations, by name. Any thread.
+// DurableCallbacks: the callbacks of a node's durable registrations, by name. Any thread.
 #pragma once
 
 #include <atomic>
@@ -22,28 +22,28 @@ class DurableCallbacks final {
     const bool buffered = false;
     const std::weak_ptr<EventQueue> buffer{};
     const std::weak_ptr<const void>
-        owner{};                          // of the DurableCallbacks, which the reader may outlive
-    std::atomic<std::uint64_t> plain{0};  // the registration by which it hears plain events
-    std::atomic<bool> ended{false};       // its registration has: another may take its name
+        owner{};  // Keeps the DurableCallbacks alive while locked. The reader may outlive them.
+    std::atomic<std::uint64_t> plain{0};  // The ID of the registration for best-effort events.
+    std::atomic<bool> ended{false};       // The registration has ended, so its name is free.
     std::atomic<bool> removed{false};
   };
   struct Outcome {
     std::uint64_t handled = 0;
-    std::optional<std::string> error{};  // of the next one
-    bool give_up = false;                // That one is not tried again.
+    std::optional<std::string> error{};  // The failure of the event after the handled ones.
+    bool give_up = false;                // That event is not retried.
   };
 
   Result<void> add(const std::shared_ptr<Entry>& entry);  // kInUse, kClosed
   // As Registration::unregister(), but does not wait for the reader of a buffer.
   bool remove(Entry& entry);
-  bool has(const std::string& name) const;     // and its registration is made
-  std::uint64_t end(const std::string& name);  // its registration has; gives `plain`
+  bool has(const std::string& name) const;     // Only true once the registration exists.
+  std::uint64_t end(const std::string& name);  // Sets Entry::ended, and returns Entry::plain.
   std::vector<std::string> names() const;
   std::set<std::string> running() const;
-  void close();  // none starts any more
+  void close();  // No callback starts after this call.
 
-  // On a worker: for some milliseconds, or until one fails. With a buffer, the call returns at
-  // once, and `done` may run later on the reader's thread.
+  // Runs the callback on a worker thread, for up to 10 ms of events or until one fails. With a
+  // buffer, the call returns at once, and `done` may run later on the reader's thread.
   using Done = std::function<void(Outcome)>;
   void run(const HandleRows& rows, Done done);
 

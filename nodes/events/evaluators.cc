@@ -9,7 +9,8 @@
 namespace headrace::runtime {
 namespace {
 
-// Until publishers know of a new registration, events for its neighbours come without its verdict.
+// Until publishers know a new registration, events sent for the node's other registrations carry no
+// result for its filter.
 constexpr Millis kBecomesKnown{2000};
 constexpr Millis kComplainEvery{60'000};
 
@@ -17,7 +18,8 @@ constexpr Millis kComplainEvery{60'000};
 
 Result<void> Evaluators::offer(const std::string& name, EvaluatorCode code) {
   if (auto valid = check_evaluator_name(name); !valid) return valid;
-  auto shared = std::make_shared<const EvaluatorCode>(std::move(code));  // then the one before
+  // After the swap, this holds the old code, which is destroyed after the unlock.
+  auto shared = std::make_shared<const EvaluatorCode>(std::move(code));
   const transport::MutexLock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
   offered_[name].swap(shared);

@@ -1,7 +1,9 @@
-// Evaluators: those that a program offers by name. They answer the questions of registrations
-// anywhere for what the program publishes, and those of its own for events that bring no verdict.
+// Evaluators: the filter functions that a program offers by name. For events that the program
+// publishes, they evaluate the named filters of registrations on any node. For received events that
+// carry no result, they evaluate the filters of the program's own registrations. Identifiers call a
+// named filter a "question", and its result a "verdict".
 //
-// Owned by the event plane. Any thread; no lock is held while an evaluator runs, or ends.
+// Owned by the EventPlane. Any thread. No lock is held while an evaluator runs or is destroyed.
 #pragma once
 
 #include <atomic>
@@ -25,10 +27,10 @@ class Evaluators final {
   void close();
   bool any() const { return any_.load(std::memory_order_relaxed); }
 
-  // For an event that is about to be published. What an evaluator throws leaves its question open.
+  // The encoded results for an outgoing event. An evaluator that throws gives no result.
   Bytes verdicts(const Route& route, const NodeId& self, const SelectorInput& event,
                  BytesView payload);
-  // The `evaluate` of a registration with that question, which must end before this.
+  // Returns the `evaluate` function for a registration, which must end before this object.
   std::function<bool(const Event&)> for_registration(NamedFilter::Shared question, bool phase);
 
  private:

@@ -17,7 +17,7 @@ namespace {
   return fail(Code::kClosed, "the node is closed");
 }
 
-// Some years are for ever, too.
+// A timeout of many years counts as kForever.
 Millis known(Millis timeout) {
   return deadline_after(MonoTime{}, timeout) == kNever ? kForever : timeout;
 }
@@ -38,12 +38,12 @@ EventPlane::EventPlane(EventPlaneConfig config, EventPlaneHooks hooks)
 
 EventPlane::~EventPlane() = default;
 
-// Whether the loop sleeps over work: the caller wakes it once it has let go of the lock.
+// Whether the loop is asleep although it has work. The caller wakes the loop after unlocking.
 bool EventPlane::must_wake() {
   return asleep_ && machine_.has_work() && std::exchange(asleep_, false);
 }
 
-// To publishers that wait no longer, and to those who wait for a registration.
+// Wakes the threads that wait for room or for a registration, if the state machine has changed.
 void EventPlane::tell_changes() {
   const auto changes = machine_.changes();
   if (changes == told_changes_) return;
@@ -51,7 +51,7 @@ void EventPlane::tell_changes() {
   if (waiting_ > 0) room_.notify_all();
 }
 
-// Unlocks after an input, and does what has come of it.
+// Unlocks after an input, and acts on the state machine's output.
 void EventPlane::leave(Lock& lock) {
   if (machine_.has_output()) {
     auto output = machine_.take_output(hooks_.mono());
@@ -77,7 +77,7 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
   for (auto& [node, message] : output.control) hooks_.send_control(node, std::move(message));
 }
 
-// Where nothing has changed but, perhaps, the lanes to other nodes.
+// Like leave(), for an input that can only have changed the send buffers to other nodes.
 void EventPlane::leave_sent(Lock& lock) {
   const bool wake = must_wake();
   lock.unlock(mutex_);
@@ -92,7 +92,7 @@ Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, 
   return offered;
 }
 
-// Made before the lock is taken, as others wait for that. Most events have neither.
+// Prepared before locking, to keep the critical section short. Most events need neither field.
 EventPlane::Prepared EventPlane::prepare(std::string_view topic, BytesView payload,
                                          const EventOptions& options, BytesView verdicts) {
   return {wire::encode_extras({.headers = options.headers, .verdicts = verdicts}),
@@ -128,7 +128,7 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
   return send(extras, copy);
 }
 
-// In one piece, but for what is rare.
+// The hot path is inlined into one function. Rare cases are calls.
 [[gnu::flatten]] Result<Published> EventPlane::publish(wire::EventMessage& event, const Copy& copy,
                                                        Millis timeout,
                                                        const EventOptions& options) {
@@ -147,7 +147,7 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
   return result;
 }
 
-// Waits for those that were not served at once. Returns how many it did not go to.
+// Waits for the destinations that had no room. Returns how many did not get the event.
 [[gnu::noinline]] Result<std::uint32_t> EventPlane::deliver(Lock& lock,
                                                             const wire::EventMessage& event,
                                                             const Offered& offered,

@@ -1,4 +1,4 @@
-// EventPlane: requests, from both ends.
+// EventPlane: sending requests and answering them.
 #include <algorithm>
 #include <utility>
 
@@ -13,7 +13,7 @@
 namespace headrace::runtime {
 namespace {
 
-// For room at a node that asked and is moving. How long it waits there nobody here knows.
+// How long a reply waits for room at a requester that makes progress.
 constexpr Millis kAnswerPatience{30'000};
 
 }  // namespace
@@ -36,14 +36,14 @@ Result<void> ReplyPath::answer(Asked& asked, BytesView params, BytesView payload
 
 void ReplyPath::let_go(std::shared_ptr<Asked> asked) {
   if (!leads_home()) {
-    new std::shared_ptr<Asked>(std::move(asked));  // never freed, as all of a node in a child
+    new std::shared_ptr<Asked>(std::move(asked));  // Leaked, like the rest of a node in a child.
     return;
   }
   if (const transport::ReadLock lock(mutex_); plane_ != nullptr) {
     return plane_->let_go_of(std::move(asked));
   }
   const transport::WriteLock lock(mutex_);
-  asked->open = 0;  // there is nobody left who could tell
+  asked->open = 0;  // Without the EventPlane, the requester cannot be notified.
 }
 
 Answering::~Answering() {
@@ -80,7 +80,7 @@ void Answering::finish(const std::optional<std::string>& failure) {
   if (asked_) back_->let_go(std::move(asked_));
 }
 
-// --- Who asks
+// --- Sending requests
 
 std::uint64_t EventPlane::request(std::string_view topic, BytesView params, BytesView payload,
                                   Millis timeout, bool all, OpenRequests::Done done,
@@ -113,11 +113,11 @@ void EventPlane::forget_request(std::uint64_t number) {
   machine_.forget_request(number);
 }
 
-// --- Who is asked
+// --- Receiving requests
 
 void EventPlane::let_go_of(std::shared_ptr<Asked> asked) {
   Lock lock(mutex_);
-  asked.reset();  // if nobody else has it, whoever asks is told
+  asked.reset();  // Releasing the last reference notifies the requester.
   leave(lock);
 }
 

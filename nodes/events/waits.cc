@@ -19,7 +19,7 @@ struct Waits {
   transport::Mutex mutex;
   std::vector<Wait> all HEADRACE_GUARDED_BY(mutex);
 
-  // Whether the callbacks of `from` wait, by others perhaps, for those of `to`.
+  // Whether the callbacks of `from` wait for those of `to`, directly or indirectly.
   bool lead(const void* from, const void* to) const HEADRACE_REQUIRES(mutex) {
     if (from == to) return true;
     for (const auto& wait : all) {

@@ -1,15 +1,16 @@
-// Which callbacks wait for the end of others, so that none waits for itself.
+// Deadlock detection for callbacks that wait for other callbacks to end.
 //
-// A callback that ends a registration or a consumer waits for the callbacks of that. If one of those
-// does the same the other way round both would wait for ever, and so would more of them in a longer
-// circle. Whoever would close a circle does not wait.
+// A callback that ends a registration or a consumer waits for its running callbacks. If one of
+// those does the same in reverse, directly or through others, all of them would wait for ever. So a
+// thread whose wait would close a cycle does not wait.
 //
-// Any thread. One list for all nodes of the process: a callback of one may end what another has.
+// Any thread. All nodes of the process share one wait-for graph, because a callback of one node may
+// end a registration of another.
 #pragma once
 
 namespace headrace::runtime {
 
-// The calling thread runs callbacks of `owner`, a registration or a consumer.
+// Marks the calling thread as running callbacks of `owner`, a registration or a consumer.
 class Running final {
  public:
   explicit Running(const void* owner);
@@ -20,10 +21,10 @@ class Running final {
  private:
   friend class Waiting;
   const void* const owner_;
-  const Running* const outer_;  // of a loop that a callback runs
+  const Running* const outer_;  // Set if a callback runs a nested loop.
 };
 
-// The calling thread waits for the callbacks of `owner` that run, if that is possible().
+// Registers that the calling thread waits for the callbacks of `owner`. Wait only if possible().
 class Waiting final {
  public:
   explicit Waiting(const void* owner);

@@ -10,7 +10,7 @@ namespace headrace::runtime {
 DeferredRun::DeferredRun() : state_(HandlerWait::run()) { HEADRACE_CHECK(state_ != nullptr); }
 
 void DeferredRun::watch(std::function<void()> watcher) const {
-  // RunUpdates::watch() calls the watcher at once, which is news only if the run is already stopping.
+  // RunUpdates::watch() calls the watcher at once. That call matters only if the run is stopping.
   state_->open_updates().watch(
       [state = state_.get(), watcher = std::move(watcher), first = true]() mutable {
         if (!std::exchange(first, false) || state->stopping) watcher();

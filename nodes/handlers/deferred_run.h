@@ -1,5 +1,5 @@
-// DeferredRun lets an event loop do without blocking what a handler's thread does by waiting: it
-// lends the run's slot during a wait for another job, and reports when a checkpoint is stored.
+// DeferredRun gives an event loop non-blocking forms of a handler's waits. It lends the run's slot
+// during a wait for another job, and reports when a checkpoint is stored.
 //
 // Any thread may call it, and no call blocks. It may outlive the node. After the run has ended, the
 // calls have no effect.
@@ -31,7 +31,7 @@ Error wait_refused(const JobId& awaited);
 
 class DeferredRun final {
  public:
-  DeferredRun();  // Refers to the run whose handler the calling thread is in.
+  DeferredRun();  // Refers to the run of the calling thread's handler.
 
   // Calls `watcher` whenever the stop reason or news() may have changed. The node's loop may be the
   // caller, so `watcher` must not block, run user code or use this object.

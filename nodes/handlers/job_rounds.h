@@ -1,5 +1,5 @@
-// A job's end is waited for in rounds, so that the wait outlives the owner's restart and a failure of
-// the store.
+// A caller waits for a job in repeated calls ("rounds"), so that the wait survives a restart of the
+// owner node and a failure of the store.
 #pragma once
 
 #include "core/call/answers.h"
@@ -12,7 +12,7 @@ namespace headrace::runtime {
 
 inline constexpr Millis kRound{10'000};
 
-// Of a call about one job.
+// Extracts the JobInfo from the answer to a call about one job.
 Result<JobInfo> to_info(Result<Answer> answer);
 
 }  // namespace headrace::runtime

@@ -1,7 +1,8 @@
-// RunUpdates: what a handler leaves for the loop while it runs, and the end of a run that its handler has put off.
+// RunUpdates: passes a running handler's progress, log lines, checkpoints and outputs to the loop.
+// It also holds the result of a deferred run, which finishes after its handler has returned.
 //
-// One for each run that needs it; any thread. The program may hold it beyond the life of the node: once it is closed it
-// touches nothing else.
+// Created for each run that needs one. Any thread. The program may keep the object after the node
+// has gone, because a closed RunUpdates touches nothing else.
 #pragma once
 
 #include <condition_variable>
@@ -18,11 +19,11 @@ namespace headrace::runtime {
 
 class RunUpdates final {
  public:
-  // `call_loop`: is to come for take_notes().
+  // `call_loop` asks the loop to call take_notes().
   RunUpdates(std::shared_ptr<const job::HeldJob> job, MonoTime began,
              std::function<void()> call_loop);
 
-  // As RunningJob's.
+  // RunningJob describes these methods.
   void progress(std::uint64_t done, std::uint64_t total);
   void log(std::string_view line);
   Result<void> keep(std::string name, Value value, Millis timeout);
@@ -31,14 +32,14 @@ class RunUpdates final {
   Result<std::vector<JobId>> add_many(std::vector<JobSpec> specs);
   Result<EventId> publish(const DurableEvent& event);
 
-  // The loop's.
+  // For the loop. take_notes() also returns a serial number, and noted() confirms that number.
   std::pair<job::Notes, std::uint64_t> take_notes();
   void noted(std::uint64_t serial);
-  void disown();  // its owner takes nothing more
+  void disown();  // The owner node accepts no more updates.
   void refuse_wait(const JobId& awaited);
 
   // `watcher` is called now, and whenever the stop reason or news() may have changed, until the run
-  // ends. It runs on any thread and under the desk's lock, so it must not block or use the desk.
+  // ends. It runs on any thread and under this object's lock, so it must not block or call back.
   using Watchers = std::vector<std::function<void()>>;
   void watch(std::function<void()> watcher);
   void tell_watchers();
@@ -49,13 +50,13 @@ class RunUpdates final {
   void while_open(const std::function<void()>& action);
 
   void defer();
-  void finish(JobEnd end);  // the first counts
-  // The handler has said "later". Nothing: `resume` is called when it is finished.
+  void finish(JobEnd end);  // Only the first call counts.
+  // Call this when the handler has returned later(). Returns the result if there is one already.
+  // Otherwise finish() calls `resume`.
   std::optional<JobEnd> await(std::function<void(JobEnd)> resume);
-  // One that is awaited is handed back. Returns when no `resume` is under way.
-  // `before` is called first, if there is something to hand back.
+  // If await() is pending, calls `before` and then requeues the job. Returns when no `resume` runs.
   void abandon(const std::function<void()>& before);
-  // What was added and published.
+  // Returns the encoded jobs and events that the handler has added and published.
   Bytes close();
 
  private:
@@ -67,13 +68,13 @@ class RunUpdates final {
   const std::shared_ptr<const job::HeldJob> job_;
   transport::Mutex mutex_;
   std::condition_variable answered_;
-  std::function<void()> call_loop_ HEADRACE_GUARDED_BY(mutex_);  // empty: disowned
+  std::function<void()> call_loop_ HEADRACE_GUARDED_BY(mutex_);  // Empty after disown().
   job::Notes fresh_ HEADRACE_GUARDED_BY(mutex_);
   ParamSet kept_ HEADRACE_GUARDED_BY(mutex_);
   std::uint64_t serial_ HEADRACE_GUARDED_BY(mutex_) = 0;
   std::uint64_t taken_ HEADRACE_GUARDED_BY(mutex_) = 0;
   std::uint64_t noted_ HEADRACE_GUARDED_BY(mutex_) = 0;
-  // From where the pace is measured: a later attempt may begin at step 400.
+  // The baseline for estimating the time left. A later attempt may begin at step 400.
   std::optional<std::pair<MonoTime, std::uint64_t>> first_step_ HEADRACE_GUARDED_BY(mutex_);
   Bytes outputs_ HEADRACE_GUARDED_BY(mutex_);
   std::size_t output_jobs_ HEADRACE_GUARDED_BY(mutex_) = 0;
@@ -82,7 +83,7 @@ class RunUpdates final {
   Watchers watchers_ HEADRACE_GUARDED_BY(mutex_);
   bool closed_ HEADRACE_GUARDED_BY(mutex_) = false;
 
-  transport::Mutex ending_;  // taken before the other, and held through `resume_`
+  transport::Mutex ending_;  // Locked before mutex_, and held while `resume_` runs.
   enum class Stage {
     kPlain,
     kDeferred,

@@ -11,7 +11,7 @@ namespace headrace::runtime {
 
 namespace {
 
-constexpr Millis kTogether{1};  // ends that come within it are reported together
+constexpr Millis kTogether{1};  // Results within this time are reported together.
 constexpr Millis kLookForLateRuns{100};
 
 // What the calling thread runs.
@@ -70,8 +70,8 @@ void Slots::remove(const Run& ended) {
   waiting_.finish(*ended->job);
 }
 
-// Null, and the slot given up, if there is nothing to run, or if a handler wants it back. `last`:
-// nothing waits behind it.
+// Returns the next run. Returns null and frees the slot if nothing is ready, or if a lender wants
+// the slot back. Sets `last` if no further run waits.
 Slots::Run Slots::next(const Run& done, MonoTime now, bool& last) {
   const transport::MutexLock lock(mutex_);
   if (done) remove(done);
@@ -104,7 +104,7 @@ void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) 
   report_({run.era, run.run, std::move(end), now - run.began}, urgent);
 }
 
-// Its end, if that has come already.
+// Defers the run. Returns its result if the run has finished already.
 std::optional<JobEnd> Slots::put_off(const Run& run) {
   RunUpdates& updates = run->open_updates();
   auto end = updates.await(
@@ -113,7 +113,7 @@ std::optional<JobEnd> Slots::put_off(const Run& run) {
   return end;
 }
 
-// On the thread that has finished it. The node is there still, as abandon() waits for this.
+// Runs on the thread that finished the run. abandon() waits for it, so the node still exists.
 void Slots::resume(const Run& run, JobEnd end) {
   report(*run, std::move(end), mono_now(), true);
   const transport::MutexLock lock(mutex_);
@@ -145,7 +145,7 @@ void Slots::work() {
       const transport::MutexLock lock(mutex_);
       remove(run);
     }
-    return workers_.push([self = shared_from_this()] { self->work(); });  // others have their turn
+    return workers_.push([self = shared_from_this()] { self->work(); });  // Let other tasks run.
   }
 }
 
@@ -235,7 +235,7 @@ Result<void> Slots::lend(const RunningJobState& run) {
   return {};
 }
 
-// A handler past its time limit may never return, and the waiting handler may be waiting for that job.
+// A handler past its time limit may never return, and a lender may be waiting for that very job.
 bool Slots::has_slot_free() const {
   const auto late = std::ranges::count_if(
       running_, [](const Run& run) { return run->stop_reason == StopReason::kTimeLimit; });

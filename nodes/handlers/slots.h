@@ -1,20 +1,19 @@
-// Slots: the runs that one consumer was handed, and the workers that run them, at most `parallel`
-// at once and in the order that job::HandedRuns gives.
+// Slots: the concurrency slots of one consumer. It queues the consumer's runs, and executes at most
+// `parallel` at once on worker threads, in the order that job::HandedRuns gives.
 //
-// A worker that has begun goes on from run to run while there are any. The ends of quick runs are
-// reported without waking the loop, until a millisecond has passed or nothing is left to run: the
-// loop then gets them together, and its mail goes out in one frame. An end that waits behind a long
-// run is found at the loop's next period.
+// A worker executes runs until none is left. It reports the results of quick runs without waking
+// the loop, until a millisecond has passed or nothing is left to run. The loop then sends them in
+// one frame. If a long run follows, the loop finds the waiting results at its next periodic check.
 //
-// A handler that waits for another job lends its slot (HandlerWait): that job may need it. Before it
-// goes on it has a slot again, so never more than `parallel` run, apart from handlers that are past
-// their time limit. The loop decides which run begins in a lent slot.
+// A handler that waits for another job lends its slot (see HandlerWait), because that job may need
+// the slot. The handler regains a slot before it continues, so at most `parallel` handlers run,
+// apart from those past their time limit. The loop decides which run begins in a lent slot.
 //
-// A run that its handler puts off keeps its slot, and no thread. It lends its slot through
-// DeferredRun. With `one_thread`, a single worker begins the runs of all slots.
+// A deferred run keeps its slot, but no thread. It lends its slot through DeferredRun. With
+// `one_thread`, a single worker begins the runs of all slots.
 //
-// add() and withdraw() by the loop; end(), running() and wait_idle() by any thread; the rest runs on
-// workers. Shared by the consumer's entry and handle, and by the workers that run it.
+// The loop calls add() and withdraw(), and any thread may call end(), running() and wait_idle().
+// The rest runs on workers. The consumer's entry, its handle and the workers share this object.
 #pragma once
 
 #include <atomic>
@@ -34,19 +33,19 @@
 
 namespace headrace::runtime {
 
-// Of slots, by handlers that wait.
+// How waiting handlers lend their slots.
 struct Lending {
-  NodeId node{};      // this one
-  unsigned most = 0;  // slots at a time
-  // On a worker: that run waits for another job, or does so no longer.
+  NodeId node{};      // This node.
+  unsigned most = 0;  // The most slots that may be lent at a time.
+  // Called on a worker when the run starts or stops waiting for another job.
   std::function<void(const RunningJobState&, bool waiting)> report{};
-  // Likewise: which job the run waits for, whether or not it could lend its slot. Zero: none.
+  // Called on a worker with the awaited job, or zero for none, even if the slot could not be lent.
   std::function<void(const RunningJobState&, const JobId& awaited)> awaits{};
 };
 
 class Slots final : public std::enable_shared_from_this<Slots> {
  public:
-  // On a worker. Not `urgent`: the loop need not wake for it.
+  // Called on a worker. Unless `urgent` is set, the loop need not wake up.
   using Report = std::function<void(JobEnded, bool urgent)>;
   Slots(Workers& workers, Report report, unsigned parallel, Lending lending = {},
         bool one_thread = false)
@@ -58,20 +57,21 @@ class Slots final : public std::enable_shared_from_this<Slots> {
 
   // Takes the runs out of `runs`.
   void add(std::vector<std::shared_ptr<RunningJobState>>& runs);
-  // What has not begun: it will not.
+  // Removes and returns the runs that have not begun.
   std::deque<std::shared_ptr<RunningJobState>> withdraw();
 
-  // No handler begins any more, and those that run are told to stop.
+  // Starts no more handlers, and asks the running handlers to stop.
   void interrupt();
-  // Likewise, and none waits for a slot.
+  // Like interrupt(). In addition, handlers stop waiting for a slot.
   void end();
-  // Then: runs that were put off are handed back. Returns their names, as running() does.
+  // Call this after end(). Requeues the deferred runs, and returns their names as running() does.
   std::vector<std::string> abandon();
-  Millis grace() const;  // that those which keep an order are to have in between
-  // Until no handler runs; at once if one of them waits for the caller (see waits.h). False if `until`
-  // came first.
+  // How long the running ordered jobs get to stop, between end() and abandon().
+  Millis grace() const;
+  // Waits until no handler runs, or returns false at `until`. Returns at once if a handler waits
+  // for the caller (see waits.h).
   bool wait_idle(MonoTime until);
-  // The jobs whose handlers run, for people.
+  // Descriptions of the running jobs, for log messages.
   std::vector<std::string> running() const;
 
  private:
@@ -90,7 +90,7 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   Result<void> lend(const RunningJobState& run);
   bool has_slot_free() const HEADRACE_REQUIRES(mutex_);
   void take_back(const RunningJobState& run);
-  void take_back_now(RunningJobState& run);  // even if that exceeds `parallel`
+  void take_back_now(RunningJobState& run);  // May exceed `parallel`.
   bool runs(const JobId& job) const;
   bool blocks(const RunningJobState& run, const JobInfo& job) const;
 
@@ -103,37 +103,37 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   mutable transport::Mutex mutex_;
   std::condition_variable changed_;
   job::HandedRuns<Run> waiting_ HEADRACE_GUARDED_BY(mutex_);
-  // Those that wait for others included.
+  // Includes the runs that wait for other jobs.
   std::vector<std::shared_ptr<RunningJobState>> running_ HEADRACE_GUARDED_BY(mutex_);
-  // Workers inside work(), without those whose handlers wait; and runs that are put off.
+  // The slots in use: workers inside work() and deferred runs, except those that have lent a slot.
   unsigned working_ HEADRACE_GUARDED_BY(mutex_) = 0;
-  unsigned lent_ HEADRACE_GUARDED_BY(mutex_) = 0;       // by those
-  unsigned returning_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of which so many want a slot again
+  unsigned lent_ HEADRACE_GUARDED_BY(mutex_) = 0;       // The lent slots.
+  unsigned returning_ HEADRACE_GUARDED_BY(mutex_) = 0;  // The lenders that wait for a slot.
   std::atomic<bool> interrupted_{false}, ended_{false}, abandoned_{false};
 };
 
-// The wait of a handler for another job, on the handler's thread. On other threads it is nothing.
+// A handler's wait for another job, on the handler's thread. Other threads have no slot to lend.
 class HandlerWait final {
  public:
   HandlerWait() = default;
-  ~HandlerWait();  // waits for a slot, if one was lent
+  ~HandlerWait();  // Waits for a slot, if one was lent.
   HandlerWait(const HandlerWait&) = delete;
   HandlerWait& operator=(const HandlerWait&) = delete;
 
-  bool possible() const;  // a handler runs here, and has not lent its slot
-  // The run whose handler the calling thread is in; null on other threads.
+  bool possible() const;  // Whether a handler runs on this thread and has not lent its slot.
+  // The run of the calling thread's handler, or null on other threads.
   static std::shared_ptr<RunningJobState> run();
-  // Has the run's owner told which job it waits for, until this ends.
+  // Reports the awaited job to the run's owner node, until this object is destroyed.
   void announce(const JobId& awaited);
-  // kFull: so many handlers of the consumer wait already, or there is no thread for another one.
+  // Lends the slot. kFull: too many handlers of the consumer wait, or no thread is available.
   Result<void> begin();
   // kClosed: the handler's consumer is interrupted. If the handler then fails, its job is requeued.
   static Result<void> check_interrupt();
-  // Whether the job may wait for the very slot that this handler keeps.
+  // Whether `job` may be waiting for the slot that this handler holds.
   static bool blocks(const JobInfo& job);
 
  private:
-  Workers::Reservation thread_;  // of the run that has the slot
+  Workers::Reservation thread_;  // For the run that borrows the slot.
   bool begun_ = false, announced_ = false;
 };
 

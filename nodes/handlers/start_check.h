@@ -1,7 +1,7 @@
 // Keeps a handler from beginning a job that may have gone to another worker.
 //
-// While a process is paused, an owner node gives the process's jobs away. Afterwards, a handler can
-// be faster than the news of that loss, and even faster than the loop.
+// While a process is paused, an owner node gives the process's jobs to other workers. Afterwards, a
+// handler may start before the node learns of that loss, and even before the loop runs again.
 #pragma once
 
 #include <array>
@@ -13,7 +13,7 @@
 
 namespace headrace::runtime {
 
-// The times at which a node's loop stood still. The loop writes them, and any thread reads them.
+// The times at which a node's loop was stalled. The loop writes them, and any thread reads them.
 class Pauses final {
  public:
   static constexpr Millis kAlwaysHarmless{700};
@@ -22,7 +22,7 @@ class Pauses final {
   // The loop runs at `now`, and will call this again by `due`.
   void on_loop(MonoTime now, MonoTime due);
 
-  // Whether a pause of this length, up to kNeverHarmless, has concerned a job that came then.
+  // Whether a pause of at least `length` (up to kNeverHarmless) affects a job that arrived then.
   bool concerns(MonoTime arrived, Millis length, MonoTime now) const;
 
  private:
@@ -41,11 +41,11 @@ class StartCheck final {
   StartCheck() = default;  // Always passes.
   StartCheck(std::shared_ptr<const Pauses> pauses, MonoTime arrived, Millis lease);
 
-  // Returns the check of the run whose handler the calling thread is in. A handler that has waited,
-  // as for Python's GIL, repeats the check with it.
+  // Returns the check for the run of the calling thread's handler. A handler that has waited, for
+  // example for Python's GIL, repeats this check.
   static StartCheck of_this_thread();
 
-  // Whether the run may still begin. If not, hand the job back.
+  // Whether the run may still begin. If not, requeue the job.
   bool passes(MonoTime now) const;
 
  private:

@@ -27,7 +27,7 @@ bool OwnLoop::run() {
     tasks.swap(tasks_);
   }
   const bool any = !tasks.empty();
-  // One of them may fork, and return here in the child, where the others are not to run.
+  // A task may fork and return here in the child, where the remaining tasks must not run.
   const auto process = transport::forks();
   for (; !tasks.empty() && transport::forks() == process; tasks.pop_front()) tasks.front()();
   return any;

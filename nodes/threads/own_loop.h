@@ -1,8 +1,8 @@
-// OwnLoop: callbacks for a program that runs them itself, out of its own loop (epoll, asio, Qt),
-// instead of the node's threads.
+// OwnLoop: queues callbacks for a program that runs them from its own event loop (epoll, asio, Qt)
+// instead of on the node's threads.
 //
-// take() once, before there is anything to call; push() by any thread; run() by the program, by one
-// thread or by several. The descriptor is readable while tasks wait.
+// Call take() once, before the first task. Any thread may call push(), and one or several threads
+// of the program call run(). The descriptor is readable while tasks wait.
 #pragma once
 
 #include <atomic>
@@ -18,11 +18,11 @@ class OwnLoop final {
  public:
   using Task = std::function<void()>;
 
-  // From now on the program runs the callbacks. The descriptor to watch.
+  // From now on the program runs the callbacks. Returns the descriptor to watch.
   int take();
   bool taken() const { return taken_.load(std::memory_order_acquire); }
   void push(Task task);
-  // Runs what waits, in order, and not what comes meanwhile. False if there was nothing.
+  // Runs the waiting tasks in order, but not those added meanwhile. Returns false if none waited.
   bool run();
 
  private:

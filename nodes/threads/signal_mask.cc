@@ -14,11 +14,11 @@
 namespace headrace::runtime {
 namespace {
 
-// A look takes some 10 us: callbacks that follow each other share it.
+// Reading the main thread's mask takes about 10 us, so consecutive callbacks share one reading.
 constexpr std::chrono::milliseconds kCheckEvery{10};
 constexpr int kLastSignal = 64;
 
-// Those that the process's first thread blocks, as bits; the first is signal 1.
+// The signals that the main thread blocks. The lowest bit is signal 1.
 std::uint64_t look_at_main() {
   const auto path = "/proc/self/task/" + std::to_string(::getpid()) + "/status";
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -52,7 +52,7 @@ std::uint64_t blocked_by_main(std::chrono::nanoseconds fresh) {
 
 SignalMask::Scope::~Scope() {
   pthread_sigmask(SIG_SETMASK, &before_, nullptr);
-  blocked_by_main(kCheckEvery * 9 / 10);  // better now than while the next event waits
+  blocked_by_main(kCheckEvery * 9 / 10);  // Refresh now, and not while the next event waits.
 }
 
 sigset_t SignalMask::now() const {

@@ -1,12 +1,10 @@
-// SignalMask: which signals a program's thread lets in, for the threads of the node that run the
-// program's code.
+// SignalMask: the signal mask for the node's threads while they run the program's code.
 //
-// They are closed to signals while they have nothing to do, so that those reach the program's own
-// threads. What a callback starts, though, a process or a thread, begins with the mask of the thread
-// that starts it: with all signals blocked a child could not be ended by SIGTERM.
+// Idle threads of the node block all signals, so that signals reach the program's own threads. But
+// a process or thread that a callback starts would inherit that mask, and so not end on SIGTERM.
 //
-// So the mask is that of the thread that opened the node, and what the program's first thread blocks
-// meanwhile, to take it by sigwait() or a signalfd, stays blocked as well.
+// So a callback runs with the mask of the thread that opened the node. Signals that the main thread
+// blocks at the time, for sigwait() or a signalfd, stay blocked as well.
 #pragma once
 
 #include <csignal>
@@ -17,7 +15,7 @@ class SignalMask final {
  public:
   SignalMask() { pthread_sigmask(SIG_SETMASK, nullptr, &opener_); }
 
-  // The calling thread has that mask until the end of the scope.
+  // Applies the mask to the calling thread until the end of the scope.
   class Scope final {
    public:
     explicit Scope(const SignalMask& mask) {

@@ -38,7 +38,7 @@ Result<void> Workers::start_missing() {
   return {};
 }
 
-// What is left to do when nothing is reserved any more gets a thread, too.
+// Tasks that remain after the last reservation has ended still get one thread.
 bool Workers::full() const {
   return turns_.size() >= std::max<std::size_t>(*reserved_, 1) + replaced_;
 }
@@ -86,7 +86,7 @@ void Workers::run_here(const Task& task) const {
 }
 
 void Workers::run_as(const Task& task) const {
-  const auto* before = std::exchange(employer, this);  // a callback may run another node's
+  const auto* before = std::exchange(employer, this);  // A callback may run another node's tasks.
   task();
   employer = before;
 }
@@ -113,7 +113,7 @@ void Workers::run() {
     {
       const SignalMask::Scope open(signals_);
       task();
-      task = nullptr;  // what it holds ends without the lock too
+      task = nullptr;  // Destroy the captures without the lock too.
     }
     lock.lock();
     std::erase(turns_, &turn);
@@ -122,12 +122,12 @@ void Workers::run() {
   }
 }
 
-// If tasks wait, and no thread may take them.
+// Starts or wakes hr-watch if tasks wait and no thread may take them.
 void Workers::call_watch() {
   if (stand_ins_ == 0 || watches_ || closed_ || !crowded()) return;
   if (!watcher_.joinable()) {
     auto started = start_thread("hr-watch", [this] { watch(); });
-    if (!started) return;  // perhaps with the next task
+    if (!started) return;  // The next task tries again.
     watcher_ = std::move(*started);
   }
   watches_ = true;

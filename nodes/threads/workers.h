@@ -1,12 +1,12 @@
-// Workers: hr-work-N, the threads that run user code. No lock is held while a task runs.
+// Workers: the pool of threads (hr-work-N) that run user code. No lock is held while a task runs.
 //
-// Owned by the runtime. push() and reserve() from any thread; close() by one at a time, not from a
-// task. Tasks start in order, as many at once as threads are reserved; they must not throw. A batch
-// costs one lock, and only threads that sleep are woken.
+// Owned by the runtime. Any thread may call push() and reserve(). Only one thread at a time may
+// call close(), and not from a task. Tasks start in order, as many at once as threads are reserved,
+// and must not throw. A batch costs one lock, and only sleeping threads are woken.
 //
-// With stand-ins a task that takes long holds up no others: when some have waited for kLong to twice
-// that, each thread that was at one task for all that time gets a further one beside it, until it is
-// through. hr-watch sees to that; it starts when tasks first find no thread.
+// Overflow workers ("stand-ins") keep a slow task from delaying others. When tasks have waited for
+// one to two times kLong, each thread that spent that time in one task gets an overflow worker
+// until that task ends. The thread hr-watch does this. It starts when a task first has to wait.
 #pragma once
 
 #include <atomic>
@@ -28,10 +28,10 @@ namespace headrace::runtime {
 class Workers final {
  public:
   using Task = std::function<void()>;
-  static constexpr Millis kLong{20};  // some turns of quick callbacks
+  static constexpr Millis kLong{20};  // Long enough for several batches of quick callbacks.
 
-  // Threads are named from hr-work-`first` on. `stand_ins`: at most so many at a time. Tasks run with
-  // that signal mask. `own_loop`: runs them once the program has taken it.
+  // Threads are numbered from hr-work-`first`. `stand_ins` limits the overflow workers. Tasks run
+  // with the mask `signals`. After OwnLoop::take(), `own_loop` runs the tasks instead.
   explicit Workers(unsigned first, std::size_t stand_ins = 0, const SignalMask& signals = {},
                    OwnLoop* own_loop = nullptr)
       : stand_ins_(stand_ins), signals_(signals), own_loop_(own_loop), next_name_(first) {}
@@ -39,26 +39,26 @@ class Workers final {
   Workers(const Workers&) = delete;
   Workers& operator=(const Workers&) = delete;
 
-  // A number of threads for as long as somebody has it. May outlive the Workers.
+  // Reserves threads until the last copy is destroyed. May outlive the Workers.
   using Reservation = std::shared_ptr<const void>;
-  // Starts threads where those there are do not suffice for all that is reserved; none ends before
-  // close(). kFull if the system gives no more.
+  // Starts as many threads as all reservations together need. No thread ends before close().
+  // Returns kFull if a thread cannot be created.
   Result<Reservation> reserve(std::size_t threads);
-  // Takes the tasks out of `tasks`. Dropped after close().
+  // Moves the tasks out of `tasks`. After close(), tasks are dropped.
   void push(std::vector<Task>& tasks);
   void push(Task task);
-  // Runs it on the calling thread of the node, which passes for a worker meanwhile.
+  // Runs the task on the calling thread of the node, which counts as a worker meanwhile.
   void run_here(const Task& task) const;
-  // Drops what has not started and waits for what runs. False if that took longer: call it again.
+  // Drops the waiting tasks, and waits for the running ones. If it returns false, call it again.
   bool close(MonoTime until = kNever);
 
-  // Whether the calling thread is one of these.
+  // Whether the calling thread belongs to this pool.
   bool on_worker() const;
   // Whether the program runs the tasks.
   bool by_program() const { return own_loop_ != nullptr && own_loop_->taken(); }
 
  private:
-  struct Turn {  // of a thread at a task
+  struct Turn {  // One thread's execution of one task.
     bool seen = false;
     bool replaced = false;
   };
@@ -83,7 +83,7 @@ class Workers final {
   std::thread watcher_ HEADRACE_GUARDED_BY(mutex_);
   bool watches_ HEADRACE_GUARDED_BY(mutex_) = false;
   std::vector<Turn*> turns_ HEADRACE_GUARDED_BY(mutex_);
-  std::size_t replaced_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of these
+  std::size_t replaced_ HEADRACE_GUARDED_BY(mutex_) = 0;  // The turns with an overflow worker.
   std::size_t idle_ HEADRACE_GUARDED_BY(mutex_) = 0;
   const std::shared_ptr<std::atomic<std::size_t>> reserved_ =
       std::make_shared<std::atomic<std::size_t>>(0);
