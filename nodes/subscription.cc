@@ -32,7 +32,7 @@ class RegistrationFeeder final : public Feeder {
   const RegistrationId id_;
 };
 
-// Makes the buffer, and leaves in `options` the limits of the registration in front of it.
+// Makes the buffer, and sets `options` to the limits for the registration that fills the buffer.
 std::shared_ptr<EventQueue> make_buffer(OnOptions& options, EventAccess::Reader reader) {
   if (!options.durable.empty()) return std::make_shared<EventQueue>();
   const auto most = options.queue.value_or(0);

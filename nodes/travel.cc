@@ -1,4 +1,4 @@
-// Moving a queue, and handing a node's jobs over: each asks until nothing is left to wait for.
+// Moving a queue, and handing over a node's jobs. Each repeats its call until the work is complete.
 #include <thread>
 
 #include "core/base/utf8.h"
@@ -81,7 +81,7 @@ Result<void> Queues::move(const std::string& name, const std::string& to, bool f
       return fail(Code::kUnreachable, "queue " + name + " has not moved: " + headway->awaited);
     if (headway->node.is_zero() && runtime::mono_now() >= heard_by)
       return fail(Code::kNotFound, headway->awaited);
-    // Once the home has begun, asking again must not begin the move anew after it was undone.
+    // Once the home node has begun, a repeated call must not restart a move that was undone.
     if (headway->move == Headway::Move::kUnderWay && headway->node == call.at)
       call.step = Step::kFollow;
     if (!may_wait_on(deadline)) {

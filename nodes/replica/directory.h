@@ -20,10 +20,10 @@ class Directory final {
   std::filesystem::path replica() const { return data_ / "replica"; }
   std::filesystem::path staging() const { return data_ / "replica.new"; }
 
-  // Whether there is anything to open or to tidy up.
+  // Whether there is anything to open or to clean up.
   bool is_used() const;
   Result<bool> has_replica() const;
-  Bytes place() const;  // For replica::Options.
+  Bytes place() const;  // The location fingerprint, for replica::Options.
 
   // Returns nothing if the file is missing or damaged.
   std::optional<replica::Config> remembered() const;
@@ -33,7 +33,7 @@ class Directory final {
   // The marker is inside the replica, so it goes away with the damaged files.
   Result<void> mark_damaged(const std::string& why) const;
   std::optional<std::string> damage() const;
-  // Damage that the set's node has met in a replica that keeps voting. It may pass a verification.
+  // Records damage that the set's node has found in a voting replica. Verification may miss it.
   Result<void> mark_damaged_row(const std::string& why) const;
   std::optional<std::string> damaged_row() const;
 

@@ -158,7 +158,7 @@ Result<std::string> Disk::recover(const replica::Member& host,
     close();
     return done.map([] { return std::string(); });
   }
-  // The entries of the log were made for the rows as they were, so the mending comes last.
+  // The log's entries refer to the rows as they were, so the job rows are repaired last.
   job::RepairResult jobs;
   const auto repaired = repair(directory_.replica(), directory_.staging(), false, [&](Store& copy) {
     WriteBatch gaps;

@@ -1,5 +1,5 @@
-// Disk: the stores of a host's replica: the open one with its two threads, and the one that a copy
-// builds beside it. Once hr-replica runs, no other thread calls it. Every function blocks.
+// Disk: the stores of a host's replica: the open store with its two threads, and the staging store
+// for an incoming copy. Once hr-replica runs, no other thread calls it. Every function blocks.
 #pragma once
 
 #include <memory>
@@ -16,8 +16,8 @@
 
 namespace headrace::hosting {
 
-// What is wrong with a store's files, if that is the cause of `error`. A full disk, an I/O error and
-// a newer format are no damage.
+// What is wrong with a store's files, if that is the cause of `error`. A full disk, an I/O error
+// and a newer format are no damage.
 std::optional<std::string> damage_in(const Error& error);
 
 std::uint64_t random_seed();
@@ -41,8 +41,8 @@ class Disk final {
     Store* store = nullptr;
     runtime::CommitThread* commits = nullptr;
     runtime::ReadThread* reads = nullptr;
-    std::string damage{};       // Why the files are not used. Empty if there are none.
-    std::string damaged_row{};  // What the set's node has met in the files that are used.
+    std::string damage{};       // Why the files are not used. Empty if there are no files.
+    std::string damaged_row{};  // Damage that the set's node has found in the files in use.
   };
 
   Disk(Directory directory, LevelDbOptions options, const NodeId& host)

@@ -1,8 +1,8 @@
-// Freshness: records in the replica's directory up to which time the replica has all the work that
-// the set has acknowledged. `headrace store backup` reads that time, and so needs no link to the host.
+// Freshness: records in the replica's directory up to which time the replica has all acknowledged
+// work of the set. `headrace store backup` reads that time, and so needs no link to the host.
 //
-// Only the host's loop calls it. The file is written on a thread of its own, hr-freshness, so that a
-// hung disk holds up no task of hr-replica.
+// Only the host's loop calls it. The file is written on a separate thread, hr-freshness, so that a
+// hung disk delays no task of hr-replica.
 #pragma once
 
 #include <atomic>
@@ -25,7 +25,7 @@ class Freshness final {
 
   // Call it after each turn of a Replica that has a store.
   void follow(const Now& now, const replica::Replica& replica);
-  // The replica closes.
+  // Call it when the replica closes.
   void reset();
 
  private:

@@ -1,5 +1,5 @@
-// Host: lets a node with a data directory host a replica set. It answers the Peer's calls, and gives
-// its parts their turns. A node that hosts no set has an idle Host, without threads, files or timers.
+// Host: lets a node with a data directory host a replica set. It answers the Peer's calls, and runs
+// its parts in each turn. Without a set, the Host is idle and has no threads, files or timers.
 #pragma once
 
 #include <optional>

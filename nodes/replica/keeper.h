@@ -1,6 +1,6 @@
-// Keeper: keeps a host's Replica running on its disk. Whatever replaces the Replica takes the same
-// path: hr-replica closes the store, does one step such as swapping a copy in, and opens what is
-// there then. Meanwhile there is no Replica, and its mail is dropped.
+// Keeper: manages the life cycle of a host's Replica and its store. Every replacement of the
+// Replica takes the same path: hr-replica closes the store, does one step such as swapping a copy
+// in, and opens the resulting files. Meanwhile there is no Replica, and its messages are dropped.
 //
 // Only the host's loop calls it, and only the constructor blocks.
 #pragma once
@@ -28,7 +28,7 @@ class Keeper final {
 
   // True at a node that has nothing to do with any set.
   bool is_idle() const { return !open_.replica && meanwhile_ == State::kNone && !busy_; }
-  bool is_busy() const { return busy_; }  // It is being reopened.
+  bool is_busy() const { return busy_; }  // The replica is being reopened.
   bool is_damaged() const { return !damage().empty(); }
   replica::Replica* replica() const { return open_.replica.get(); }
   Store* store() const { return open_.store; }
@@ -43,7 +43,7 @@ class Keeper final {
 
   void found(const std::string& name, std::vector<replica::Member> hosts);
   Result<void> recover();
-  // The set's node has met damage at this host.
+  // Reports that the set's node has found damage at this host.
   void on_damaged_row(const std::string& why);
   // Leaves the set. `code` and `why` make the log message.
   void leave(LogCode code, const std::string& why, bool keep_files, bool superseded = false);
@@ -81,19 +81,19 @@ class Keeper final {
   Disk::Opened open_;
   Freshness freshness_{disk_->directory()};
   Verifier verifier_;
-  bool told_damage_ = false;
+  bool told_damage_ = false;   // The damage has been logged.
   bool has_diverged_ = false;  // The replica is missing because it has just been set aside.
   std::vector<std::filesystem::path> awaiting_salvage_ = disk_->directory().awaiting_salvage();
   std::uint64_t epoch_ = 0;  // Counts the Replicas, so that reports for an earlier one are dropped.
   bool busy_ = false;
   State meanwhile_ = State::kNone;  // What the view says while there is no Replica.
   Step owed_;                       // The step that has not succeeded yet.
-  std::string trouble_;             // Of State::kFailing.
+  std::string trouble_;             // The reason for State::kFailing.
   MonoTime reopen_at_ = kNever;
   MonoTime failed_at_{};
   Millis pause_{0};
   MonoTime discard_copy_at_ = kNever;
-  std::size_t unwritten_copy_bytes_ = 0;  // Of this epoch.
+  std::size_t unwritten_copy_bytes_ = 0;  // Counts only the current epoch.
 };
 
 }  // namespace headrace::hosting

@@ -11,7 +11,7 @@
 namespace headrace::hosting {
 namespace {
 
-// Entries that are reported before they are applied. The limit lets a slow disk slow the set's node.
+// Entries that are reported before they are applied. The limit lets a slow disk throttle the node.
 constexpr replica::Index kMostUnapplied = 8;
 
 Result<void> no_longer_primary() {

@@ -1,7 +1,7 @@
-// LeadershipPeriod: connects one run of a set's node to the primary's Replica, for as long as one lease lasts.
-// The node's threads leave proposals here, and the host's loop takes them and reports back.
+// LeadershipPeriod: connects one run of a set's node to the primary's Replica, during one lease.
+// The node's threads queue proposals here. The host's loop proposes them and reports the commits.
 //
-// A LeadershipPeriod that has ended stays ended, even if the lease itself goes on. Only write() and
+// A period that has ended stays ended, even if the lease continues. Only write() and
 // await_applied() block.
 #pragma once
 
@@ -32,21 +32,20 @@ class LeadershipPeriod final : public runtime::SetAccess {
   bool holds() override;
   std::unique_ptr<runtime::Storage> open_storage() override;
   bool has_room() const { return room_; }
-  // Returns when the rows are committed. kStore: the leadership period has ended.
+  // Returns when the rows are committed. kStore: the period has ended.
   Result<void> write(const WriteBatch& rows);
-  // A commit is reported before its rows are in the store. This returns when the store has all
-  // commits that have been reported, so call it before each read. kStore: the leadership period has ended.
+  // A commit is reported before its rows are in the store. This waits until the store has all
+  // reported commits, so call it before each read. kStore: the period has ended.
   Result<void> await_applied();
-  // Commits that are submitted from now on are reported there. Empty: nowhere.
+  // Sets the callback for the commits that are submitted from now on. It may be empty.
   void report_to(runtime::CommitThread::Report report);
   void submit(std::vector<Commit> commits);
-  // Ends the leadership period, so that nothing which follows from the damage is replicated. Does nothing at
-  // the only host of a set.
+  // Ends the period, so that no effect of the damage is replicated, unless the set has one host.
   void found_damage(std::string why);
 
   // --- For the host's loop.
   void propose(const Now& now, replica::Replica& replica);
-  // Call it after each turn of the Replica. Returns false if the leadership period has ended.
+  // Call it after each turn of the Replica. Returns false if the period has ended.
   bool follow(const replica::Replica& replica);
   void end();
   std::optional<std::string> damage();

@@ -23,7 +23,7 @@ class Memory final {
   void follow(MonoTime now, const replica::Config* config);
   // The set's node has retired, so the host stops using the set.
   void retire();
-  // Leaves the file to the task that takes the replica away.
+  // Forgets the Config. The task that removes the replica deletes the file.
   void clear();
 
  private:

@@ -51,7 +51,7 @@ std::vector<SystemEvent> News::look(MonoTime now, const call::ReplicaView& view)
   return events;
 }
 
-// Only a primary and a candidate hear the other replicas. Other hosts judge by the membership.
+// Only a primary and a candidate get replies from all replicas. Other hosts use the membership.
 News::Names News::missing_in(const call::ReplicaView& view) const {
   using State = call::ReplicaView::State;
   const bool hears_all = view.state == State::kPrimary || view.state == State::kElecting;

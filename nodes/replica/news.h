@@ -23,12 +23,12 @@ class News final {
   bool has_degraded(MonoTime now, const call::ReplicaView& view, const Names& missing);
 
   Shared& shared_;
-  NodeId set_;  // What follows is about this set.
+  NodeId set_;  // The set that the following members describe.
   NodeId primary_;
   std::uint64_t term_ = 0;
   MonoTime no_primary_since_ = kNever;
-  bool told_no_quorum_ = false;
-  Names missing_, told_missing_;
+  bool told_no_quorum_ = false;   // The lack of a quorum has been logged.
+  Names missing_, told_missing_;  // The current names, and the names that were reported last.
   MonoTime missing_since_{};
 };
 

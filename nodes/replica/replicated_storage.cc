@@ -27,7 +27,7 @@ class WatchedCursor final : public Cursor {
  public:
   WatchedCursor(LeadershipPeriod& leadership, std::unique_ptr<Cursor> rows)
       : leadership_(leadership), rows_(std::move(rows)) {}
-  // Not every reader asks why its walk has ended.
+  // Not every reader checks status() after its scan.
   ~WatchedCursor() override { static_cast<void>(status()); }
 
   void seek(BytesView key) override { rows_->seek(key); }

@@ -1,6 +1,6 @@
 // The Storage of a set's node. Writes go through the replicated log, and reads go to the primary's
-// replica. A read that fails, or that returns a row with a wrong checksum, is reported to the LeadershipPeriod
-// before the reader can act on it.
+// replica. A failed read or a wrong checksum is reported to the LeadershipPeriod before the reader
+// can act on it.
 #pragma once
 
 #include <memory>

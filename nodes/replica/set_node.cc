@@ -9,7 +9,7 @@
 namespace headrace::hosting {
 namespace {
 
-// Its jobs have been handed over, and the primary of that time did not get to disband the set.
+// True if the jobs were handed over, but the primary of that time did not disband the set.
 bool store_has_retired(Store& store) {
   const auto heir =
       store.snapshot().and_then([](const auto& rows) { return meta::retired(*rows); });
@@ -80,7 +80,7 @@ void SetNode::hand_over(const NodeId& heir) {
   });
 }
 
-// Whatever fails after the leadership period's end fails for that reason, and is no news.
+// Ignores an outcome after the leadership period has ended, because that end explains any failure.
 void SetNode::run(std::function<Outcome(Slot&)> task) {
   shared_.task_thread.add([this, task = std::move(task), slot = slot_, leadership = leadership_,
                            mailbox = shared_.mailbox] {

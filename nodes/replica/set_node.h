@@ -21,9 +21,9 @@ class SetNode final {
 
   bool is_open() const { return stage_ == Stage::kOpen && !dissolution_.has_retired(); }
 
-  // Before the Replica's turn ends. Proposes the node's commits, and acts on what hr-replica has done.
+  // Call it before the Replica's turn ends. Proposes the node's commits, and acts on task outcomes.
   void before_turn(const Now& now, replica::Replica& replica);
-  // After the Replica's turn. Returns the reason if the node has found the replica damaged.
+  // Call it after the Replica's turn. Returns the reason if the node has found the replica damaged.
   std::optional<std::string> after_turn(const replica::Replica& replica, Store& store,
                                         bool may_open);
   // Fences the node at once, and queues its end.
@@ -31,7 +31,7 @@ class SetNode final {
 
  private:
   enum class Stage : std::uint8_t { kClosed, kOpening, kOpenFailed, kOpen };
-  // What a task on hr-replica has come to.
+  // The result of a task on hr-replica.
   struct Outcome {
     enum class Kind : std::uint8_t { kOpened, kOpenFailed, kHandOverFailed, kRetired } kind;
     std::string why{};
@@ -39,7 +39,7 @@ class SetNode final {
   using Slot = std::optional<Node>;
 
   void open(const replica::Config& config, Store& store);
-  void hand_over(const NodeId& heir);
+  void hand_over(const NodeId& heir);  // `heir` is the successor node.
   void run(std::function<Outcome(Slot&)> task);
   void on_outcome(const Outcome& outcome);
   NodeOptions options_for(const replica::Config& config) const;

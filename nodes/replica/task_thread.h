@@ -1,6 +1,6 @@
-// TaskThread: hr-replica, the thread that does for a host whatever may block. It runs its tasks in
-// order. So a task that ends the set's node is done before a later task closes the node's store.
-// Work that must not delay these tasks has an TaskThread with another name.
+// TaskThread: runs a host's blocking tasks in order, by default on the thread hr-replica. So a task
+// that ends the set's node is done before a later task closes the node's store. Work that must not
+// delay these tasks has its own TaskThread.
 //
 // The host's loop calls it. The thread starts with the first task.
 #pragma once
@@ -28,7 +28,7 @@ class TaskThread final {
   void add(std::function<void()> task);
   // Starts the thread if tasks wait for one. kFull: call again later.
   Result<void> start();
-  // Waits for all tasks. Returns false, and leaves the thread behind, if they take too long.
+  // Waits for all tasks. After the timeout `patience`, detaches the thread and returns false.
   bool close(Millis patience);
 
  private:

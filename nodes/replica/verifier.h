@@ -1,8 +1,8 @@
 // Verifier: checks the files of a host's open replica when the replica opens, and then regularly.
 //
-// The checks run on a thread of their own, hr-verify, which shares nothing with the store. So a check
-// delays no commit and no reopening. Only the host's loop calls the Verifier, which never blocks
-// except briefly in its destructor.
+// The checks run on a thread of their own, hr-verify, which shares nothing with the store. So a
+// check delays no commit and no reopening. Only the host's loop calls the Verifier, which never
+// blocks except briefly in its destructor.
 #pragma once
 
 #include <cstddef>
@@ -18,8 +18,7 @@ namespace headrace::hosting {
 class Verifier final {
  public:
   static constexpr std::size_t kBytesPerSecond = 8 << 20;
-  // The rest between two checks lasts kRestFactor times as long as the first of them, within these
-  // bounds.
+  // The pause after a check lasts kRestFactor times as long as the check, within these bounds.
   static constexpr int kRestFactor = 20;
   static constexpr Millis kShortestRest{60'000};
   static constexpr Millis kLongestRest = std::chrono::hours{24};
@@ -30,9 +29,9 @@ class Verifier final {
   Verifier(const Verifier&) = delete;
   Verifier& operator=(const Verifier&) = delete;
 
-  // Call it in each turn while the replica is open. `hurry` cuts the rest short.
+  // Call it in each turn while the replica is open. `hurry` ends the pause early.
   void turn(MonoTime now, bool hurry);
-  // The replica closes. Abandons the running check, and forgets all results.
+  // Call it when the replica closes. Abandons the running check, and forgets all results.
   void reset();
 
   // What the last complete check has found. Empty if the check has found nothing.

@@ -22,7 +22,7 @@ void Notes::print(const Message& message) const {
   if (sink_.write) return sink_.write(message.code, note.text);
   if (note.level == NoteLevel::kInformation && std::getenv("HEADRACE_LOG") == nullptr) return;
   const auto node = note.node.empty() ? std::string() : ' ' + note.node;
-  // One write a line: others write there, too.
+  // One write for each line, because other threads and processes write there too.
   std::fputs(("headrace" + node + ": " + note.text + '\n').c_str(), stderr);
 }
 
@@ -62,7 +62,7 @@ Notes::Message Notes::left_out() {
 }
 
 void Notes::run() {
-  // On a thread of the program a child that the function forks off returns here, and tells no more.
+  // If the callback forks on a thread of the program, the child returns here and must log no more.
   for (const auto process = transport::forks(); transport::forks() == process;) {
     std::optional<Message> note;
     {

@@ -1,12 +1,12 @@
-// Notes: what a node has to say, on its way to whoever runs the program (NodeOptions::note).
+// Notes: the queue of a node's log messages on their way to the program (NodeOptions::note).
 //
-// Owned by the runtime. add() by any thread, the loop too: it never waits for the program's function,
-// nor for standard error. Those have a worker, for one note at a time and in order. close() by the
-// thread that closes the node, before it closes the workers.
+// Owned by the runtime. Any thread may call add(), including the loop, because add() waits neither
+// for the program's callback nor for standard error. A worker writes the messages one at a time and
+// in order. The thread that closes the node calls close(), before it closes the workers.
 //
-// No more than kMost wait, and no more are taken in a second, as a callback may fail a million times.
-// Routine messages may use only half of that room, so that a flood of them hides no warning.
-// How many were left out stands before the next one, or at the end.
+// At most kMost messages wait, and at most kMost are accepted in a second, because a callback may
+// fail a million times. Routine messages may use only half of these limits, so that they hide no
+// warning. The number of dropped messages is logged before the next message, or by close().
 #pragma once
 
 #include <condition_variable>
@@ -26,17 +26,17 @@ class Notes final {
  public:
   static constexpr std::size_t kMost = 256;
 
-  // `options`: the function, and the node's name as it is when a note comes.
+  // The callback and the node's name are read from `options` for each message.
   Notes(Workers& workers, const NodeOptions& options, LogSink sink = {})
       : workers_(workers), options_(options), sink_(std::move(sink)) {}
 
   void add(LogCode code, std::string text, MonoTime now);
-  // Until all were taken, or until that time. What is left then goes to standard error, and so does all
-  // that comes later.
+  // Waits for the queue to empty, but not beyond `until`. The remaining messages, and all later
+  // ones, go to standard error.
   void close(MonoTime until);
 
  private:
-  enum class Taken { kDone, kToRun, kTooLate };  // kToRun: and a worker has to run()
+  enum class Taken { kDone, kToRun, kTooLate };  // kToRun: a worker must now call run().
 
   struct Message {
     LogCode code;
@@ -56,9 +56,9 @@ class Notes final {
   transport::Mutex mutex_;
   std::condition_variable_any idle_;
   std::deque<Message> waiting_ HEADRACE_GUARDED_BY(mutex_);
-  bool running_ HEADRACE_GUARDED_BY(mutex_) = false;  // a worker has it, or is asked to
+  bool running_ HEADRACE_GUARDED_BY(mutex_) = false;  // A worker is in run(), or is scheduled.
   bool closed_ HEADRACE_GUARDED_BY(mutex_) = false;
-  MonoTime second_ HEADRACE_GUARDED_BY(mutex_){};  // when the present one began
+  MonoTime second_ HEADRACE_GUARDED_BY(mutex_){};  // The start of the current second.
   std::size_t in_second_ HEADRACE_GUARDED_BY(mutex_) = 0;
   std::size_t left_out_ HEADRACE_GUARDED_BY(mutex_) = 0;
 };

@@ -28,7 +28,7 @@ class RelayHeartbeat final {
     last_beat_ = mono_now();
     cause_.clear();
   }
-  // The process stood still for this long, which says nothing about the relay.
+  // Discounts a pause of the whole process, which says nothing about the relay.
   void held_up(Nanos duration) {
     const std::lock_guard lock(mutex_);
     last_beat_ = std::min<MonoTime>(last_beat_ + duration, mono_now());

@@ -1,4 +1,4 @@
-// What the facade asks of a node's durable events.
+// Runtime: publishing durable events, and adding and removing durable registrations.
 #include "core/call/event_row.h"
 #include "nodes/control/transaction.h"
 #include "nodes/runtime/runtime.h"
@@ -8,8 +8,8 @@ namespace {
 
 constexpr Millis kDeclareWithin{30'000};
 
-// How a durable registration stands among the plain ones: it counts as delivered, and is sent no
-// second copy of what comes through its streams. Its inbox evaluates.
+// The best-effort counterpart of a durable registration. It claims the same events, but gets no
+// second copy of the events in the durable streams. The inbox applies the evaluator.
 Wanted plain_half(const Wanted& durable) {
   Wanted plain{durable.topic, durable.sink, std::string("$header.") + kDurableHeader + " IS NULL"};
   plain.aside = durable.aside;
@@ -38,7 +38,7 @@ Result<std::shared_ptr<RegistrationHandle>> Runtime::add_durable(
       name, std::move(callback), buffer != nullptr, buffer, weak_from_this()});
   if (auto added = durables_.add(entry); !added) return fail(added.error());
   const auto plain = plain_half(record.wanted);
-  // The record first: who sees the advert has it.
+  // Store the record first, so that a node which sees the advertisement also has the record.
   const auto id =
       ask(call::Declare{name, std::move(record)}, kDeclareWithin).and_then([&](const Answer&) {
         return plane_->add_registration(
@@ -61,7 +61,7 @@ bool Runtime::remove_durable(DurableCallbacks::Entry& entry) {
   return first;
 }
 
-// On a worker. While the disk does not keep up it waits, as a slow callback would.
+// Passes a best-effort event to the inbox. Runs on a worker, and blocks while the disk is behind.
 void Runtime::hear_plain(const std::string& name, const Event& event) {
   if (event.durable || event.is_request()) return;
   const auto params = encode(event.params).value_or(Bytes{});

@@ -1,4 +1,4 @@
-// Waiting for the ends of jobs without a thread for each.
+// Runtime: waits for jobs to finish, without a thread for each job.
 #include <algorithm>
 #include <utility>
 

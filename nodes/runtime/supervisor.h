@@ -13,13 +13,13 @@ namespace headrace::runtime {
 struct Supervisor {
   job::Supervision rules{};
   int socket = -1;  // The node does not own this descriptor.
-  // 32 bytes. A replacement gets the key of the process that it replaces. Owners then see a restart,
-  // which proves that the jobs of the earlier process no longer run.
+  // 32 bytes. A replacement gets the key of the process that it replaces. Owners then see a
+  // restart, which proves that the jobs of the earlier process no longer run.
   std::string secret_key{};
   int stack_signal = 0;  // The handler of this signal writes Python's stacks to a file.
 
-  // Returns `rules`, which send each notice as a line "WORD JOB TOPIC DELIVERIES NODE". The words are in
-  // bindings/python/headrace/_worker/channel.py.
+  // Returns `rules`, set up to send each notice as a line "WORD JOB TOPIC DELIVERIES NODE". The
+  // words are in bindings/python/headrace/_worker/channel.py.
   job::Supervision connected_rules(const NodeId& self) const;
 };
 

@@ -82,8 +82,8 @@ rlim_t process_limit(int resource) {
   return ::getrlimit(resource, &limit) == 0 ? limit.rlim_cur : 0;
 }
 
-// Returns null on failure. After mlockall(MCL_FUTURE), an accessible mapping would allocate the whole
-// pool at once. A core dump would do the same.
+// Returns null on failure. After mlockall(MCL_FUTURE), an accessible mapping would allocate the
+// whole pool at once. A core dump would do the same.
 char* map_pool(int descriptor, std::size_t size, int access) {
   void* const base = ::mmap(nullptr, size, PROT_NONE, MAP_SHARED, descriptor, 0);
   if (base == MAP_FAILED) return nullptr;

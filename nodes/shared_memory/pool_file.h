@@ -29,8 +29,8 @@ class PoolFile final : public std::enable_shared_from_this<PoolFile> {
  public:
   static constexpr std::size_t kHeadBytes = 64;  // The stamp, padded to a cache line.
 
-  // Both return null on any failure, also if the kernel refuses the locks. With `sealed`, no other process can ever write to the pool,
-  // and release_memory() has no effect.
+  // Both return null on any failure, also if the kernel refuses the locks. With `sealed`, no other
+  // process can ever write to the pool, and release_memory() has no effect.
   static std::shared_ptr<PoolFile> create(const NodeId& self, bool sealed, std::size_t size);
   static std::shared_ptr<PoolFile> open(const NodeId& publisher, const wire::PoolOffer& offer);
   ~PoolFile();

@@ -1,4 +1,4 @@
-// Where `data` is, as people write it.
+// Expands the option `data` into the path of the data directory.
 #pragma once
 
 #include <filesystem>
@@ -8,10 +8,9 @@ namespace headrace::runtime {
 // $HOME, or else the directory in the user database. Empty if the user has none.
 std::filesystem::path home_directory();
 
-// Absolute, so that it stays the same place if the program goes to another directory. `~` or `$HOME`
-// at its beginning is the user's home, as in a shell; `~name` and other variables stand for
-// themselves, and so do these two where a store lies in a folder of that very name. Empty stays
-// empty.
+// Returns an absolute path, which stays valid if the program changes its working directory. A
+// leading `~` or `$HOME` is the user's home directory, unless a store exists at the literal path.
+// `~name` and other variables are not expanded. An empty path stays empty.
 std::filesystem::path data_directory(const std::filesystem::path& data);
 
 }  // namespace headrace::runtime

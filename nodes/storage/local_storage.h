@@ -14,7 +14,7 @@ namespace headrace::runtime {
 
 class LocalStorage final : public Storage {
  public:
-  // As LevelDbStore::open.
+  // See LevelDbStore::open().
   static Result<std::unique_ptr<Storage>> open(const std::filesystem::path& directory,
                                                LevelDbOptions options);
   explicit LocalStorage(std::unique_ptr<LevelDbStore> store)

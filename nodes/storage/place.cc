@@ -7,8 +7,8 @@
 
 namespace headrace::runtime {
 
-// Not the device, whose number may change with each boot. The time of birth, since a directory that is
-// removed and restored often gets its inode back.
+// Omits the device number, which may change with each boot. Includes the creation time, because a
+// directory that is removed and restored often gets its inode back.
 Bytes place_of_store(const std::filesystem::path& directory) {
   struct statx about {};
   if (::statx(AT_FDCWD, (directory / "db").c_str(), 0, STATX_INO | STATX_BTIME, &about) != 0)

@@ -1,4 +1,4 @@
-// Where a data directory lies: the same after a restart or a new name, another for each copy.
+// A data directory's location fingerprint. It survives restarts and renames, but not copying.
 #pragma once
 
 #include <filesystem>
@@ -7,7 +7,7 @@
 
 namespace headrace::runtime {
 
-// Empty if the system does not tell.
+// Returns an empty result if the system cannot identify the directory.
 Bytes place_of_store(const std::filesystem::path& directory);
 
 }  // namespace headrace::runtime

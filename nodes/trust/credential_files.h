@@ -24,8 +24,9 @@ struct FoundCredential {
 };
 
 // Reads the credential that `option` names, or else the one that $HEADRACE_CREDENTIAL names, or
-// else the default one in $CREDENTIALS_DIRECTORY or config_folder(). A name is a path or the credential's text. A missing
-// default is no error. kInvalid, kNotFound, kForbidden. No error quotes a secret.
+// else the default one in $CREDENTIALS_DIRECTORY or config_folder(). A name is a path or the
+// credential's text. A missing default is no error. kInvalid, kNotFound, kForbidden. No error
+// quotes a secret.
 Result<FoundCredential> find_credential(std::string_view option);
 
 // Whether `option` or $HEADRACE_MIGRATE asks for migration. kInvalid.

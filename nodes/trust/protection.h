@@ -17,7 +17,7 @@ namespace headrace::runtime {
 struct Protection {
   transport::Security security{};
   std::shared_ptr<trust::Revocations> revocations{};  // Null without a credential.
-  std::filesystem::path credential_path{};            // Empty if the credential is no file.
+  std::filesystem::path credential_path{};            // Empty if it is not from a file.
   std::vector<Note> warnings{};                       // To log when the node starts.
 };
 

@@ -1,6 +1,6 @@
-// By Abseil, the one of Debian 12's libraries that agrees with Python's zoneinfo. Hinnant's date
-// 3.0.1 passes over the rule at the end of a file, and so knows no summer time after 2037; cctz 2.3
-// is wrong about 15 zones in slim files, which zic makes by default, and prints that it is.
+// Uses Abseil, the only library in Debian 12 that agrees with Python's zoneinfo. Hinnant's date
+// 3.0.1 ignores the rule at the end of a file, and so has no daylight saving time after 2037. cctz
+// 2.3 misreads 15 zones in slim files, which zic makes by default, and prints a message about that.
 #include "nodes/zones/zone_file.h"
 
 #include <absl/time/time.h>
@@ -13,8 +13,8 @@
 namespace headrace::runtime {
 namespace {
 
-// Dates and weekdays repeat after it. Abseil lists changes for one of these beyond a file's last,
-// if the zone goes on changing.
+// Dates and weekdays repeat after this cycle. If a zone's offset keeps changing, Abseil lists the
+// transitions for one cycle beyond the file's last transition.
 constexpr std::chrono::seconds kGregorianCycle = std::chrono::years{400};
 constexpr std::chrono::sys_seconds kBeyondAnyFile =
     std::chrono::sys_days{std::chrono::year{2300} / 1 / 1};

@@ -7,7 +7,7 @@
 
 namespace headrace::runtime {
 
-// `path` is absolute. Null if the file is no zone.
+// `path` is absolute. Returns null if the file is not a valid zone file.
 calendar::ZonePtr read_zone_file(const std::string& path, std::string name);
 
 }  // namespace headrace::runtime

@@ -32,8 +32,8 @@ std::string with_sign(int hours) { return (hours < 0 ? "" : "+") + std::to_strin
 // A name is only ever looked up in the listing of the folder, so none can lead out of it.
 class ZoneDatabase final {
  public:
-  // Never destroyed, as a node's threads may outlive main(). A fork waits for who looks a zone up:
-  // the child would else find the lock taken for ever, and Abseil's within it.
+  // Never destroyed, because a node's threads may outlive main(). A fork waits for a running
+  // lookup. Otherwise this lock and Abseil's lock would stay locked in the child.
   static ZoneDatabase& of_process() {
     static auto& database = []() -> ZoneDatabase& {
       const auto release = []() HEADRACE_UNCHECKED { of_process().mutex_.unlock(); };
@@ -63,7 +63,7 @@ class ZoneDatabase final {
     calendar::ZonePtr zone;
   };
 
-  // Again, for a database that came later; but not for each of many names that are wrong.
+  // The folder is listed again to find a database that was installed later, but at most this often.
   static constexpr std::chrono::seconds kListingLasts{1};
 
   // These are not the same zone on each machine, count leap seconds, or repeat the others.
@@ -123,7 +123,7 @@ class ZoneDatabase final {
   std::chrono::steady_clock::time_point listing_ends_ HEADRACE_GUARDED_BY(mutex_);
 };
 
-// What stands behind "zoneinfo/" in the path, or in one that it links to.
+// The text after "zoneinfo/" in the path, or in the target of a symbolic link.
 std::optional<std::string> zone_name_in(std::filesystem::path path) {
   constexpr int kMostLinks = 8;
   std::error_code error;

@@ -1,6 +1,6 @@
-// Time zones from the system's database: the folder that TZDIR names, or /usr/share/zoneinfo. Any
-// thread. The first call for a zone reads files; it is then kept until the process ends, so that a
-// newer database counts from the next start. Nothing here throws or prints.
+// Time zones from the system's database in $TZDIR or /usr/share/zoneinfo. Any thread. The first
+// call for a zone reads files. The zone is then cached until the process ends, so a newer database
+// takes effect at the next start. No function throws or prints.
 #pragma once
 
 #include <string>
@@ -10,14 +10,14 @@
 
 namespace headrace::runtime {
 
-// By IANA's name in any letter case. "" and "UTC" need no database. kInvalid.
+// Takes an IANA name in any letter case. "" and "UTC" need no database. kInvalid.
 Result<calendar::ZonePtr> find_zone(std::string_view name);
 
-// The zone of this machine, as find_zone() spells it: by TZ, else /etc/localtime, else
-// /etc/timezone; UTC where there is none of them. kInvalid if it has no name of IANA's.
+// The name of this machine's zone, spelled as in find_zone(). It comes from $TZ, /etc/localtime or
+// /etc/timezone, in this order, and is UTC without them. kInvalid if the zone has no IANA name.
 Result<std::string> local_zone_name();
 
-// As people give it: a name as for find_zone(), or "local" for the zone of this machine.
+// Like find_zone(), but also accepts "local" for the zone of this machine.
 Result<calendar::ZonePtr> given_zone(std::string_view name);
 
 }  // namespace headrace::runtime
