@@ -24,8 +24,8 @@ std::string sqlstate_of(py::handle error) {
   return {};
 }
 
-// For a thread of Python's that has let go of the GIL. What is no Exception, as Ctrl-C, stays the thread's
-// error: nothing more is called then, and waiting() raises it.
+// Calls Python from a Python thread that has released the GIL. An error such as KeyboardInterrupt,
+// which is no Exception, stays pending. No further call is made then, and waiting() raises it.
 template <typename Call>
 auto in_python(const Call& call) -> Result<decltype(call())> {
   const py::gil_scoped_acquire gil;
@@ -164,7 +164,7 @@ class RelayObject final {
   std::stop_source stop_;
 };
 
-// Raises what would make the row DEAD.
+// Raises the error that would make the row DEAD.
 void check_row(py::handle id, py::handle kind, py::handle topic, py::handle params,
                py::handle options, py::handle payload) {
   take(database::to_item({text_or_empty(id, "id"), text_or_empty(kind, "kind"),
@@ -228,7 +228,7 @@ void bind_database(py::module_& module, NodeClass& node) {
 void stop_relays(const NodeObject& node) {
   const py::str name(kRelayModule);
   const auto relays = py::reinterpret_steal<py::object>(PyImport_GetModule(name.ptr()));
-  if (!relays) return PyErr_Clear();  // nobody has imported it, or the interpreter ends
+  if (!relays) return PyErr_Clear();  // Never imported, or the interpreter is exiting.
   relays.attr("stop_relays")(node.node->id());
 }
 

@@ -1,4 +1,4 @@
-// What stands behind headrace.outbox: the relay of nodes/database over a connection that Python has made.
+// The native part of headrace.outbox: the relay of nodes/database over a Python connection.
 #pragma once
 
 #include "bindings/python/node.h"
@@ -6,6 +6,6 @@
 namespace headrace::python {
 
 void bind_database(py::module_& module, NodeClass& node);
-void stop_relays(const NodeObject& node);  // before it closes
+void stop_relays(const NodeObject& node);  // Call it before the node closes.
 
 }  // namespace headrace::python

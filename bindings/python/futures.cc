@@ -6,10 +6,10 @@ namespace headrace::python {
 
 namespace {
 
-PyObject* future_class = nullptr;  // guarded by the GIL; null until somebody needs it
+PyObject* future_class = nullptr;  // Guarded by the GIL. Null until first used.
 
-// A static of this function would be locked during the import, which lets other threads run: the next
-// that came here would wait for it, with the GIL, for ever.
+// A function-local static would stay locked during the import, which releases the GIL. A second
+// thread would then wait for that lock while holding the GIL, and deadlock.
 py::object new_future() {
   if (future_class == nullptr) {
     py::object found = py::module_::import("concurrent.futures").attr("Future");
@@ -18,11 +18,11 @@ py::object new_future() {
   return py::reinterpret_borrow<py::object>(future_class)();
 }
 
-bool begins(py::handle future) {  // false: cancelled, as who waits for it is told
+bool begins(py::handle future) {  // If it was cancelled, notifies waiters and returns false.
   return future.attr("set_running_or_notify_cancel")().cast<bool>();
 }
 
-// Once for each future: by its result, or by whoever cancels it first.
+// Makes sure that begins() runs once for each future, at its result or at its cancellation.
 using Begun = std::shared_ptr<bool>;  // guarded by the GIL
 bool begins_once(py::handle future, const Begun& begun) {
   return !std::exchange(*begun, true) && begins(future);

@@ -1,7 +1,7 @@
 // Host: the node or the client on which a Python object, such as Jobs or JobHandle, makes its
 // calls.
 //
-// Call all functions with the GIL. None blocks. Ask for a target anew in each call, because a client
+// Call all functions with the GIL. None blocks. Call target() again for each call, because a client
 // replaces its connection after a fork.
 #pragma once
 

@@ -1,5 +1,5 @@
-// OpenClient: the Python class Client. It creates its C++ Client at first use, and again in a forked
-// child, where the parent's Client is neither used nor freed.
+// OpenClient: the Python class Client. It creates its C++ Client at first use, and again in a
+// forked child, where the parent's Client is neither used nor freed.
 //
 // Call all functions with the GIL. The destructor may run on any thread, and never blocks.
 #pragma once
@@ -40,7 +40,7 @@ class OpenClient final : public Host, public std::enable_shared_from_this<OpenCl
   const ClientOptions options_;
   const bool is_default_;
   std::shared_ptr<Client> client_;
-  unsigned forks_ = 0;  // As it was when client_ was created.
+  unsigned forks_ = 0;  // The fork count when client_ was created.
   bool closed_ = false;
 };
 

@@ -1,12 +1,12 @@
-// Keeps the end of the interpreter from unwinding C++.
+// Keeps the shutdown of the interpreter from unwinding C++ frames.
 //
-// Up to Python 3.13 a thread that wants the GIL while the interpreter ends is ended by pthread_exit,
-// which unwinds its stack. If that thread has come through this module, destructors then drop Python
-// references without the GIL, and the program aborts. So whatever may run Python code or take the GIL
-// is called from here: a thread that is to end there stays instead, and ends with the process.
+// Up to Python 3.13, a thread that asks for the GIL during shutdown is ended by pthread_exit, which
+// unwinds its stack. If that stack has frames of this module, destructors drop Python references
+// without the GIL, and the program aborts. So each function that may run Python code or take the
+// GIL has a wrapper here, which parks such a thread until the process ends.
 //
-// The linker sends all calls of this module here, those of pybind11's headers too (ld --wrap). The
-// names are read from this file (CMakeLists.txt): to shield one more, add a line.
+// The linker redirects all calls of this module to the wrappers, also those in pybind11's headers
+// (ld --wrap). CMakeLists.txt reads the names from this file, so a new wrapper needs only one line.
 #include <Python.h>
 #include <cxxabi.h>
 
@@ -85,7 +85,7 @@ SHIELD(PyObject*, PyMemoryView_FromObject, (PyObject * object), (object))
 SHIELD(PyObject*, PyOS_FSPath, (PyObject * path), (path))
 SHIELD(int, PyUnicode_FSConverter, (PyObject * path, void* bytes), (path, bytes))
 
-// These let go of objects, or make new ones, for which the garbage collector may run.
+// These release or create objects, which may run the garbage collector.
 SHIELD(int, PyErr_CheckSignals, (), ())
 SHIELD(void, PyErr_Clear, (), ())
 SHIELD(void, PyErr_NormalizeException, (PyObject * *type, PyObject** value, PyObject** trace),

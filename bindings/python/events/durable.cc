@@ -15,7 +15,7 @@ std::optional<EventId> to_event_id(py::handle id) {
   return take(EventId::parse(to_text(id, "id")));
 }
 
-// --- Behind headrace.Transaction, which lets one thread at a time in.
+// --- The native part of headrace.Transaction, which admits one thread at a time.
 
 struct ItemsObject {
   std::shared_ptr<Host> host;
@@ -153,7 +153,7 @@ void set_durable(OnOptions& options, const py::object& durable) {
 
 py::object begin_transaction(std::shared_ptr<Host> host) {
   auto items = take(Transaction::begin(host->target()));
-  items.detach();  // tasks share a thread
+  items.detach();  // Several asyncio tasks share a thread.
   return durable_types().attr("Transaction")(
       py::cast(ItemsObject{std::move(host), std::move(items)}));
 }

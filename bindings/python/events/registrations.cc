@@ -21,8 +21,8 @@ namespace headrace::python {
 
 namespace {
 
-// Stands until the node closes, whatever becomes of the Python object: the handle is kept, so that its
-// destructor does nothing, in a forked child either.
+// The registration lasts until the node closes, even if the Python object is destroyed. The handle
+// is detached by keep(), so its destructor does nothing, also in a forked child.
 struct RegistrationObject {
   std::shared_ptr<OpenNode> node;
   Registration handle;
@@ -33,7 +33,7 @@ struct SubscriptionObject {
   Subscription events;
 };
 
-// Of a registration, as Python gives them.
+// The options of a registration, as Python passes them.
 struct Wishes {
   bool sink;
   py::object where, every, evaluate;
@@ -110,7 +110,8 @@ py::cpp_function on(const py::object& self, const py::object& topic, bool sink,
                     bool phase, const py::object& count, const py::object& group, bool latest,
                     const py::object& overflow, const py::object& queue,
                     const py::object& durable) {
-  to_text(topic, "topic");  // `@node.on` alone would take the function for it, and register nothing
+  // A bare `@node.on` would pass the function as the topic, and register nothing.
+  to_text(topic, "topic");
   return py::cpp_function(
       [self, topic,
        wishes = Wishes{sink, where, every, evaluate, phase, count, group, latest, overflow, queue,
@@ -218,7 +219,7 @@ SubscriptionObject subscribe_client(OpenClient& self, const py::object& topic,
 
 constexpr Millis kEver = std::chrono::hours(24 * 365);
 
-// Without the GIL; Ctrl-C ends it.
+// Waits without the GIL. Ctrl-C ends the wait.
 Result<std::optional<ReceivedEvent>> take_event(const SubscriptionObject& self, Millis timeout) {
   auto event = [&] {
     const GilRelease guard;

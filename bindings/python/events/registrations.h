@@ -1,4 +1,4 @@
-// The classes Registration, RegistrationInfo and Subscription, and the methods of Node that make them.
+// The classes Registration, RegistrationInfo and Subscription, and the Node methods that make them.
 #pragma once
 
 #include "bindings/python/node.h"

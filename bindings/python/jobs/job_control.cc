@@ -1,4 +1,4 @@
-// The methods of Jobs that find, count and change them.
+// The methods of Jobs that find, count and change jobs.
 #include <algorithm>
 #include <array>
 #include <climits>
@@ -17,10 +17,10 @@ void set_states(JobFilter& filter, py::handle value) {
     filter.states.push_back(take(parse_job_state(name)));
   if (filter.states.empty()) raise_invalid("state: name at least one, or give None for any");
   if (filter.states.size() == 1)
-    filter.state = std::exchange(filter.states, {}).front();  // as release 0.1 knows it
+    filter.state = std::exchange(filter.states, {}).front();  // Release 0.1 has only `state`.
 }
 
-// An empty one would find all.
+// Refuses an empty string, which would match all jobs.
 std::string to_criterion(py::handle value, const char* what) {
   const auto text = to_text(value, what);
   if (text.empty()) raise_invalid(std::string(what) + " is empty: give None for any");

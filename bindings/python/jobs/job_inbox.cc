@@ -207,7 +207,7 @@ std::function<JobOutcome(RunningJob&)> inbox_handler(py::handle inbox, int tag) 
   return [arrivals, tag, end = std::make_shared<ConsumerEnd>(arrivals, tag)](RunningJob& job) {
     const InboxTicket ticket = arrivals->next_ticket();
     const InboxJob one{ticket, tag, job.defer(), {}};
-    // The loop ignores news that precedes the job, so an early stop is reported again below.
+    // The loop ignores updates that precede the job, so an early stop is reported again below.
     one.run.watch([arrivals, ticket] {
       arrivals->add([ticket](JobArrivals::Batch& batch) { batch.news.push_back(ticket); });
     });

@@ -1,4 +1,4 @@
-// What add(), submit(), add_many() and a handler's add() take.
+// Converts the arguments of add(), submit(), add_many() and a handler's add() into a JobSpec.
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs/jobs.h"
@@ -43,7 +43,7 @@ bool set_job_option(JobSpec& spec, std::string_view name, py::handle value, Zero
   return true;
 }
 
-// The first name that is none of them, if there is one.
+// Returns the first unknown keyword, if there is one.
 std::optional<std::string> set_options(JobSpec& spec, const py::dict& options) {
   for (const auto& [key, given] : options) {
     const auto value = py::reinterpret_borrow<py::object>(given);

@@ -12,7 +12,7 @@ struct QueueObject {
   std::string name;
 };
 
-// What a method of Queues gives for a name.
+// Calls a method of Queues with the queue's name.
 template <auto kMethod>
 auto with_name(const QueueObject& self, const py::object& timeout) {
   auto queues = self.host->queues();

@@ -48,7 +48,7 @@ ScheduleSpec to_schedule(py::handle fields) {
   return spec;
 }
 
-// What each call needs, read while there is the GIL.
+// The arguments that each call needs, converted while the GIL is held.
 struct Asked {
   Asked(const ScheduleCalls& self, py::handle given_name, py::handle timeout)
       : schedules(self.host->schedules()),
