@@ -17,7 +17,7 @@ Result<std::filesystem::path> data_of(const Options& options) {
     const char* value = std::getenv(name);
     return value != nullptr ? value : "";
   };
-  // A relative one is to be ignored, says the specification of these directories.
+  // The XDG specification says that a relative path is to be ignored.
   if (const auto state = variable("XDG_STATE_HOME"); state.is_absolute()) return state / "headrace";
   if (const auto home = variable("HOME"); !home.empty()) return home / ".local/state/headrace";
   return fail(Code::kInvalid,

@@ -1,4 +1,4 @@
-// The log of a daemon or a worker, on standard error, with its options --log-level and --log-format.
+// The log of a daemon or a worker on standard error, and the options --log-level and --log-format.
 #pragma once
 
 #include <memory>
@@ -11,12 +11,12 @@ namespace headrace::cli {
 
 void declare_log_options(Options& options, const char* default_level);
 
-// Any thread may use the functions that a LogWriter returns, also after the writer's end.
+// Any thread may use the functions that a LogWriter returns, also after the writer is destroyed.
 class LogWriter final {
  public:
   LogWriter();
 
-  // Takes over the level and the format. kInvalid leaves both as they were.
+  // Applies the level and the format. kInvalid leaves both as they were.
   Result<void> apply(const Options& options);
   // The node's name, for the JSON format.
   void set_node(std::string name);

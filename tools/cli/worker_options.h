@@ -14,7 +14,7 @@ inline void declare_worker(Options& options) {
       "\"unlimited\", all running jobs finish.");
 }
 
-// Gives the time to drain. kInvalid.
+// Sets the node's tags, and returns the drain time. kInvalid.
 inline Result<Millis> read_worker(const Options& options, NodeOptions& node) {
   for (const auto& tag : options.all("tag")) {
     const auto sign = tag.find('=');

@@ -29,7 +29,7 @@ Result<OutboxAddress> outbox_address(const status::Survey& survey,
   }
   if (!is_live(member)) return fail(Code::kUnreachable, "node " + member.name + " is offline");
   if (node.silent) return fail(Code::kUnreachable, "node " + member.name + " does not answer");
-  // A released node takes no address, but it can show its own outbox.
+  // A node of release 0.1 or 0.2 accepts no address, but it can show its own outbox.
   const bool released = !node.report;
   return OutboxAddress{released && member.id == survey.asked ? NodeId{} : member.id, released};
 }
@@ -119,7 +119,7 @@ Result<Json> show_outbox_row(const Request& request) {
                                    std::to_string(number) + "; list its events again");
 }
 
-// A released node cannot stop at a count, so its dead letters are counted first.
+// A node of release 0.1 or 0.2 cannot stop at a count, so its dead letters are counted first.
 Result<void> check_dead_count(const control::Line& ask, const call::ChangeOutbox& change) {
   const auto info = control::outbox_info(ask, change.at, change.destination).value();
   std::uint64_t dead = 0;

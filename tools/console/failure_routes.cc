@@ -93,9 +93,9 @@ Result<Json> show_failure_group(const Request& request) {
               {"away", cli::to_json(to_value(failures.away))}};
 }
 
-// The group may have gained jobs since the user confirmed the change: new failures, and old failures
-// that the console had not read. The times of the group's first and last failure exclude those
-// jobs. The count limits the change even if the owner nodes' clocks differ.
+// The group may have gained jobs since the user confirmed the change: new failures, and old
+// failures that the console had not read. The times of the group's first and last failure exclude
+// those jobs. The count limits the change even if the owner nodes' clocks differ.
 Result<Json> change_failure_group(const Request& request, control::Choose choose) {
   for (const char* name : {"group", "count", "first", "last"}) request.required(name).value();
   const auto id = request.text("group");

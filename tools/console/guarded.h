@@ -1,4 +1,4 @@
-// Turns the exceptions of a route's handler into errors, so that one request cannot end the console.
+// Turns the exceptions of a route's handler into errors, so that no request can end the console.
 #pragma once
 
 #include <exception>

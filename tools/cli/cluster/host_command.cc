@@ -31,7 +31,7 @@ std::string describe_host_load(const HostLoad& load) {
   return "no confirmation yet from " + host_name_list(load.awaited);
 }
 
-// A job may be on its way during one look, so the host must be idle twice in a row.
+// A job may be in transit during one check, so the host must be idle twice in a row.
 Result<HostLoad> wait_until_host_is_idle(Client& client, const std::string& host, Millis timeout,
                                          bool quiet) {
   constexpr Millis kLookEvery{250};

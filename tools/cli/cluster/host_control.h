@@ -25,7 +25,7 @@ struct HostLoad {
 
   bool idle() const { return jobs == 0 && awaited.empty(); }
 };
-// What a drained host still does.
+// The work that a drained host still has.
 Result<HostLoad> load_of_host(Client& client, const std::string& host);
 
 struct Resumed {
@@ -38,22 +38,22 @@ Result<Resumed> resume_host(Client& client, const std::string& host);
 // The absolute path of the daemon's data directory, on the daemon's machine.
 Result<std::filesystem::path> data_directory_of(const Client& daemon);
 
-// Makes the daemon hand its jobs over and exit. Returns the number of jobs. An empty `drain` means
-// the daemon's own drain time.
+// Makes the daemon hand its jobs over to the successor node `heir` and exit. Returns the number of
+// jobs. An empty `drain` means the daemon's own drain time.
 Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
                                     std::optional<Millis> drain);
 
 // What the cluster loses if it forgets an offline owner.
 struct HostLosses {
   OwnerInfo owner{};
-  std::vector<std::string> home_of{};  // Cluster queues.
-  std::uint64_t durable_events = 0;    // That wait for the owner at the node that was asked.
+  std::vector<std::string> home_of{};  // The cluster queues whose home is this owner.
+  std::uint64_t durable_events = 0;    // Those that wait for the owner at the queried node.
 };
 // `name` is a name or an ID. kNotFound: no owner matches. kInUse: the owner is online. kInvalid:
 // several owners match.
 Result<HostLosses> losses_of_host(Client& client, const std::string& name);
 
-// Writes the owner off. kInUse: the owner is online.
+// Removes the owner from the cluster's records. kInUse: the owner is online.
 Result<void> forget_host(Client& client, const OwnerInfo& owner);
 
 }  // namespace headrace::cli

@@ -1,4 +1,4 @@
-// `headrace status`: the troubles, hosts and queues of the whole cluster on one screen.
+// `headrace status`: the problems, hosts and queues of the whole cluster on one screen.
 #include <csignal>
 #include <iostream>
 #include <thread>

@@ -1,4 +1,4 @@
-// The options that decide what counts as a trouble, for `headrace status` and `headrace console`.
+// The thresholds of the health checks ("troubles") of `headrace status` and `headrace console`.
 #pragma once
 
 #include "nodes/daemon/status/status.h"

@@ -7,7 +7,7 @@
 
 namespace headrace::cli {
 
-// Without `wide`, the text fits the width of the terminal and lists only the first troubles.
+// Without `wide`, the text fits the terminal's width and lists only the first failed checks.
 std::string status_text(const status::Status& status, bool wide);
 
 // Formats how far a clock is ahead: "+3ms", "-1500ms", or "-" if that is not known.

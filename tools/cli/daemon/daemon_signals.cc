@@ -29,12 +29,12 @@ bool is_ignored(int signum) {
 
 bool has_terminal() {
   const int fd = ::open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC);
-  if (fd < 0) return errno == EMFILE || errno == ENFILE;  // nobody knows
+  if (fd < 0) return errno == EMFILE || errno == ENFILE;  // Unknown, so assume a terminal.
   ::close(fd);
   return true;
 }
 
-// 0 when the time is over.
+// Returns the signal, or 0 after the timeout.
 int take(const sigset_t& signals, Millis patience) {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(patience);
   const std::chrono::nanoseconds rest = patience - seconds;
@@ -69,7 +69,7 @@ DaemonSignals::Wish DaemonSignals::next(Millis patience) {
     patience = std::min(patience, kCollectEvery);
   }
   const int signum = take(taken_, patience);
-  // A shell that ends may tell its jobs before the terminal goes with it.
+  // A shell that exits may signal its jobs before the terminal closes.
   const bool just_hung_up = std::exchange(hung_up_, signum == SIGHUP);
   if (signum == SIGINT || signum == SIGTERM) return Wish::kEnd;
   if ((hung_up_ || just_hung_up) && terminal_ && !has_terminal()) return Wish::kEnd;
@@ -84,7 +84,7 @@ void DaemonSignals::end_at_the_next(std::function<void()> at_last) const {
   sigdelset(&ending, kWakeSignal);
   std::thread([ending, at_last = std::move(at_last)] {
     const auto later = Steady::now() + kAtOnce;
-    // Those that are there already count as one with the first, however late this thread is.
+    // Signals that are already pending count as duplicates, however late this thread starts.
     for (auto left = kAtOnce; left > Millis{0};
          left = std::chrono::ceil<Millis>(later - Steady::now())) {
       take(ending, left);

@@ -1,4 +1,4 @@
-// `headrace node --check`: finds what would keep a daemon from starting. Starts and creates nothing.
+// `headrace node --check`: finds what would keep a daemon from starting, without side effects.
 #pragma once
 
 #include "tools/cli/daemon/node_plan.h"

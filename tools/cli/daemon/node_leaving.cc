@@ -89,7 +89,7 @@ void print_handed_over(const Options& options, std::uint64_t jobs, bool retired)
             << std::endl;
 }
 
-// It serves nobody meanwhile, and a signal may end it at any point.
+// The node serves no clients meanwhile, and a signal may end the process at any point.
 int retire(NodePlan plan, const Options& options) {
   if (std::error_code unknown; !std::filesystem::exists(plan.data / "db", unknown)) {
     return failure({Code::kNotFound, "there is no node to retire in " + plan.data.string()});

@@ -81,7 +81,7 @@ Result<NodePlan> read_plan(Options& options) {
   if (!plan) return fail(with_line_of_key(plan.error(), *file));
   plan->typed_databases = std::move(typed_databases);
   if (!options.has("config")) return plan;
-  // Links are not followed: one may lead to each new version of the file.
+  // Symbolic links are not resolved, because a link may be pointed at each new version of the file.
   std::error_code unknown;
   plan->config = std::filesystem::absolute(options.text("config"), unknown).lexically_normal();
   if (unknown) return fail(Code::kInvalid, "option --config: " + unknown.message());
@@ -111,7 +111,7 @@ Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {
   auto node = plan.node;
   auto opened = runtime::open_node(node, internal);
   if (opened || !plan.any_port || opened.error().code != Code::kInUse) return opened;
-  // It was the data directory that is in use, if this fails likewise.
+  // If this attempt fails in the same way, the data directory is in use, and not the port.
   auto endpoint = transport::Endpoint::parse(node.listen).value();
   endpoint.port = 0;
   node.listen = endpoint.text();

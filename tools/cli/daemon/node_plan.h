@@ -1,4 +1,4 @@
-// What `headrace node` is asked to run: its command line and its file, read and checked.
+// NodePlan: the validated configuration of `headrace node`, from its command line and its file.
 #pragma once
 
 #include <filesystem>
@@ -40,7 +40,7 @@ Result<NodePlan> read_plan(Options& options);
 Result<std::vector<std::string>> check_actions(const daemon::NodeFile& file,
                                                const daemon::DaemonOptions& options);
 
-// Listens on the usual port, or on a free one if that is taken and nobody asked for it.
+// Opens the node. If no port was named and the default port is taken, listens on a free port.
 Result<Node> open_planned(const NodePlan& plan, runtime::Service service);
 
 }  // namespace headrace::cli

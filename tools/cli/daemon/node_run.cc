@@ -28,8 +28,8 @@ namespace headrace::cli {
 namespace {
 
 constexpr Millis kDrain{5000};
-constexpr Millis kStopWithin{1000};  // of actions that are told to stop after the drain
-constexpr Millis kLook{1000};        // for registrations that could not be made so far
+constexpr Millis kStopWithin{1000};  // For actions that are stopped after the drain.
+constexpr Millis kLook{1000};        // Between retries of inactive registrations.
 
 // Warns about a set-up that works, but probably not as the operator expects.
 void warn_at_start(const Options& options, const Node& node, const Log& log) {
@@ -57,7 +57,7 @@ void print_ready(const Node& node, const std::string& data, const std::string& h
     if (!http.empty()) ready["http"] = http;
     std::cout << line(ready) << std::endl;
   } else {
-    // Scripts take what is behind `listen=`, to the end of the line.
+    // Scripts read the text after `listen=`, to the end of the line.
     // The text is written in one piece, because a log line may go to the same terminal.
     std::cout << "ready name=" + node.name() + " id=" + node.id().hex() +
                      " listen=" + node.endpoint() + "\ndata=" + data +
@@ -75,7 +75,7 @@ std::string remark_on_reload(const daemon::ReloadReport& report) {
   return "";
 }
 
-// False if an action does not stop, as one that writes to a pipe which nobody reads.
+// Returns false if an action does not stop, for example while it writes to a full pipe.
 bool stop_in_time(daemon::Daemon& daemon) {
   std::packaged_task<void()> stop([&daemon] { daemon.stop(kDrain); });
   const auto stopped = stop.get_future();

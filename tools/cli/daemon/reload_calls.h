@@ -1,4 +1,4 @@
-// ReloadCalls: takes the calls Reload and PreviewReload from a daemon's loop to its main thread,
+// ReloadCalls: passes the calls Reload and PreviewReload from a daemon's loop to its main thread,
 // which alone may change the consumers. Outlives the node.
 #pragma once
 

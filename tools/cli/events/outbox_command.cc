@@ -263,14 +263,14 @@ int run_outbox_schema(const Arguments& arguments) {
   return kDone;
 }
 
-// A command that changes something.
+// Describes a subcommand that changes the outbox.
 struct Deed {
   enum class Of { kRelay, kDestination, kDeadRows };
   const char* name;
   const char* summary;
   const char* done;
   Of of;
-  const char* asks = nullptr;  // first, as it can't be undone
+  const char* asks = nullptr;  // The confirmation prompt, if the change cannot be undone.
 };
 
 int tell_deed(const Options& options, const Deed& deed, const Result<std::uint64_t>& rows) {
@@ -342,7 +342,7 @@ Command deed_command(
   return {deed.name, deed.summary, run};
 }
 
-// What it takes on the command line is what `method` takes.
+// The parameters of `method` decide which arguments the subcommand takes.
 template <typename Told, typename... Takes>
 Command deed(const char* name, Told (Outbox::*method)(Takes...) const, const char* summary,
              const char* done, const char* asks = nullptr) {

@@ -1,4 +1,4 @@
-// `headrace job count|stop|remove|retry`: of one job, or of all that a filter finds.
+// `headrace job count|stop|remove|retry`, for one job or for all jobs that match a filter.
 #include <iostream>
 
 #include "tools/cli/commands.h"
@@ -11,7 +11,7 @@ namespace {
 
 struct JobChange {
   std::string verb, done, summary;
-  Result<JobId> (*one)(JobControl& jobs, JobId id);  // gives the id to print
+  Result<JobId> (*one)(JobControl& jobs, JobId id);  // Returns the ID to print.
   Result<JobTally> (*all)(control::FanOut& nodes, const JobFilter& filter);
   std::vector<JobState> usual_states{};
   std::vector<std::string> examples{};

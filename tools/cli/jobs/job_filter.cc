@@ -49,7 +49,7 @@ Result<void> read_states(const std::vector<std::string>& lists, JobFilter& filte
     }
   }
   if (filter.states.size() == 1)
-    filter.state = std::exchange(filter.states, {}).front();  // as release 0.1 knows it
+    filter.state = std::exchange(filter.states, {}).front();  // Release 0.1 has only `state`.
   return {};
 }
 

@@ -1,4 +1,4 @@
-// How commands name jobs: by an id or a part of it, or by the options of a filter; and how they tell of many.
+// How commands select jobs, by whole or partial ID or by filter, and how they print counts.
 #pragma once
 
 #include "nodes/control/fan_out_calls.h"
@@ -8,32 +8,34 @@
 namespace headrace::cli {
 
 void declare_filter(Options& options);
-bool narrows(const Options& options);  // some of these were given
+bool narrows(const Options& options);  // Whether any filter option was given.
 Result<JobFilter> filter_of(const Options& options);
 // Sets the filter's states from lists such as "queued,active" or "failed". kInvalid.
 Result<void> read_states(const std::vector<std::string>& lists, JobFilter& filter);
 
-// Before a node is reached. kInvalid.
+// Checks the syntax of a whole or partial ID, without a node. kInvalid.
 Result<void> check_id_part(const std::string& text);
-// kNotFound; kInvalid if several jobs begin or end so.
+// Completes the start or the end of an ID. kNotFound: no job matches. kInvalid: several match.
 Result<JobId> resolve_id(const Client& client, const std::string& text);
 Result<JobId> resolve_id(control::FanOut& nodes, const std::string& text);
 
 // For all searches and changes of one command. The default timeout is that of JobControl.
 control::FanOut job_fan_out(const Client& client, Millis timeout = Millis{30'000});
 
-// On a terminal it asks, elsewhere it wants --yes. Nothing: go on; else the exit code.
+// Asks on a terminal whether to do `deed`, and otherwise demands --yes. Returns nothing to
+// continue, or else the exit code.
 std::optional<int> confirm(const Options& options, const std::string& deed);
 
-// On standard error.
+// Lists the offline owner nodes on standard error.
 void tell_away(const std::vector<OwnerInfo>& away);
 // If `partial` is true, says that other owner nodes were not searched in full.
 void tell_partial(bool partial);
-// Prints hints about likely slips in a filter that has selected no job.
+// Prints hints about likely mistakes in a filter that has selected no job.
 void explain_no_match(Client& client, const JobFilter& filter);
 // If `with_ids` is true, the key "ids" is present even without new jobs.
 Json tally_json(const JobTally& tally, bool with_ids);
-// `done`: "stopped"; empty for a count. The exit code, which is a failure if some were refused or out of reach.
+// Prints the counts. `done` is a word such as "stopped", or empty for `job count`. Returns the exit
+// code, which is a failure if a job was refused or an owner node was offline.
 int tell_tally(const Options& options, const Result<JobTally>& tally, std::string_view done);
 
 }  // namespace headrace::cli

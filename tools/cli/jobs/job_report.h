@@ -1,4 +1,4 @@
-// Jobs as text for people.
+// Formats jobs as human-readable text.
 #pragma once
 
 #include <cstdint>

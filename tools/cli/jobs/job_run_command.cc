@@ -56,7 +56,7 @@ void declare_run(Options& options) {
 
 WallTime run_clock() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
 
-// One write a line: they come from several threads.
+// One write for each line, because several threads print.
 void tell_run(const RunningJob& job, const std::string& news) {
   std::cout << format_time(run_clock()) + ' ' + job.id().hex() + ' ' + std::string(job.topic()) +
                    ' ' + news + '\n'

@@ -77,7 +77,7 @@ void JsonRecords::take_byte(char byte) {
 }
 
 void JsonRecords::take_between_objects(char byte) {
-  // Also skips byte order marks, which joined files have in the middle, and the DOS end-of-file mark.
+  // Also skips the DOS end-of-file mark, and byte order marks, which joined files have inside.
   if (is_among_bytes(byte, " \t\r\n,\xEF\xBB\xBF\x1A")) return;
   if (byte == (in_array_ ? ']' : '[')) {
     in_array_ = !in_array_;

@@ -1,4 +1,4 @@
-// How queues stand, for people.
+// Formats the state of queues as human-readable text.
 #pragma once
 
 #include "headrace/queue.h"

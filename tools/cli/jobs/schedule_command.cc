@@ -13,7 +13,7 @@
 namespace headrace::cli {
 namespace {
 
-// What a command does with the schedule of a name. The exit code.
+// Acts on the schedule with this name, and returns the exit code.
 using WithSchedule = int (*)(const Options&, Schedules&, const std::string& name);
 
 Command schedule_command(const char* word, const char* summary, const char* help, WithSchedule use,

@@ -43,7 +43,7 @@ std::string state_text(const ScheduleInfo& info) {
   return std::string(to_string(info.state)) + (info.orphan ? " (orphan)" : "");
 }
 
-// `info.outcome` is of the newest job that has ended, which may be older than the last job.
+// `info.outcome` describes the newest finished job, which may be older than the last job.
 bool has_last_ended(const ScheduleInfo& info) {
   return info.last && info.outcome && info.outcome->job == info.last->id;
 }
@@ -71,7 +71,7 @@ std::string when_text(const ScheduleSpec& spec) {
   return cell(text);
 }
 
-// Its job or event, from the value of that.
+// Formats the schedule's job or event, as schedule_value() describes it.
 std::string made_text(ParamSet made) {
   const auto topic = made.get<std::string>("topic").value_or("");
   made.erase("topic");

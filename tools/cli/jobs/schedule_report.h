@@ -1,5 +1,5 @@
-// Schedules as text for people. Times are in the schedule's zone, with their offset; in UTC if this
-// machine does not know the zone.
+// Formats schedules as human-readable text. Times are in the schedule's zone, with their offset, or
+// in UTC if this machine does not know the zone.
 #pragma once
 
 #include <string>
@@ -9,9 +9,9 @@
 
 namespace headrace::cli {
 
-std::string schedules_text(const std::vector<ScheduleInfo>& all, bool wide);  // a row for each
-std::string schedule_text(const ScheduleInfo& info);                          // all of one
-std::string schedule_line(const ScheduleInfo& info);     // the state and the next time
-std::string schedule_preview(const ScheduleInfo& info);  // that line, and some later times
+std::string schedules_text(const std::vector<ScheduleInfo>& all, bool wide);  // A row for each.
+std::string schedule_text(const ScheduleInfo& info);                          // All details.
+std::string schedule_line(const ScheduleInfo& info);     // The state and the next time.
+std::string schedule_preview(const ScheduleInfo& info);  // That line, and some later times.
 
 }  // namespace headrace::cli

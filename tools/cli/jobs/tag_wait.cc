@@ -20,7 +20,7 @@ namespace {
 
 using TagClock = std::chrono::steady_clock;
 
-// The progress bar and the notes on standard error.
+// The progress bar and the messages on standard error.
 class TagDisplay final {
  public:
   explicit TagDisplay(std::string tag) : tag_(std::move(tag)) {}
@@ -44,7 +44,7 @@ class TagDisplay final {
     std::cerr << '\r' << shortened(text, terminal_width() - 1) << "\x1b[K" << std::flush;
   }
 
-  // Says why nothing happens, unless the last note said the same.
+  // Says why nothing happens, unless the last message said the same.
   void note(const std::string& why) {
     if (why.empty() || std::exchange(noted_, why) == why) return;
     clear();

@@ -23,7 +23,7 @@ struct TagCounts {
 
 // Counts the jobs with the tag on all owner nodes, which read each of their jobs to answer.
 Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag);
-// Says why none of the tag's jobs runs, or which owner node is offline. Empty if there is no reason.
+// Says why none of the tag's jobs runs, or which owner node is offline. Empty without a reason.
 std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const TagCounts& counts);
 
 struct TagWait {

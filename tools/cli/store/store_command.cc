@@ -1,4 +1,4 @@
-// `headrace store`: what a node keeps on its disk.
+// `headrace store`: backs up, restores, checks and repairs a node's data directory.
 #include <iostream>
 
 #include "core/base/utf8.h"

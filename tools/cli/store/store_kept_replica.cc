@@ -44,7 +44,7 @@ NewJob kept_job_to_add(const job::Job& stored) {
 }  // namespace
 
 Result<std::unique_ptr<KeptReplica>> KeptReplica::open(const std::filesystem::path& directory) {
-  // Files of another user would stand in the daemon's way, and root must not follow that user's links.
+  // Files of another user would obstruct the daemon, and root must not follow that user's links.
   if (struct stat about{}; ::stat(directory.c_str(), &about) == 0 && about.st_uid != ::geteuid())
     return fail(Code::kForbidden, "run this command as the user who owns " + directory.string());
   if (std::error_code ignored; !std::filesystem::exists(directory / "db", ignored))

@@ -1,7 +1,8 @@
 // KeptReplica: the work in a replica that its host has set aside, as a recovery would find it.
 //
-// The replica itself is never changed. Its rows are read from a temporary copy beside it, which also
-// has the entries of the log that were not applied. Every function blocks on the disk. One thread.
+// The replica itself is never changed. Its rows are read from a temporary copy beside it, which
+// also has the entries of the log that were not applied. Every function blocks on the disk. One
+// thread.
 #pragma once
 
 #include <filesystem>
@@ -26,7 +27,7 @@ class KeptReplica final {
     bool superseded = false;           // The set has a newer generation.
     bool damaged = false;              // Jobs may be missing.
     std::uint64_t lost = 0;            // Jobs of which only a trace is left.
-    std::uint64_t durable_events = 0;  // That were waiting for their receivers.
+    std::uint64_t durable_events = 0;  // Those that were waiting for their receivers.
   };
   struct UnfinishedJob {
     NewJob job{};  // With its ID, which is missing if that cannot be read.
@@ -43,7 +44,7 @@ class KeptReplica final {
   KeptReplica& operator=(const KeptReplica&) = delete;
 
   const Summary& summary() const { return summary_; }
-  // The numbers of the unfinished jobs, so ordered that the jobs of a key keep their order.
+  // The numbers of the unfinished jobs, sorted so that the jobs of a key keep their order.
   const std::vector<std::uint64_t>& unfinished() const { return unfinished_; }
   UnfinishedJob read(std::uint64_t number);
 

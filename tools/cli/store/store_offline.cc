@@ -19,8 +19,8 @@
 namespace headrace::cli {
 namespace {
 
-// Adds --data and --config, and reads the argument "directory" if it is declared.
-// Nothing: go on. Else the exit code.
+// Adds --data and --config, and reads the argument "directory" if it is declared. Returns nothing
+// to continue, or else the exit code.
 std::optional<int> parse_with_data(Options& options, const Arguments& arguments,
                                    std::filesystem::path& data) {
   declare_data(options);
@@ -108,7 +108,7 @@ constexpr const char* kAfterReplicaDamage =
     "When the node runs, the primary of its set rebuilds the replica. If no other\n"
     "host has an intact replica, `headrace replicas recover` saves what is left.\n";
 
-// Also for what lies in quarantine: a key, and the passwords of actions.
+// Secrets are the private key and the passwords of actions, also in quarantined rows.
 bool holds_secrets(BytesView key) {
   while (keys::in_space(key, keys::Space::kQuarantine)) key.remove_prefix(1);
   return key == keys::meta("identity").view() || keys::in_space(key, keys::Space::kRegistration);

@@ -14,8 +14,7 @@
 namespace headrace::cli {
 namespace {
 
-// A copy of a replica must stay byte-equal to the other replicas, so it is not renumbered or mended.
-// A recovery does both.
+// A copy must stay byte-equal to the other replicas, so only a recovery renumbers and repairs jobs.
 Result<void> leave_replica_rows(Store& /*copy*/) { return {}; }
 
 // Returns whether `from` has a replica.

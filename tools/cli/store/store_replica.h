@@ -28,7 +28,7 @@ struct ReplicaFreshness {
   std::string warning() const;
 };
 
-// Waits at most `patience` until the replica of a running host has all work up to the time `began`.
+// Waits until a running host's replica has all work up to `began`, with `patience` as the timeout.
 ReplicaFreshness await_fresh_replica(const std::filesystem::path& data, WallTime began,
                                      Millis patience);
 

@@ -25,7 +25,7 @@ constexpr Millis kSalvageAnswersWithin{30'000};
 constexpr std::size_t kSalvagedAtOnce = 500;
 constexpr std::size_t kSalvagedBytesAtOnce = 512 << 10;
 
-// The IDs that earlier runs have added. The set itself forgets an ID when the job's history expires.
+// The IDs that earlier runs have added. The set forgets an ID when the job's history expires.
 class SalvagedIds final {
  public:
   static Result<SalvagedIds> open(const std::filesystem::path& path) {

@@ -44,7 +44,7 @@ Result<job::QueueTablePtr> read_stored_queues(const Snapshot& rows);
 // The segments that have jobs, in ascending order.
 std::vector<std::uint64_t> stored_segments(const Snapshot& rows);
 
-// The ID of the node that a data directory belongs to. Zero if `identity.key` is missing or damaged.
+// The ID of the node that owns a data directory. Zero if `identity.key` is missing or damaged.
 NodeId owner_of_directory(const std::filesystem::path& data);
 
 }  // namespace headrace::cli
