@@ -20,7 +20,7 @@ struct HeadlineSetup {
 // Software that a measurement needs, and that may be missing.
 struct HeadlineNeed {
   std::string name;   // As HeadlineMeasurement::need refers to it.
-  std::string title;  // For people.
+  std::string title;  // The display name.
   // Returns the installed version. An error says what to install.
   std::function<Result<std::string>()> version;
 };

@@ -1,4 +1,4 @@
-// For roles that throw what goes wrong, which ends them.
+// Helpers that throw on failure, which ends the benchmark process that calls them.
 #pragma once
 
 #include <stdexcept>

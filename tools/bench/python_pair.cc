@@ -17,7 +17,7 @@
 namespace headrace::bench {
 namespace {
 
-// What one process writes, in memory. Reading leaves the file offset alone, which the writer shares.
+// A process's output, in memory. Reading does not move the file offset, which the writer shares.
 class Output final {
  public:
   Output() : fd_(::memfd_create("headrace-bench", MFD_CLOEXEC)) { HEADRACE_CHECK(fd_ >= 0); }
@@ -44,7 +44,7 @@ class Output final {
   int fd_;
 };
 
-// From the first to the second.
+// The pipe from the first process to the second.
 class Pipe final {
  public:
   Pipe() { HEADRACE_CHECK(::pipe2(ends_.data(), O_CLOEXEC) == 0); }
@@ -61,7 +61,7 @@ class Pipe final {
   std::array<int, 2> ends_{};
 };
 
-// The calling process becomes the interpreter, and its role goes on there. Returns if it cannot.
+// Replaces the calling process with the interpreter, in the given role. Returns only on failure.
 Result<void> become(const PythonPair& pair, const char* role, int input, int output, int errors) {
   ::dup2(input, STDIN_FILENO);
   ::dup2(output, STDOUT_FILENO);

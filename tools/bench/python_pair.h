@@ -1,8 +1,8 @@
-// Two Python processes that run one program, and use the package `headrace` as any other does:
+// Runs one program in two Python processes, which use the package `headrace` as applications do:
 //
 //   python -c PROGRAM FIRST ARGUMENTS... | python -c PROGRAM SECOND ARGUMENTS...
 //
-// The second writes lines of JSON: how far it is, and last an object with the figures.
+// The second process writes lines of JSON: its progress, and finally an object with the results.
 #pragma once
 
 #include <array>
@@ -20,13 +20,13 @@ struct PythonPair {
   std::array<const char*, 2> roles;
   std::vector<std::string> arguments;
   bool pin;
-  const char* what;     // is counted,
-  std::uint64_t count;  // up to this
+  const char* what;     // The label of the progress bar.
+  std::uint64_t count;  // The progress at completion.
 };
 
-// That of build/venv, which tools/setup makes, if this program lies in that build, else python3.
+// The Python of build/venv (see tools/setup) if this program is in that build, or else python3.
 std::string usual_interpreter();
-// kInternal: an interpreter that does not start or finds no package `headrace`, in its own words.
+// kInternal, with the interpreter's message, if it does not start or lacks the package `headrace`.
 Result<nlohmann::json> run_pair(const PythonPair& pair, const Progress& progress);
 
 }  // namespace headrace::bench

@@ -1,6 +1,6 @@
 // SteadyLoad: adds jobs at a fixed rate on a thread of its own, and notes when each add was due.
 //
-// The producer of a ReplicaRig owns it. The functions throw what goes wrong, like must().
+// The producer of a ReplicaRig owns it. The functions throw on failure, like must().
 #pragma once
 
 #include <atomic>

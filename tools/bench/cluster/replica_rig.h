@@ -1,5 +1,5 @@
-// ReplicaRig: the processes of one part of `headrace bench replicas`. Hosts store the jobs, a worker
-// runs them, and the producer leads the measurement.
+// ReplicaRig: the processes of one part of `headrace bench replicas`. Hosts store the jobs, a
+// worker runs them, and the producer leads the measurement.
 //
 // The rig belongs to a process without threads (see Crew), which only starts and kills the others.
 // The producer asks for that through the ReplicaBoard. The destructor kills all processes.
@@ -32,7 +32,7 @@ struct ReplicaBoard {
   };
   std::array<Host, kRigHosts> hosts{};
   std::atomic<std::uint32_t> consume{0};
-  std::atomic<std::uint64_t> ran{0};       // Different jobs.
+  std::atomic<std::uint64_t> ran{0};       // Distinct jobs.
   std::atomic<std::uint64_t> repeated{0};  // Runs of a job that had run before.
   std::atomic<double> done{0};             // For the progress bar, from 0 to 1.
 };

@@ -1,4 +1,4 @@
-// The check of an option that is a number.
+// Checks the range of a numeric option.
 #pragma once
 
 #include <cstdint>

@@ -59,7 +59,7 @@ Result<void> be_destination(const OutboxOptions& options, const std::string& dat
   return over;
 }
 
-// Throws what goes wrong, which ends its role.
+// Throws on failure, which ends the publisher's process.
 class DurablePublisher final {
  public:
   DurablePublisher(const OutboxOptions& options, std::string data, OutboxBoard& board)
@@ -143,7 +143,7 @@ class DurablePublisher final {
     result_.backlog_per_s = rate_of(board_.handled.data(), options_.destinations);
   }
   void run_through() {
-    must(node_->publish_durable(next()));  // which waits until the node has its view
+    must(node_->publish_durable(next()));  // Waits until the node knows the registrations.
     auto began = now_ns();
     pipeline();
     until_stored();
@@ -171,7 +171,7 @@ class DurablePublisher final {
   std::uint64_t published_ = 0;
   std::atomic<std::uint64_t> answered_{0};
   std::optional<Error> failed_;
-  std::optional<Node> node_;  // ends before what its callbacks use
+  std::optional<Node> node_;  // Destroyed before the members that its callbacks use.
 };
 
 }  // namespace

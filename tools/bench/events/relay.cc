@@ -28,7 +28,7 @@ struct RelayBoard {
 Result<void> be_relay_destination(const std::string& data, RelayBoard& board) {
   auto node = must(Node::open({.data = data, .join = {must(board.point.wait())}}));
   const auto handle = [&](const Event& event) {
-    const bool numbered = !event.params.empty();  // those of concurrent writers have no order
+    const bool numbered = !event.params.empty();  // Rows of concurrent writers have no order.
     if (numbered && event.params.get<std::uint64_t>("n") != board.handled.count.load())
       ++board.out_of_turn;
     board.handled.end();
@@ -39,7 +39,7 @@ Result<void> be_relay_destination(const std::string& data, RelayBoard& board) {
   return await_that([&] { return board.over != 0; }, kCase, "the relay's end", Millis{50});
 }
 
-// Throws what goes wrong, which ends its role.
+// Throws on failure, which ends the relay's process.
 class RelayingNode final {
  public:
   RelayingNode(const RelayOptions& options, const Scratch& scratch, RelayBoard& board)
@@ -58,7 +58,7 @@ class RelayingNode final {
       return board_.registered != 0 && !must(node_.outbox().info()).destinations.empty();
     });
     auto first = next();
-    first.require = 1;  // which waits until the node has its view
+    first.require = 1;  // Waits until the node knows the registration.
     must(node_.publish_durable(first));
     std::array<std::vector<double>, 4> rates;
     for (unsigned round = 0; round < options_.rounds; ++round) {

@@ -1,7 +1,7 @@
-// The relay for a database beside a program that publishes the same rows itself: one node takes them all,
-// one way after the other, for one destination in another process.
+// Compares the database relay with a program that publishes the same events itself. One node stores
+// the events of each method in turn, for one destination in another process.
 //
-// measure_relay blocks until it is over. Call from a process that has no threads (see Crew).
+// measure_relay() blocks until it is over. Call it from a process that has no threads (see Crew).
 #pragma once
 
 #include <array>
@@ -13,14 +13,14 @@
 namespace headrace::bench {
 
 struct RelayOptions {
-  std::size_t size = 100;  // bytes of a payload
+  std::size_t size = 100;  // Bytes in each payload.
   std::uint64_t count = 50'000;
   std::size_t batch = 1'000;
   unsigned rounds = 5, singles = 200;
-  Millis idle{1'000};  // before the singles
+  Millis idle{1'000};  // The pause before the single rows, which measure latency.
   unsigned writers = 24;
-  Millis write_time{1'000};  // for each table and round
-  std::string postgresql{};  // a URL; empty: SQLite alone
+  Millis write_time{1'000};  // For each table and round.
+  std::string postgresql{};  // A URL. If it is empty, only SQLite is measured.
   std::filesystem::path directory{"/var/tmp"};
 };
 
@@ -34,7 +34,7 @@ struct RelayResult {
 };
 
 Result<RelayOptions> checked(RelayOptions options);  // kInvalid
-// Fails unless each row was handled once and in its order.
+// Fails unless each row was handled once and in order.
 Result<RelayResult> measure_relay(const RelayOptions& options, const Progress& progress);
 nlohmann::json to_json(const RelayOptions& options, const RelayResult& result);
 

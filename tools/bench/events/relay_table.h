@@ -1,5 +1,4 @@
-// BenchTable: an outbox of the bench's own in a database, for as long as the object lives, and the
-// writers that fill it. Throws what goes wrong.
+// BenchTable: a temporary outbox table, and the writers that fill it. Throws on failure.
 #pragma once
 
 #include "nodes/database/drivers.h"
@@ -21,7 +20,7 @@ class BenchTable final {
   BenchTable(const BenchTable&) = delete;
   BenchTable& operator=(const BenchTable&) = delete;
 
-  // In one commit. The parameter `n` numbers the rows from `first`. `size` is that of each payload.
+  // Inserts rows in one commit. `size` is that of each payload. Parameter `n` counts from `first`.
   void insert(std::uint64_t first, std::uint64_t count, std::size_t size);
   // Each writer has a connection, and commits one row without parameters at a time.
   Written write_concurrently(unsigned writers, Millis time, std::size_t size) const;

@@ -72,7 +72,7 @@ Result<void> watch(BacklogBoard& board, const BacklogOptions& options, Node& nod
       if (auto found = node.jobs().find({.topic = "none"}, kCase); !found)
         return fail(found.error());
       if (!board.result.find_s) board.result.find_s = seconds_since(began);
-      if (all_ran()) break;  // at some time in it
+      if (all_ran()) break;  // The jobs ran out during this slice, so it does not count.
     } else {
       static_cast<void>(await_that(all_ran, kSlice, "a slice"));
     }

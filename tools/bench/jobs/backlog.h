@@ -1,8 +1,8 @@
-// What a backlog costs: jobs at random topics are laid down, then a new process opens the store, and a
-// consumer in another works them off.
+// Measures the cost of a backlog. Jobs are added at random topics. Then a new process opens the
+// store, and a consumer in another process runs the jobs.
 //
-// Blocks until it is over; writes only below `directory` and leaves nothing there. Call from a process that
-// has no threads (see Crew).
+// Blocks until it is over. Writes only below `directory`, and leaves nothing there. Call it from a
+// process that has no threads (see Crew).
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@
 namespace headrace::bench {
 
 struct BacklogOptions {
-  std::size_t size = 100;  // bytes of a payload
+  std::size_t size = 100;  // Bytes in each payload.
   std::uint64_t count = 1'000'000;
   std::uint32_t topics = 10;
-  bool find = false;  // in every other slice of the time, finds look through all jobs
+  bool find = false;  // In every other time slice, a search scans all jobs.
   std::filesystem::path directory{"/var/tmp"};
   bool status = false;  // Also times this program's command `status` while all jobs wait.
 };
@@ -26,8 +26,8 @@ struct BacklogOptions {
 struct BacklogResult {
   double adds_per_s = 0;
   double open_s = 0;
-  double rss_open_mb = 0, rss_mb = 0;  // of the owner: when it was open, and the most
-  double runs_per_s = 0;               // without a find
+  double rss_open_mb = 0, rss_mb = 0;  // The owner's memory after opening, and at its peak.
+  double runs_per_s = 0;               // In the slices without a search.
   std::optional<double> runs_beside_find_per_s, find_s;
   std::optional<double> status_ms, status_max_ms;  // The median and the longest of several runs.
 };

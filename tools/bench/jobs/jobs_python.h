@@ -1,5 +1,5 @@
-// Jobs a second that one Python process runs with a handler that does nothing: from the first start
-// of what was added before to the last outcome.
+// Measures the jobs per second that one Python process runs with an empty handler. The jobs are
+// added beforehand, and the time runs from the first start to the last outcome.
 #pragma once
 
 #include "tools/bench/jobs/jobs.h"
@@ -7,13 +7,13 @@
 namespace headrace::bench {
 
 struct PythonJobsOptions {
-  JobsOptions jobs{};  // size, count, level, parallel, directory and pin
+  JobsOptions jobs{};  // Only size, count, level, parallel, directory and pin are used.
   std::string interpreter{};
 };
 
 struct PythonJobsResult {
   double runs_per_s = 0;
-  double worker_ns = 0;  // of CPU, a job
+  double worker_ns = 0;  // CPU time for each job.
   std::uint64_t repeated = 0;
 };
 

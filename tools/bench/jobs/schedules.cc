@@ -19,7 +19,7 @@
 namespace headrace::bench {
 namespace {
 
-constexpr const char* kNightly = "0 3 29 2 *";  // so that it hardly comes during a measurement
+constexpr const char* kNightly = "0 3 29 2 *";  // Rarely due during a measurement.
 constexpr const char* kZone = "Europe/Berlin";
 constexpr Millis kApart{20};
 
@@ -53,7 +53,7 @@ class Keeper final {
   void run() {
     if (first_) board_.point.tell(node_.endpoint());
     must(node_.schedules().set(
-        name_, {{kNightly}, JobSpec{"bench.rare"}}));  // waits until it may change any
+        name_, {{kNightly}, JobSpec{"bench.rare"}}));  // Waits until the node may change schedules.
     meet();
     const auto began = now_ns();
     set_all({kNightly});

@@ -26,7 +26,7 @@ std::string pattern_of(const TurnsOptions& options, std::uint32_t n) {
   return "bench." + std::to_string(n % options.patterns) + ".>";
 }
 
-// An owner whose disk and consumers are played.
+// A job owner with a simulated disk and simulated consumers.
 class PlayedOwner final {
  public:
   explicit PlayedOwner(const TurnsOptions& options) : options_(options) {
@@ -54,7 +54,7 @@ class PlayedOwner final {
     for (std::uint32_t i = 0; i < options_.consumers; ++i)
       owner_.consumers().on_state(turn_, node(i), 1, {1, "default"}, state);
   }
-  // Its microseconds.
+  // Runs one turn, and returns its duration in microseconds.
   double turn(const std::function<void()>& input, Millis later = {}) {
     turn_.at({turn_.mono + later, turn_.wall + later});
     const auto began = now_ns();

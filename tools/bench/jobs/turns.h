@@ -1,7 +1,7 @@
-// What many topics and consumers cost an owner of jobs. Each topic has a job that waits for tomorrow; the
-// consumers share the patterns out among them, and the patterns the topics.
+// Measures what many topics and consumers cost an owner node. Each topic has a job that is due
+// tomorrow. The topics are divided among the patterns, and the patterns among the consumers.
 //
-// Turns are those of the owner's logic alone; the trip is that through a whole node.
+// A turn is one loop iteration of the owner's logic alone. A trip goes through a whole node.
 #pragma once
 
 #include <cstdint>
@@ -21,10 +21,10 @@ struct TurnsOptions {
 
 struct TurnsResult {
   double one_job_turn_p50_us = 0,
-         one_job_turn_p99_us = 0;  // in which one job is added and dispatched
-  double handed_out_us = 0;        // for each job, when all consumers give credit at once
-  double longest_turn_ms = 0;      // then, and in the second that follows
-  double trip_p50_us = 0;          // from add to result, with one consumer for each pattern
+         one_job_turn_p99_us = 0;  // A turn that adds and dispatches one job.
+  double handed_out_us = 0;        // For each job, when all consumers give credit at once.
+  double longest_turn_ms = 0;      // During that burst, and in the following second.
+  double trip_p50_us = 0;          // From add to result, with one consumer for each pattern.
 };
 
 Result<TurnsOptions> checked(TurnsOptions options);
