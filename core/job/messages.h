@@ -24,9 +24,9 @@ struct Terms {
   Millis start_within{}, time_limit{}, soft_time_limit{};  // 0 means no limit.
   std::uint64_t weight = 1;
   std::string key{}, last_error{};
-  Notes notes{};           // of earlier attempts
-  std::uint64_t home = 0;  // the version by which its owner is its queue's
-  // Not 0: the consumer's report with this `sent` counts as answered for this job (job_sender.cc).
+  Notes notes{};           // From earlier attempts.
+  std::uint64_t home = 0;  // The version of the record that makes the owner the queue's home.
+  // If not 0, the consumer's report with this `sent` counts as answered (see JobSender).
   std::uint64_t granted = 0;
   std::uint64_t place = 0;  // If not 0, jobs with this number run one at a time (shared_places.h).
 

@@ -80,10 +80,12 @@ struct ExtendedState {
 
   std::string ended_in{};  // The queue in which the job finished. Empty means the default queue.
   std::optional<JobId> retried_as{};
-  bool removed = false;    // from the history
-  bool moved = false;      // ... since another owner has it
-  bool ahead = false;      // came with its queue, and goes before what waited here
-  bool gives_way = false;  // to another owner's of its id, if it comes back without an outcome
+  bool removed = false;  // The job was removed from the history.
+  bool moved = false;    // It was removed because another owner has it.
+  bool ahead = false;    // It came with its queue, and precedes the jobs that waited here.
+  // If the run ends without an outcome, the job is dropped in favor of another owner's job with
+  // the same ID.
+  bool gives_way = false;
   // A dispatch that was taken back while its consumer may still run it (see RunReports).
   // Only its token, consumer and incarnation are stored. A zero token means that there is none.
   Dispatch lapsed{};
@@ -91,8 +93,8 @@ struct ExtendedState {
   // that did not count as lost workers (see LostRuns).
   std::uint32_t hand_backs = 0;
   TransferState travel{};
-  std::vector<std::uint64_t> tried{};  // The workers that cannot run it (see ReroutedJobs).
-  std::string worker{}, host{};  // Of a job that failed: the names of its last node and its host.
+  std::vector<std::uint64_t> tried{};  // The workers that cannot run the job (see ReroutedJobs).
+  std::string worker{}, host{};  // For a job that failed, the names of its last node and host.
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }

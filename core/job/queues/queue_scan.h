@@ -1,8 +1,8 @@
 // QueueScan: adds up the jobs of all queues by topic, for `queue list` and `queue show`.
 //
 // The cost is constant for each lane set, however many keys the lane set has. A scan of very many
-// topics takes one slice of several turns. The figures of different topics then stem from slightly
-// different moments. Owned by QueueStatistics; one thread.
+// topics is spread over several turns. The statistics of different topics then come from slightly
+// different moments. Owned by QueueStatistics. One thread.
 #pragma once
 
 #include <map>
