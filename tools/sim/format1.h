@@ -1,5 +1,5 @@
-// Writes jobs as release 0.1 did, with one row for each job. Can also interrupt the upgrade of such a
-// store at any commit.
+// Writes jobs as release 0.1 did, with one row for each job. Can also interrupt the upgrade of such
+// a store at any commit.
 #pragma once
 
 #include "core/job_store/rows.h"

@@ -1,5 +1,6 @@
 // LineHistory: every entry that the durable queues of one store have ever held, according to the
-// commits that a power loss cannot undo. It is a plain value, which is copied with a store's backup.
+// commits that a power loss cannot undo. It is a plain value, which is copied with a store's
+// backup.
 #pragma once
 
 #include <deque>

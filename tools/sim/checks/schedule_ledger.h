@@ -1,5 +1,6 @@
-// ScheduleLedger: the checks of schedules. It watches what the machines write and run. All simulated
-// schedules are intervals, so the ledger computes the due times itself. Owned by SchedulePrograms.
+// ScheduleLedger: the checks of schedules. It watches what the machines write and run. All
+// simulated schedules are intervals, so the ledger computes the due times itself. Owned by
+// SchedulePrograms.
 #pragma once
 
 #include "core/schedule/marks.h"

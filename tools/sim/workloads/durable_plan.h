@@ -1,5 +1,5 @@
-// The durable registrations and events of simulated programs, and the answers that the programs have
-// received. These are plain values.
+// The durable registrations and events of simulated programs, and the answers that the programs
+// have received. These are plain values.
 #pragma once
 
 #include "core/call/durable_codec.h"

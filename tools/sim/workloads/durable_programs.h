@@ -1,5 +1,5 @@
-// DurablePrograms: the programs that register for, publish and handle durable events. The class also
-// plays their operators, and causes the faults that concern only durable events.
+// DurablePrograms: the programs that register for, publish and handle durable events. The class
+// also plays their operators, and causes the faults that concern only durable events.
 //
 // Owned by a World, which calls prepare() and plan(), and after the faults drain() and finish().
 #pragma once

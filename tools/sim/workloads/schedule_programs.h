@@ -1,5 +1,5 @@
-// SchedulePrograms: the programs that declare schedules repeatedly. The class also crashes the nodes
-// that fire the schedules, at the beginning or the end of a commit.
+// SchedulePrograms: the programs that declare schedules repeatedly. The class also crashes the
+// nodes that fire the schedules, at the beginning or the end of a commit.
 //
 // Owned by a World, which calls prepare(), and after the faults stop() and finish().
 #pragma once
