@@ -35,6 +35,7 @@ class ConsumerNodes final {
   void erase_older(const NodeId& node, Incarnation life);
   void forget(const NodeId& node);
   const Entry* find(const NodeId& node) const;
+  const Entry& at(const NodeId& node) const { return nodes_.at(node); }
   std::string worker_name(const NodeId& node) const;  // For messages. The ID if there is no name.
 
   void open_all_windows(Turn& turn);

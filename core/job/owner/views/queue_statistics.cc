@@ -26,7 +26,7 @@ bool takes_part(const Window& window, const QueueTable& table) {
 
 QueueConsumer QueueStatistics::consumer_row(const Now& now, const Window& window) const {
   const WorkerHealth& health = window.health;
-  QueueConsumer row{window.key.node,     nodes_.find(window.key.node)->facts.name,
+  QueueConsumer row{window.key.node,     nodes_.at(window.key.node).facts.name,
                     window.key.consumer, window.ready_set->topics.text(),
                     window.slots,        window.share->most == 0,
                     window.runs};

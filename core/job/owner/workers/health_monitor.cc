@@ -202,7 +202,7 @@ std::string HealthMonitor::why_paused(const Window& window) const {
 }
 
 std::string HealthMonitor::how_to_resume(const Window& window) const {
-  const NodeFacts& facts = nodes_.find(window.key.node)->facts;
+  const NodeFacts& facts = nodes_.at(window.key.node).facts;
   return "to end the pause now, run `headrace host resume " +
          shell_word(host_of(facts.name, facts.tags)) + "`";
 }

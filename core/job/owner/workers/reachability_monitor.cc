@@ -82,7 +82,7 @@ ReachabilityMonitor::Unreached ReachabilityMonitor::unreached_consumers(
   bool all = true;
   for (const Window* window : dispatcher_.windows_for(lane_set)) {
     const NodeId& node = window->key.node;
-    if (window->share->most == 0 || nodes_.find(node)->away) continue;
+    if (window->share->most == 0 || nodes_.at(node).away) continue;
     const auto status = node == self_ ? ReachStatus::kGood : reach_status(*window);
     if (status == ReachStatus::kGood) {
       all = false;
