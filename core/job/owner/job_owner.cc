@@ -15,8 +15,6 @@ JobOwner::JobOwner(Random& random, OwnerConfig config, Finished finished)
       config_(std::move(config)),
       finisher_(storage_, queues_, dispatcher_, fetcher_, waiting_, nodes_, notifier_, std::move(finished)) {}
 
-JobOwner::~JobOwner() = default;
-
 Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   Journal& journal = storage_.journal();
   JobReader reader(snapshot);

@@ -33,7 +33,6 @@ class JobOwner final {
   JobOwner(Random& random, OwnerConfig config, Finished finished);
   JobOwner(const JobOwner&) = delete;
   JobOwner& operator=(const JobOwner&) = delete;
-  ~JobOwner();
 
   // Call this once, first. Stored dispatches keep their tokens and get a new lease, within which their
   // consumers must claim them. Fails with kStore.

@@ -37,9 +37,6 @@ struct AddRequest {
   Result<void> refuse(std::size_t job, Error why);
 };
 
-// Fails with kInvalid unless `job` is a repeat of the stored job that has its ID.
-Result<void> check_repeat(const NewJob& job, const Job& stored);
-
 class JobAdmission final {
  public:
   JobAdmission(JobStorage& storage, Queues& queues, WaitingJobs& waiting, JobNotifier& notifier,

@@ -39,7 +39,6 @@ class JobChanger final {
   void stop_run(Turn& turn, ActiveJob& active, JobState state);
   void erase(Turn& turn, const JobPtr& job);
   Result<void> retry(Turn& turn, const JobPtr& job, AddedBy by);
-
   std::uint64_t excess_of(const Queue& queue) const;
   void drop(Turn& turn, const Queue& queue, const Result<JobPtr>& job);
 

@@ -49,8 +49,7 @@ class JobFinisher final {
   // Drops a waiting job of a cluster queue if another job has taken its unique key. Call this just
   // before the job starts or leaves, so that it does not matter where the job lost the key.
   bool drop_if_key_lost(Turn& turn, const JobPtr& job);
-  // Reports a job that has reached its final state.
-  void report(Turn& turn, const Job& job);
+  void report(Turn& turn, const Job& job);  // For a job that is in its final state.
 
   const Counts& counts() const { return counts_; }
 

@@ -28,11 +28,9 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
   if (is_terminal(job->state)) return;
   ++job->attempts;
+  constexpr const char* kRefused = "a job or event that its handler added was refused: ";
   job->error =
-      added
-          ? Bytes(done.error)
-          : fit_text("a job or event that its handler added was refused: " + added.error().message,
-                     limits::kErrorBytes);
+      added ? Bytes(done.error) : fit_text(kRefused + added.error().message, limits::kErrorBytes);
   job->traceback = done.traceback;
   if (kind == JobEnd::Kind::kCancel) {
     storage_.log_delivery(turn, *job, DeliveryOutcome::kCancelled, job->error);
@@ -95,7 +93,7 @@ bool JobOutcomes::reroute(Turn& turn, const JobPtr& job, BytesView error) {
   job->remember_error();
   storage_.log_delivery(turn, *job, DeliveryOutcome::kRerouted);
   if (job->stored()) storage_.journal().failed(turn, *job);
-  ++reroutes_;
+  ++rerouted_;
   requeuer_.hand_back(turn, job, wait);
   return true;
 }

@@ -30,12 +30,11 @@ class JobOutcomes final {
 
   // For a job whose dispatch has ended.
   void apply(Turn& turn, const JobPtr& job, const wire::JobDone& done);
-
   // Until `time`, the workers from before the owner's restart may still be connecting.
   void expect_workers_until(MonoTime time) { workers_met_at_ = time; }
 
   std::uint64_t retried() const { return retried_; }
-  std::uint64_t rerouted() const { return reroutes_; }
+  std::uint64_t rerouted() const { return rerouted_; }
 
  private:
   Result<void> succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done);
@@ -54,9 +53,8 @@ class JobOutcomes final {
   JobRequeuer& requeuer_;
   JobAdmission& admission_;
   Publish publish_;
-  std::uint64_t retried_ = 0;
   MonoTime workers_met_at_{};
-  std::uint64_t reroutes_ = 0;
+  std::uint64_t retried_ = 0, rerouted_ = 0;
 };
 
 }  // namespace headrace::job

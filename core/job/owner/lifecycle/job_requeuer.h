@@ -22,7 +22,6 @@ class JobRequeuer final {
   JobPtr end_dispatch(std::uint64_t number) { return end_dispatch(number, false); }
   // The job returns to its old position. Does nothing unless the job is active.
   void requeue(Turn& turn, std::uint64_t number);
-  // Requeues the jobs that have not been sent yet through the matching windows.
   void requeue_unsent(Turn& turn, const std::function<bool(const Window*)>& matches);
   // For a job whose handler has handed it back, after end_dispatch(). `after` is the stated delay.
   void hand_back(Turn& turn, const JobPtr& job, std::optional<Millis> after);

@@ -9,6 +9,13 @@
 namespace headrace::job {
 namespace {
 
+constexpr Millis kAsideUnread{30'000};
+constexpr Millis kWorkInPlace{4};  // An urgent job may wait this long.
+constexpr std::uint64_t kJobsInPlace = 128;
+constexpr Millis kPlaceOpenFor{100};  // Then the usual rules choose the consumer of a place again.
+// A window that is full of smaller jobs is within its limit of bytes.
+constexpr std::size_t kLargeItem = limits::kWindowBytes / limits::kHighWaterMark;
+
 // Shortcuts for quick jobs under an order or a limit, whose cost would otherwise be mostly waiting.
 //
 // Such a job normally asks the owner before it starts. The answer proves to the consumer that the
@@ -41,14 +48,6 @@ bool may_share_places(const Now& now, const Window& window, const NodeId& owner)
          window.queue->waiting > 0 && is_quick_and_busy(window, now.mono) &&
          (window.report_sent != 0 || window.key.node == owner);
 }
-
-constexpr Millis kAsideUnread{30'000};
-constexpr Millis kWorkInPlace{4};  // An urgent job may wait this long.
-constexpr std::uint64_t kJobsInPlace = 128;
-
-constexpr Millis kPlaceOpenFor{100};  // Then the usual rules choose the consumer of a place again.
-// A window that is full of smaller jobs is within its limit of bytes.
-constexpr std::size_t kLargeItem = limits::kWindowBytes / limits::kHighWaterMark;
 
 // Returns the encoded Terms, or nothing if they all have their defaults, as for most jobs.
 Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTime now,
@@ -308,10 +307,9 @@ void JobSender::send(Turn& turn, ActiveJob& active) {
   item.deliveries = job.dispatch->deliveries;
   item.params = job.params;
   item.result_bytes = limits::kResultBytes;
-  const Lane& lane = queues_.lane(job.lane);
-  const auto terms = window.takes_orders
-                         ? terms_of(job, lane, tasks, turn.wall, granted, active.shared_place)
-                         : Bytes{};
+  Bytes terms;
+  if (window.takes_orders)
+    terms = terms_of(job, queues_.lane(job.lane), tasks, turn.wall, granted, active.shared_place);
   item.terms = terms;
   item.added = job.added;
   item.priority = active.urgency;

@@ -24,12 +24,10 @@ class JobSender final {
 
   // Starts as many jobs as the consumers have credit for. Call it once a turn.
   void assign_all(Turn& turn);
-  // Deals with the first job of `lane`, and returns the window that was served. Null means that the
-  // lane cannot go on now. With `shared_place`, the job joins that place instead of taking a free
-  // one.
+  // Deals with the first job of `lane`. Returns the window that was served, or null if the lane
+  // cannot go on now. With `shared_place`, the job joins that place instead of taking a free one.
   Window* assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& best,
                  std::uint64_t shared_place = 0);
-
   // The job must have left `lane` already. Without `shared_place`, the job may open a shared place.
   // With 0, the job does not share its place.
   void dispatch(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window,
@@ -47,7 +45,6 @@ class JobSender final {
   bool is_blocked(const Now& now, const Lane& lane, Window& best);
   Window* choose_window(const Now& now, const Lane& lane, const Job& job, Window& best);
   bool add_to_place(Turn& turn, std::uint64_t id, const SharedPlaces::Place& place);
-
   void set_conditions(const Now& now, Job& job, const Lane& lane, const Window& window);
   std::uint64_t open_shared_place(const Now& now, const Job& job, const Window& window);
   bool may_send_early(const Job& job, const Lane& lane, const Window& window) const;

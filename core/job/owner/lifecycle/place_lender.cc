@@ -5,6 +5,8 @@
 namespace headrace::job {
 namespace {
 
+constexpr std::uint8_t kAwaitedUrgency = 9;  // The highest priority, so no other job displaces it.
+
 bool in_one_group(const Lane& one, const Lane& other) {
   return one.in && other.in && one.in->group == other.in->group;
 }
@@ -26,8 +28,6 @@ bool has_lent_slot_free(const Window& window) {
 bool has_unused_credit(const Window& window) {
   return window.sender.credit() > window.leaving && window.bytes < limits::kWindowBytes;
 }
-
-constexpr std::uint8_t kAwaitedUrgency = 9;  // The highest priority, so no other job displaces it.
 
 // Whether a run in this lane can keep another job from starting.
 bool can_block(const Lane& lane, const Share& share) {
@@ -281,8 +281,7 @@ void PlaceLender::fill_idle_slots(Turn& turn, const std::set<WindowKey>& windows
   for (const auto run : waits_.waiters()) parents.insert(active_.lane_of(run).topic);
   for (const auto& key : windows) {
     Window& window = *dispatcher_.find(key);
-    while (is_held_back_by_waits(window, queues_)) {
-      if (!start_other_job(turn, window, parents)) break;
+    while (is_held_back_by_waits(window, queues_) && start_other_job(turn, window, parents)) {
     }
   }
 }
@@ -297,8 +296,7 @@ bool PlaceLender::start_other_job(Turn& turn, Window& window,
     return false;
   }
   const auto number = lane->rank.place.job;
-  if (waiting_.cache().peek(number) ==
-      nullptr) {  // Only the next jobs of a ready set are read ahead.
+  if (!waiting_.cache().peek(number)) {  // Only the next jobs of a ready set are read ahead.
     if (!fetcher_.is_fetching(number)) read_into_cache(turn, number);
     return false;
   }

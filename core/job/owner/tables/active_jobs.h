@@ -36,8 +36,7 @@ class ActiveJobs final {
     ActiveJob* active = find(claim.job_number);
     return active != nullptr && active->job->dispatch->token == claim.token ? active : nullptr;
   }
-  // Loads the job into the processor's cache.
-  void prefetch(std::uint64_t number) {
+  void prefetch(std::uint64_t number) {  // Into the processor's cache.
     if (const ActiveJob* active = find(number)) active->job->warm();
   }
   // The jobs that have not been sent yet through the matching windows, by ascending number.

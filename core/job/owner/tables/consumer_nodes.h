@@ -39,8 +39,7 @@ class ConsumerNodes final {
   std::string worker_name(const NodeId& node) const;  // For messages. The ID if there is no name.
 
   void open_all_windows(Turn& turn);
-  // Opens the windows of the queues that have got their first job.
-  void open_new_windows(Turn& turn) {
+  void open_new_windows(Turn& turn) {  // For the queues that have got their first job.
     if (queues_.take_newly_used()) open_all_windows(turn);
   }
   Window* find_window(const NodeId& node, const wire::WindowId& id);

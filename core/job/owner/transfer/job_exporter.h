@@ -79,7 +79,6 @@ class JobExporter final {
 
  private:
   void revoke(Turn& turn, ActiveJob& active);
-
   std::vector<std::uint64_t> begin_range(TransferSelection& packing, const ViewContext& view);
   void begin_listed(TransferSelection& packing, const ViewContext& view);
   void drop_outdated(Turn& turn, TransferSelection& packing,

@@ -62,9 +62,7 @@ QueueInspector::FirstRuns QueueInspector::first_runs(const Queue& queue, WallTim
 
 // The largest set of queues at their concurrency in which each run waits for a job of the set.
 std::set<const Queue*> QueueInspector::deadlocked_queues() {
-  const auto queue_of = [&](std::uint64_t run) -> const Queue* {
-    return active_.lane_of(run).queue;
-  };
+  const auto queue_of = [&](std::uint64_t run) { return active_.lane_of(run).queue; };
   std::map<const Queue*, std::vector<const Queue*>> awaited;
   for (const auto& [run, wait] : waits_.all()) {
     const Queue* target = wait.awaited_queue;

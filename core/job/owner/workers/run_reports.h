@@ -38,7 +38,6 @@ class RunReports final {
 
  private:
   After record(Turn& turn, ActiveJob& active, Report& report);
-
   void resume(Turn& turn, const JobPtr& job);
   void reopen_delivery(Job& job);
 
