@@ -4,7 +4,6 @@
 
 #include "core/base/check.h"
 #include "core/job/by_number.h"
-#include "core/job/queues/queues.h"
 #include "core/job_store/unique_keys.h"
 
 namespace headrace::job {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/words.h"
+#include "core/job/limited.h"
 
 namespace headrace::job {
 namespace {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/job/limited.h"
 #include "headrace/limits/jobs.h"
 
 namespace headrace::job {
