@@ -19,7 +19,6 @@
 #include <optional>
 #include <string>
 #include <thread>
-#include <utility>
 #include <vector>
 
 #include "core/client/session.h"
@@ -95,6 +94,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   void close(MonoTime callbacks_deadline = kNever);
 
  private:
+  using Queues = std::map<std::uint64_t, std::shared_ptr<EventQueue>>;  // By subscription.
+
   Connection(Dialing dialing, transport::Security security);
 
   bool has_fallbacks() const { return dialing_.nodes.size() > 1; }
@@ -127,11 +128,14 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   // Runs `input(now)` under the lock, and then carries out the Session's actions.
   template <typename Input>
   void step(const Input& input) {
+    Queues refused;
     {
       const std::lock_guard lock(mutex_);
       input(runtime::mono_now());
-      if (actions_.refusal) close_queues(*std::exchange(actions_.refusal, std::nullopt));
+      if (actions_.refusal) refused.swap(queues_);
     }
+    for (const auto& [number, queue] : refused) queue->close(*actions_.refusal);
+    actions_.refusal.reset();
     carry_out();
   }
   void run();
@@ -142,7 +146,6 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   void begin_search(SearchPlan plan);
   void on_broken();
   void on_end();
-  void close_queues(const Error& why);  // With mutex_ held.
   void carry_out();
   void deliver(Actions::Event& arrived);
   void complete_calls();
@@ -168,7 +171,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::mutex mutex_;
   std::condition_variable calls_changed_;  // A call has ended, or the connection has.
   Session session_;
-  std::map<std::uint64_t, std::shared_ptr<EventQueue>> queues_;  // By subscription.
+  Queues queues_;  // Close a queue without the lock, because that can run a callback.
   bool closing_ = false;
   std::thread thread_;
 };

@@ -109,17 +109,15 @@ void Connection::on_broken() {
 }
 
 void Connection::on_end() {
+  Queues queues;
   {
     const std::lock_guard lock(mutex_);
     session_.close(runtime::mono_now(), actions_);
-    for (const auto& [number, queue] : queues_) queue->close();
+    queues.swap(queues_);
   }
+  for (const auto& [number, queue] : queues) queue->close();
   flush();
   complete_calls();
-}
-
-void Connection::close_queues(const Error& why) {
-  for (const auto& [number, queue] : std::exchange(queues_, {})) queue->close(why);
 }
 
 void Connection::carry_out() {

@@ -344,6 +344,18 @@ TEST_CASE("a subscription hands out its events in order and tells the node when 
   CHECK(node.wait_for(call::Subscribe::kKind, 1));
 }
 
+TEST_CASE("the watcher of a subscription may call its client when the client closes") {
+  FakeNode node({}, answer_all);
+  const auto client = connect_to(node);
+  client::Connection& connection = *client::connection_of(client);
+  const auto queue = connection.subscribe(connection.new_subscription(), {}, kNever).value();
+  std::optional<Code> code;
+  queue->watch([&] { code = connection.ask(call::ListMembers{}, kDeadline).error().code; });
+  REQUIRE_FALSE(queue->poll().value().has_value());
+  connection.close();
+  CHECK(code == Code::kClosed);
+}
+
 TEST_CASE("a client with a subscription says each second that it is alive") {
   FakeNode node({}, answer_all);
   auto client = connect_to(node);
