@@ -17,7 +17,7 @@ class AddBatch final {
   static bool is_joinable(const Request& request);
   // Whether a joinable request may share a call with the adds of this batch.
   bool accepts(const Request& request) const;
-  // `unanswered` is the number of joined adds that the client has sent and that have no answer.
+  // `unanswered` is CallTable::joined_jobs().
   void push(MonoTime now, Request&& request, std::size_t bytes, std::size_t unanswered);
   // Returns the call and empties the batch.
   OpenCall take();

@@ -38,7 +38,7 @@ class NodeSearch final {
   const SearchPlan& plan() const { return plan_; }
   // An attempt without an answer by then must be recorded as failed with kTimeout.
   MonoTime deadline() const { return began_ + plan_.timeout; }
-  // The time can move forward with each call of record().
+  // When the attempt begins. Each call of record() can make that time earlier.
   MonoTime start_of(std::size_t attempt) const;
   Bytes hello_frame() const;
   // Empty unless the frame answers hello_frame().

@@ -3,7 +3,6 @@
 #include <thread>
 #include <utility>
 
-#include "core/base/words.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/default_node.h"
 #include "nodes/threads/interrupt.h"
