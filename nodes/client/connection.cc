@@ -159,8 +159,12 @@ void Connection::forget(std::uint64_t number) {
   channel_.wake();
 }
 
-Result<void> Connection::begin_ask(call::Any question, Millis timeout, Then<Answer> done) {
-  return call({std::move(question), answered_by(timeout), {}, std::move(done)});
+Result<void> Connection::begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+                                   Then<Answer> done) {
+  const auto begun =
+      begin({std::move(call), answered_by(timeout), {}, std::move(done)}, room_deadline);
+  if (!begun) return fail(begun.error());
+  return *begun ? Result<void>() : fail(no_room());
 }
 
 Result<bool> Connection::try_ask(call::Any call, Millis timeout, Then<Answer> done) {

@@ -67,7 +67,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   // call(), and waits for its end.
   Result<Answer> ask(Request request);
   Result<Answer> ask(call::Any call, Millis timeout) override;
-  Result<void> begin_ask(call::Any question, Millis timeout, Then<Answer> done) override;
+  Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+                         Then<Answer> done) override;
 
   // The callbacks of these functions run on the CallbackThread.
   Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;

@@ -42,10 +42,11 @@ class CallTarget {
   // Like ask(), but never blocks. Returns false if too many calls are in progress. `done` is called
   // only if the function returns true.
   virtual Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) = 0;
-  // Like ask(), but waits only while too many calls are in progress. Unless the function fails,
-  // `done` is called once. It runs on the target's own thread and must be short. So it does not
-  // wait for the program's callbacks, which may all be busy.
-  virtual Result<void> begin_ask(call::Any call, Millis timeout, Then<Answer> done) = 0;
+  // Like ask(), but waits only while too many calls are in progress, up to `room_deadline`. Unless the
+  // function fails, `done` is called once. `done` must be short, because it runs on the target's own
+  // thread. So the answer does not wait for the program's callbacks, which may all be busy.
+  virtual Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+                                 Then<Answer> done) = 0;
 
   // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::wait_async().
   virtual Result<void> add_async(NewJob job, Then<JobHandle> done) = 0;

@@ -1,5 +1,6 @@
 #include "nodes/control/fan_out.h"
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <vector>
@@ -37,7 +38,7 @@ Error FanOut::timeout_error() const {
   return {Code::kTimeout, "the node did not answer within " + format_duration(round_timeout())};
 }
 
-void FanOut::ask_any(const NodeId& node, call::Any call, Then<Answer> use) {
+void FanOut::ask_any(const NodeId& node, call::Any call, Then<Answer> use, bool may_block) {
   const MonoTime now = runtime::mono_now();
   if (!round_) {
     round_ = std::make_shared<Round>();
@@ -51,9 +52,12 @@ void FanOut::ask_any(const NodeId& node, call::Any call, Then<Answer> use) {
     if (now >= round_->deadline)
       return fail(Code::kFull, "too many calls are in progress; try again");
     const auto left = std::min(round_timeout(), std::chrono::ceil<Millis>(round_->deadline - now));
-    return target->begin_ask(std::move(call), left, [round = round_, index](Result<Answer> answer) {
-      round->record(index, std::move(answer));
-    });
+    auto sent = target->begin_ask(std::move(call), left, may_block ? round_->deadline : now,
+                                  [round = round_, index](Result<Answer> answer) {
+                                    round->record(index, std::move(answer));
+                                  });
+    if (!sent && !may_block && sent.error().code == Code::kTimeout) sent.error().code = Code::kFull;
+    return sent;
   }();
   round_->asked.push_back({begun ? node : NodeId{}, std::move(use)});
   if (begun) return;

@@ -30,27 +30,30 @@ class FanOut final {
       : line_{std::move(target), timeout}, kind_(kind) {}
 
   // Sends `call`, which must be addressed to `node`. A zero ID stands for a call without an
-  // addressee. wait() passes a Result<Call::Answer> to `use`. Blocks only while the target is at its
-  // limit of calls in progress, up to the round's deadline.
+  // addressee. wait() passes a Result<Call::Answer> to `use`. If the target is at its limit of calls
+  // in progress, this function blocks up to the round's deadline, or else `use` gets kFull.
   template <typename Call, typename Use>
-  void ask(const NodeId& node, Call call, Use use) {
-    ask_any(node, std::move(call), [use = std::move(use)](Result<Answer> answer) {
+  void ask(const NodeId& node, Call call, Use use, bool may_block = true) {
+    auto use_any = [use = std::move(use)](Result<Answer> answer) {
       use(std::move(answer).map(
           [](Answer any) { return std::get<typename Call::Answer>(std::move(any)); }));
-    });
+    };
+    ask_any(node, std::move(call), std::move(use_any), may_block);
   }
-  void ask_any(const NodeId& node, call::Any call, Then<Answer> use);
+  void ask_any(const NodeId& node, call::Any call, Then<Answer> use, bool may_block = true);
 
   // Waits for the round, and passes on the answers in the order of the calls. If those functions ask
   // again, waits for that round too. If the thread is interrupted, each call fails with kTimeout.
   void wait();
 
   // Adds a call to the round, waits, and returns the answer to this call. No node is marked as silent
-  // or skipped for this call.
+  // or skipped for this call. A target at its limit of calls gives kFull at once, so that a probe can
+  // tell a busy node from a stuck one.
   template <typename Call>
   Result<typename Call::Answer> ask_and_wait(Call call) {
     Result<typename Call::Answer> answer;
-    ask({}, std::move(call), [&](auto given) { answer = std::move(given); });
+    ask(
+        {}, std::move(call), [&](auto given) { answer = std::move(given); }, /*may_block=*/false);
     wait();
     return answer;
   }
@@ -58,7 +61,10 @@ class FanOut final {
   // Treats the node as silent from now on.
   void skip(const NodeId& node) { silent_.emplace(node, timeout_error()); }
   // Call it between two rounds.
-  void set_strict_timeout(Millis timeout) { line_.timeout = timeout, kind_ = Timeout::kStrict; }
+  void set_strict_timeout(Millis timeout) {
+    line_.timeout = timeout;
+    kind_ = Timeout::kStrict;
+  }
   // For single blocking calls to the same target.
   const Line& line() const { return line_; }
 

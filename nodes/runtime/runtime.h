@@ -69,7 +69,8 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
   Result<Answer> ask(call::Any call, Millis timeout) override;
   Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
-  Result<void> begin_ask(call::Any call, Millis timeout, Then<Answer> done) override;
+  Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+                         Then<Answer> done) override;
   Result<void> add_async(NewJob job, Then<JobHandle> done) override;
   Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout) override;
   Result<void> wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) override;

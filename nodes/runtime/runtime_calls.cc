@@ -85,11 +85,12 @@ Result<bool> Runtime::try_ask(call::Any call, Millis timeout, Then<Answer> done)
   return node_closed();
 }
 
-Result<void> Runtime::begin_ask(call::Any call, Millis timeout, Then<Answer> done) {
+Result<void> Runtime::begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
+                                Then<Answer> done) {
   if (auto ours = usable(); !ours) return ours;
   const auto bytes = call::bytes_of(call);
   const auto deadline = deadline_after(mono_now(), time_to_answer(timeout));
-  if (auto place = places_.take(bytes, deadline, in_callback()); !place) return place;
+  if (auto place = places_.take(bytes, room_deadline, in_callback()); !place) return place;
   Waiter waiter;
   waiter.callback = [this, bytes, done = std::move(done)](Result<Answer> answer) {
     places_.give_back(1, bytes);

@@ -12,12 +12,14 @@ namespace headrace::test {
 
 class ScriptedTarget final : public CallTarget {
  public:
-  using Script = std::function<Result<void>(const call::Any&, Millis timeout, Then<Answer> done)>;
+  using Script =
+      std::function<Result<void>(const call::Any&, MonoTime room_deadline, Then<Answer> done)>;
 
   explicit ScriptedTarget(Script script) : script_(std::move(script)) {}
 
-  Result<void> begin_ask(call::Any call, Millis timeout, Then<Answer> done) override {
-    return script_(call, timeout, std::move(done));
+  Result<void> begin_ask(call::Any call, Millis, MonoTime room_deadline,
+                         Then<Answer> done) override {
+    return script_(call, room_deadline, std::move(done));
   }
 
   Result<Answer> ask(call::Any, Millis) override { return unused(); }

@@ -18,7 +18,7 @@ struct HalfFrozen {
   std::vector<Then<Answer>> unanswered;
   std::string outcomes;
   std::shared_ptr<CallTarget> target = std::make_shared<test::ScriptedTarget>(
-      [this](const call::Any& call, Millis, Then<Answer> done) {
+      [this](const call::Any& call, MonoTime, Then<Answer> done) {
         ++calls;
         const auto number = std::get<call::ReadReport>(call).addressee().low();
         if (number % 2 == 0) done(Answer(Bytes(std::to_string(number))));
@@ -80,9 +80,9 @@ TEST_CASE("An interrupt ends a round, and marks no node as silent") {
 TEST_CASE("Waiting for room ends at the round's deadline, and marks no node as silent") {
   std::size_t calls = 0;
   const auto full = std::make_shared<test::ScriptedTarget>(
-      [&](const call::Any&, Millis timeout, const Then<Answer>&) -> Result<void> {
+      [&](const call::Any&, MonoTime room_deadline, const Then<Answer>&) -> Result<void> {
         ++calls;
-        std::this_thread::sleep_for(timeout);
+        std::this_thread::sleep_until(runtime::steady(room_deadline));
         return fail(Code::kTimeout, "no room");
       });
   HalfFrozen cluster;
@@ -92,6 +92,17 @@ TEST_CASE("Waiting for room ends at the round's deadline, and marks no node as s
   CHECK(cluster.outcomes == "T??");
   cluster.ask(nodes, 1, 1);
   CHECK(calls == 2);
+}
+
+TEST_CASE("A probe of a target without room fails at once, and not with a timeout") {
+  const auto full = std::make_shared<test::ScriptedTarget>(
+      [](const call::Any&, MonoTime room_deadline, const Then<Answer>&) -> Result<void> {
+        CHECK(room_deadline <= runtime::mono_now());
+        return fail(Code::kTimeout, "no room");
+      });
+  const auto greeting = FanOut(full, Millis{60'000}).ask_and_wait(call::Hello{});
+  REQUIRE(!greeting);
+  CHECK(greeting.error().code == Code::kFull);
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ Status status_after_syncs(const std::function<call::ProgressReport()>& facts, Mi
   node.queues.emplace();
   survey.owners.push_back({node.member.id, "birch"});
   const auto target = std::make_shared<test::ScriptedTarget>(
-      [&](const call::Any&, Millis, const Then<Answer>& done) {
+      [&](const call::Any&, MonoTime, const Then<Answer>& done) {
         call::NodeReport report;
         report.progress = call::to_bytes(facts());
         done(Answer(call::to_bytes(std::move(report))));
