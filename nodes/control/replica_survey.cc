@@ -7,6 +7,7 @@
 #include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
+#include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
 namespace {
@@ -281,6 +282,8 @@ Result<ReplicaSurvey> survey_replicas(FanOut nodes) {
   nodes.set_strict_timeout(std::min(nodes.line().timeout, kReplicaAnswersWithin));
   ask_for_replica_views(nodes, survey);
   nodes.wait();
+  // An interrupted round has no views, so each set would seem to be unavailable.
+  if (runtime::interrupted()) return fail(Code::kTimeout, "the wait was interrupted");
   find_replica_sets(nodes.line(), survey);
   return survey;
 }

@@ -41,8 +41,8 @@ bool predates_replicas(const Member& member);
 // "a", "a and b", or "a, b and c".
 std::string listed_names(const std::vector<std::string>& names);
 
-// Asks all live members with a store at once. Fails only if the target's own node does not answer,
-// or refuses the caller.
+// Asks all live members with a store at once. Fails only if the target's own node does not answer
+// or refuses the caller, or if the thread is interrupted.
 Result<ReplicaSurvey> survey_replicas(FanOut nodes);
 // The sets of such a survey.
 Result<std::vector<ReplicaSetInfo>> list_replica_sets(FanOut nodes);

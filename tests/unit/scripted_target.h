@@ -1,4 +1,4 @@
-// A CallTarget without a node. The test decides the outcome of each call of a FanOut.
+// A CallTarget without a node. The test decides the outcome of each call.
 #pragma once
 
 #include <functional>
@@ -22,7 +22,13 @@ class ScriptedTarget final : public CallTarget {
     return script_(call, room_deadline, std::move(done));
   }
 
-  Result<Answer> ask(call::Any, Millis) override { return unused(); }
+  // The script must answer such a call at once.
+  Result<Answer> ask(call::Any call, Millis) override {
+    Result<Answer> answer = unused();
+    const auto keep = [&](Result<Answer> given) { answer = std::move(given); };
+    return script_(call, kNever, keep).and_then([&] { return answer; });
+  }
+
   Result<bool> try_ask(call::Any, Millis, Then<Answer>) override { return unused(); }
   Result<void> add_async(NewJob, Then<JobHandle>) override { return unused(); }
   Result<JobInfo> wait(const JobId&, std::optional<Millis>) override { return unused(); }

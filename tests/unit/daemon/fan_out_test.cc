@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <thread>
 
+#include "nodes/control/replica_survey.h"
 #include "nodes/threads/interrupt.h"
 #include "tests/unit/scripted_target.h"
 
@@ -75,6 +76,19 @@ TEST_CASE("An interrupt ends a round, and marks no node as silent") {
   CHECK(cluster.outcomes == "TT");
   cluster.ask(nodes, 1, 1);
   CHECK(cluster.calls == 3);
+}
+
+TEST_CASE("An interrupted survey of replica sets fails") {
+  const auto target = std::make_shared<test::ScriptedTarget>(
+      [](const call::Any&, MonoTime, const Then<Answer>& done) {
+        done(Answer(std::vector<Member>{}));
+        return Result<void>{};
+      });
+  CHECK(survey_replicas({target, Millis{60'000}}).has_value());
+  runtime::interrupt_check = [] { return true; };
+  const auto survey = survey_replicas({target, Millis{60'000}});
+  runtime::interrupt_check = nullptr;
+  CHECK(!survey.has_value());
 }
 
 TEST_CASE("Waiting for room ends at the round's deadline, and marks no node as silent") {
