@@ -1,5 +1,4 @@
 #include "headrace/queues.h"
-#include "core/base/answer_time.h"
 
 #include <algorithm>
 #include <set>
@@ -20,6 +19,7 @@ using QueueChange = call::ChangeQueue::How;
 using Part = call::ViewQueues::Part;
 
 constexpr Millis kDrainLook{100};
+constexpr Millis kConsumerAnswers{1000};
 
 Result<ParamSet> change_queue(const control::Line& ask, QueueChange how, std::string name,
                               ParamSet options) {
@@ -110,7 +110,7 @@ Result<QueueReport> gather(control::FanOut& nodes, const std::string& only) {
   return report;
 }
 
-void ask_consumers(control::FanOut& nodes, std::vector<QueueConsumer>& consumers) {
+void ask_consumers(control::FanOut nodes, std::vector<QueueConsumer>& consumers) {
   std::map<NodeId, QueueView> views;
   for (const auto& consumer : consumers) views.try_emplace(consumer.node);
   for (auto& [node, view] : views) {
@@ -134,8 +134,9 @@ Result<QueueReport> control::list_queues(FanOut nodes) { return gather(nodes, {}
 
 Result<QueueReport> control::show_queue(FanOut nodes, const std::string& name) {
   auto report = job::check_queue_name(name).and_then([&] { return gather(nodes, name); });
-  nodes.set_strict_timeout(kLeastAnswerTime);
-  if (report) ask_consumers(nodes, report->queues.front().consumers);
+  // An owner that was silent because its disk hangs still answers for its consumers.
+  if (report)
+    ask_consumers({nodes.line().target, kConsumerAnswers}, report->queues.front().consumers);
   return report;
 }
 
