@@ -11,9 +11,6 @@ namespace headrace::control {
 
 Result<JobPage> search_jobs(FanOut& nodes, const JobFilter& filter);
 Result<JobTally> count_jobs(FanOut& nodes, const JobFilter& filter);
-Result<JobTally> stop_jobs(FanOut& nodes, const JobFilter& filter);
-Result<JobTally> remove_jobs(FanOut& nodes, const JobFilter& filter);
-Result<JobTally> retry_jobs(FanOut& nodes, const JobFilter& filter);
 
 Result<QueueReport> list_queues(FanOut nodes);
 Result<QueueReport> show_queue(FanOut nodes, const std::string& name);

@@ -138,25 +138,6 @@ Result<JobTally> control::count_jobs(FanOut& nodes, const JobFilter& filter) {
       .count = count, .away = std::move(uncovered->away), .partial = uncovered->partial};
 }
 
-Result<JobTally> control::stop_jobs(FanOut& nodes, const JobFilter& filter) {
-  return change_all(
-      nodes, with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
-      [](const JobInfo& job) {
-        return is_terminal(job.state) ? std::nullopt : std::optional(How::kStop);
-      });
-}
-
-Result<JobTally> control::remove_jobs(FanOut& nodes, const JobFilter& filter) {
-  return change_all(nodes, filter,
-                    [](const JobInfo& job) { return std::optional(to_remove(job)); });
-}
-
-Result<JobTally> control::retry_jobs(FanOut& nodes, const JobFilter& filter) {
-  return change_all(nodes, with_usual_states(filter, {JobState::kGivenUp}), [](const JobInfo& job) {
-    return job.retried_as ? std::nullopt : std::optional(How::kRetry);
-  });
-}
-
 Result<bool> JobControl::stop(JobId id, Millis timeout) {
   return change_one({target_, timeout}, id, [](const JobInfo&) { return How::kStop; })
       .map([](const ChangedJobs& changed) { return changed.count > 0; });
@@ -186,18 +167,24 @@ Result<JobTally> JobControl::count(const JobFilter& filter, Millis timeout) cons
 }
 
 Result<JobTally> JobControl::stop_all(const JobFilter& filter, Millis timeout) {
-  FanOut nodes(target_, timeout);
-  return control::stop_jobs(nodes, filter);
+  return control::change_all(
+      {target_, timeout},
+      with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
+      [](const JobInfo& job) {
+        return is_terminal(job.state) ? std::nullopt : std::optional(How::kStop);
+      });
 }
 
 Result<JobTally> JobControl::remove_all(const JobFilter& filter, Millis timeout) {
-  FanOut nodes(target_, timeout);
-  return control::remove_jobs(nodes, filter);
+  return control::change_all({target_, timeout}, filter,
+                             [](const JobInfo& job) { return std::optional(to_remove(job)); });
 }
 
 Result<JobTally> JobControl::retry_all(const JobFilter& filter, Millis timeout) {
-  FanOut nodes(target_, timeout);
-  return control::retry_jobs(nodes, filter);
+  return control::change_all({target_, timeout}, with_usual_states(filter, {JobState::kGivenUp}),
+                             [](const JobInfo& job) {
+                               return job.retried_as ? std::nullopt : std::optional(How::kRetry);
+                             });
 }
 
 }  // namespace headrace

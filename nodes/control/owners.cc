@@ -213,8 +213,7 @@ Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choo
   return {};
 }
 
-Result<JobTally> change_all(FanOut& nodes, JobFilter filter, Choose choose) {
-  const Line& ask = nodes.line();
+Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
   filter.limit = limits::kChangedJobs;
   filter.newest = false;
   if (auto good = check_filter(filter); !good) return fail(good.error());
@@ -226,7 +225,8 @@ Result<JobTally> change_all(FanOut& nodes, JobFilter filter, Choose choose) {
   OwnerSearch search{filter, [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; }, {}};
   search.filter.limit = 1;
   search.use = [&](JobQuery& query, const FoundJobs& first) -> Result<void> {
-    query.above = (first.jobs.empty() ? first.end : first.jobs.front().number) - 1;
+    if (first.jobs.empty()) return {};
+    query.above = first.jobs.front().number - 1;
     while (!runtime::interrupted()) {
       const auto page = find_at(ask, filter, query);
       if (!page) return fail(page.error());
@@ -238,6 +238,7 @@ Result<JobTally> change_all(FanOut& nodes, JobFilter filter, Choose choose) {
     }
     return fail(Code::kTimeout, "the wait was interrupted");
   };
+  FanOut nodes(ask.target, ask.timeout);
   auto uncovered = search_owners(nodes, search);
   if (!uncovered && tally.count == 0) return fail(uncovered.error());
   if (!uncovered)

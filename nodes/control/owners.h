@@ -41,7 +41,7 @@ using Choose = std::optional<How> (*)(const JobInfo& job);
 // Changes 1 to limits::kChangedJobs jobs of one owner node, and adds the outcome to `tally`.
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choose choose,
                          JobTally& tally);
-Result<JobTally> change_all(FanOut& nodes, JobFilter filter, Choose choose);
+Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose);
 
 // kNotFound if no job was `found` and the filter's queue does not exist. A queue that was removed
 // may still have finished jobs.

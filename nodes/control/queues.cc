@@ -198,13 +198,13 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
 }
 
 Result<JobTally> Queues::purge(const std::string& name, Millis timeout) {
-  control::FanOut nodes(target_, timeout);
+  const control::Line ask{target_, timeout};
   const auto there = job::check_queue_name(name).and_then([&] {
-    return nodes.line()(call::ViewQueues{Part::kQueues, {}, name});
+    return ask(call::ViewQueues{Part::kQueues, {}, name});
   });
   if (!there) return fail(there.error());
   return control::change_all(
-      nodes,
+      ask,
       {.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive},
        .queue = name,
        .everywhere = true},

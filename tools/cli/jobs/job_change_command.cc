@@ -16,7 +16,7 @@ struct JobChange {
   std::vector<JobState> usual_states{};
   std::vector<std::string> examples{};
 
-  bool retries() const { return all == &control::retry_jobs; }
+  bool retries() const { return all == &JobControl::retry_all; }
 };
 
 int change_by_id(const Options& options, const Client& client, const JobChange& change) {
@@ -32,8 +32,8 @@ int change_by_id(const Options& options, const Client& client, const JobChange& 
   return code;
 }
 
-bool has_other_owners(control::FanOut& nodes) {
-  const auto page = control::search_jobs(nodes, {.limit = 0, .cluster_queues = true});
+bool has_other_owners(const Client& client) {
+  const auto page = client.jobs().search({.limit = 0, .cluster_queues = true});
   return page && page->partial;
 }
 
@@ -50,22 +50,21 @@ int change_by_filter(const Options& options, Client& client, const JobChange& ch
   if (!options.has("state") && !filter.failed) filter.states = change.usual_states;
   // A command that destroys work reaches other nodes only with --everywhere.
   filter.cluster_queues = change.retries();
-  auto nodes = job_fan_out(client);
   const auto tell = [&](Result<JobTally> tally) {
     if (tally && !filter.cluster_queues && !filter.everywhere)
-      tally->partial = has_other_owners(nodes);
+      tally->partial = has_other_owners(client);
     if (tally && tally->count + tally->refused == 0) explain_no_match(client, filter);
     return tell_filter_tally(options, filter, tally, change.done);
   };
   if (!options.has("yes")) {
     auto counted = filter;
     if (change.retries()) counted.retried = false;
-    const auto found = control::count_jobs(nodes, counted);
+    const auto found = client.jobs().count(counted);
     if (!found || found->count == 0) return tell(found);
     if (const auto code = confirm(options, change.verb + " up to " + count_of_jobs(found->count)))
       return *code;
   }
-  return tell(change.all(nodes, filter));
+  return tell((client.jobs().*change.all)(filter, Millis{30000}));
 }
 
 int run_change(const Arguments& arguments, const JobChange& change) {
@@ -113,7 +112,7 @@ int run_job_stop(const Arguments& arguments) {
        "becomes STOPPED when its handler returns.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        stop_one,
-       &control::stop_jobs,
+       &JobControl::stop_all,
        {JobState::kQueued, JobState::kDelayed, JobState::kActive},
        {"headrace job stop 3fa1c07e", "headrace job stop --tag intro --everywhere"}});
 }
@@ -130,7 +129,7 @@ int run_job_remove(const Arguments& arguments) {
        "stopped and becomes DROPPED.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        one,
-       &control::remove_jobs,
+       &JobControl::remove_all,
        {},
        {"headrace job remove --failed --until 2d --everywhere"}});
 }
@@ -148,7 +147,7 @@ int run_job_retry(const Arguments& arguments) {
        "--all is the same as --failed. The options cover the jobs that "
        "this node owns and the jobs of all cluster queues.",
        one,
-       &control::retry_jobs,
+       &JobControl::retry_all,
        {JobState::kGivenUp},
        {"headrace job retry 3fa1c07e", "headrace job retry --failed --worker cedar --everywhere"}});
 }

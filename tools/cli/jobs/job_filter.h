@@ -19,7 +19,7 @@ Result<void> check_id_part(const std::string& text);
 Result<JobId> resolve_id(const Client& client, const std::string& text);
 Result<JobId> resolve_id(control::FanOut& nodes, const std::string& text);
 
-// For all searches and changes of one command. The default timeout is that of JobControl.
+// For all searches of one command. The default timeout is that of JobControl.
 control::FanOut job_fan_out(const Client& client, Millis timeout = Millis{30'000});
 
 // Asks on a terminal whether to do `deed`, and otherwise demands --yes. Returns nothing to
