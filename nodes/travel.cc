@@ -1,7 +1,6 @@
 // Moving a queue, and handing over a node's jobs. Each repeats its call until the work is complete.
 #include <thread>
 
-#include "core/base/utf8.h"
 #include "core/call/hand_over_steps.h"
 #include "core/queue/queue_table.h"
 #include "headrace/node.h"

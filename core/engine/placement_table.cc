@@ -1,7 +1,6 @@
 #include "core/engine/placement_table.h"
 
 #include "core/base/random_id.h"
-#include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/context/node_advert.h"
 #include "core/value/value_codec.h"

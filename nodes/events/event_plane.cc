@@ -4,7 +4,6 @@
 
 #include "core/base/utf8.h"
 #include "core/wire/event_extras.h"
-#include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 #include "nodes/events/answering.h"
 #include "nodes/shared_memory/node_pool.h"

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 #include "core/wire/event_extras.h"
 #include "headrace/limits/messages.h"

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 
-#include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/event_row.h"
 #include "headrace/limits/fields.h"

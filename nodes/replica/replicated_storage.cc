@@ -5,7 +5,6 @@
 #include <system_error>
 #include <utility>
 
-#include "core/store/keys.h"
 #include "core/store/record.h"
 #include "nodes/replica/disk.h"
 

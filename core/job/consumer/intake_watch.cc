@@ -6,7 +6,6 @@
 // to another job earlier, however the network fails. Any other run goes on until its owner ends it.
 #include <algorithm>
 
-#include "core/base/words.h"
 #include "core/job/consumer/job_intake.h"
 
 namespace headrace::job {

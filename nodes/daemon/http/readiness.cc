@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <thread>
 
-#include "core/base/words.h"
 #include "core/peer/disk_verdict.h"
 #include "nodes/control/fan_out.h"
 #include "nodes/threads/clock.h"

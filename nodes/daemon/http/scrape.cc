@@ -6,7 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "core/base/words.h"
 #include "nodes/control/fan_out.h"
 
 namespace headrace::daemon {

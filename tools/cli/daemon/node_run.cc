@@ -16,7 +16,6 @@
 #include "tools/cli/daemon/last_start.h"
 #include "tools/cli/daemon/node_declarations.h"
 #include "tools/cli/daemon/node_leaving.h"
-#include "tools/cli/daemon/node_options.h"
 #include "tools/cli/daemon/node_reload.h"
 #include "tools/cli/daemon/reload_calls.h"
 #include "tools/cli/json.h"

@@ -9,7 +9,6 @@
 #include "tools/cli/reach.h"
 #include "tools/cli/security/authority_folder.h"
 #include "tools/cli/security/new_credential.h"
-#include "transport/endpoint.h"
 
 namespace headrace::cli {
 namespace {
