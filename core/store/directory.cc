@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "core/store/files.h"
 #include "core/store/foreign_file.h"
 
 namespace headrace {
@@ -66,14 +67,6 @@ bool write_pid(int fd) {
          ::pwrite(fd, text.data(), text.size(), 0) == static_cast<ssize_t>(text.size());
 }
 
-// A new directory is durable once the one that names it is synced.
-void sync_directory(const std::filesystem::path& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return;
-  ::fsync(fd);
-  ::close(fd);
-}
-
 }  // namespace
 
 Result<void> make_directory(const std::filesystem::path& directory) {
@@ -84,7 +77,8 @@ Result<void> make_directory(const std::filesystem::path& directory) {
     if (auto made = make_directory(parent); !made) return made;
   }
   if (::mkdir(directory.c_str(), S_IRWXU) == 0) {
-    sync_directory(parent.empty() ? "." : parent);
+    // A new directory is durable once the one that names it is synced.
+    sync_path(parent.empty() ? "." : parent);
     return {};
   }
   const int error = errno;

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string_view>
 
+#include "core/store/files.h"
 #include "core/store/foreign_file.h"
 
 namespace headrace::runtime {
@@ -83,14 +84,6 @@ bool write_durably(const std::filesystem::path& file, std::string_view bytes) {
   return ::close(fd) == 0 && good;
 }
 
-bool sync_directory(const std::filesystem::path& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return false;
-  const bool good = ::fsync(fd) == 0;
-  ::close(fd);
-  return good;
-}
-
 Result<Identity> create(const std::filesystem::path& directory, const std::filesystem::path& file) {
   auto identity = make_identity();
   if (!identity) return identity;
@@ -98,7 +91,7 @@ Result<Identity> create(const std::filesystem::path& directory, const std::files
                            "\n" + std::string(kSecret) + identity->secret_key + "\n";
   const auto unfinished = directory / "identity.key.new";
   if (!write_durably(unfinished, text)) return failed(unfinished, "written");
-  if (::rename(unfinished.c_str(), file.c_str()) != 0 || !sync_directory(directory)) {
+  if (::rename(unfinished.c_str(), file.c_str()) != 0 || !sync_path(directory)) {
     return failed(file, "written");
   }
   return identity;
