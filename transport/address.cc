@@ -2,21 +2,13 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/base/words.h"
 
 namespace headrace::transport {
-namespace {
-
-std::string_view trimmed_address(std::string_view text) {
-  constexpr std::string_view kWhiteSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kWhiteSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kWhiteSpace) + 1);
-}
-
-}  // namespace
 
 std::string complete_address(std::string_view typed, std::uint16_t default_port) {
-  auto address = trimmed_address(typed);
+  auto address = trim_ends(typed);
   if (const auto scheme = address.find("://"); scheme != std::string_view::npos) {
     if (plain_name(address.substr(0, scheme)) != "tcp") return std::string(typed);
     address.remove_prefix(scheme + 3);
@@ -39,7 +31,7 @@ std::vector<std::string> split_addresses(std::string_view list) {
   std::vector<std::string> items;
   for (std::size_t begin = 0; begin <= list.size();) {
     const auto end = std::min(list.find(',', begin), list.size());
-    items.emplace_back(trimmed_address(list.substr(begin, end - begin)));
+    items.emplace_back(trim_ends(list.substr(begin, end - begin)));
     begin = end + 1;
   }
   return items;

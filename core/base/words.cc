@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 
 namespace headrace {
@@ -23,12 +24,6 @@ constexpr std::array<TimeUnit, 7> kTimeUnits{{
     {86'400e6, {"d", "day", "days"}},
     {604'800e6, {"w", "week", "weeks"}},
 }};
-
-std::string_view without_blanks(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
 
 std::optional<double> micros_in(std::string_view text) {
   double sum = 0;
@@ -81,7 +76,7 @@ double bytes_in_unit(std::string_view unit) {
 }  // namespace
 
 std::string plain_name(std::string_view text) {
-  std::string name(without_blanks(text));
+  std::string name(trim_ends(text));
   for (char& c : name) {
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
     if (c == '-' || c == ' ') c = '_';
@@ -90,11 +85,11 @@ std::string plain_name(std::string_view text) {
 }
 
 std::optional<double> take_number(std::string_view& text) {
-  const auto rest = without_blanks(text);
+  const auto rest = trim_ends(text);
   double number = 0;
   const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), number);
   if (error != std::errc() || !std::isfinite(number)) return {};
-  text = without_blanks(rest.substr(static_cast<std::size_t>(end - rest.data())));
+  text = trim_ends(rest.substr(static_cast<std::size_t>(end - rest.data())));
   return number;
 }
 
@@ -127,7 +122,7 @@ std::string format_age(Micros age) {
 
 Result<WallTime> parse_time(std::string_view text) {
   constexpr std::size_t kDate = 10, kDateAndMinutes = 16;
-  std::string full(without_blanks(text));
+  std::string full(trim_ends(text));
   if (full.ends_with(" UTC")) full.resize(full.size() - 4);
   if (full.size() == kDate) full += "T00:00";
   if (full.find(':') == kDate + 2) full.insert(kDate + 1, "0");
@@ -149,7 +144,7 @@ std::string format_time(WallTime time) {
 
 Result<std::uint64_t> parse_size(std::string_view text) {
   constexpr std::uint64_t kLargest = INT64_MAX;
-  auto rest = without_blanks(text);
+  auto rest = trim_ends(text);
   // A plain number is read exactly, which a double could not do.
   std::uint64_t whole = 0;
   const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), whole);

@@ -1,16 +1,13 @@
 #include "core/engine/move_report.h"
 
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/context/owner_name.h"
 #include "core/engine/store_parts.h"
 
 namespace headrace {
 namespace {
-
-std::string count_of(std::uint64_t count, const std::string& thing) {
-  return std::to_string(count) + ' ' + thing + (count == 1 ? "" : "s");
-}
 
 std::string name_running_jobs(const std::vector<job::RunningJob>& jobs) {
   constexpr std::size_t kNamed = 5;

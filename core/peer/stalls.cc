@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/base/words.h"
 
 namespace headrace::progress {
@@ -9,20 +10,16 @@ namespace {
 
 using Cause = call::WaitingWork::Cause;
 
-std::string counted(std::uint64_t count, const std::string& noun) {
-  return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
-}
-
 std::string first_sentence(const call::WaitingWork& work, const std::string& node) {
   const std::string age = format_age(work.age);
   std::string queue = "Queue " + work.subject + " has made no progress at " + node + " for " + age +
-                      ", with " + counted(work.count, "unfinished job");
+                      ", with " + count_of(work.count, "unfinished job");
   switch (work.cause) {
     case Cause::kUnfinishedWrite:
       return "The store of " + node + " has not finished a write for " + age;
     case Cause::kEndedRuns:
       return "Handlers of jobs that have timed out or were taken back hold " +
-             std::to_string(work.count) + " of " + counted(work.total, "slot") + " for " +
+             std::to_string(work.count) + " of " + count_of(work.total, "slot") + " for " +
              work.subject + " at " + node + ", for up to " + age;
     case Cause::kNotStarting: return queue;
     case Cause::kHandedBack: return queue + ". Its handlers hand jobs back again and again";
@@ -36,16 +33,17 @@ std::string first_sentence(const call::WaitingWork& work, const std::string& nod
       return "Schedule " + work.subject + " has been due at " + node + " for " + age +
              ", but has not fired";
     case Cause::kUndelivered:
-      return node + " holds " + counted(work.count, "durable event") + " for " + work.subject +
+      return node + " holds " + count_of(work.count, "durable event") + " for " + work.subject +
              ", and has delivered none for " + age;
     case Cause::kUnrelayed:
       return "The relay of table " + work.subject + " at " + node + " has made no progress for " +
              age;
     case Cause::kStranded:
-      return node + " holds " + counted(work.count, "job") + " of queue " + work.subject +
+      return node + " holds " + count_of(work.count, "job") + " of queue " + work.subject +
              ", and has neither started nor passed on any for " + age;
     case Cause::kWrittenOff:
-      return node + " was forgotten, but runs again with " + counted(work.count, "unfinished job") +
+      return node + " was forgotten, but runs again with " +
+             count_of(work.count, "unfinished job") +
              ". Its jobs do not reach their cluster queues, and its durable events wait";
     default: return "Work waits at " + node;
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "nodes/daemon/key_values.h"
 
 namespace headrace::daemon {
@@ -12,14 +13,10 @@ constexpr std::string_view kBlank = " \t\r\n";  // ends a URL inside other text
 constexpr std::string_view kAfterUrl = "\"'),;";
 constexpr auto kNowhere = std::string_view::npos;
 
-bool is_alphanumeric(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
-
 // The length of "https://" at the start of `url`, or 0. libcurl accepts one to three slashes.
 std::size_t scheme_length(std::string_view url) {
   const auto colon = url.find(":/");
-  const auto in_scheme = [](char c) { return is_alphanumeric(c) || c == '+'; };
+  const auto in_scheme = [](char c) { return is_letter_or_digit(c) || c == '+'; };
   if (colon == kNowhere || !std::ranges::all_of(url.substr(0, colon), in_scheme)) return 0;
   return std::min(url.find_first_not_of('/', colon + 1), url.size());
 }
@@ -30,7 +27,7 @@ bool is_host_and_port(std::string_view text) {
   const auto host = text.substr(0, bracketed ? text.find(']') + 1 : text.find(':'));
   const auto port = text.substr(host.size());
   const auto in_host = [](char c) {
-    return is_alphanumeric(c) || static_cast<unsigned char>(c) >= 0x80 ||
+    return is_letter_or_digit(c) || static_cast<unsigned char>(c) >= 0x80 ||
            std::string_view(".-_[]:%").find(c) != kNowhere;
   };
   return std::ranges::all_of(host, in_host) && port.find_first_not_of(":0123456789") == kNowhere;
@@ -74,7 +71,7 @@ std::string shown_url(std::string_view url) {
 std::string without_secrets(std::string_view text) {
   std::string out;
   for (auto begin = text.find("://"); begin != kNowhere; begin = text.find("://")) {
-    while (begin > 0 && is_alphanumeric(text[begin - 1])) --begin;
+    while (begin > 0 && is_letter_or_digit(text[begin - 1])) --begin;
     const auto end = end_of_url(text, begin);
     out.append(text.substr(0, begin)).append(shown_url(text.substr(begin, end - begin)));
     text.remove_prefix(end);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/text.h"
 #include "core/replica/survival.h"
 #include "core/value/value_codec.h"
 
@@ -12,12 +13,6 @@ namespace {
 // Both are longer than a failover or a restart should take.
 constexpr Millis kNoQuorumAfter{6'000};
 constexpr Millis kDegradedAfter{3'000};
-
-std::string joined_hosts(const std::vector<std::string>& names) {
-  std::string text;
-  for (const auto& name : names) text += (text.empty() ? "" : ", ") + name;
-  return text;
-}
 
 }  // namespace
 
@@ -81,7 +76,7 @@ void News::follow_quorum(MonoTime now, const call::ReplicaView& view, const Name
   if (now - kNoQuorumAfter < no_primary_since_ || std::exchange(told_no_quorum_, true)) return;
   shared_.note(LogCode::error("replica.no_quorum"),
                "the set has no primary, so its jobs wait" +
-                   (missing.empty() ? "" : "; these hosts are missing: " + joined_hosts(missing)) +
+                   (missing.empty() ? "" : "; these hosts are missing: " + join_texts(missing)) +
                    "; start the hosts, or run `headrace replicas recover " + view.name +
                    " --force` if they are lost permanently");
 }
@@ -96,7 +91,7 @@ bool News::has_degraded(MonoTime now, const call::ReplicaView& view, const Names
   } else {
     shared_.note(LogCode::warning("replica.degraded"),
                  "these hosts are offline, cannot be reached, or have no current replica: " +
-                     joined_hosts(missing));
+                     join_texts(missing));
   }
   return !missing.empty();
 }

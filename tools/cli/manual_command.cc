@@ -1,6 +1,5 @@
 // `headrace manual`: writes a man page for each command.
 #include <algorithm>
-#include <cctype>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
@@ -9,6 +8,7 @@
 #include <system_error>
 #include <vector>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "tools/cli/describing_commands.h"
 #include "tools/cli/json.h"
@@ -46,9 +46,8 @@ std::string roff(std::string_view text) {
 
 std::string roff_bold(std::string_view text) { return "\\fB" + roff(text) + "\\fR"; }
 
-std::string roff_section(std::string title) {
-  for (char& c : title) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return ".SH " + roff(title) + '\n';
+std::string roff_section(const std::string& title) {
+  return ".SH " + roff(upper_case(title)) + '\n';
 }
 
 std::string roff_paragraphs(std::string_view text) {

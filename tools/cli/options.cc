@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "headrace/client.h"
@@ -37,11 +38,6 @@ std::string dashed(const std::string& name) {
   return name.starts_with('-') ? name : (name.size() == 1 ? "-" : "--") + name;
 }
 
-std::string upper(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return text;
-}
-
 // Marks an option that Options::number() reads. Only that function knows the range.
 class RangedNumber final : public po::typed_value<std::int64_t> {
  public:
@@ -63,7 +59,7 @@ HelpOption help_of(const po::option_description& option) {
   const auto parameter = option.format_parameter();
   const auto split = parameter.find(" (=");
   help.value = parameter.substr(0, split);
-  if (split != std::string::npos && upper(help.text).find("DEFAULT") == std::string::npos) {
+  if (split != std::string::npos && upper_case(help.text).find("DEFAULT") == std::string::npos) {
     help.text += help.text.ends_with('.') ? "" : ".";
     help.text += " Default: " + parameter.substr(split + 3, parameter.size() - split - 4) + ".";
   }
@@ -208,7 +204,7 @@ std::optional<int> Options::parse(const Arguments& arguments) {
     return kDone;
   }
   for (const auto& name : required_) {
-    if (!has(name)) return wrong(upper(name) + " is missing");
+    if (!has(name)) return wrong(upper_case(name) + " is missing");
   }
   if (const auto path = credential_path(*this); !path) return wrong(path.error().message);
   return {};

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdio>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "nodes/daemon/event_json.h"
 
@@ -53,28 +54,17 @@ std::string encoded_subject(std::string_view text) {
   return is_plain_header_text(text) ? std::string(text) : encoded_words(text);
 }
 
-std::string_view without_ends(std::string_view text, std::string_view unwanted) {
-  text.remove_prefix(std::min(text.find_first_not_of(unwanted), text.size()));
-  return text.substr(0, text.find_last_not_of(unwanted) + 1);
-}
-
 Mailbox to_mailbox(std::string_view text) {
   const auto open = text.rfind('<');
   if (open == std::string_view::npos || !text.ends_with('>')) return {{}, std::string(text)};
-  return {std::string(without_ends(text.substr(0, open), " \"")),
+  return {std::string(trim_ends(text.substr(0, open), " \"")),
           std::string(text.substr(open + 1, text.size() - open - 2))};
-}
-
-std::string joined(const std::vector<std::string>& addresses) {
-  std::string text;
-  for (const auto& address : addresses) text += (text.empty() ? "" : ",\r\n ") + address;
-  return text;
 }
 
 }  // namespace
 
 std::string mail_message(const MailHead& head, const ClientEvent& event) {
-  std::string message = "From: " + head.from + "\r\nTo: " + joined(head.to) +
+  std::string message = "From: " + head.from + "\r\nTo: " + join_texts(head.to, ",\r\n ") +
                         "\r\nSubject: " + encoded_subject(head.subject) +
                         "\r\nDate: " + mail_date(event.time) + "\r\nMessage-ID: <" +
                         event.id.hex() + "@headrace>" +
@@ -103,7 +93,7 @@ Result<std::vector<Mailbox>> parse_mailboxes(std::string_view text) {
   for (std::size_t begin = 0, at = 0; at <= text.size(); ++at) {
     if (at < text.size() && text[at] == '"') quoted = !quoted;
     if (at < text.size() && (quoted || text[at] != ',')) continue;
-    all.push_back(to_mailbox(without_ends(text.substr(begin, at - begin), " ")));
+    all.push_back(to_mailbox(trim_ends(text.substr(begin, at - begin), " ")));
     if (const auto good = check_mail_address(all.back().address); !good) return fail(good.error());
     begin = at + 1;
   }

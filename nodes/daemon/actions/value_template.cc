@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "headrace/limits/daemon.h"
@@ -11,10 +12,7 @@
 namespace headrace::daemon {
 namespace {
 
-bool is_unreserved(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-         c == '_' || c == '.';
-}
+bool is_unreserved(char c) { return is_letter_or_digit(c) || c == '-' || c == '_' || c == '.'; }
 
 // Returns the name of the placeholder at the start of `text`, or "".
 std::string_view placeholder_at(std::string_view text) {

@@ -5,6 +5,7 @@
 #include <cctype>
 #include <optional>
 
+#include "core/base/text.h"
 #include "nodes/daemon/actions/ca_file.h"
 #include "nodes/daemon/actions/value_template.h"
 #include "nodes/daemon/event_json.h"
@@ -26,11 +27,6 @@ Result<std::string> read_webhook_url(const SecretSetting& setting) {
   const auto good = Transfer::check_url(*url);
   if (good) return url;
   return fail(Code::kUnreachable, "url-file: invalid URL in the file: " + good.error().message);
-}
-
-std::string upper_case(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return text;
 }
 
 std::string header_name(const std::string& header) {

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_troubles.h"
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "core/peer/stalls.h"
 #include "core/rows/hosts.h"
 #include "nodes/daemon/status/status_troubles.h"

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "core/store/space.h"
@@ -528,10 +529,6 @@ class TroubleFinder final {
 };
 
 }  // namespace
-
-std::string count_of(std::uint64_t count, const std::string& noun) {
-  return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
-}
 
 std::string node_option(const Criteria& criteria) {
   return criteria.node.empty() ? "" : " --node " + shell_word(criteria.node);

@@ -18,7 +18,6 @@ inline std::uint64_t unfinished_in(const JobFigures& figures) {
   return figures.queued + figures.delayed + figures.active;
 }
 
-std::string count_of(std::uint64_t count, const std::string& noun);  // "1 job", or "2 jobs".
 std::string node_option(const Criteria& criteria);  // For a command that any node can serve.
 // The name of an owner for a command, or its ID if another node has the same name.
 std::string owner_word(const Survey& survey, const OwnerInfo& owner);

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "tools/cli/daemon/node_leaving.h"
@@ -15,10 +16,6 @@
 namespace headrace::cli {
 namespace {
 
-std::string host_count(std::uint64_t count, const std::string& noun) {
-  return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
-}
-
 std::string host_name_list(const std::vector<std::string>& names) {
   std::string text;
   for (const auto& name : names) text += (text.empty() ? "" : ", ") + cell(name);
@@ -27,7 +24,7 @@ std::string host_name_list(const std::vector<std::string>& names) {
 
 std::string describe_host_load(const HostLoad& load) {
   if (load.idle()) return "it is idle";
-  if (load.jobs > 0) return "it still runs " + host_count(load.jobs, "job");
+  if (load.jobs > 0) return "it still runs " + count_of(load.jobs, "job");
   return "no confirmation yet from " + host_name_list(load.awaited);
 }
 
@@ -43,7 +40,7 @@ Result<HostLoad> wait_until_host_is_idle(Client& client, const std::string& host
     was_idle = load->idle();
     if (!was_idle && std::chrono::steady_clock::now() >= deadline) return load;
     if (!quiet && load->jobs > 0 && std::exchange(told, load->jobs) != load->jobs) {
-      std::cerr << "headrace: waiting for " << host_count(load->jobs, "job") << " on " << cell(host)
+      std::cerr << "headrace: waiting for " << count_of(load->jobs, "job") << " on " << cell(host)
                 << '\n';
     }
   }
@@ -105,7 +102,7 @@ int run_host_resume(const Arguments& arguments) {
     std::cout << cell(host) << " was neither drained nor paused\n";
   } else {
     std::cout << cell(host) << " takes jobs again"
-              << (resumed->pauses > 0 ? "; lifted " + host_count(resumed->pauses, "pause") : "")
+              << (resumed->pauses > 0 ? "; lifted " + count_of(resumed->pauses, "pause") : "")
               << '\n';
   }
   return kDone;
@@ -171,7 +168,7 @@ int run_host_retire(const Arguments& arguments) {
   if (!jobs) return failure(jobs.error());
   print_handed_over(options, *jobs, true);
   if (const auto workers = workers_of(*members, member->name); !workers.empty()) {
-    print_warning(cell(member->name) + " still has " + host_count(workers.size(), "worker") +
+    print_warning(cell(member->name) + " still has " + count_of(workers.size(), "worker") +
                   "; stop the workers before you switch the machine off");
   }
   return kDone;
@@ -184,13 +181,13 @@ std::string describe_host_losses(const HostLosses& losses) {
     by_queue += (by_queue.empty() ? " (" : ", ") + cell(queue) + ' ' + std::to_string(count);
   }
   std::string text = "Forgetting " + cell(owner.name) + " (" + owner.id.hex() + ") loses:\n  ";
-  text += owner.unfinished ? host_count(*owner.unfinished, "unfinished job") + by_queue +
+  text += owner.unfinished ? count_of(*owner.unfinished, "unfinished job") + by_queue +
                                  (by_queue.empty() ? "" : ")") + ", as last reported"
                            : "its unfinished jobs, whose number is unknown";
   text += "\n  the results of its finished jobs\n  its durable registrations and unsent events\n";
   if (losses.durable_events > 0) {
     text +=
-        "  at least " + host_count(losses.durable_events, "durable event") + " on the way to it\n";
+        "  at least " + count_of(losses.durable_events, "durable event") + " on the way to it\n";
   }
   if (!losses.home_of.empty()) {
     text += "It is the home of these cluster queues: " + host_name_list(losses.home_of) + ".\n";
@@ -223,7 +220,7 @@ int run_forget_as(const std::string& command, const Arguments& arguments) {
   if (!options.has("yes")) {
     const auto& jobs = losses->owner.unfinished;
     const auto deed = "forget " + name + ", and lose " +
-                      (jobs ? host_count(*jobs, "unfinished job") : "its unfinished jobs");
+                      (jobs ? count_of(*jobs, "unfinished job") : "its unfinished jobs");
     if (const auto code = confirm(options, deed)) return *code;
   }
   if (auto forgotten = forget_host(*client, losses->owner); !forgotten) {

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/schedule_value.h"
@@ -65,12 +66,6 @@ std::string counts_text(const ScheduleCounts& counts) {
   return cell(text);
 }
 
-std::string when_text(const ScheduleSpec& spec) {
-  std::string text;
-  for (const auto& when : spec.when) text += (text.empty() ? "" : "; ") + when;
-  return cell(text);
-}
-
 // Formats the schedule's job or event, as schedule_value() describes it.
 std::string made_text(ParamSet made) {
   const auto topic = made.get<std::string>("topic").value_or("");
@@ -116,7 +111,7 @@ std::string schedules_text(const std::vector<ScheduleInfo>& all, bool wide) {
   std::string below;
   for (const auto& one : all) {
     const auto& tz = one.spec.tz;
-    rows.add({printable(one.name), state_text(one), when_text(one.spec),
+    rows.add({printable(one.name), state_text(one), cell(join_texts(one.spec.when, "; ")),
               one.next.empty() ? "-" : in_zone(one.next.front(), tz),
               one.last ? in_zone(one.last->due, tz) : "-", last_outcome_text(one),
               counts_text(one.counts)});

@@ -7,16 +7,13 @@
 #include <array>
 #include <utility>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "nodes/trust/private_file.h"
 
 namespace headrace::cli {
 namespace {
-
-bool is_letter_or_digit(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
 
 bool fits_machine_name(char c) { return is_letter_or_digit(c) || c == '-' || c == '.' || c == '_'; }
 
