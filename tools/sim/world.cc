@@ -257,7 +257,7 @@ bool World::views_agree(bool tell) {
 
 // A disk can fail during the lookup. Its node then starts again, and must still have the job.
 void World::ask_finally(MachineNumber owner, Tag tag) {
-  machine(owner).get(*ledger_.job(tag).id, [this, owner, tag](const Result<Answer>& answer) {
+  machine(owner).request(call::GetJob{*ledger_.job(tag).id}, [this, owner, tag](const Result<Answer>& answer) {
     if (answer) return ledger_.final_info(tag, std::get<JobInfo>(*answer));
     if (answer.error().code != Code::kStore) return ledger_.final_info(tag, fail(answer.error()));
     ++lookups_to_repeat_;

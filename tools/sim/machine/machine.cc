@@ -77,7 +77,7 @@ Incarnation Machine::next_incarnation() {
 
 void Machine::start() {
   HEADRACE_CHECK(!up());
-  if (plan_.is_set || has_retired()) return;
+  if (plan_.is_set || has_retired(*this)) return;
   incarnation_ = next_incarnation();
   begin_process();
 }
@@ -85,7 +85,28 @@ void Machine::start() {
 void Machine::begin_process() {
   ++life_;
   paused_ = leaving_ = false;
-  process_ = std::make_unique<Process>();
+  const ProcessContext context{
+      .plan = plan_,
+      .program = program_,
+      .standstill = standstill_,
+      .paused = paused_,
+      .name = named(),
+      .now = [this] { return now(); },
+      .input = [this](Input what) { input(std::move(what)); },
+      .wake =
+          [this] {
+            HEADRACE_CHECK(up());
+            wake();
+          },
+      .after =
+          [this, life = life_](Nanos delay, std::function<void()> what) {
+            world_.events.after(delay, [this, life, what = std::move(what)] {
+              if (life == life_ && up()) what();
+            });
+          },
+      .tell = [this](const std::string& what) { tell(what); }};
+  process_ = std::make_unique<Process>(DiskThreads(world_, context, store_.get(), shadow_, lodging_),
+                                       JobHandlers(world_, context));
   world_.trace.line(world_.events.now(), named() + " starts as " + std::to_string(incarnation_));
   PeerConfig config;
   config.id = id_;
@@ -122,10 +143,11 @@ void Machine::begin_process() {
                                 id_,
                                 incarnation_};
   for (auto& mail : process_->own) mail = std::make_unique<wire::FrameBuilder>(to_self);
-  if (kept_plane_) kept_plane_->restart(incarnation_);
-  process_->plane = kept_plane_ ? std::exchange(kept_plane_, nullptr)
-                                : std::make_shared<Plane>(world_.events, id_, incarnation_);
-  process_->peer = std::make_unique<Peer>(std::move(config), *process_->plane);
+  if (kept_event_program_) kept_event_program_->plane().restart(incarnation_);
+  process_->event_program = kept_event_program_
+                                ? std::exchange(kept_event_program_, nullptr)
+                                : std::make_shared<EventProgram>(world_, context, id_, incarnation_);
+  process_->peer = std::make_unique<Peer>(std::move(config), event_program().plane());
   const auto opened = process_->peer->open(now(), snapshot.get());
   HEADRACE_CHECK(opened.has_value());
   snapshot.reset();
@@ -134,7 +156,8 @@ void Machine::begin_process() {
     for (const auto& consumer : plan_.consumers) {
       const auto number = process_->peer->add_consumer(
           now(), {TopicPattern::parse(consumer.topics).value(), consumer.parallel, consumer.marks, plan_.pausable});
-      process_->consumers[number].slots = consumer.parallel;
+      process_->consumers.try_emplace(number);
+      process_->handlers.add_consumer(number, consumer.parallel);
     }
   }
   if (store_ && !store_->room()) process_->peer->set_room(false);
@@ -147,8 +170,8 @@ void Machine::end_process(bool power) {
   if (!up()) return;
   world_.trace.line(world_.events.now(), named() + (power ? " loses power" : " is killed"));
   world_.ledger.process_ended(plan_.number, power);
-  if (!kept_plane_) world_.event_ledger.program_ended(plan_.number);
-  tear(power);
+  if (!kept_event_program_) world_.event_ledger.program_ended(plan_.number);
+  process_->disk.interrupt(power);
   ++life_;
   process_.reset();
   paused_ = false;
@@ -183,26 +206,16 @@ void Machine::resume(bool told) {
   world_.ledger.out_of_touch(plan_.number);
   paused_ = false;
   if (told) process_->held_up += world_.events.now() - process_->paused_at;
-  std::vector<job::RunId> due;
-  for (const auto& [number, run] : process_->runs) {
-    if (run.due) due.push_back(number);
-  }
-  for (const auto number : due) end_run(number);
+  process_->handlers.end_due_runs();
   if (tenant_ != nullptr) tenant_->resumed(told);
   wake();
 }
 
 void Machine::set_standstill(Standstill kind) {
-  standstill_ = kind;
-  held_up_since_ = kNever;
+  standstill_ = {kind, kNever};
   if (!up() || kind != Standstill::kNone) return;
   let_hanging_end();
-  if (store_) begin_commit();
-}
-
-bool Machine::is_held_up_by(Standstill kind) {
-  if (standstill_ == kind) held_up_since_ = std::min(held_up_since_, world_.events.now());
-  return standstill_ == kind;
+  if (store_) process_->disk.begin_commit();
 }
 
 void Machine::stop_consuming() {
@@ -318,7 +331,7 @@ bool Machine::misses_timers() const {
 }
 
 void Machine::set_timer() {
-  const auto next = std::min(process_->peer->next_timer(now()), process_->plane->next_timer());
+  const auto next = std::min(process_->peer->next_timer(now()), event_program().plane().next_timer());
   if (next == kNever || misses_timers()) return;
   const auto number = ++process_->timer;
   world_.events.at(next, [this, life = life_, number] {
@@ -348,7 +361,7 @@ void Machine::check_invariants() {
   }
   try {
     process_->peer->invariants();
-    process_->plane->invariants();
+    event_program().plane().invariants();
   } catch (const BrokenInvariant& broken) {
     process_->broke_invariant = true;
     world_.ledger.broken(Check::kInvariants,
@@ -367,8 +380,8 @@ bool Machine::idle() const {
     if (load.held > 0) return false;  // its window is not whole again
   }
   const auto& retired = world_.ledger.retired;
-  return (retired.empty() ? process.peer->idle() : process.peer->intake().idle_without(retired)) && process.runs.empty() && process.calls.empty() &&
-         process.pending.empty() && !process.committing;
+  return (retired.empty() ? process.peer->idle() : process.peer->intake().idle_without(retired)) && process.handlers.idle() && process.calls.empty() &&
+         process.disk.idle();
 }
 
 // --- Calls.
@@ -399,8 +412,6 @@ void Machine::request(call::Any question, Answered answered, Nanos patience) {
   });
 }
 
-void Machine::get(const JobId& id, Answered answered) { request(call::GetJob{id}, std::move(answered)); }
-
 void Machine::change(const std::string& name, const Bytes& value, Nanos patience,
                      Answered answered) {
   if (world_.plant == Plant::kForgetsChanges && world_.random.chance(0.1)) {
@@ -408,16 +419,6 @@ void Machine::change(const std::string& name, const Bytes& value, Nanos patience
   }
   request(call::ChangeSetting{{}, name, value.empty() ? std::nullopt : std::optional(value)},
           std::move(answered), patience);
-}
-
-SettingsTable Machine::records() const {
-  SettingsTable table;
-  HEADRACE_CHECK(table.load(*store_->snapshot().value()).has_value());
-  return table;
-}
-
-void Machine::wait(const JobId& id, Nanos patience, Answered answered) {
-  request(call::WaitJob{id}, std::move(answered), patience);
 }
 
 }  // namespace headrace::sim

@@ -5,7 +5,9 @@
 // each node and lane, commits are joined, reads wait for theirs. Owned by a World; one thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
+#include <concepts>
 #include <deque>
 #include <functional>
 #include <map>
@@ -21,7 +23,6 @@
 #include "tools/sim/machine/hosting.h"
 #include "tools/sim/checks/ledger.h"
 #include "tools/sim/network.h"
-#include "tools/sim/machine/plane.h"
 #include "tools/sim/machine/program.h"
 #include "tools/sim/checks/shadow.h"
 #include "tools/sim/trace.h"
@@ -94,6 +95,18 @@ enum class Standstill : std::uint8_t {
   kSuspension,
 };
 
+// The standstill that is set on one machine.
+struct StandstillState {
+  Standstill kind = Standstill::kNone;
+  MonoTime since = kNever;  // When it first held up work.
+
+  // Returns whether `cause` is set, and records the first time that it is.
+  bool holds_up(Standstill cause, MonoTime now) {
+    if (kind == cause) since = std::min(since, now);
+    return kind == cause;
+  }
+};
+
 struct Disk {
   Nanos write{Micros{20}};
   Nanos sync{Micros{400}};
@@ -143,6 +156,11 @@ struct Surroundings {
   const bool& calm;  // faults are over: what hangs goes on
 };
 
+template <typename Type, typename... Listed>
+concept OneOf = (std::same_as<Type, Listed> || ...);
+
+class EventProgram;
+
 class Machine final {
  public:
   using Answered = std::function<void(const Result<Answer>& answer)>;
@@ -162,7 +180,7 @@ class Machine final {
   void inherit(const std::vector<Tag>& tags);  // before its first start: in a store of format 1
   void let_hanging_end();  // handlers that would never return
   void set_standstill(Standstill kind);
-  MonoTime held_up_since() const { return held_up_since_; }  // when that first took effect here
+  MonoTime held_up_since() const { return standstill_.since; }  // when that first took effect here
   bool up() const { return process_ != nullptr; }
   bool paused() const { return paused_; }
   bool consumes() const { return consumes_; }
@@ -175,28 +193,19 @@ class Machine final {
   // --- A program's calls; `answered` is not called if the process ends first.
   void add(const std::vector<Tag>& tags, Nanos patience, bool look_up, Answered answered);
   void request(call::Any question, Answered answered, Nanos patience = std::chrono::seconds{30});
-  void get(const JobId& id, Answered answered);
-  void wait(const JobId& id, Nanos patience, Answered answered);
 
   // An empty value: removes it.
   void change(const std::string& name, const Bytes& value, Nanos patience, Answered answered);
-  SettingsTable records() const;  // as they are on its disk
 
   // --- What its program does with events, while the process is up.
-  void add_wish(EventLedger::WishNumber wish);
-  void remove_wish(EventLedger::WishNumber wish);
-  void publish(EventLedger::EventNumber event, Nanos patience);
-  void ask(EventLedger::EventNumber number, Nanos patience);
-  Plane* plane() const;
+  EventProgram& event_program() const;
 
   // --- Durable events: machine_durable.cc
-  bool is_retiring() const;  // or has
-  bool has_retired() const;  // and starts no more
   void set_program(Program& program) { program_ = &program; }  // before its first start
   void attend(const std::string& name, bool there);
   void rows_handled(Nanos took, const std::string& name, std::uint64_t count, const std::optional<std::string>& error);
   void set_room(bool room);
-  std::unique_ptr<Snapshot> snapshot() const;        // null right after a failed write
+  std::unique_ptr<Snapshot> snapshot() const;        // null without a store, or after a failed write
   void restore(const WriteBatch& rows, bool moved);  // ends the process; its store has these alone
 
   // --- As the host of a replica set: machine_hosted.cc
@@ -246,7 +255,6 @@ class Machine final {
   void watch_for_spin(bool had_input);
   void set_timer();
   bool misses_timers() const;
-  bool is_held_up_by(Standstill kind);
   void check_marks();
   void check_invariants();
 
@@ -257,50 +265,30 @@ class Machine final {
   void act(SendClient& action);
   void act(Reach& action);
   void act(Unreach& action);
-  void act(StartJob& action);
-  void act(StopJob& action);
+  template <OneOf<StartJob, StopJob> ForHandlers>
+  void act(ForHandlers& action);
   void act(WithdrawJobs& action);
-  void act(JobNoted&) {}
-  void act(WaitRefused&) {}
   void act(HandleRows& action) { program_->handle(plan_.number, action); }
   void act(DurableEnded& action) { program_->removed(plan_.number, action.name); }
-  void act(SystemEvent&) {}
   template <typename Large>
   void act(Boxed<Large>& action) { act(*action); }
   void act(AnswerCall& action);
-  void act(ClientSubscribe&) {}
-  void act(ClientUnsubscribe&) {}
-  void act(ClientPublish&) {}
-  void act(ServeCall&) {}
-  void act(MembersChanged&) {}
-  void act(ReadyNow&) {}
-  void act(RevocationsChanged&) {}
   void act(IncarnationNeeded& action);
   void act(Note& action);
+  // The simulator ignores these actions. A new action does not compile until it is listed here or
+  // has an overload.
+  template <OneOf<JobNoted, WaitRefused, SystemEvent, ClientSubscribe, ClientUnsubscribe, ClientPublish,
+                  ServeCall, MembersChanged, ReadyNow, RevocationsChanged> Ignored>
+  void act(Ignored&) {}
   void watch(const NodeId& to, BytesView message);
   void flush_links();
-  void fill_slots(job::ConsumerNumber number);
-  void begin_run(const StartJob& action);
-  void end_run(job::RunId run);
-  bool cannot_run(const JobPlan& job) const { return plan_.broken || job.runs_nowhere; }
-  JobEnd end_of(const job::HeldJob& job, bool stopped) const;
 
   // machine_events.cc
   void tell(const std::string& what);  // for the trace
   void flush_events();
-  void run_callbacks(RegistrationId id);
-  void end_callbacks(RegistrationId id, Nanos took);
 
   // machine_disk.cc
-  void submit(Commit commit);
-  void begin_commit();
-  void write_early();
-  void finish_commit();
-  void sync_late();
-  void rewrite_outcome();
   void begin_anew(const Error& why);
-  void submit_reads();
-  void tear(bool power);
 
   std::string named() const;
 
@@ -323,14 +311,18 @@ class Machine final {
 
   std::uint64_t life_ = 0;  // counts processes
   std::unique_ptr<Process> process_;
-  std::shared_ptr<Plane> kept_plane_;  // from one life of the Peer to the next
+  std::shared_ptr<EventProgram> kept_event_program_;  // from one life of the Peer to the next
   bool paused_ = false;
   bool leaving_ = false;
-  Standstill standstill_ = Standstill::kNone;
-  MonoTime held_up_since_ = kNever;
+  StandstillState standstill_;
   MonoTime last_job_mail_{};
   std::uint64_t last_job_kind_ = 0;
   std::uint64_t turns_ = 0;
 };
+
+// These functions read the machine's disk.
+SettingsTable stored_records(const Machine& machine);
+bool is_retiring(const Machine& machine);  // Also true once it has retired.
+bool has_retired(const Machine& machine);  // A retired machine does not start again.
 
 }  // namespace headrace::sim

@@ -27,17 +27,16 @@ std::size_t index(wire::Lane lane) { return static_cast<std::size_t>(lane); }
 void Machine::carry_out(TurnOutput output) {
   for (auto& commit : output.commits) {
     world_.ledger.rows_stored(commit.batch);
-    submit(std::move(commit));
+    process_->disk.submit(std::move(commit));
   }
-  for (auto& read : output.reads) process_->reads.push_back(std::move(read));
-  submit_reads();
+  process_->disk.add_reads(std::move(output.reads));
   const auto life = life_;
   for (auto& action : output.actions) {
     std::visit([this](auto& what) { act(what); }, action);
     if (life != life_) return;
   }
   flush_links();
-  if (const auto why = process_->failed ? process_->failed : process_->known_later) {
+  if (const auto why = process_->disk.failure() ? process_->disk.failure() : process_->known_later) {
     return begin_anew(*why);
   }
   if (!leaving_) return;
@@ -162,145 +161,18 @@ void Machine::flush_links() {
 
 // --- Handlers.
 
-void Machine::act(StartJob& action) {
-  const auto consumer = action.consumer;
-  if (world_.plant == Plant::kIgnoresPlaces) {
-    auto job = std::make_shared<job::HeldJob>(*action.job);
-    job->terms.edit().place = 0;
-    action.job = std::move(job);
-  }
-  process_->consumers[consumer].handed.add(std::make_shared<StartJob>(std::move(action)));
-  fill_slots(consumer);
-}
-
-// What was handed over runs in order, as slots become free.
-void Machine::fill_slots(job::ConsumerNumber number) {
-  auto& consumer = process_->consumers[number];
-  while (consumer.running < consumer.slots) {
-    const auto next = consumer.handed.take(now().mono);
-    if (!next) return;
-    begin_run(*next);
-  }
-}
-
-void Machine::begin_run(const StartJob& action) {
-  Process& process = *process_;
-  process.runs[action.run] = {action.consumer, action.job, world_.events.now()};
-  ++process.consumers[action.consumer].running;
-  if (world_.plant == Plant::kSpoilsPayloads) {
-    auto spoilt = *action.job;
-    spoilt.payload += '!';
-    world_.ledger.run_started(spoilt);
-  } else {
-    world_.ledger.run_started(*action.job);
-  }
-  if (world_.plant == Plant::kRunsTwice) world_.ledger.run_started(*action.job);
-  if (program_ != nullptr) program_->begins(*action.job);
-  const Tag tag = tag_of(action.job->params);
-  if (world_.trace.written()) {
-    world_.trace.detail(world_.events.now(), named() + " runs job " + std::to_string(tag));
-  }
-  if (tag == 0 || tag > world_.ledger.jobs().size()) return;
-  world_.ledger.check_company(plan_.number, *action.job);
-  const auto& tracked = world_.ledger.job(tag);
-  if (tracked.plan.notes) {
-    input([run = action.run](Peer& peer, const Now& at) { peer.on_job_notes(at, run, {.log = {"begun"}}, 1); });
-  }
-  if (cannot_run(tracked.plan)) {
-    return world_.events.after(Micros{world_.random.between(1, 2000)}, [this, life = life_, run = action.run] {
-      if (life == life_ && up()) end_run(run);
-    });
-  }
-  if (tracked.plan.poison || (world_.plant == Plant::kBlamesOthers && action.job->terms->alone)) {
-    return world_.events.after(tracked.plan.run_time, [this, life = life_, run = action.run] {
-      if (life == life_ && up() && process_->runs.contains(run)) plan_.crash();
-    });
-  }
-  const bool is_long = standstill_ == Standstill::kLongJobs || standstill_ == Standstill::kDeafHandlers;
-  if (is_long || (tracked.plan.hangs && tracked.runs == 1 && !world_.calm)) {
-    process.runs[action.run].hangs = true;
-    return;
-  }
-  const Nanos time{world_.random.between(1, 2 * tracked.plan.run_time.count())};
-  world_.events.after(time, [this, life = life_, run = action.run] {
-    if (life == life_ && up()) end_run(run);
-  });
-}
-
-void Machine::act(StopJob& action) {
-  const auto run = process_->runs.find(action.run);
-  if (run == process_->runs.end()) return;
-  run->second.stopping = true;
-  if (action.over) world_.ledger.run_disowned(run->second.job->token);
-  if (run->second.hangs && is_held_up_by(Standstill::kDeafHandlers)) return;
-  world_.events.after(Millis{world_.random.between(1, 50)}, [this, life = life_, n = action.run] {
-    if (life == life_ && up()) end_run(n);
-  });
+template <OneOf<StartJob, StopJob> ForHandlers>
+void Machine::act(ForHandlers& action) {
+  process_->handlers.act(action);
 }
 
 void Machine::act(WithdrawJobs& action) {
-  std::vector<job::RunId> runs;
-  for (const auto& start : process_->consumers[action.consumer].handed.withdraw()) runs.push_back(start->run);
-  process_->peer->not_started(now(), runs);
+  process_->peer->not_started(now(), process_->handlers.withdraw(action.consumer));
   wake();
 }
 
 void Machine::let_hanging_end() {
-  if (!up()) return;
-  std::vector<job::RunId> hanging;
-  for (const auto& [number, run] : process_->runs) {
-    if (run.hangs) hanging.push_back(number);
-  }
-  for (const auto number : hanging) end_run(number);
-}
-
-void Machine::end_run(job::RunId number) {
-  const auto at = process_->runs.find(number);
-  if (at == process_->runs.end()) return;
-  if (paused_) {
-    at->second.due = true;
-    return;
-  }
-  const auto run = std::move(at->second);
-  process_->runs.erase(at);
-  --process_->consumers[run.consumer].running;
-  process_->consumers[run.consumer].handed.finish(*run.job);
-  auto end = is_held_up_by(Standstill::kHandBacks) ? JobEnd{JobEnd::Kind::kHandBack, {}, {}, {}} : end_of(*run.job, run.stopping);
-  if (program_ != nullptr) end.outputs = program_->outputs(*run.job, end.kind == JobEnd::Kind::kOk);
-  if (end.error == Ledger::kCannotRun) {
-    world_.ledger.run_refused(plan_.number, run.consumer, *run.job);
-  } else {
-    world_.ledger.run_ended(run.job->token, end.kind);
-  }
-  const Nanos took = world_.events.now() - run.began;
-  input([number, end, took](Peer& peer, const Now& now) {
-    peer.on_job_ended(now, number, end, took);
-  });
-  fill_slots(run.consumer);
-}
-
-JobEnd Machine::end_of(const job::HeldJob& job, bool stopped) const {
-  const auto& plan = world_.ledger.job(tag_of(job.params)).plan;
-  JobEnd end;
-  if (cannot_run(plan)) {
-    end.kind = JobEnd::Kind::kGiveUp;
-    end.error = Ledger::kCannotRun;
-    end.try_elsewhere = world_.plant != Plant::kHidesBreakage;
-  } else if (stopped) {
-    end.kind = plan.key.empty() ? JobEnd::Kind::kFail : JobEnd::Kind::kHandBack;
-    end.error = "told to stop";
-  } else if (world_.ledger.job(plan.tag).runs <= plan.hand_backs()) {
-    end.kind = JobEnd::Kind::kHandBack;
-    if (plan.tag % 2 == 0) end.retry_after = Millis{plan.tag % 7 * 100};
-  } else if (job.attempt <= plan.fails) {
-    end.kind = JobEnd::Kind::kFail;
-    end.error = "attempt " + std::to_string(job.attempt) + " fails";
-    if (plan.tag % 3 == 0) end.retry_after = Millis{200 + plan.tag % 7 * 100};
-  } else {
-    end.kind = plan.end;
-    if (end.kind != JobEnd::Kind::kOk) end.error = "it can never be";
-  }
-  return end;
+  if (up()) process_->handlers.end_hanging_runs();
 }
 
 }  // namespace headrace::sim

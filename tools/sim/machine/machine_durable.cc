@@ -22,6 +22,7 @@ void Machine::set_room(bool room) {
 }
 
 std::unique_ptr<Snapshot> Machine::snapshot() const {
+  if (!store_) return nullptr;
   auto snapshot = store_->snapshot();
   return snapshot ? std::move(*snapshot) : nullptr;
 }
@@ -36,15 +37,22 @@ void Machine::restore(const WriteBatch& rows, bool moved) {
   moved_ = moved;
 }
 
-bool Machine::is_retiring() const {
-  if (!store_ || !snapshot()) return false;
-  const auto table = records();
-  const auto* own = table.find("$store." + id_.hex());
+SettingsTable stored_records(const Machine& machine) {
+  const auto rows = machine.snapshot();
+  SettingsTable table;
+  HEADRACE_CHECK(rows && table.load(*rows).has_value());
+  return table;
+}
+
+bool is_retiring(const Machine& machine) {
+  if (!machine.snapshot()) return false;
+  const auto table = stored_records(machine);
+  const auto* own = table.find("$store." + machine.id().hex());
   return own != nullptr && own->value.value_or("").size() > 1;
 }
 
-bool Machine::has_retired() const {
-  const auto rows = store_ ? snapshot() : nullptr;
+bool has_retired(const Machine& machine) {
+  const auto rows = machine.snapshot();
   return rows && !meta::retired(*rows).value().empty();
 }
 

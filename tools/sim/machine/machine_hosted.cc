@@ -29,20 +29,6 @@ void Machine::open_at(const Site& site, Incarnation incarnation) {
   begin_process();
 }
 
-void Machine::committed(CommitNumber number) {
-  Process& process = *process_;
-  std::erase_if(process.pending, [&](const Commit& commit) {
-    if (commit.number <= number) shadow_.write(commit.batch);
-    return commit.number <= number;
-  });
-  shadow_.sync();
-  world_.trace.mix(number);
-  process.written = process.synced = process.through = number;
-  if (program_ != nullptr) program_->wrote(plan_.number, number);
-  input([this, number](Peer& peer, const Now& at) {
-    peer.on_commit(at, number, number);
-    submit_reads();
-  });
-}
+void Machine::committed(CommitNumber number) { process_->disk.committed(number); }
 
 }  // namespace headrace::sim

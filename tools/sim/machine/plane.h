@@ -1,8 +1,8 @@
 // Plane: the event plane of a simulated node: its EventMachine, in one thread and without locks, and
 // what its program makes of it.
 //
-// Owned by a Machine, which calls flush() in each turn and run() for each registration that has
-// something to do. Outlives a Peer that begins anew.
+// Owned by an EventProgram, which calls run() for each registration that has something to do. The
+// Machine calls flush() in each turn. Outlives a Peer that begins anew.
 #pragma once
 
 #include <functional>

@@ -1,7 +1,9 @@
 // What a machine holds of a running process: gone with it. Internal to Machine.
 #pragma once
 
-#include "core/job/consumer/handed_runs.h"
+#include "tools/sim/machine/disk_threads.h"
+#include "tools/sim/machine/event_program.h"
+#include "tools/sim/machine/job_handlers.h"
 #include "tools/sim/machine/machine.h"
 
 namespace headrace::sim {
@@ -11,26 +13,19 @@ struct Machine::Process {
     Reach reach;
     std::array<wire::FrameBuilder, 2> lanes;
   };
-  struct Run {
-    job::ConsumerNumber consumer = 0;
-    std::shared_ptr<const job::HeldJob> job;
-    MonoTime began{};
-    bool stopping = false;
-    bool hangs = false;
-    bool due = false;  // would have ended while the process stood still
-  };
   struct Consumer {
-    unsigned slots = 0, running = 0;
-    job::HandedRuns<std::shared_ptr<StartJob>> handed;  // behind the slots' runs
     std::uint64_t occupancy = 0;  // after the last turn
     unsigned high = 0;            // before that
   };
 
-  std::shared_ptr<Plane> plane;
+  Process(DiskThreads threads, JobHandlers runs) : disk(std::move(threads)), handlers(std::move(runs)) {}
+
+  DiskThreads disk;
+  JobHandlers handlers;
+  std::shared_ptr<EventProgram> event_program;
   std::unique_ptr<Peer> peer;
   std::map<NodeId, Link> links;
   std::array<std::unique_ptr<wire::FrameBuilder>, 2> own;
-  std::map<job::RunId, Run> runs;
   std::map<job::ConsumerNumber, Consumer> consumers;
   std::map<CallNumber, Answered> calls;
 
@@ -45,14 +40,6 @@ struct Machine::Process {
   MonoTime idle_since{};
   bool broke_invariant = false;  // only the first is reported, because others follow from it
 
-  // The disk's threads.
-  std::vector<Commit> pending, under_way;
-  bool committing = false;
-  bool in_file = false;  // what is under way: written, and about to be synced
-  CommitNumber submitted = 0, written = 0, synced = 0, through = 0;
-  bool sync_waits = false;
-  std::vector<Read> reads;
-  std::optional<Error> failed;  // the store's handle is dead
   std::optional<Error> known_later;
 };
 

@@ -28,7 +28,7 @@ std::map<Bytes, Bytes> replicated_rows(MemoryStore& store) {
 }  // namespace
 
 void ReplicaSet::watch() {
-  if (scenario_.dissolves && (has_retired_ || node().has_retired())) return;
+  if (scenario_.dissolves && (has_retired_ || has_retired(node()))) return;
   check_service();
   check_workers();
   world_.events.after(std::chrono::seconds{1}, [this] { watch(); });

@@ -101,7 +101,7 @@ void ReplicaSet::on_open(const ReplicaHost& host) {
 
 // Closed sockets refuse connections, but a machine without power says nothing.
 void ReplicaSet::on_closed(bool power) {
-  has_retired_ |= node().has_retired();
+  has_retired_ |= has_retired(node());
   if (power) return;
   const MachineNumber site = site_of(0);
   for (MachineNumber other = 1; other < machines_.size(); ++other) {

@@ -63,7 +63,7 @@ void DurablePrograms::prepare() {
   if (scenario_.latecomers > 0) run_latecomers_early();
   const auto knows = [this](const auto& one) {
     if (!one->plan().has_store || is_latecomer(one->plan().number)) return true;
-    const auto records = one->records();
+    const auto records = stored_records(*one);
     const auto durable = [](const auto& record) {
       return record.first.starts_with(outbox::kDurableRecords);
     };

@@ -3,6 +3,7 @@
 
 #include "headrace/limits/events.h"
 #include "headrace/limits/messages.h"
+#include "tools/sim/machine/event_program.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
@@ -71,14 +72,14 @@ void World::event_step() {
 
 void World::add_wish(Wish wish) {
   const auto at = wish.machine;
-  machine(at).add_wish(event_ledger_.add(std::move(wish)));
+  machine(at).event_program().add_wish(event_ledger_.add(std::move(wish)));
 }
 
 void World::remove_wish(EventLedger::WishNumber number) {
   Machine& at = machine(event_ledger_.wish(number).machine);
   if (at.paused()) return;
   event_ledger_.remove(number);
-  at.remove_wish(number);
+  at.event_program().remove_wish(number);
 }
 
 EventLedger::EventNumber World::publish(MachineNumber publisher, Millis patience, bool expected) {
@@ -98,7 +99,7 @@ EventLedger::EventNumber World::publish(MachineNumber publisher, Millis patience
   const auto number = event_ledger_.publish(std::move(event));
   if (expected) event_ledger_.expect(number);
   Machine& at = machine(publisher);
-  asks ? at.ask(number, patience) : at.publish(number, patience);
+  asks ? at.event_program().ask(number, patience) : at.event_program().publish(number, patience);
   return number;
 }
 
@@ -108,7 +109,8 @@ bool World::adverts_agree() {
     if (!one->up()) continue;
     for (const auto& other : machines_) {
       if (one == other || !other->up()) continue;
-      if (one->plane()->interests_of(other->id()) != other->plane()->interests()) return false;
+      const auto& believed = one->event_program().plane().interests_of(other->id());
+      if (believed != other->event_program().plane().interests()) return false;
     }
   }
   return true;
@@ -175,15 +177,15 @@ void World::check_slow() {
   const auto bytes = wish.queue > 0 ? 100 : limits::kRegistrationQueueBytes / 80;
   for (unsigned i = 0; i < kStream; ++i) {
     const auto* topic = i == kStream / 2 ? "s.rare" : "s.often";
-    machine(publisher).publish(event_ledger_.publish({publisher, topic, 0, bytes}),
-                               kPublishTimeout);
+    machine(publisher).event_program().publish(event_ledger_.publish({publisher, topic, 0, bytes}),
+                                               kPublishTimeout);
     events_.run_until(events_.now() + kStreamGap);
     if (i < kStreamOnTime) continue;
     for (const auto number : quick) event_ledger_.check_kept_up(number, first, 1);
   }
   events_.run_until(events_.now() + kStream * wish.takes);
   for (const auto number : quick) event_ledger_.check_kept_up(number, first, 0);
-  event_ledger_.check_losses(slow, first, machine(here).plane()->dropped(slow));
+  event_ledger_.check_losses(slow, first, machine(here).event_program().plane().dropped(slow));
 }
 
 }  // namespace headrace::sim

@@ -63,7 +63,7 @@ void SchedulePrograms::ask_until_all_know(How how, SchedulePlan& plan) {
   const auto knows = [&](const auto& one) {
     if (!one->plan().has_store) return true;
     if (!one->snapshot()) return false;
-    const auto records = one->records();
+    const auto records = stored_records(*one);
     const StoredSetting* stored = records.find(std::string(schedule::kRecords) + plan.name);
     schedule::Record record;
     if (stored == nullptr || !stored->value || !call::from_bytes(*stored->value, record))

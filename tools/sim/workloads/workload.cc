@@ -163,8 +163,8 @@ void World::answered(const std::vector<Tag>& tags, MachineNumber adder, bool loo
 
 void World::wait_for(Tag tag, MachineNumber waiter) {
   trace_.detail(events_.now(), "m" + std::to_string(waiter) + " waits for job " + std::to_string(tag));
-  machine(waiter).wait(
-      *ledger_.job(tag).id, std::chrono::hours{2}, [this, tag](const Result<Answer>& answer) {
+  machine(waiter).request(
+      call::WaitJob{*ledger_.job(tag).id}, [this, tag](const Result<Answer>& answer) {
         const auto& tracked = ledger_.job(tag);
         const auto name = "job " + std::to_string(tag);
         if (!answer) {
@@ -182,7 +182,8 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
         if (info.id != *tracked.id) {
           ledger_.broken(Check::kAnswers, "waiting for " + name + " ends with another job");
         }
-      });
+      },
+      std::chrono::hours{2});
 }
 
 // A program whose add ended in "nobody knows" adds it again under its id.

@@ -34,7 +34,7 @@ void World::make_change(const SharedRecords::Change& change) {
 bool World::records_agree(bool tell) {
   std::vector<SettingsTable> tables;
   for (const auto& one : machines_) {
-    if (one->plan().has_store) tables.push_back(one->records());
+    if (one->plan().has_store) tables.push_back(stored_records(*one));
   }
   return records_.agree(tables, tell);
 }
@@ -47,7 +47,7 @@ void World::settle_records() {
   }
   records_agree(true);
   for (const auto& one : machines_) {
-    if (one->plan().has_store) records_.check(one->records());
+    if (one->plan().has_store) records_.check(stored_records(*one));
   }
 }
 

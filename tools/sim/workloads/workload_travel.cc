@@ -112,7 +112,7 @@ void World::depart(MachineNumber number, bool retire, unsigned asked) {
   using Step = call::HandOver::Step;
   constexpr unsigned kPressFrom = 5, kGivesUp = 150, kForEver = 5000;
   Machine& at = machine(number);
-  gone_[number] = at.has_retired();
+  gone_[number] = has_retired(at);
   const bool over = retire ? gone_[number] || asked == kForEver : asked == kGivesUp;
   if (at.up()) {
     const auto step = over ? Step::kStay : asked < kPressFrom ? Step::kGo : Step::kPress;
@@ -138,7 +138,7 @@ void World::depart(MachineNumber number, bool retire, unsigned asked) {
 bool World::ended_at_retired(const JobId& id) {
   return std::ranges::any_of(machines_, [&](const auto& one) {
     const auto* row = one->shadow().written().find(id);
-    return row != nullptr && !row->moved && is_terminal(row->state) && one->is_retiring();
+    return row != nullptr && !row->moved && is_terminal(row->state) && is_retiring(*one);
   });
 }
 
