@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AsyncExitStack, ExitStack
 from types import CoroutineType
 from typing import Any
@@ -30,28 +30,12 @@ class TaskRunner:
         self._hooks = hooks  # The app may append hooks later.
 
     def call(self, function: Callable[..., Any], job: RunningJob) -> Any:
-        running.set((job, self._app))
-        try:
-            args, kwargs = self._signature.decode_arguments(job.params)
-        except Invalid as error:
-            raise self._reroute(job, str(error)) from error.__cause__
-        result = function(*args, **kwargs)
-        try:
-            return self._signature.encode_result(result)
-        except Invalid as error:
-            raise self._cancel_for_result(job, result, error) from error.__cause__
+        args, kwargs = self._begin(job)
+        return self._encode(job, function(*args, **kwargs))
 
     async def acall(self, function: Callable[..., Any], job: RunningJob) -> Any:
-        running.set((job, self._app))
-        try:
-            args, kwargs = self._signature.decode_arguments(job.params)
-        except Invalid as error:
-            raise self._reroute(job, str(error)) from error.__cause__
-        result = await function(*args, **kwargs)
-        try:
-            return self._signature.encode_result(result)
-        except Invalid as error:
-            raise self._cancel_for_result(job, result, error) from error.__cause__
+        args, kwargs = self._begin(job)
+        return self._encode(job, await function(*args, **kwargs))
 
     def call_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
         running.set((job, self._app))
@@ -70,37 +54,35 @@ class TaskRunner:
                 stack.push(_note_failure)
             return await self.acall(function, job)
 
-    def _reroute(self, job: RunningJob, why: str) -> CannotRun:
-        """Logs that the arguments do not fit, and returns the exception that reroutes the job."""
+    def _begin(self, job: RunningJob) -> tuple[Sequence[Any], Mapping[str, Any]]:
+        """Returns the arguments. If they do not fit, a worker with other code may accept them."""
+        running.set((job, self._app))
+        try:
+            return self._signature.decode_arguments(job.params)
+        except Invalid as error:
+            effect = "goes to another worker, or fails without a retry if none is left"
+            self._warn(job, effect, str(error))
+            raise CannotRun(str(error)) from error.__cause__
+
+    def _encode(self, job: RunningJob, result: object) -> Any:
+        try:
+            return self._signature.encode_result(result)
+        except Invalid as error:
+            why = str(error)
+            if isinstance(result, CoroutineType):
+                result.close()
+                why = (
+                    f"{self._signature.name}() returned a coroutine, which has not run; add the "
+                    "missing `await`, or define the function and the wrappers of its decorators "
+                    "with `async def`"
+                )
+            self._warn(job, "fails without a retry", why)
+            raise Cancel(why) from error.__cause__
+
+    def _warn(self, job: RunningJob, effect: str, why: str) -> None:
         from .. import _log  # noqa: PLC0415 - logging is slow to import
 
-        _log.warning(
-            "task.invalid_value",
-            "job %s at %s goes to another worker, or fails without a retry if none is left: %s",
-            job.id,
-            self._topic,
-            why,
-        )
-        return CannotRun(why)
-
-    def _cancel_for_result(self, job: RunningJob, result: object, error: Invalid) -> Cancel:
-        if not isinstance(result, CoroutineType):
-            return self._cancel(job, str(error))
-        result.close()
-        return self._cancel(
-            job,
-            f"{self._signature.name}() returned a coroutine, which has not run; add the missing "
-            "`await`, or define the function and the wrappers of its decorators with `async def`",
-        )
-
-    def _cancel(self, job: RunningJob, why: str) -> Cancel:
-        """Logs that a value does not fit, and returns the exception that prevents a retry."""
-        from .. import _log  # noqa: PLC0415 - logging is slow to import
-
-        _log.warning(
-            "task.invalid_value", "job %s at %s fails without a retry: %s", job.id, self._topic, why
-        )
-        return Cancel(why)
+        _log.warning("task.invalid_value", f"job %s at %s {effect}: %s", job.id, self._topic, why)
 
 
 def _note_failure(kind: type[BaseException] | None, *_: object) -> None:
