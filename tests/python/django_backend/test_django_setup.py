@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+import uuid
+from importlib import import_module
 from importlib.util import find_spec
 
 import pytest
@@ -16,7 +18,11 @@ FRAMEWORK = "django_tasks" if find_spec("django_tasks") else "django.tasks"
 def site(request, tmp_path):
     if request.param == "sqlite":
         return Site(tmp_path)
-    return Site(tmp_path, postgresql(request.getfixturevalue("server")))
+    # Other tests leave tables in the default database of the shared server.
+    server, name = request.getfixturevalue("server"), f"site_{uuid.uuid4().hex}"
+    with import_module("psycopg").connect(server.url(), autocommit=True) as connection:
+        connection.execute(f"CREATE DATABASE {name}")
+    return Site(tmp_path, postgresql(server, NAME=name))
 
 
 def test_a_job_commits_with_the_transaction_and_the_migration_is_reversible(site):
