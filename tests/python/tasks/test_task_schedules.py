@@ -2,6 +2,7 @@
 
 import queue
 from contextlib import closing
+from unittest.mock import MagicMock
 
 import headrace
 import pytest
@@ -104,6 +105,16 @@ def test_a_running_worker_restores_a_schedule_only_if_a_worker_removed_it(node, 
         wait_for(lambda: active(node) == ["shop.b"])
         wait_for(lambda: node.settings.items("$outdated.") == [])
         assert active(node) == ["shop.b"]
+
+
+@pytest.mark.parametrize("error", [headrace.Full, headrace.Timeout])
+def test_a_removal_that_cannot_be_recorded_is_logged(caplog, error):
+    node = MagicMock()
+    node.settings.__setitem__.side_effect = error("not stored")
+    task_schedules._remove("shop", node, "shop.b")
+    [warning] = [record for record in caplog.records if record.levelname == "WARNING"]
+    assert warning.headrace_code == "task.removal_not_recorded"
+    assert "shop.b" in warning.message and "not stored" in warning.message
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from .. import _log
-from .._headrace import Full, Invalid, Node, NotFound
+from .._headrace import Error, Invalid, Node, NotFound
 from .._schedule_spec import schedule_fields, when_texts
 from .._task_options import check_jitter, with_tag
 from .._values import Signature
@@ -104,8 +104,11 @@ def _remove(app_name: str, node: Node, name: str) -> None:
         name,
         app_name,
     )
-    with suppress(Full):
+    try:
         node.settings[setting_name(_OUTDATED, name)] = True
+    except Error as error:  # No later check tries again, because the schedule is gone.
+        message = "cannot record the removal of the schedule %s; restart any worker that has it: %s"
+        _log.warning("task.removal_not_recorded", message, name, error)
 
 
 def _restore(schedules: Definitions, node: Node) -> None:
