@@ -1,6 +1,7 @@
 """What an error tracker receives when a job fails permanently."""
 
 import json
+import time
 from contextlib import closing
 from types import SimpleNamespace
 
@@ -84,3 +85,28 @@ def test_an_outcome_that_the_owner_never_tells_is_logged(monkeypatch, caplog):
         following.follow(outcomes.Run("1" * 32, "site.part", 1, "2" * 32))
         wait_for(lambda: "the owner is offline" in caplog.text)
     assert [record.headrace_code for record in caplog.records] == ["worker.outcome_unknown"]
+
+
+@pytest.mark.parametrize("error", [headrace.Unreachable, headrace.Closed])
+def test_an_outcome_that_is_unknown_at_the_shutdown_is_logged(caplog, error):
+    def refuse(id):
+        raise error("no answer")
+
+    watcher, node = outcomes.RunWatcher(), SimpleNamespace(jobs=SimpleNamespace(get=refuse))
+    watcher.watch(node, outcomes.Run("1" * 32, "site.part", 1, "2" * 32), print)
+    watcher.close(patience=0.2)
+    assert [record.headrace_code for record in caplog.records] == ["worker.outcome_unknown"]
+
+
+def test_a_shutdown_waits_while_slow_reports_make_progress():
+    reported = []
+
+    def report(info):
+        time.sleep(0.1)
+        reported.append(info)
+
+    watcher, node = outcomes.RunWatcher(), SimpleNamespace(jobs=SimpleNamespace(get=lambda _: None))
+    for _ in range(15):
+        watcher.watch(node, outcomes.Run("1" * 32, "site.part", 1, "2" * 32), report)
+    watcher.close(patience=1)
+    assert len(reported) == 15

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import queue
 import time
 from collections.abc import Callable
 from functools import partial
 
 from .. import _failure, _log
-from .._headrace import Error, JobInfo, Node, NotFound
+from .._headrace import Closed, Error, JobInfo, Node, NotFound
 from .._tasks.app import App
 from .._threads import NativeThread, unpatched
 
@@ -35,7 +36,7 @@ class Run:
         return info.state in ("GIVEN_UP", "ERROR") and self.is_latest(info)
 
 
-@dataclasses.dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True, eq=False)
 class _Question:
     node: Node
     run: Run
@@ -54,18 +55,25 @@ class RunWatcher:
         self._new: queue.SimpleQueue[_Question | None] = unpatched("queue", "SimpleQueue")()
         self._lock = unpatched("_thread", "allocate_lock")()
         self._thread: NativeThread | None = None
+        self._open: set[_Question] = set()
 
     def watch(self, node: Node, run: Run, on_end: Callable[[JobInfo | None], None]) -> None:
         """Calls `on_end` with the job, or with `None` if the owner no longer retains the job."""
-        self._new.put(_Question(node, run, on_end, time.monotonic() + self._ask_for))
+        question = _Question(node, run, on_end, time.monotonic() + self._ask_for)
+        self._open.add(question)
+        self._new.put(question)
         with self._lock:
             self._thread = self._thread or NativeThread(self._serve, "hr-outcomes")
 
-    def close(self) -> None:
-        """Waits briefly for the open questions."""
-        if self._thread is not None:
-            self._new.put(None)
-            self._thread.join(_CLOSE_WITHIN)
+    def close(self, patience: float) -> None:
+        """Waits for the open questions, until none has been settled for `patience` seconds."""
+        self._new.put(None)
+        before = math.inf
+        while self._thread is not None and 0 < len(self._open) < before:
+            before = len(self._open)
+            self._thread.join(patience)
+        for question in self._open.copy():
+            _warn_of_unknown(question.run, "the process is stopping")
 
     def _serve(self) -> None:
         questions: list[_Question] = []
@@ -79,7 +87,10 @@ class RunWatcher:
                 new += [self._new.get() for _ in range(self._new.qsize())]
                 questions += filter(None, new)
                 pause, is_closing = _FIRST_PAUSE, is_closing or None in new
-            questions = [question for question in questions if not self._ask(question)]
+            for question in questions:
+                if self._ask(question):
+                    self._open.remove(question)
+            questions = [question for question in questions if question in self._open]
 
     def _ask(self, question: _Question) -> bool:
         """Returns whether the question is settled."""
@@ -101,10 +112,14 @@ class RunWatcher:
 
 
 def _gives_up(question: _Question, why: object) -> bool:
-    if is_late := time.monotonic() >= question.until:
-        message = "cannot learn from the owner how the attempt at job %s has ended: %s"
-        _log.warning("worker.outcome_unknown", message, question.run.job, why)
-    return is_late
+    if is_over := isinstance(why, Closed) or time.monotonic() >= question.until:
+        _warn_of_unknown(question.run, why)
+    return is_over
+
+
+def _warn_of_unknown(run: Run, why: object) -> None:
+    message = "cannot report how the attempt at job %s has ended: %s"
+    _log.warning("worker.outcome_unknown", message, run.job, why)
 
 
 class Outcomes:
@@ -124,7 +139,7 @@ class Outcomes:
         self._watcher.watch(self._node, run, partial(self._report, run, killed_by, stack))
 
     def close(self) -> None:
-        self._watcher.close()
+        self._watcher.close(_CLOSE_WITHIN)
 
     def _report(self, run: Run, killed_by: str | None, stack: str, info: JobInfo | None) -> None:
         if info is None:

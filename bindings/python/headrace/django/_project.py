@@ -28,6 +28,8 @@ from ._backend import Backend
 from ._declarations import declared_tasks, import_tasks, instances
 from ._framework import backends
 
+_WAIT_FOR_RECEIVERS = 10.0  # At a shutdown, for the receivers of one `task_finished`.
+
 
 class _Connections:
     """Looks after the database connections of the jobs of one process."""
@@ -149,7 +151,7 @@ class Project(App):
         with ExitStack() as stack:
             for app in self._apps:
                 stack.enter_context(app.running_on(node))
-            stack.callback(self._watcher.close)
+            stack.callback(self._watcher.close, _WAIT_FOR_RECEIVERS)
             yield
 
     @asynccontextmanager
