@@ -287,6 +287,16 @@ def test_task_finished_has_the_outcome_that_the_owner_has_stored(site):
     """)
 
 
+@pytest.mark.parametrize("kind", ["large", "int", "text"])
+def test_task_finished_says_failed_if_the_result_cannot_be_stored(site, kind):
+    site.run(f"""
+        result = unstorable.enqueue("{kind}")
+        assert statuses(result, 1) == ["FAILED"]
+        assert (result.status, len(result.errors)) == ("FAILED", 1), result
+        assert "its result cannot be stored" in result.errors[0].traceback, result
+    """)
+
+
 def test_task_finished_is_sent_for_a_job_that_is_not_retained(tmp_path):
     site = Site(tmp_path)
     site.run("call_command('migrate', verbosity=0)")

@@ -78,10 +78,12 @@ def apply_info(result: Any, info: JobInfo) -> None:
     """Makes `result` describe a stored job."""
     status = _STATUS_OF_STATE.get(info.state, Status.FAILED)
     failed = info.attempt - (info.state == "ACTIVE")
+    lines = info.errors
     if info.state == "ERROR":  # Cancel is not counted as a failed attempt.
         failed = max([failed, *_failures(info.kept)])
+        lines = lines if lines[-1:] == [info.error] else [*lines, info.error]
     worker = info.consumer or ""
-    _apply_failures(result, info.kept, failed, info.errors, worker, info.started)
+    _apply_failures(result, info.kept, failed, lines, worker, info.started)
     if status in (Status.RUNNING, Status.SUCCESSFUL):
         result.worker_ids.append(worker)
     elif status == Status.FAILED and not (result.errors and info.state in ("GIVEN_UP", "ERROR")):

@@ -17,16 +17,22 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.db import connections
 
+from .. import _headrace
 from .._annotations import signature_of
 from .._failure import ends_job, is_interrupted_wait
 from .._headrace import Error, Invalid, JobFailed, JobInfo, Node
 from .._job_context import current_job
-from .._outcome import CannotRun, HandBack, deciding
+from .._outcome import Cancel, CannotRun, HandBack, deciding
 from .._worker.outcomes import Run, RunWatcher
 from . import _calls, _results
 from ._backend import Backend
 from ._framework import base, signals
 from ._results import Status
+
+_native: Any = _headrace
+
+# The stored form of a result has less than twice the size of its JSON, and may have 16 MiB.
+_SURELY_FITS = 8 * 2**20
 
 
 class _Attempt:
@@ -37,6 +43,7 @@ class _Attempt:
         self._watcher = watcher
         self._job = job = current_job()
         self._function = task.func
+        self._is_large = False
         self._is_async = inspect.iscoroutinefunction(task.func)
         self._worker = getattr(backend.app.client, "id", "")
         self._started = datetime.now(timezone.utc)
@@ -49,6 +56,17 @@ class _Attempt:
     def start(self) -> None:
         self._send(signals.task_started)
 
+    def to_json(self, returned: object) -> Any:
+        """Returns the task's result as JSON values. Raises `Cancel` if no node can store them."""
+        text = json.dumps(base.normalize_json(returned))
+        value, self._is_large = json.loads(text), len(text) > _SURELY_FITS
+        try:
+            _native._check_params(_as_fields(value))
+        except Invalid as error:
+            why = str(error).replace("params", "result", 1)
+            raise Cancel(f"its result cannot be stored: {why}") from None
+        return value
+
     def succeed(self, value: object) -> None:
         job = self._job
         if (reason := job.stop_reason) == "time_limit":
@@ -56,7 +74,8 @@ class _Attempt:
                 raise JobFailed("it ran longer than its time limit")
             except JobFailed as error:
                 self.fail(error)
-        elif job._has_outputs or reason in ("stopped", "lost"):  # The owner may refuse the success.
+        elif job._has_outputs or self._is_large or reason in ("stopped", "lost"):
+            # The job may still fail.
             run = Run(job.id, job.topic, job.deliveries, self._worker)
             node = cast(Node, self._backend.app.client)
             self._watcher.watch(node, run, partial(self._report_outcome, run, value))
@@ -111,6 +130,13 @@ class _Attempt:
     def _send(self, signal: Any) -> None:
         # A failing receiver is logged, and does not change the outcome of the job.
         signal.send_robust(type(self._backend), task_result=self._result)
+
+
+def _as_fields(value: object) -> object:
+    """Returns a dict with the items of `value`, which is nested no deeper than `value` is."""
+    if isinstance(value, list):
+        return {str(index): item for index, item in enumerate(value)}
+    return value if isinstance(value, dict) else {"value": value}
 
 
 def _has_refused_arguments(function: Any, exception: BaseException) -> bool:
@@ -171,7 +197,7 @@ def _runner(task: Any, begin: Callable[[], _Attempt]) -> Callable[..., Any]:
         attempt = begin()
         attempt.start()
         try:
-            value = _to_json(task.func(*attempt.args, **attempt.kwargs))
+            value = attempt.to_json(task.func(*attempt.args, **attempt.kwargs))
         except BaseException as exception:
             attempt.fail(exception)
             raise
@@ -186,7 +212,7 @@ def _async_runner(task: Any, begin: Callable[[], _Attempt]) -> Callable[..., Any
         attempt = begin()
         await sync_to_async(attempt.start)()
         try:
-            value = _to_json(await task.func(*attempt.args, **attempt.kwargs))
+            value = attempt.to_json(await task.func(*attempt.args, **attempt.kwargs))
         except BaseException as exception:
             await sync_to_async(attempt.fail)(exception)
             raise
@@ -194,7 +220,3 @@ def _async_runner(task: Any, begin: Callable[[], _Attempt]) -> Callable[..., Any
         return value
 
     return run
-
-
-def _to_json(value: object) -> Any:
-    return json.loads(json.dumps(base.normalize_json(value)))

@@ -40,6 +40,12 @@ def unserializable():
     return object()
 
 
+@task_options(max_attempts=2)
+@task
+def unstorable(kind):
+    return {"large": "x" * 17 * 2**20, "int": [2**64], "text": {"a": "\ud800"}}[kind]
+
+
 @task_options(max_attempts=3)
 @task(takes_context=True)
 def third_time_lucky(context):
