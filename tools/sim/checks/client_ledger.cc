@@ -10,22 +10,22 @@ std::string client_job(Tag tag) { return "job " + std::to_string(tag) + " of a c
 
 }  // namespace
 
-void ClientLedger::remember(Tag tag, const JobId& id, bool acknowledged) {
-  if (!adds_.emplace(id, Add{tag, acknowledged}).second)
+void ClientLedger::remember(Tag tag, const JobId& id) {
+  if (!tag_of_id_.emplace(id, tag).second)
     ledger_.broken(Check::kClientOnce, client_job(tag) + " has the ID of another add");
 }
 
 void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id) {
-  remember(tag, id, true);
-  std::vector<const Machine*> owners;
-  for (const auto& machine : machines_) {
-    if (machine->shadow().synced().find(id) != nullptr) owners.push_back(machine.get());
+  remember(tag, id);
+  const auto& shadows = ledger_.shadows();
+  std::vector<MachineNumber> owners;
+  for (MachineNumber machine = 0; machine < shadows.size(); ++machine) {
+    if (shadows[machine]->synced().find(id) != nullptr) owners.push_back(machine);
   }
   if (owners.empty())
     ledger_.broken(Check::kClientKept, client_job(tag) + " is acknowledged and on no disk");
   if (owners.size() != 1) return;
-  const Machine& owner = *owners.front();
-  check_order(client, owner.plan().number, tag, owner.shadow().synced().numbers.at(id));
+  check_order(client, owners.front(), tag, shadows[owners.front()]->synced().numbers.at(id));
 }
 
 // An owner numbers its jobs in the order in which it stores them, and runs a key's jobs by number.
@@ -39,23 +39,42 @@ void ClientLedger::check_order(unsigned client, MachineNumber owner, Tag tag,
                                             " is stored before the earlier job " +
                                             std::to_string(std::min(tag, other_tag)));
   }
+  if (!earlier.empty()) ledger_.job(tag).adder = ledger_.job(earlier.begin()->first).adder;
   earlier.emplace(tag, number);
 }
 
-void ClientLedger::finish() {
-  std::map<JobId, unsigned> copies;
-  for (const auto& machine : machines_) {
-    for (const auto& [number, row] : machine->shadow().written().jobs) {
-      if (!row.moved) ++copies[row.id];
+// The tag finds a copy under another ID too. Only the ID is left of a purged job.
+std::map<Tag, ClientLedger::Rows> ClientLedger::count_rows() const {
+  std::map<Tag, Rows> counted;
+  for (MachineNumber machine = 0; machine < ledger_.shadows().size(); ++machine) {
+    const Shadow::Image& disk = ledger_.shadows()[machine]->written();
+    for (const auto& [number, row] : disk.jobs) {
+      const auto by_number = disk.tags.find(number);
+      const auto by_id = tag_of_id_.find(row.id);
+      if (by_number == disk.tags.end() && by_id == tag_of_id_.end()) continue;
+      Rows& rows = counted[by_number != disk.tags.end() ? by_number->second : by_id->second];
+      ++rows.all;
+      if (row.moved) continue;
+      ++rows.copies;
+      if (is_terminal(row.state) || !ledger_.has_retired(machine)) ++rows.kept;
     }
   }
-  for (const auto& [id, add] : adds_) {
-    if (copies[id] > 1 && !ledger_.job(add.tag).may_be_doubled) {
+  return counted;
+}
+
+void ClientLedger::finish() {
+  auto counted = count_rows();
+  for (const Tag tag : tags_) {
+    const Ledger::Tracked& tracked = ledger_.job(tag);
+    const Rows& rows = counted[tag];
+    if (rows.copies > ledger_.most_copies(tracked)) {
       ledger_.broken(Check::kClientOnce,
-                     client_job(add.tag) + " is stored " + std::to_string(copies[id]) + " times");
-    } else if (copies[id] == 0 && add.acknowledged) {
-      ledger_.broken(Check::kClientKept, client_job(add.tag) + " was acknowledged and is gone");
+                     client_job(tag) + " is stored " + std::to_string(rows.copies) + " times");
     }
+    if (tracked.call == Ledger::AddState::kAdded && rows.kept == 0)
+      ledger_.broken(Check::kClientKept, client_job(tag) + " was acknowledged and is gone");
+    if (tracked.call == Ledger::AddState::kRefused && (rows.all > 0 || tracked.runs > 0))
+      ledger_.broken(Check::kAnswers, client_job(tag) + " was refused, but is stored or has run");
   }
 }
 

@@ -210,7 +210,7 @@ void Ledger::ack_sent(MachineNumber owner, const wire::JobDoneAck& ack) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " is accepted and never ended");
     } else if (end->second != JobEnd::Kind::kFail && end->second != JobEnd::Kind::kHandBack && !tracked.plan.repeats) {
       tracked.ends.insert(token);
-      if (tracked.ends.size() > 1 && !tracked.may_be_lost && !tracked.may_be_doubled) {
+      if (tracked.ends.size() > 1 && !tracked.may_be_lost && !may_be_doubled(tracked)) {
         broken(Check::kOneOutcome, named(tracked.plan.tag) + " of level " +
                                        std::string(to_string(level)) +
                                        " has two accepted ends, the second is " + named(token));

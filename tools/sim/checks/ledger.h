@@ -77,7 +77,8 @@ class Ledger final {
     std::optional<MachineNumber> owner;
     Level added_level = Level::kMemory;
     bool may_be_lost = false;  // by the level that was asked for
-    bool may_be_doubled = false;  // A client may have repeated the add after a dissolution.
+    unsigned sends = 0;  // How often a client has sent this add, and to which nodes.
+    std::set<MachineNumber> sent_to{};
     bool disturbed = false;    // was in the hands of somebody who ended or was out of touch
     unsigned runs = 0;
     unsigned lone_crashes = 0;
@@ -98,6 +99,8 @@ class Ledger final {
 
   void add_machine(const Shadow* shadow, NodeId id);
   MachineNumber machine_of(const NodeId& id) const;
+  const std::vector<const Shadow*>& shadows() const { return shadows_; }  // By machine.
+  bool has_retired(MachineNumber machine) const { return retired.contains(ids_.at(machine)); }
   std::optional<MachineNumber> worker_of(const wire::Token& token) const;  // once the job was sent
   Tracked& track(JobPlan plan);
   Tracked& job(Tag tag) { return jobs_.at(tag - 1); }
@@ -139,6 +142,10 @@ class Ledger final {
   };
   void expect_travel(const Travel& travel) { travel_ = travel; }
   void allow_overtaking() { travel_->keeps_order = false; }
+  // Call this function before each attempt to dissolve the set, whose node is machine 0.
+  void dissolution_begins();
+  // How many jobs one add may have created. Only a dissolution allows more than one.
+  unsigned most_copies(const Tracked& tracked) const;
   std::set<NodeId> retired;
   void rows_stored(const WriteBatch& batch);
   void rows_sent(wire::Reader& in);
@@ -175,6 +182,7 @@ class Ledger final {
   };
   bool is_shared(const Tracked& tracked) const;
   bool is_promised(const Tracked& tracked) const;
+  bool may_be_doubled(const Tracked& tracked) const { return most_copies(tracked) > 1; }
   bool may_be_doubled(const JobId& id) const;
   void check_limits(MachineNumber owner);
   void check_shared(const Tracked& tracked);
@@ -186,6 +194,7 @@ class Ledger final {
 
   bool exact_;
   std::optional<Travel> travel_;
+  bool dissolution_has_begun_ = false;
   std::map<std::string, std::uint64_t> travelled_;
   std::uint64_t moments_ = 0;
   std::vector<Tracked> jobs_;  // by tag

@@ -1,5 +1,8 @@
 // The checkers of jobs that change their owner: each is somewhere, once; a queue of the cluster keeps its
 // order, its concurrency and its unique keys, unless it was moved by force.
+#include <algorithm>
+#include <utility>
+
 #include "core/job_store/transfer_batch.h"
 #include "core/outbox/messages.h"
 #include "tools/sim/checks/ledger.h"
@@ -17,7 +20,27 @@ bool Ledger::is_promised(const Tracked& tracked) const {
 
 bool Ledger::may_be_doubled(const JobId& id) const {
   return std::ranges::any_of(
-      jobs_, [&](const Tracked& tracked) { return tracked.may_be_doubled && tracked.id == id; });
+      jobs_, [&](const Tracked& tracked) { return may_be_doubled(tracked) && tracked.id == id; });
+}
+
+// Until the first attempt, the set is the only owner that takes adds, and no add has two jobs.
+void Ledger::dissolution_begins() {
+  if (std::exchange(dissolution_has_begun_, true)) return;
+  const Shadow::Image& set = shadows_.front()->written();
+  std::set<Tag> seen;
+  for (const auto& [number, row] : set.jobs) {
+    const auto tag = set.tags.find(number);
+    if (row.moved || tag == set.tags.end() || seen.insert(tag->second).second) continue;
+    broken(Check::kClientOnce,
+           "job " + std::to_string(tag->second) + " is stored twice before the dissolution");
+  }
+}
+
+// A former host stores a repeated add although the set may have the job. Each node that got the add
+// has one new owner. The time of a repeat proves nothing, because the add can be delayed.
+unsigned Ledger::most_copies(const Tracked& tracked) const {
+  if (!dissolution_has_begun_) return 1;
+  return std::clamp(tracked.sends, 1U, 1 + static_cast<unsigned>(tracked.sent_to.size()));
 }
 
 // A job gives up its order once a hand-over has put it into a transfer batch, even if that transfer batch never leaves.
@@ -71,16 +94,17 @@ void Ledger::check_shared(const Tracked& tracked) {
     if (!plan.unique.empty() && other.plan.unique == plan.unique && other.plan.topic == plan.topic)
       broken(Check::kLimits, pair() + ", which has its unique key");
     if (!plan.key.empty() && other.plan.key == plan.key && other.adder == tracked.adder &&
-        other.asked_as > tracked.added_as && !tracked.handed_over)
+        other.asked_as > tracked.added_as && !tracked.handed_over && !may_be_doubled(tracked))
       broken(Check::kOrder, pair() + " of its key, which was added later");
   }
 }
 
 // Of a job that begins, and is not yet among the runs.
 void Ledger::check_order_of_adder(const Tracked& tracked) {
-  if (tracked.may_be_doubled) return;  // Its two copies would count as two jobs of one adder.
+  if (may_be_doubled(tracked)) return;  // Its two copies would count as two jobs of one adder.
   const auto is_in_line = [&](const Tracked& other) {
-    return other.plan.key == tracked.plan.key && other.adder == tracked.adder;
+    return other.plan.key == tracked.plan.key && other.adder == tracked.adder &&
+           !may_be_doubled(other);
   };
   const auto name = "job " + std::to_string(tracked.plan.tag) + " begins ";
   for (const Tracked& other : jobs_) {

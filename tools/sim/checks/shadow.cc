@@ -55,7 +55,9 @@ void Shadow::apply(Image& image, const WriteBatch& batch, const OnRow& on_row) {
 void Shadow::put(Image& image, BytesView key, BytesView value, const OnRow& on_row) {
   if (const auto first = keys::parse_contents(key)) {
     job::each_entry(job::body_of(value), [&](unsigned slot, BytesView entry) {
-      image.contents[job::job_at(job::segment_of(*first), slot)] = {*first, wire::Reader(entry).id<JobId>()};
+      const auto number = job::job_at(job::segment_of(*first), slot);
+      image.contents[number] = {*first, wire::Reader(entry).id<JobId>()};
+      if (job::Job job; job::decode_contents(entry, job)) image.tags[number] = tag_of(job.params);
     });
   }
   const auto at = keys::parse_standings(key);

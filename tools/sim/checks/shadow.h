@@ -13,6 +13,7 @@
 
 #include "core/job_store/record.h"
 #include "core/store/store.h"
+#include "tools/sim/workloads/plan.h"
 
 namespace headrace::sim {
 
@@ -30,6 +31,7 @@ class Shadow final {
     std::unordered_map<std::uint64_t, wire::Token> active;  // the dispatch on record
     std::unordered_map<JobId, std::uint64_t> numbers;
     std::unordered_map<std::uint64_t, std::pair<std::uint64_t, JobId>> contents;  // row and id, by number
+    std::unordered_map<std::uint64_t, Tag> tags;  // By number. A purged job may have none.
     // Ever on record here: dispatches, and completions that were accepted.
     std::set<wire::Token> dispatched, answered;
     const Row* find(const JobId& id) const;

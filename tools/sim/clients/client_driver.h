@@ -33,9 +33,6 @@ class ClientDriver final {
   // Call this function only while no call is open.
   void close() { is_closed_ = true; }
 
-  // How often the client has sent an add again.
-  std::uint64_t repeats() const { return repeats_; }
-
   void receive(MachineNumber address, BytesView frame);
   // The process of this machine has been killed, and its connections end.
   void on_killed(MachineNumber machine);
@@ -67,6 +64,7 @@ class ClientDriver final {
   void carry_out();
   void flush();
   void count_adds(BytesView frame);
+  void record_sends(wire::Reader& add);
   MonoTime advance_search();
   void end_attempt(std::size_t attempt, Result<Greeting> outcome);
   client::Failover::SearchResult take_search_result();
@@ -85,7 +83,6 @@ class ClientDriver final {
   std::optional<client::NodeSearch> search_;
   std::vector<Attempt> attempts_;
   std::map<std::uint64_t, MachineNumber> sent_to_;  // The node that last got each add, by call.
-  std::uint64_t repeats_ = 0;
   MonoTime wakes_at_ = kNever;
   bool is_closed_ = false;
   MonoTime delays_end_{};

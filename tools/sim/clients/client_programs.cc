@@ -1,6 +1,7 @@
 #include "tools/sim/clients/client_programs.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "core/base/metric_list.h"
@@ -21,6 +22,13 @@ bool has_pending_calls(const std::unique_ptr<Machine>& machine) {
   });
 }
 
+// The codes for which docs/reference/errors.md says that the call has changed nothing.
+bool promises_no_change(Code code) {
+  constexpr std::array kCodes{Code::kInvalid, Code::kNotFound, Code::kFull,    Code::kUnreachable,
+                              Code::kClosed,  Code::kInUse,    Code::kNoStore, Code::kForbidden};
+  return std::ranges::find(kCodes, code) != kCodes.end();
+}
+
 // The error of an add with an unknown outcome names the job first, as "job ID".
 JobId job_named_in(const Error& error) {
   const auto at = error.message.starts_with("job ") ? 0 : error.message.rfind(": job ") + 2;
@@ -36,7 +44,7 @@ ClientPrograms::ClientPrograms(const Surroundings& world, const Scenario& scenar
       scenario_(scenario),
       machines_(machines),
       plan_job_(std::move(plan_job)),
-      ledger_(world.ledger, machines) {
+      ledger_(world.ledger) {
   for (unsigned number = 1; number <= scenario.clients; ++number) {
     const auto site = static_cast<MachineNumber>(
         world.random.between(scenario.first_program(), scenario.nodes - 1));
@@ -107,22 +115,17 @@ void ClientPrograms::add(unsigned client, Millis timeout, bool joins, bool own_i
   plan.level = Level::kDisk;
   const Tag tag = world_.ledger.track(std::move(plan)).plan.tag;
   // The Ledger expects an order among the jobs of one adder even at different owners. A client that
-  // moves keeps no such order, so each job has an adder of its own.
+  // moves keeps no such order, so each job has an adder of its own until its owner is known.
   world_.ledger.asked(tag, kClientAddresses + tag);
+  ledger_.asked(tag);
   call::AddJobs jobs{own_id};
   jobs.jobs.push_back(new_job(world_.ledger.job(tag).plan, machines_.back()->now().wall));
   if (own_id) world_.ledger.job(tag).id = jobs.jobs.front().id = random_id<JobId>(world_.random);
-  // After a dissolution, a former host stores a repeated add although the set may have the job.
-  world_.ledger.job(tag).may_be_doubled = scenario_.dissolves;
-  ClientDriver* driver = programs_[client].driver.get();
-  const auto done = [=, this, repeats = driver->repeats()](const Result<Answer>& answer) {
-    if (driver->repeats() == repeats) world_.ledger.job(tag).may_be_doubled = false;
-    on_answer(client, tag, answer);
-  };
-  driver->begin({.call = std::move(jobs),
-                 .deadline = world_.events.now() + timeout,
-                 .done = done,
-                 .joins = joins});
+  const auto done = [=, this](const Result<Answer>& answer) { on_answer(client, tag, answer); };
+  programs_[client].driver->begin({.call = std::move(jobs),
+                                   .deadline = world_.events.now() + timeout,
+                                   .done = done,
+                                   .joins = joins});
 }
 
 void ClientPrograms::on_answer(unsigned client, Tag tag, const Result<Answer>& answer) {
@@ -132,8 +135,9 @@ void ClientPrograms::on_answer(unsigned client, Tag tag, const Result<Answer>& a
                                                (answer ? "stored" : answer.error().message));
   if (answer) return acknowledge(client, tag, std::get<Added>(*answer).ids.at(0));
   if (answer.error().code != Code::kOutcomeUnknown) {
-    ++seen_["client adds failed"];
-    return world_.ledger.refused(tag);
+    const bool is_refused = promises_no_change(answer.error().code);
+    ++seen_[is_refused ? "client adds refused" : "client adds failed otherwise"];
+    return is_refused ? world_.ledger.refused(tag) : world_.ledger.unknown(tag);
   }
   const JobId id = job_named_in(answer.error());
   if (world_.plant == Plant::kPresumesStored) return acknowledge(client, tag, id);

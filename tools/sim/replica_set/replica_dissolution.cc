@@ -10,6 +10,7 @@ void ReplicaSet::dissolve() {
   Result<void> begun = fail(Code::kUnreachable, "the set has no primary");
   if (asked != nullptr && asked->view().phase == replica::Phase::kActive) {
     for (const auto& host : hosts_) host->expect_retirement();
+    world_.ledger.dissolution_begins();
     asked->command([&](replica::Replica& replica, const Now& now) {
       begun = replica.set_phase(now, replica::Phase::kDissolving, machines_[1]->id());
     });
