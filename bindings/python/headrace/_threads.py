@@ -17,6 +17,12 @@ def unpatched(module: str, name: str) -> Any:
     return getattr(importlib.import_module(module), name)
 
 
+def threads_are_greenlets() -> bool:
+    """Whether gevent has patched the module `threading`."""
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey is not None and bool(monkey.is_module_patched("threading"))
+
+
 class NativeThread:
     """Runs `target` on a new daemon thread, where it may block without stopping any greenlet."""
 
@@ -26,8 +32,7 @@ class NativeThread:
         self._ident: int | None = None
         self._running = unpatched("_thread", "allocate_lock")()
         self._running.acquire()
-        monkey = sys.modules.get("gevent.monkey")
-        if monkey is not None and monkey.is_module_patched("threading"):
+        if threads_are_greenlets():
             unpatched("_thread", "start_new_thread")(self._run, (target,))
         else:
             threading.Thread(target=self._run, args=(target,), name=name, daemon=True).start()

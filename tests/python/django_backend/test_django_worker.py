@@ -346,3 +346,16 @@ def test_a_job_with_a_new_parameter_goes_to_a_worker_that_accepts_it(site):
                 assert (result.return_value, result.errors) == ("new", [])
                 outcomes = [one.outcome for one in new.jobs.get(result.id).delivery_log]
     """)
+
+
+def test_a_worker_warns_of_its_async_tasks_only_under_gevent(site, tmp_path, monkeypatch):
+    assert "gevent has patched" not in site.process.log()
+
+    patched = Site(tmp_path)
+    patched.manage("migrate")
+    (tmp_path / "sitecustomize.py").write_text("from gevent import monkey; monkey.patch_all()")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
+    with patched.worker() as worker:
+        (warning,) = (line for line in worker.log().splitlines() if "gevent has patched" in line)
+    assert "WARNING" in warning
+    assert "shop.tasks.aquery" in warning and "shop.tasks.query" not in warning

@@ -18,10 +18,11 @@ from django.conf import settings
 from django.db import close_old_connections
 from django.db.backends.signals import connection_created
 
-from .. import outbox
+from .. import _log, outbox
 from .._headrace import Invalid, JobInfo, Node, RunningJob
 from .._job_context import current_job
 from .._tasks.app import App, Task
+from .._threads import threads_are_greenlets
 from .._worker.outcomes import RunWatcher
 from . import _database, _running
 from ._backend import Backend
@@ -118,6 +119,7 @@ class Project(App):
 
     def prepare(self, node: Node) -> None:
         """Creates the backend's queues and starts the relay, on the node of the parent process."""
+        self._warn_of_async_tasks_under_gevent()
         backend = self._backend
         source = _database.relay_source(backend.database)
         if named := backend.queues - {"default"}:
@@ -133,6 +135,18 @@ class Project(App):
     def declare_schedules(self, node: Node) -> None:
         for app in self._apps:
             app.declare_schedules(node)
+
+    def _warn_of_async_tasks_under_gevent(self) -> None:
+        """The patched queue of asgiref's executor works only on the thread that has created it."""
+        topics = sorted(topic for topic, task in self.tasks.items() if task.is_async)
+        if topics and threads_are_greenlets():
+            _log.warning(
+                "django.async_under_gevent",
+                "the jobs of these async tasks can hang, because sync_to_async does not work in a "
+                "worker that gevent has patched: %s; run the worker without patch_all(), or make "
+                "the tasks plain functions",
+                ", ".join(topics),
+            )
 
     def _report_killed(self, info: JobInfo, why: str, is_final: bool) -> None:
         for task in declared_tasks().values():
