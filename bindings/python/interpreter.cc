@@ -36,7 +36,10 @@ struct Attached {
   ~Attached() {
     if (state == nullptr || exiting()) return;
     PyEval_RestoreThread(state);
-    PyGILState_Release(PyGILState_UNLOCKED);
+    // Before Python 3.12.4, PyGILState_Release() deletes the state twice if the destructor of a
+    // thread-local object calls PyGILState_Ensure() and PyGILState_Release() (CPython gh-119585).
+    PyThreadState_Clear(state);
+    PyThreadState_DeleteCurrent();
   }
 };
 thread_local Attached attached;

@@ -258,3 +258,24 @@ print("ends")
         tmp_path,
     )
     assert (done.returncode, done.stdout, done.stderr) == (0, "child 0\nchild 0\nends\n", "")
+
+
+def test_a_thread_local_of_a_handler_may_take_the_gil_in_its_destructor(tmp_path: Path) -> None:
+    done = run_script(
+        HEAD + """
+import sqlite3
+class Database:
+    def __init__(self):
+        self.connection = sqlite3.connect(":memory:")
+        self.connection.create_function("zero", 0, int)
+    def __del__(self):
+        self.connection.close()  # Freeing the function calls PyGILState_Ensure().
+        print("closed", flush=True)
+local = threading.local()
+node.consume("work", lambda job: setattr(local, "database", Database()))
+node.jobs.add("work").result(20)
+node.close()
+""",
+        tmp_path,
+    )
+    assert (done.returncode, done.stdout, done.stderr) == (0, "closed\n", "")
