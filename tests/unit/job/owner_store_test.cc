@@ -159,7 +159,7 @@ TEST_CASE("Whatever happens to jobs between restarts, each has its outcome, and 
   CHECK(w.owner->next_timer(w.now) == kNever);
 }
 
-TEST_CASE("What changes in a chapter while it is being folded stays") {
+TEST_CASE("What changes in a segment while it is being folded stays") {
   OwnerWorld w({.succeeded_age = 1s});
   auto& consumer = w.consumer(2);
   w.add(spec());

@@ -277,7 +277,7 @@ TEST_CASE("who tells an address in a network of ours is dialled there, wherever 
   CHECK(*a.links.endpoint_of(node(2)) == b.transport.control_endpoint());
 }
 
-TEST_CASE("a node's first and last messages survive the visit at a door") {
+TEST_CASE("a node's first and last messages survive the certificate exchange") {
   auto a = secure_end(1);
   auto b = secure_end(2);
   if (GENERATE(false, true)) {
@@ -296,7 +296,7 @@ TEST_CASE("a node's first and last messages survive the visit at a door") {
   CHECK(test::metric(a.links, "link_frames_dropped_total") == 0);
 }
 
-TEST_CASE("a dial that waits at a door keeps its newest eight frames") {
+TEST_CASE("a dial that waits for certificates keeps its newest eight frames") {
   auto a = secure_end(1);
   auto b = secure_end(2);
   std::vector<Bytes> gone;

@@ -12,7 +12,7 @@ TEST_CASE("keys are the space's letter and big-endian numbers of fixed width") {
   CHECK(keys::piece(keys::payload(1), 2).view() == BytesView{"p\0\0\0\0\0\0\0\1\0\0\0\2", 13});
 }
 
-TEST_CASE("standings sort by chapter, then the newest first") {
+TEST_CASE("standings sort by segment, then the newest first") {
   CHECK(keys::standings({255, 0}).view() < keys::standings({256, 9}).view());
   CHECK(keys::standings({1, 256}).view() < keys::standings({1, 255}).view());
 }

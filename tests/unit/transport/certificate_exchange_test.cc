@@ -48,7 +48,7 @@ struct OpenCertificateServer {
                                        keys, news};
 };
 
-TEST_CASE("a door item is a tag, a length and the contents, and is complete only as a whole") {
+TEST_CASE("an exchange item is a tag, a length and the contents, and is complete only as a whole") {
   const auto item = "HRD1\x01\x02"s + Bytes(258, 'c');
   CHECK(exchange_item(Bytes(258, 'c')) == item);
   for (std::size_t size = 0; size < item.size(); ++size)
@@ -71,7 +71,7 @@ TEST_CASE("an offer needs a certificate and two ports, and a verdict is one know
   for (const auto& bad : {""s, "\x03"s, "\xff"s, "\0\0"s}) CHECK_FALSE(decode_verdict(bad));
 }
 
-TEST_CASE_METHOD(OpenCertificateServer, "the door admits a certificate that comes in pieces") {
+TEST_CASE_METHOD(OpenCertificateServer, "the server admits a certificate that comes in pieces") {
   const auto visitor = enter();
   const auto item = certificate_item(secured(2));
   for (const char byte : item) {
@@ -86,7 +86,7 @@ TEST_CASE_METHOD(OpenCertificateServer, "the door admits a certificate that come
 }
 
 TEST_CASE_METHOD(OpenCertificateServer,
-                 "the door refuses foreign, altered and revoked certificates") {
+                 "the server refuses foreign, altered and revoked certificates") {
   auto altered = certificate_item(secured(2));
   altered.back() ^= 1;
   const auto foreign = certificate_item(secured(2, Mode::kSecure, Role::kNode, kForeignAuthority));
@@ -99,7 +99,7 @@ TEST_CASE_METHOD(OpenCertificateServer,
 }
 
 TEST_CASE_METHOD(OpenCertificateServer,
-                 "the door hangs up on malformed items, and logs each reason once") {
+                 "the server hangs up on malformed items, and logs each reason once") {
   for (const auto& bytes : {"GET / HTTP/1.1\r\n"s, "HRD1\xff\xff"s, "\xff"s, "\xff"s})
     CHECK(answer_to(bytes).empty());
   CHECK(certificate_server.refused() == 4);
@@ -109,7 +109,7 @@ TEST_CASE_METHOD(OpenCertificateServer,
   CHECK_THAT(notes[1].text, Catch::Contains("headrace pair"));
 }
 
-TEST_CASE_METHOD(OpenCertificateServer, "the door ends a visit after three seconds") {
+TEST_CASE_METHOD(OpenCertificateServer, "the server ends an exchange after three seconds") {
   CHECK(certificate_server.next() == kNever);
   const auto visitor = enter();
   REQUIRE(tcp_send(visitor, "HRD1"));
@@ -121,7 +121,7 @@ TEST_CASE_METHOD(OpenCertificateServer, "the door ends a visit after three secon
   CHECK(certificate_server.next() == kNever);
 }
 
-TEST_CASE_METHOD(OpenCertificateServer, "beyond its limit the door ends the oldest visit") {
+TEST_CASE_METHOD(OpenCertificateServer, "beyond its limit the server ends the oldest exchange") {
   std::vector<Descriptor> visitors;
   while (visitors.size() < std::min(limits::kDoorVisits, file_limit() / 8))
     visitors.push_back(enter());
@@ -166,7 +166,8 @@ TEST_CASE_METHOD(OpenExchange,
   CHECK(found.key == public_key(2));
 }
 
-TEST_CASE_METHOD(OpenExchange, "a visit finds no node where the answer is malformed or cut short") {
+TEST_CASE_METHOD(OpenExchange,
+                 "an exchange finds no node where the answer is malformed or cut short") {
   const auto bytes =
       GENERATE("SSH-2.0\r\n"s, exchange_item("no offer"), "HRD1\x10\x01"s, "HRD1"s, ""s);
   REQUIRE(tcp_send(certificate_server, bytes));
@@ -176,7 +177,7 @@ TEST_CASE_METHOD(OpenExchange, "a visit finds no node where the answer is malfor
   CHECK(found.error().code == Code::kUnreachable);
 }
 
-TEST_CASE_METHOD(OpenExchange, "a visit gives up on a silent listener after three seconds") {
+TEST_CASE_METHOD(OpenExchange, "an exchange gives up on a silent listener after three seconds") {
   CHECK_FALSE(exchange.step(kOpening + Millis{2'999}));
   const auto found = exchange.step(kOpening + Millis{3'000}).value();
   REQUIRE_FALSE(found);
