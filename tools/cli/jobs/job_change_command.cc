@@ -12,7 +12,7 @@ namespace {
 struct JobChange {
   std::string verb, done, summary;
   Result<JobId> (*one)(JobControl& jobs, JobId id);  // Returns the ID to print.
-  Result<JobTally> (*all)(control::FanOut& nodes, const JobFilter& filter);
+  Result<JobTally> (JobControl::*all)(const JobFilter&, Millis);
   std::vector<JobState> usual_states{};
   std::vector<std::string> examples{};
 
