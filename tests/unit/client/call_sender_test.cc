@@ -133,7 +133,8 @@ TEST_CASE("Joined adds share one call, and the error of each add names its own j
   for (int i = 0; i < 3; ++i) {
     Request request = add_request(at_ms(100), true);
     request.done = [&](const Result<Answer>& answer) { errors.push_back(answer.error().message); };
-    CHECK(client.begin(std::move(request)).needs_tick == (i == 0));
+    const bool needs_tick = client.begin(std::move(request)).needs_tick;
+    CHECK(needs_tick == (i == 0));
   }
   client.sender.tick(kStart, client.ended);
   CHECK(client.adds().at(0).add.jobs.size() == 3);

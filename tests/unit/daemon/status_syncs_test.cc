@@ -41,7 +41,7 @@ TEST_CASE("A store that neither syncs nor stalls until the deadline is a warning
 }
 
 TEST_CASE("A store that stalls during the wait is only reported as stalled") {
-  const call::ProgressReport hung{.waits = {{.age = progress::kShortestStall}}};
+  call::ProgressReport hung{.waits = {{.age = progress::kShortestStall}}};
   const Status status = status_after_syncs([&] { return hung; }, Millis{60'000});
   REQUIRE(status.troubles.size() == 1);
   CHECK(status.troubles.front().code == "store.stalled");
