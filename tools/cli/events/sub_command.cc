@@ -13,7 +13,7 @@
 namespace headrace::cli {
 namespace {
 
-volatile std::sig_atomic_t interrupted = 0;
+volatile std::sig_atomic_t got_signal = 0;
 
 void print(const ClientEvent& event, bool json) {
   if (json) {
@@ -73,7 +73,7 @@ int follow(const Options& options, ClientSubscription& events, std::uint64_t cou
     if (*event) {
       print(**event, options.json());
       ++seen;
-    } else if (interrupted != 0) {
+    } else if (got_signal != 0) {
       break;
     }
     if (!std::cout) return failure({Code::kInternal, "cannot write the output"});
@@ -85,7 +85,7 @@ int follow(const Options& options, ClientSubscription& events, std::uint64_t cou
 int follow_durable(const Options& options, DurableReader reader, std::uint64_t count) {
   constexpr Millis kAskAgain{50};
   bool subscribed = false;
-  for (std::uint64_t seen = 0; (count == 0 || seen < count) && interrupted == 0;) {
+  for (std::uint64_t seen = 0; (count == 0 || seen < count) && got_signal == 0;) {
     const auto event = reader.next();
     if (!event) {
       const auto code = event.error().code;
@@ -150,7 +150,7 @@ int run_sub(const Arguments& arguments) {
   if (!count) return options.wrong(count.error().message);
   const auto wanted = registration(options);
   if (!wanted) return options.wrong(wanted.error().message);
-  const auto interrupt = [](int) { interrupted = 1; };
+  const auto interrupt = [](int) { got_signal = 1; };
   std::signal(SIGINT, interrupt);
   std::signal(SIGTERM, interrupt);
 
