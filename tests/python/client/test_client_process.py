@@ -93,6 +93,9 @@ def test_ctrl_c_interrupts_every_wait(site):
     run(
         """
         import os, pathlib, signal, sys, headrace
+        # The calls import these modules at their first use. If the interrupt hit an eval() in such
+        # an import, Python would end with SIGINT even though the exception was caught.
+        import concurrent.futures, dataclasses
         from headrace._headrace import _options_to_join
 
         def interrupt(call):
