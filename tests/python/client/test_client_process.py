@@ -95,7 +95,7 @@ def test_ctrl_c_interrupts_every_wait(site):
         import os, pathlib, signal, sys, headrace
         # The calls import these modules at their first use. If the interrupt hit an eval() in such
         # an import, Python would end with SIGINT even though the exception was caught.
-        import concurrent.futures, dataclasses
+        import concurrent.futures, headrace._reports
         from headrace._headrace import _options_to_join
 
         def interrupt(call):
