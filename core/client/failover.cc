@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
+
 namespace headrace::client {
 namespace {
 
@@ -146,11 +148,8 @@ void Failover::move_to(std::size_t endpoint) {
 std::string Failover::why_late() const {
   const bool has_lost_node =
       !node_.online || (is_searching_ && (unheard_since_ || owner_away_since_));
-  if (node_.has_fallbacks() && has_lost_node) {
-    std::string all;
-    for (const auto& endpoint : node_.endpoints) all += (all.empty() ? "" : ", ") + endpoint;
-    return "none of the nodes at " + all + " answered in the time given";
-  }
+  if (node_.has_fallbacks() && has_lost_node)
+    return "none of the nodes at " + join_texts(node_.endpoints) + " answered in the time given";
   return "the node at " + node_.endpoint() +
          (node_.online ? " did not answer in the time given"
                        : " disconnected and did not reconnect before the timeout");
