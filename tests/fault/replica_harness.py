@@ -7,7 +7,6 @@ import os
 import pathlib
 import shutil
 import signal
-import struct
 import sys
 import tempfile
 import threading
@@ -16,8 +15,9 @@ import time
 import headrace
 import replica_ledger
 from harness import HERE, Programs
-from processes import PROGRAM, Process, reserved_endpoint, run, run_command
+from processes import PROGRAM, Process, reserved_endpoint, run
 from replica_journal import Journal, Reader
+from shim_control import overwrite, shim_in
 from waiting import wait_for
 
 SET = "main"
@@ -25,20 +25,6 @@ PATIENCE = 90
 STREAMS = ("plain", "again", "client", "ordered", "event")
 PRODUCERS = ("producer-node", "producer-client")
 NO_QUORUM = (headrace.Unreachable, headrace.OutcomeUnknown)
-
-
-def shim_in(folder):
-    if "HEADRACE_SHIM" in os.environ:
-        return os.environ["HEADRACE_SHIM"]
-    run_command(["cc", "-shared", "-fPIC", "-o", folder / "shim.so", HERE / "shim.c"])
-    return folder / "shim.so"
-
-
-def overwrite(path, *numbers):
-    """Changes a file that a process may have mapped."""
-    path.touch()
-    with path.open("r+b") as file:
-        file.write(struct.pack(f"{len(numbers)}q", *numbers))
 
 
 class Host:

@@ -18,8 +18,8 @@ import headrace
 import pytest
 from headrace import outbox
 from processes import run
-from replica_harness import overwrite, shim_in
 from scraping import ROOT, HttpDaemon, needs_promtool, promtool, samples
+from shim_control import overwrite, shim_in
 from waiting import wait_for
 
 MAX_WAIT = 10
