@@ -8,12 +8,12 @@ from contextlib import contextmanager
 
 import headrace
 import pytest
-from commands import consume, say, with_file
-from processes import Daemon
+from commands import ask, at, consume, say, with_file
+from processes import PROGRAM, Daemon, Terminal
 from shim_control import overwrite, shim_in
-from waiting import first_that
+from waiting import first_that, wait_for
 
-# A program with a sanitizer cannot preload the shim.
+# A program with a sanitizer cannot preload the shim, and the count of a bulk change waits for 30 s.
 pytestmark = pytest.mark.ci
 
 HUNG = 3_600_000
@@ -61,3 +61,16 @@ def test_a_queue_shows_the_load_of_a_consumer_whose_disk_hangs(anvil, birch):
         first_that(lambda shown: shown == ([], [(1, True)]), show)
         with hung_disk(birch):
             assert show() == (["birch"], [(1, True)])
+
+
+def test_a_bulk_change_includes_an_owner_that_returns_during_the_prompt(anvil, birch):
+    for owner in (anvil, birch):
+        say(owner, "job add idle --tag batch")
+    wait_for(lambda: ask(anvil, "job count --everywhere", code=None)["count"] == 2)
+    command = [PROGRAM, "job", "stop", "--tag", "batch", "--everywhere", *at(anvil)]
+    with hung_disk(birch), Terminal(command) as terminal:
+        terminal.stdout.wait_for_match(r"stop up to 1 job\? \[y/N\]")
+        overwrite(birch.disk, 0)
+        terminal.type("y\n")
+        assert terminal.wait() == 0
+    assert "stopped 2" in terminal.stdout.text()
