@@ -297,16 +297,46 @@ def test_task_finished_says_failed_if_the_result_cannot_be_stored(site, kind):
     """)
 
 
-def test_task_finished_is_sent_for_a_job_that_is_not_retained(tmp_path):
+def test_task_finished_is_sent_for_jobs_that_are_not_retained(tmp_path):
     site = Site(tmp_path)
     site.run("call_command('migrate', verbosity=0)")
     with site.worker():
         site.run("""
-            app.client.queues["default"].set(keep=0)
+            app.client.queues["default"].set(keep=0, keep_failed=0)
             result = follow_up_in.enqueue("default")
             other = finished(urgent_mail.enqueue("ada"))
             until(other, lambda _: "task_finished Backend SUCCESSFUL" in sent(result))
+
+            stopped = idle.enqueue()
+            until(other, lambda _: "task_started Backend RUNNING" in sent(stopped))
+            app.client.jobs.stop(stopped.id)
+            until(other, lambda _: "task_finished" in sent(stopped)[-1])
+            assert sent(stopped)[-1] == "task_finished Backend FAILED", sent(stopped)
         """)
+
+
+def test_the_check_of_the_database_survives_errors_of_the_driver(site):
+    site.run("""
+        import threading
+        from unittest import mock
+        from headrace.django import _database
+
+        probe = _database.Probe("default")
+        with mock.patch.object(_database, "_outside_pool", side_effect=OSError("no driver")):
+            assert probe.failure(briefly=False) == "no driver"
+
+        closed = threading.Event()
+        def close():
+            closed.set()
+            raise OSError("cannot close")
+        database = mock.Mock(vendor="postgresql", close=close)
+        with mock.patch.object(_database, "_outside_pool", return_value=database):
+            deadline = time.monotonic() + 30
+            while probe.failure(briefly=False) is not None:
+                assert time.monotonic() < deadline
+            assert closed.wait(30)
+            assert probe.failure(briefly=False) is None
+    """)
 
 
 def test_a_job_gets_the_declared_options_unless_its_copy_has_the_defaults(site):

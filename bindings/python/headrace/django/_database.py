@@ -6,6 +6,7 @@ from __future__ import annotations
 import queue
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -66,16 +67,20 @@ class Probe:
         return check.failure
 
     def _serve(self) -> None:
-        database = _outside_pool(self.alias)
+        """No error may end this thread, because every later check would then go unanswered."""
+        database: Any = None
         while True:
-            is_open = database.connection is not None
+            is_open = database is not None and database.connection is not None
             self._has_open_file = is_open and database.vendor == "sqlite"
             try:
                 check = self._new.get(timeout=_KEEP_PROBE if is_open else None)
             except queue.Empty:
-                database.close()
+                with suppress(Exception):  # The next check opens another connection.
+                    database.close()
+                database = None
                 continue
             try:
+                database = database or _outside_pool(self.alias)
                 _close_if_broken(database)
                 database.ensure_connection()
                 check.failure = None

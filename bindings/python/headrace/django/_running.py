@@ -78,13 +78,20 @@ class _Attempt:
             # The job may still fail.
             run = Run(job.id, job.topic, job.deliveries, self._worker)
             node = cast(Node, self._backend.app.client)
-            self._watcher.watch(node, run, partial(self._report_outcome, run, value))
+            self._watcher.watch(node, run, partial(self._report_outcome, run, value, reason))
         else:
             self._finish(Status.SUCCESSFUL, _return_value=value)
 
-    def _report_outcome(self, run: Run, value: object, info: JobInfo | None) -> None:
-        """A job that the owner no longer has is taken as succeeded, in a queue with `keep=0`."""
-        if info is None or (info.state == "SUCCEEDED" and run.is_latest(info)):
+    def _report_outcome(
+        self, run: Run, value: object, stop_reason: str | None, info: JobInfo | None
+    ) -> None:
+        """Without `info`, the owner no longer has the job, as in a queue with `keep=0`."""
+        if info is None and stop_reason in ("stopped", "lost"):
+            try:
+                raise JobFailed(f"the job was {stop_reason} before its task returned")
+            except JobFailed:  # Django's receiver logs the exception that is being handled.
+                self._finish(Status.FAILED if stop_reason == "stopped" else Status.READY)
+        elif info is None or (info.state == "SUCCEEDED" and run.is_latest(info)):
             self._finish(Status.SUCCESSFUL, _return_value=value)
         # The parent process reports a failed job, unless the owner does not mark last attempts.
         elif not run.has_failed_job(info) or self._job.is_last_attempt is None:
