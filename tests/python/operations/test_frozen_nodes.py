@@ -49,6 +49,7 @@ def timed(call):
 
 def test_three_frozen_daemons_cost_each_command_one_timeout(cluster):
     anvil = cluster["anvil"]
+    say(anvil, "register add order null durable=shop")
     with (
         headrace.connect(anvil.endpoint) as client,
         Server(anvil, timeout=f"{TIMEOUT}s") as console,
@@ -67,7 +68,8 @@ def test_three_frozen_daemons_cost_each_command_one_timeout(cluster):
         }
         for name in FROZEN:
             cluster[name].pause()
-        with ThreadPoolExecutor(len(calls) + 1) as pool:
+        with ThreadPoolExecutor(len(calls) + 2) as pool:
+            removal = pool.submit(say, anvil, "register remove shop", code=2)
             outboxes = pool.submit(timed, lambda: ask(anvil, "outbox list --everywhere"))
             done = dict(zip(calls, pool.map(timed, calls.values()), strict=True))
 
@@ -85,3 +87,5 @@ def test_three_frozen_daemons_cost_each_command_one_timeout(cluster):
     listed, took = outboxes.result()
     assert names(node for node in listed if node["error"]) == FROZEN
     assert took < 2 * 5
+    # A frozen daemon may keep events for the registration, so the removal needs a confirmation.
+    assert "cedar does not answer" in removal.result().stderr

@@ -134,15 +134,24 @@ Result<wire::KeptRegistration> find_registration(const std::vector<wire::KeptReg
                   "; see `headrace register list`" + did_you_mean(typed, names));
 }
 
-// The events that the reachable nodes keep for one of the daemon's durable registrations.
-std::uint64_t events_kept_for(Client& client, const std::string& name) {
+// Says how many events the online nodes keep for one of the daemon's durable registrations, and which
+// of these nodes are silent. The text is empty if there is neither an event nor a silent node.
+Result<std::string> events_kept_for(Client& client, const std::string& name) {
+  const auto outboxes = survey_outboxes(client, name);
+  if (!outboxes) return fail(outboxes.error());
   std::uint64_t events = 0;
-  for (const auto& node : survey_outboxes(client, name).value_or(std::vector<NodeOutbox>())) {
-    for (const auto& one : node.info.value_or(OutboxInfo{}).destinations) {
+  std::string silent;
+  for (const auto& [node, info] : *outboxes) {
+    if (!info && is_live(node) &&
+        (info.error().code == Code::kTimeout || info.error().code == Code::kUnreachable)) {
+      silent += "; " + cell(node.name) + " does not answer";
+    }
+    for (const auto& one : info.value_or(OutboxInfo{}).destinations) {
       if (one.node == client.node()) events += one.pending + one.dead;
     }
   }
-  return events;
+  if (!silent.empty()) return "at least " + std::to_string(events) + silent;
+  return events > 0 ? std::to_string(events) : std::string();
 }
 
 }  // namespace
@@ -255,11 +264,11 @@ int run_register_remove(const Arguments& arguments) {
       [&](const auto& all) { return find_registration(all, options.text("number")); });
   if (!row) return ended(options, row.error());
   const auto durable = daemon::durable_name(row->text);
-  const bool may_ask = !durable.empty() && !options.has("yes");
-  if (const auto events = may_ask ? events_kept_for(*client, durable) : 0; events > 0) {
-    const auto deed = "remove " + cell(durable) + " and delete its waiting events (" +
-                      std::to_string(events) + ")";
-    if (const auto code = confirm(options, deed)) return *code;
+  if (!durable.empty() && !options.has("yes")) {
+    const auto events = events_kept_for(*client, durable);
+    if (!events) return ended(options, events.error());
+    const auto deed = "remove " + cell(durable) + " and delete its waiting events (" + *events + ")";
+    if (const auto code = events->empty() ? std::nullopt : confirm(options, deed)) return *code;
   }
   if (const auto removed = client->remove_registration(row->number); !removed) {
     return ended(options, removed.error());
