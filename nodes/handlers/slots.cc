@@ -113,9 +113,20 @@ std::optional<JobEnd> Slots::put_off(const Run& run) {
   return end;
 }
 
+// Whether the result of a deferred run must wake the loop. As in work(), results are reported
+// together while further runs wait for a slot.
+bool Slots::is_urgent(MonoTime now) {
+  const transport::MutexLock lock(mutex_);
+  const bool urgent = running_.size() + waiting_.ready_count() <= parallel_ + lent_ ||
+                      now - resume_reported_ >= kTogether;
+  if (urgent) resume_reported_ = now;
+  return urgent;
+}
+
 // Runs on the thread that finished the run. abandon() waits for it, so the node still exists.
 void Slots::resume(const Run& run, JobEnd end) {
-  report(*run, std::move(end), mono_now(), true);
+  const auto now = mono_now();
+  report(*run, std::move(end), now, is_urgent(now));
   const transport::MutexLock lock(mutex_);
   remove(run);
   if (!ended_ && waiting_.has_ready()) return start_work(1);

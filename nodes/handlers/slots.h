@@ -83,6 +83,7 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   void work_in_turn();
   void work();
   std::optional<JobEnd> put_off(const Run& run);
+  bool is_urgent(MonoTime now);
   void resume(const Run& run, JobEnd end);
   void report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent);
   Run next(const Run& done, MonoTime now, bool& last);
@@ -107,8 +108,9 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   std::vector<std::shared_ptr<RunningJobState>> running_ HEADRACE_GUARDED_BY(mutex_);
   // The slots in use: workers inside work() and deferred runs, except those that have lent a slot.
   unsigned working_ HEADRACE_GUARDED_BY(mutex_) = 0;
-  unsigned lent_ HEADRACE_GUARDED_BY(mutex_) = 0;       // The lent slots.
-  unsigned returning_ HEADRACE_GUARDED_BY(mutex_) = 0;  // The lenders that wait for a slot.
+  unsigned lent_ HEADRACE_GUARDED_BY(mutex_) = 0;           // The lent slots.
+  unsigned returning_ HEADRACE_GUARDED_BY(mutex_) = 0;      // The lenders that wait for a slot.
+  MonoTime resume_reported_ HEADRACE_GUARDED_BY(mutex_){};  // When resume() last woke the loop.
   std::atomic<bool> interrupted_{false}, ended_{false}, abandoned_{false};
 };
 

@@ -72,6 +72,7 @@ class HandedRuns final {
   }
 
   bool has_ready() const { return !ready_.empty(); }
+  std::size_t ready_count() const { return ready_.size(); }
   // Whether a run waits for the end of this job, which has begun.
   bool has_follower(const HeldJob& job) const {
     const auto place = job.shared_place();

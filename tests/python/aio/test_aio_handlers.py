@@ -60,6 +60,26 @@ async def test_500_slots_run_at_once_without_500_threads(tmp_path):
     assert most == 500
 
 
+@on_loop
+async def test_quick_jobs_finish_although_the_jobs_behind_them_never_do(tmp_path):
+    """The node collects the results of quick jobs while further jobs wait for a slot."""
+    async with aio.Node(data=tmp_path) as node:
+
+        @node.consumer("work", parallel=4)
+        async def work(job):
+            if job.params["hangs"]:
+                await forever()
+
+        for _ in range(5):
+            kinds = [False] * 300 + [True] * 50
+            jobs = await node.jobs.add_many(
+                {"topic": "work", "params": {"hangs": hangs}, "tags": ["all"]} for hangs in kinds
+            )
+            await asyncio.gather(*(job.result(10) for job in jobs[:300]))
+            await node.jobs.stop(tag="all")
+            await node.queues["default"].drain(LONG)
+
+
 @pytest.mark.parametrize(
     ("error", "state", "text"),
     [
