@@ -7,16 +7,17 @@ from __future__ import annotations
 
 import itertools
 import time
-from collections.abc import Awaitable, Callable, Iterable
-from typing import Any
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from typing import Any, TypeVar
 
 from .._headrace import RunningJob
 from .._outcome import HandBack
 from .._tasks.app import Task
 from .logs import JobLogger
 
-Handler = Callable[[RunningJob], object]
-AsyncHandler = Callable[[RunningJob], Awaitable[object]]
+T = TypeVar("T")
+Handler = Callable[[RunningJob], T]
+AsyncHandler = Handler[Awaitable[object]]
 
 
 class JobBudget:
@@ -37,64 +38,71 @@ class JobBudget:
 
 def thread_handler(
     tasks: Iterable[Task[Any, Any]], budget: JobBudget | None, log: JobLogger | None
-) -> Handler:
-    runners = {task.topic: task.run_job for task in tasks}
-
-    def run(job: RunningJob) -> object:
-        return runners[job.topic](job)
-
-    handler = run if log is None else _logged(run, log)
-    return handler if budget is None else _counted(handler, budget)
+) -> Handler[object]:
+    handler = _by_topic({task.topic: task.run_job for task in tasks})
+    return _counted(handler if log is None else _logged(handler, log), budget)
 
 
 def async_handler(
     tasks: Iterable[Task[Any, Any]], budget: JobBudget | None, log: JobLogger | None
 ) -> AsyncHandler:
-    runners = {task.topic: task.arun_job for task in tasks}
-
-    async def run(job: RunningJob) -> object:
-        if budget is not None:
-            budget.spend()
-        if log is None:
-            return await runners[job.topic](job)
-        with _JobLog(job, log):
-            return await runners[job.topic](job)
-
-    return run
+    handler = _by_topic({task.topic: task.arun_job for task in tasks})
+    return _counted(handler if log is None else _alogged(handler, log), budget)
 
 
-def _logged(handler: Handler, log: JobLogger) -> Handler:
-    def run(job: RunningJob) -> object:
-        with _JobLog(job, log):
-            return handler(job)
-
-    return run
+def _by_topic(runners: Mapping[str, Handler[T]]) -> Handler[T]:
+    return lambda job: runners[job.topic](job)
 
 
-def _counted(handler: Handler, budget: JobBudget) -> Handler:
-    def run(job: RunningJob) -> object:
+def _counted(handler: Handler[T], budget: JobBudget | None) -> Handler[T]:
+    if budget is None:
+        return handler
+
+    def run(job: RunningJob) -> T:
         budget.spend()
         return handler(job)
 
     return run
 
 
-class _JobLog:
-    """Logs the start and the end of an attempt. The node logs the traceback of a failure."""
+def _logged(handler: Handler[object], log: JobLogger) -> Handler[object]:
+    def run(job: RunningJob) -> object:
+        started = time.monotonic()
+        name = _log_start(job, log)
+        try:
+            result = handler(job)
+        except BaseException as error:  # The node logs the traceback.
+            _log_end(name, f"raised {type(error).__name__}", started, log)
+            raise
+        _log_end(name, "returned", started, log)
+        return result
 
-    def __init__(self, job: RunningJob, log: JobLogger) -> None:
-        self._job = job
-        self._name = f"job {job.id} at {job.topic}"
-        self._attempt = job.attempt
-        self._log_info = log
-        self._started = time.monotonic()
+    return run
 
-    def __enter__(self) -> None:
-        self._log_info("worker.job_started", f"{self._name} started, attempt {self._attempt}")
-        if not self._job._may_begin():  # Writing the line has released the GIL.
-            raise HandBack("another worker may have run it while this process was paused")
 
-    def __exit__(self, error: type[BaseException] | None, *_: object) -> None:
-        outcome = "returned" if error is None else f"raised {error.__name__}"
-        seconds = time.monotonic() - self._started
-        self._log_info("worker.job_ended", f"{self._name} {outcome} after {seconds:.3f}s")
+def _alogged(handler: AsyncHandler, log: JobLogger) -> AsyncHandler:
+    async def run(job: RunningJob) -> object:
+        started = time.monotonic()
+        name = _log_start(job, log)
+        try:
+            result = await handler(job)
+        except BaseException as error:
+            _log_end(name, f"raised {type(error).__name__}", started, log)
+            raise
+        _log_end(name, "returned", started, log)
+        return result
+
+    return run
+
+
+def _log_start(job: RunningJob, log: JobLogger) -> str:
+    """Returns the name of the job in the log."""
+    name = f"job {job.id} at {job.topic}"
+    log("worker.job_started", f"{name} started, attempt {job.attempt}")
+    if not job._may_begin():  # Writing the line has released the GIL.
+        raise HandBack("another worker may have run it while this process was paused")
+    return name
+
+
+def _log_end(name: str, outcome: str, started: float, log: JobLogger) -> None:
+    log("worker.job_ended", f"{name} {outcome} after {time.monotonic() - started:.3f}s")
