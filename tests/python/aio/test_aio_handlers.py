@@ -78,6 +78,7 @@ async def test_quick_jobs_finish_although_the_jobs_behind_them_never_do(tmp_path
             await asyncio.gather(*(job.result(10) for job in jobs[:300]))
             await node.jobs.stop(tag="all")
             await node.queues["default"].drain(LONG)
+            await node.queues["default"].resume()
 
 
 @pytest.mark.parametrize(
