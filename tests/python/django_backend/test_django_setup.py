@@ -8,8 +8,9 @@ from importlib import import_module
 from importlib.util import find_spec
 
 import pytest
+from credentials import keygen
 from django_site import Site, postgresql, sqlite
-from processes import reserved_endpoint
+from processes import Daemon, reserved_endpoint
 
 FRAMEWORK = "django_tasks" if find_spec("django_tasks") else "django.tasks"
 
@@ -131,6 +132,26 @@ def test_the_system_checks_name_each_mistake(tmp_path):
     assert "did you mean 'MAX_ATTEMPTS'?" in messages
     site.settings["INSTALLED_APPS"] = ["shop"]
     assert "headrace.E001" in site.run("print([*task_backends['default'].check()])")
+
+
+@pytest.mark.parametrize("option", ["CREDENTIAL", "SECRET_CREDENTIAL"])
+def test_the_text_of_a_credential_is_hidden_from_error_mails_or_gets_a_warning(tmp_path, option):
+    text = keygen(tmp_path, "shop", role="client").read_text().split()[-1]
+    site = Site(tmp_path)
+    with Daemon("--credential", str(keygen(tmp_path, "head"))) as daemon:
+        site.options |= {option: text, "NODE": daemon.endpoint}
+        mail = site.run("""
+            from django.views.debug import ExceptionReporter
+            task_backends["default"].app.client.publish("order")
+            print(ExceptionReporter(None, OSError, OSError(), None, True).get_traceback_text())
+        """)
+    assert f"'{option}':" in mail
+    assert (text in mail) == (option == "CREDENTIAL")
+    messages = site.manage("check").stderr
+    assert ("headrace.W003" in messages) == (option == "CREDENTIAL")
+    assert text not in messages
+    site.options |= {"CREDENTIAL": text, "SECRET_CREDENTIAL": text}
+    assert "but not both" in site.manage("check").stderr
 
 
 def test_the_worker_explains_why_it_cannot_start(tmp_path):

@@ -61,8 +61,8 @@ class Backend(BaseTaskBackend):
     def app(self) -> App:
         """The app that holds the connection to the node."""
         node = endpoint_list(self.options.get("NODE"))
-        credential, owner = self.options.get("CREDENTIAL"), self.options.get("OWNER")
-        return _shared_app(self.prefix, node, credential, owner)
+        credential = self.options.get("SECRET_CREDENTIAL") or self.options.get("CREDENTIAL")
+        return _shared_app(self.prefix, node, credential, self.options.get("OWNER"))
 
     def topic(self, task: Any) -> str:
         """Returns the topic of a task's jobs."""

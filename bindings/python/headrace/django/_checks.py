@@ -15,7 +15,17 @@ from .._hints import hint
 from .._task_options import merge_job_options
 from .._tasks.app import App
 
-_OPTIONS = ("DATABASE", "NODE", "CREDENTIAL", "OWNER", "MAX_ATTEMPTS", "IMPORTS", "PREFIX")
+_OPTIONS = (
+    "DATABASE",
+    "NODE",
+    "CREDENTIAL",
+    "SECRET_CREDENTIAL",
+    "OWNER",
+    "MAX_ATTEMPTS",
+    "IMPORTS",
+    "PREFIX",
+)
+_CREDENTIAL_PREFIX = "hrc1_"
 
 
 def check(alias: str, options: Mapping[str, Any], prefix: str, database: str) -> Iterator[Any]:
@@ -34,7 +44,7 @@ def _check_options(options: Mapping[str, Any], prefix: str, where: str) -> Itera
     for name in options:
         if name not in _OPTIONS:
             advice = hint(name.lower(), map(str.lower, _OPTIONS))
-            for known in _OPTIONS:
+            for known in sorted(_OPTIONS, key=len, reverse=True):  # One name contains another.
                 advice = advice.replace(known.lower(), known)
             yield checks.Error(
                 f"{where} has the unknown option {name!r}.", hint=advice, id="headrace.E002"
@@ -44,8 +54,18 @@ def _check_options(options: Mapping[str, Any], prefix: str, where: str) -> Itera
         merge_job_options({}, {"max_attempts": options.get("MAX_ATTEMPTS")})
         if isinstance(options.get("IMPORTS"), str):
             raise Invalid("IMPORTS: expected a list of module names, found a string")
+        if options.get("CREDENTIAL") and options.get("SECRET_CREDENTIAL"):
+            raise Invalid("set CREDENTIAL or SECRET_CREDENTIAL, but not both")
     except Invalid as error:
         yield checks.Error(f"{where} has an invalid option: {error}.", id="headrace.E003")
+    if _CREDENTIAL_PREFIX in str(options.get("CREDENTIAL")):
+        yield checks.Warning(
+            f"{where} has a secret key in the option CREDENTIAL, which Django's error mails and "
+            "debug pages show.",
+            hint="Rename the option to SECRET_CREDENTIAL, which Django hides. If a report has "
+            "shown the key, revoke the credential.",
+            id="headrace.W003",
+        )
 
 
 def _check_database(alias: str, where: str) -> Iterator[Any]:
