@@ -81,10 +81,10 @@ def log_codes():
     uses = defaultdict(set)
     for path, text in sources(".cc", ".h", ".py").items():
         for level, code in re.findall(
-            r"(?:LogCode::|\b_log[._])(debug|info|warning|error)\(\s*([^,)]*)", text
+            r"(?:LogCode::|\b_log\.|\blog_)(debug|info|warning|error)\(\s*([^,)]*)", text
         ):
             if code == "code" and str(path).endswith("_worker/logs.py"):
-                continue  # The worker's console passes on the codes of the calls of _log_info().
+                continue  # The worker's console passes on the codes of the calls of log_info().
             assert re.fullmatch(r'"[a-z]+\.[a-z_]+"', code), f"{path}: {code} is no literal code"
             uses[code.strip('"')].add((path, level))
     return uses

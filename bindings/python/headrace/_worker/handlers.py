@@ -95,14 +95,14 @@ def _alogged(handler: AsyncHandler, log: JobLogger) -> AsyncHandler:
     return run
 
 
-def _log_start(job: RunningJob, log: JobLogger) -> str:
+def _log_start(job: RunningJob, log_info: JobLogger) -> str:
     """Returns the name of the job in the log."""
     name = f"job {job.id} at {job.topic}"
-    log("worker.job_started", f"{name} started, attempt {job.attempt}")
+    log_info("worker.job_started", f"{name} started, attempt {job.attempt}")
     if not job._may_begin():  # Writing the line has released the GIL.
         raise HandBack("another worker may have run it while this process was paused")
     return name
 
 
-def _log_end(name: str, outcome: str, started: float, log: JobLogger) -> None:
-    log("worker.job_ended", f"{name} {outcome} after {time.monotonic() - started:.3f}s")
+def _log_end(name: str, outcome: str, started: float, log_info: JobLogger) -> None:
+    log_info("worker.job_ended", f"{name} {outcome} after {time.monotonic() - started:.3f}s")
