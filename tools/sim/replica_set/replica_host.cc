@@ -232,6 +232,7 @@ void ReplicaHost::tend_node() {
   if (!lease || replica_->config()->phase == replica::Phase::kForming) return;
   if (std::exchange(term_, lease->term) != lease->term) close_node();
   if (!runs_node() && may_retire_ && !meta::retired(*store()->snapshot().value()).value().empty()) {
+    hooks_.found_retired();
     if (!dissolution_.has_retired()) wake();
     return dissolution_.on_retired();
   }

@@ -17,6 +17,9 @@ class ReplicaHost final : public HostedReplica, public SetNodeHost {
     std::function<void(bool power)> crash;   // Ends the host's process, which starts again later.
     std::function<void()> before_open;       // The set's node is about to open here.
     std::function<void(bool power)> closed;  // The set's node has ended here.
+    // The primary's replica says that the set's node has retired. The node may have closed before that
+    // entry was committed.
+    std::function<void()> found_retired;
     std::function<void(const std::string& what)> count;
   };
 

@@ -12,6 +12,7 @@ ReplicaSet::ReplicaSet(const Surroundings& world, const Scenario& scenario,
     ReplicaHost::Hooks hooks{.crash = [this, at](bool power) { crash_(at, power); },
                              .before_open = [this, at] { on_open(*hosts_[at - 1]); },
                              .closed = [this](bool power) { on_closed(power); },
+                             .found_retired = [this] { has_retired_ = true; },
                              .count = [this](const std::string& what) { ++seen_[what]; }};
     hosts_.push_back(
         std::make_unique<ReplicaHost>(world_, *machines_[at], node(), std::move(hooks)));
