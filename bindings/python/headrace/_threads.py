@@ -32,10 +32,14 @@ class NativeThread:
         self._ident: int | None = None
         self._running = unpatched("_thread", "allocate_lock")()
         self._running.acquire()
+        self._started = unpatched("_thread", "allocate_lock")()
+        self._started.acquire()
         if threads_are_greenlets():
             unpatched("_thread", "start_new_thread")(self._run, (target,))
         else:
             threading.Thread(target=self._run, args=(target,), name=name, daemon=True).start()
+        # Python 3.11.2 crashes if a thread begins to run only after the interpreter has exited.
+        self._started.acquire()
 
     @property
     def is_alive(self) -> bool:
@@ -52,6 +56,7 @@ class NativeThread:
 
     def _run(self, target: Callable[[], object]) -> None:
         self._ident = unpatched("_thread", "get_ident")()
+        self._started.release()
         try:
             target()
         finally:

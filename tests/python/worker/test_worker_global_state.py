@@ -10,7 +10,7 @@ from contextlib import closing
 
 import headrace.outbox
 import pytest
-from processes import is_running
+from processes import is_running, run_command
 from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
 
 SETTINGS = {
@@ -146,6 +146,14 @@ gevent.spawn(pathlib.Path(f"greenlet-{{os.getpid()}}").touch)
     assert not is_running(child)
     assert all((site.folder / f"greenlet-{pid}").exists() for pid in (worker.pid, child))
     assert "Traceback" not in worker.log()
+
+
+def test_a_thread_under_gevent_has_begun_before_its_process_can_exit():
+    program = f"""{GEVENT}
+from headrace._threads import NativeThread
+assert all(NativeThread(int, "test")._ident is not None for _ in range(20))
+"""
+    run_command([sys.executable, "-c", program])
 
 
 def test_a_worker_runs_on_a_python_that_was_built_for_an_old_glibc(site):
