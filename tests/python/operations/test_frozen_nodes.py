@@ -88,4 +88,4 @@ def test_three_frozen_daemons_cost_each_command_one_timeout(cluster):
     assert names(node for node in listed if node["error"]) == FROZEN
     assert took < 2 * 5
     # A frozen daemon may keep events for the registration, so the removal needs a confirmation.
-    assert "cedar does not answer" in removal.result().stderr
+    assert "cedar has given no count" in removal.result().stderr

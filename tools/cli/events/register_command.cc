@@ -144,7 +144,7 @@ Result<std::string> events_kept_for(Client& client, const std::string& name) {
   for (const auto& [node, info] : *outboxes) {
     if (!info && is_live(node) &&
         (info.error().code == Code::kTimeout || info.error().code == Code::kUnreachable)) {
-      silent += "; " + cell(node.name) + " does not answer";
+      silent += "; " + cell(node.name) + " has given no count";
     }
     for (const auto& one : info.value_or(OutboxInfo{}).destinations) {
       if (one.node == client.node()) events += one.pending + one.dead;
