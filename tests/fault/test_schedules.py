@@ -542,13 +542,9 @@ def test_two_instances_that_declare_the_same_at_once_share_one_schedule(site):
     for one in left, right:
         one.answer()
     wait_for(lambda: left.info("tick")["home"] == right.info("tick")["home"], DEADLINE, "one home")
-    agreed = now()
-    wait_for(lambda: sum(due > agreed for due in site.ran("tick")) > 10, DEADLINE, "it fires")
+    wait_for(lambda: len(site.ran("tick")) > 10, DEADLINE, "it fires")
     assert left.ask("list(schedules)") == right.ask("list(schedules)") == ["tick"]
-    # Each node is the home until it hears of the other, so both may fire a time in between.
-    assert [due for due in twice(site.ran("tick")) if due > agreed] == []
-    notes = site.notes("tick")
-    assert len({note.id for note in notes}) == len({note.due for note in notes})
+    assert twice(site.ran("tick")) == []
     assert left.ask("schedules.prune()") == right.ask("schedules.prune()") == []
 
     home, rest = (

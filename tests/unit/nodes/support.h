@@ -15,7 +15,7 @@
 
 namespace headrace::test {
 
-inline constexpr std::chrono::seconds kPatience{60};
+inline constexpr std::chrono::seconds kPatience{20};
 
 // True as soon as `condition` holds, false after kPatience.
 template <typename Condition>
