@@ -116,7 +116,8 @@ struct Encoder {
     return encode_infos(found.jobs) +
            (found.end == 0
                 ? ""
-                : to_bytes(FoundJobs{{}, found.end, found.count, found.cut, found.refined}));
+                : to_bytes(FoundJobs{
+                      {}, found.end, found.count, found.cut, found.refined, found.by_adder}));
   }
   Result<Bytes> operator()(const ChangedJobs& answer) const { return to_bytes(answer); }
   Result<Bytes> operator()(const QueueView& answer) const { return to_body(answer); }

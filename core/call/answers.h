@@ -129,12 +129,13 @@ struct FoundJobs {
   // Greater than all job numbers of the owner. 0 for JobQuery::Detail::kAsReleased.
   std::uint64_t end = 0;
   std::uint64_t count = 0;
-  bool cut = false;      // Large jobs ended the page before the limit, so there may be more.
-  bool refined = false;  // The owner has applied the conditions of is_refined().
+  bool cut = false;       // Large jobs ended the page before the limit, so there may be more.
+  bool refined = false;   // The owner has applied the conditions of is_refined().
+  bool by_adder = false;  // The owner has applied the conditions of selects_adder().
 
   template <typename Fields>
   void fields(Fields& f) {  // These fields follow the jobs.
-    f.number(end).number(count).flag(cut).later(refined, false);
+    f.number(end).number(count).flag(cut).later(refined, false).later(by_adder, false);
   }
 };
 

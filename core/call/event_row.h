@@ -41,6 +41,8 @@ struct EventRow {
   std::uint64_t seq = 0;
   std::uint32_t require = 0;
   BytesView topic{}, params{}, headers{}, payload{};
+  // A retained event counts against this share at its node (see Shares). Not part of the encoding.
+  BytesView holder{};
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
   Bytes bytes() const;

@@ -43,7 +43,7 @@ struct InfoContents {
     f.texts(of.tags, limits::kJobTags, limits::kNameBytes).time(of.expires).id(of.retry_of);
     Bytes named;
     if constexpr (std::is_const_v<Info>) named = encode_options(job_options_sent_by_name(), of);
-    f.later(named, Bytes{});
+    f.later(named, Bytes{}).later(of.credential, Bytes{}).later(of.tenant, Bytes{});
     if constexpr (!std::is_const_v<Info>) {
       if (!named.empty()) decode_options(named, of);
     }

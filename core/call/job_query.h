@@ -24,6 +24,7 @@ struct JobQuery {
   // Unless `queues` is empty, a job must be in one of them, or with `other_queues` in none of them.
   std::vector<std::string> queues{};
   bool other_queues = false;
+  bool without_tenant = false;  // Leaves out the jobs that have a JobInfo::tenant.
 
   bool takes_queue(std::string_view queue) const {
     return queues.empty() || (std::ranges::find(queues, queue) == queues.end()) == other_queues;
@@ -34,6 +35,12 @@ struct JobQuery {
 // tells the caller that the owner has applied them.
 inline bool is_refined(const JobFilter& filter, const JobQuery& query) {
   return filter.retried || !filter.worker.empty() || !query.queues.empty();
+}
+
+// Whether the search has conditions that a node of release 0.3 would ignore. FoundJobs::by_adder
+// tells the caller that the owner has applied them.
+inline bool selects_adder(const JobFilter& filter, const JobQuery& query) {
+  return !filter.credential.empty() || !filter.tenant.empty() || query.without_tenant;
 }
 
 // JobFilter::failed is not sent. It stands for the conditions that this function sets.
@@ -73,7 +80,13 @@ struct QueryFields {
     f.time(filter.since).time(filter.until).number(filter.min_attempts).number(filter.max_attempts);
     bool refined = is_refined(filter, query);
     f.later(refined, false);
-    if (!refined) return;
+    if (refined) refined_fields(f);
+    f.later(filter.credential, Bytes{}).later(filter.tenant, Bytes{});
+    f.later(query.without_tenant, false);
+  }
+
+  template <typename Fields>
+  void refined_fields(Fields& f) {
     unsigned retried = filter.retried ? 1U + unsigned{*filter.retried} : 0U;
     f.number(retried, 2).text(filter.worker, limits::kNameBytes);
     if (retried != 0) filter.retried = retried == 2;

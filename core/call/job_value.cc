@@ -98,6 +98,8 @@ constexpr JobField kFieldsAfterOptions[] = {
     {"worker", member_value<&JobInfo::worker>},
     {"delivery_log", member_value<&JobInfo::delivery_log>},
     {"delivery_log_dropped", member_value<&JobInfo::delivery_log_dropped>},
+    {"credential", member_value<&JobInfo::credential>},
+    {"tenant", member_value<&JobInfo::tenant>},
 };
 
 std::vector<JobField> collect_job_fields() {

@@ -133,6 +133,11 @@ Result<void> check_filter(const JobFilter& filter) {
   if (filter.worker.size() > limits::kNameBytes || !is_utf8(filter.worker))
     return fail(Code::kInvalid, "invalid worker " + shown(filter.worker) +
                                     ": give the name or ID of a node, or the name of a host");
+  for (const std::string* name : {&filter.credential, &filter.tenant}) {
+    if (name->size() > limits::kNameBytes || !is_utf8(*name))
+      return fail(Code::kInvalid, "invalid name of a credential " + shown(*name) +
+                                      ": give a name that `headrace keys` lists");
+  }
   if (filter.failed &&
       (filter.retried == true || !is_failure(filter.state.value_or(JobState::kError)) ||
        !std::ranges::all_of(filter.states, is_failure)))
@@ -150,7 +155,7 @@ bool is_beyond_release(const JobFilter& of) {
   return !of.states.empty() ||
          !(of.queue + of.where + of.key + of.tag + of.id_part + of.after).empty() || of.since ||
          of.until || of.min_attempts > 0 || of.max_attempts != kUnlimited || of.everywhere ||
-         of.failed || of.retried || !of.worker.empty();
+         of.failed || of.retried || !of.worker.empty() || selects_adder(of, {});
 }
 
 }  // namespace headrace

@@ -4,16 +4,21 @@ namespace headrace {
 
 using schedule::Port;
 
-AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay)
-    : turn_(turn), owner_(owner), relay_(relay) {
+AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay,
+                           std::string_view credential)
+    : turn_(turn),
+      owner_(owner),
+      relay_(relay),
+      of_schedules_{job::AddedBy().with(credential, {})} {
   owner_.outcomes().publish_by([this](Turn&, const std::vector<BytesView>& events) {
     return relay_.publish(turn_, events, true).map([&](const auto&) { return relay_.seal(turn_); });
   });
 }
 
-void AtomicWriter::commit(Items items, Level level, bool look_up, job::Origin from, Done done) {
+void AtomicWriter::commit(Items items, Level level, bool look_up, const job::Origin& from,
+                          std::string_view holder, Done done) {
   if (items.jobs.empty()) {
-    auto stored = relay_.publish(turn_, items.events);
+    auto stored = relay_.publish(turn_, items.events, false, holder);
     if (!stored) return done(fail(stored.error()), level);
     for (Stored& one : *stored) one.level = level;
     return done(Committed{std::move(*stored)}, level);
@@ -21,11 +26,13 @@ void AtomicWriter::commit(Items items, Level level, bool look_up, job::Origin fr
   // The jobs may have to be looked up first.
   struct Events {
     std::vector<Bytes> rows;
+    std::string holder;
     std::vector<Stored> stored{};
   };
-  const auto events = std::make_shared<Events>(Events{{items.events.begin(), items.events.end()}});
+  const auto events = std::make_shared<Events>(
+      Events{{items.events.begin(), items.events.end()}, std::string(holder)});
   const auto beside = [this, events](Turn&) {
-    return relay_.publish(turn_, {events->rows.begin(), events->rows.end()})
+    return relay_.publish(turn_, {events->rows.begin(), events->rows.end()}, false, events->holder)
         .map([&](std::vector<Stored> stored) {
           events->stored = std::move(stored);
           return relay_.seal(turn_);
@@ -47,7 +54,7 @@ void AtomicWriter::fire(schedule::FiringOutput made, bool look_up, const Port::B
       return Port::Run{{one.ids.front(), false, one.existed(0)}, one.repeats > 0};
     }));
   };
-  owner_.admission().add(turn_, {std::move(*made.job)}, look_up, admitted, {}, mark);
+  owner_.admission().add(turn_, {std::move(*made.job)}, look_up, admitted, of_schedules_, mark);
 }
 
 Result<Port::Run> AtomicWriter::fire_event(BytesView event, const Port::Beside& mark) {

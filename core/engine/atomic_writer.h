@@ -27,12 +27,13 @@ class AtomicWriter final {
   using Done = std::function<void(Result<Committed> committed, Level level)>;
 
   // The arguments must outlive the writer. From now on, the events that a handler publishes with
-  // its result are stored with the job's outcome.
-  AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay);
+  // its result are stored with the job's outcome. The jobs of schedules record `credential`.
+  AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay, std::string_view credential);
 
   // Stores a transaction. `level` applies only if it has no jobs. `done` is called now, or in a
-  // later turn if the jobs must be looked up first.
-  void commit(Items items, Level level, bool look_up, job::Origin from, Done done);
+  // later turn if the jobs must be looked up first. For `holder`, see Relay::publish().
+  void commit(Items items, Level level, bool look_up, const job::Origin& from,
+              std::string_view holder, Done done);
   // Stores the job or the event of a schedule together with the schedule's mark (last-fired time).
   // If the relay refuses the event, the mark is still stored, so that the firing is not repeated.
   void fire(schedule::FiringOutput made, bool look_up, const schedule::Port::Beside& mark,
@@ -48,6 +49,7 @@ class AtomicWriter final {
   Turn& turn_;
   job::JobOwner& owner_;
   outbox::Relay& relay_;
+  const job::Origin of_schedules_;
 };
 
 }  // namespace headrace

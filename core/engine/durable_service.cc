@@ -35,7 +35,8 @@ Result<void> DurableService::open(const Snapshot& store) {
       outbox::Relay::Config{config.id, config.name, config.seed ^ config.incarnation,
                             parts_.owner->time(turn_), config.disk_bytes, config.reopened, stored});
   if (auto opened = parts_.relay->open(turn_, store); !opened) return opened;
-  parts_.writer = std::make_unique<AtomicWriter>(turn_, *parts_.owner, *parts_.relay);
+  parts_.writer =
+      std::make_unique<AtomicWriter>(turn_, *parts_.owner, *parts_.relay, config.credential);
   parts_.records.subscribe_each(outbox::kDurableRecords,
                                 [this](const std::string& name) { follow_durable(name); });
   // The store may have retired.
@@ -122,6 +123,7 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
   }
   pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
   parts_.writer->commit(std::move(*items), call.level, call.repeat, origin_of(caller),
+                        holder_of(caller.identity),
                         [this, ticket](Result<Committed> committed, Level level) {
                           const After after = committed ? turn_.after(level) : After{};
                           router_.close_call(ticket, std::move(committed), after);

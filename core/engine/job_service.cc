@@ -15,6 +15,10 @@ Result<void> JobService::open(const Snapshot& store, job::QueueTablePtr queues) 
                                config.reopened};
   parts_.owner = std::make_unique<job::JobOwner>(
       node_.random, owner, [this](Turn&, const job::Job& job) { ended(job); });
+  parts_.owner->outcomes().name_credentials_by([this](const NodeId& node) {
+    if (node == node_.config.id) return node_.config.credential;
+    return std::string(credential_of(router_.node_identities().find(node)));
+  });
   return parts_.owner->open(turn_, store);
 }
 

@@ -32,7 +32,24 @@ Result<void> ScheduleService::open(const Snapshot& store) {
   parts_.records.subscribe_each(kStoreNames, [this](const std::string& name) {
     follow_member(NodeId::parse(name.substr(kStoreNames.size())).value_or(NodeId{}));
   });
+  parts_.records.subscribe_each(schedule::kRecords,
+                                [this](const std::string& name) { follow_name(name); });
+  parts_.records.for_each(schedule::kRecords,
+                          [this](const std::string& name, const auto&) { follow_name(name); });
   return parts_.scheduler->open(turn_, store);
+}
+
+void ScheduleService::follow_name(const std::string& record) {
+  const auto hash = schedule::name_hash(std::string_view(record).substr(schedule::kRecords.size()));
+  if (settings_.find(record) != nullptr) {
+    name_hashes_.insert(hash);
+  } else {
+    name_hashes_.erase(hash);
+  }
+}
+
+bool ScheduleService::is_schedule_id(const JobId& id) const {
+  return name_hashes_.contains(schedule::name_hash_in(id));
 }
 
 schedule::Port ScheduleService::make_port() {

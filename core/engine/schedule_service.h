@@ -1,6 +1,8 @@
 // ScheduleService: the calls about schedules, and what the rest of the node does for the Scheduler.
 #pragma once
 
+#include <unordered_set>
+
 #include "core/engine/store_parts.h"
 
 namespace headrace {
@@ -15,6 +17,9 @@ class ScheduleService final : public Service {
   void serve(Ticket ticket, call::ChangeSchedule& call);
   void serve(Ticket ticket, call::ViewSchedules& call);
 
+  // See StorePort.
+  bool is_schedule_id(const JobId& id) const;
+
   // Call when a member joins, returns, leaves, retires, or reports its release.
   void follow_member(const NodeId& member, bool restarted = false);
   // Once a turn, after the durable events and before jobs are dispatched.
@@ -23,12 +28,14 @@ class ScheduleService final : public Service {
 
  private:
   schedule::Port make_port();
+  void follow_name(const std::string& record);
   bool has_consumer(const std::string& topic) const;
   void stop_anywhere(const JobId& job);
   bool knows_declarations() const;
   void change_schedule(Ticket ticket, const call::ChangeSchedule& call);
 
   MonoTime prune_at_{};
+  std::unordered_set<std::uint64_t> name_hashes_;  // Of all schedules in the shared records.
 };
 
 }  // namespace headrace

@@ -41,6 +41,8 @@ class StoreEngine final : public StorePort {
   bool has_added_lately(const JobId& job) const override {
     return parts_.owner->queries().has_added_lately(job);
   }
+  bool is_schedule_id(const JobId& id) const override { return schedules_.is_schedule_id(id); }
+  const job::QueueTable& queues() const override { return parts_.owner->queues(); }
   bool has_handed_over(const NodeId& owner) const override {
     return parts_.job_transfer->has_handed_over(owner);
   }

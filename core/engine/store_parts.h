@@ -50,10 +50,14 @@ class Service {
  protected:
   ~Service() = default;
 
-  static job::AddedBy adder_of(const Caller& caller) {
-    return {caller.node, caller.kind == Caller::Kind::kClient};
+  job::AddedBy adder_of(const Caller& caller) const {
+    const std::string_view credential = caller.kind == Caller::Kind::kProgram
+                                            ? node_.config.credential
+                                            : credential_of(caller.identity);
+    return job::AddedBy{caller.node, caller.kind == Caller::Kind::kClient}.with(
+        credential, tenant_of(caller.identity));
   }
-  static job::Origin origin_of(const Caller& caller) {
+  job::Origin origin_of(const Caller& caller) const {
     return {adder_of(caller), std::hash<BytesView>{}(caller.client) ^ caller.node.low()};
   }
 

@@ -160,10 +160,10 @@ void EventMachine::on_stored(const EventRow& row, std::optional<unsigned> depth,
   if (local) headers = with_header(headers, kLocalHeader);
   const auto extras = wire::encode_extras({{}, headers});
   wire::EventMessage event{0, row.time, row.topic, 0, row.params, row.payload, 0, extras};
-  if (!depth) return sender_.restore(event);
+  if (!depth) return sender_.restore(event, row.holder);
   const auto offered = offer(event, Millis{0}, {*depth, local});
   if (!offered) return;
-  if (row.has(EventRow::kRetain)) retain(event, {});
+  if (row.has(EventRow::kRetain)) retain(event, {}, row.holder);
   if ((*offered)->local || !(*offered)->without_room.empty())
     place(event, **offered, {}, Millis{0}, now);
 }

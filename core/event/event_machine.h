@@ -87,9 +87,10 @@ class EventMachine final {
   std::shared_ptr<const Route> selective_route(std::string_view topic, Scope scope) {
     return sender_.selective_route(topic, scope);
   }
-  // Retains the most recently offered event as the last value of its topic.
-  void retain(const wire::EventMessage& event, Copy payload) {
-    sender_.retain(event, std::move(payload));
+  // Retains the most recently offered event as the last value of its topic. Shares explains
+  // `holder`.
+  void retain(const wire::EventMessage& event, Copy payload, std::string_view holder = {}) {
+    sender_.retain(event, std::move(payload), holder);
   }
   Published published(const wire::EventMessage& event, const Offered& offered) const {
     return {EventId::from_halves(id_base_, event.seq), offered.destinations, 0};

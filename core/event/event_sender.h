@@ -88,13 +88,13 @@ class EventSender final {
   // With the conditions that an event there would meet; null if there are none, or it is no topic.
   std::shared_ptr<const Route> selective_route(std::string_view topic, Scope scope);
   // Keeps one of an earlier life.
-  void restore(wire::EventMessage event) {
+  void restore(wire::EventMessage event, std::string_view holder) {
     event.seq = ++seq_;
-    retained_.put(event);
+    retained_.put(event, {}, holder);
   }
   // Keeps an event that was offered, as the last one of its topic.
-  void retain(const wire::EventMessage& event, PayloadCopy payload) {
-    retained_.put(event, std::move(payload));
+  void retain(const wire::EventMessage& event, PayloadCopy payload, std::string_view holder = {}) {
+    retained_.put(event, std::move(payload), holder);
   }
   // What a registration of that interest is to get of these. For other nodes' it is found out by
   // set_member(), and send_latest() sends it.

@@ -52,7 +52,7 @@ bool Filter::takes_standing(const Standing& job, const ViewContext& from) const 
 bool Filter::asks_for_contents() const {
   return !counts() || topics_ || !where_.selects_all() || given_.since || given_.until ||
          !given_.queue.empty() || !given_.key.empty() || !given_.tag.empty() ||
-         !given_.id_part.empty() || !query_.queues.empty();
+         !given_.id_part.empty() || !query_.queues.empty() || selects_adder(given_, query_);
 }
 
 bool Filter::takes_contents(const Job& job, const ViewContext& from) const {
@@ -64,6 +64,10 @@ bool Filter::takes_contents(const Job& job, const ViewContext& from) const {
   if (!query_.queues.empty() && !query_.takes_queue(queue_of(job, from))) return false;
   if (!given_.key.empty() && job.extras->key != given_.key) return false;
   if (!given_.tag.empty() && std::find(tags.begin(), tags.end(), given_.tag) == tags.end())
+    return false;
+  const AdderNames& adder = *job.adder.names;
+  if (!given_.credential.empty() && adder.credential != given_.credential) return false;
+  if ((!given_.tenant.empty() || query_.without_tenant) && adder.tenant != given_.tenant)
     return false;
   if (!given_.id_part.empty()) {
     const auto id = job.id.hex();

@@ -11,6 +11,8 @@ namespace {
 void tell_extended(JobInfo& info, const Job& job, const ViewContext& from) {
   info.added_by = adder_of(job, from);
   info.by_client = job.adder.client;
+  info.credential = job.adder.names->credential;
+  info.tenant = job.adder.names->tenant;
   info.payload_bytes = job.payload_bytes;
   info.expires = job.extended->expires;
   info.crashes = job.extended->crashes;

@@ -44,6 +44,7 @@ std::size_t Job::memory() const {
   auto bytes = sizeof(Job) + 64 + topic.size() + params.size() + payload.size() + result.size() +
                error.size() + traceback.size();
   for (const auto& text : errors) bytes += sizeof(std::string) + text.size();
+  if (adder.names) bytes += sizeof(AdderNames);
   if (delivery_log) bytes += delivery_log->bytes();
   return bytes + (extras ? extras->bytes() : 0) + (notes ? notes->bytes() : 0);
 }
@@ -124,9 +125,10 @@ void encode_contents(Bytes& bytes, const Job& job) {
   out.u64(job.priority).u64(static_cast<std::uint64_t>(job.level)).u64(job.max_attempts);
   out.time(job.added).bin(job.params).u64(job.payload_bytes);
   out.bin(job.payload_apart() ? BytesView{} : job.payload);
-  const bool other = !job.adder.node.is_zero();
+  const bool other = !job.adder.node.is_zero() || job.adder.names;
   if (other || job.adder.client) out.boolean(job.adder.client);
   if (other) out.id(job.adder.node);
+  if (job.adder.names) out.text(job.adder.names->credential).text(job.adder.names->tenant);
 }
 
 bool decode_contents(BytesView body, Job& job) {
@@ -147,6 +149,11 @@ bool decode_contents(BytesView body, Job& job) {
   job.payload = in.bin(kPayloadInRow);
   if (!in.at_end()) job.adder.client = in.boolean();
   if (!in.at_end()) job.adder.node = in.id<NodeId>();
+  if (!in.at_end()) {
+    AdderNames& names = job.adder.names.edit();
+    names.credential = in.text(limits::kNameBytes);
+    names.tenant = in.text(limits::kNameBytes);
+  }
   return in.ok();
 }
 

@@ -121,9 +121,22 @@ struct ExtendedState {
   }
 };
 
+// See JobInfo::credential and JobInfo::tenant.
+struct AdderNames {
+  std::string credential{}, tenant{};
+};
+
 struct AddedBy {
   NodeId node{};  // Zero means the owner.
   bool client = false;
+  Rare<AdderNames> names{};
+
+  AddedBy with(std::string_view credential, std::string_view tenant) const {
+    AddedBy by{node, client};
+    if (!credential.empty() || !tenant.empty())
+      by.names.edit() = {std::string(credential), std::string(tenant)};
+    return by;
+  }
 };
 
 // A job's state record: the part of a job that changes.

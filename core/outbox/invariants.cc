@@ -102,9 +102,17 @@ void Relay::invariants() const {
     HEADRACE_INVARIANT(to.first != config_.self || inboxes_.contains(to.second),
                        "A registration of this node has an inbox.");
   }
-  std::size_t retained = 0;
-  for (const auto& [topic, bytes] : retained_) retained += bytes;
-  HEADRACE_INVARIANT(retained_bytes_ == retained, "The relay counts its retained events' bytes.");
+  retained_.invariants();
+}
+
+void RetainedRows::invariants() const {
+  std::size_t bytes = 0, held = 0;
+  for (const auto& [topic, entry] : by_topic_) {
+    bytes += entry.bytes;
+    if (!entry.holder.empty()) ++held;
+  }
+  HEADRACE_INVARIANT(bytes_ == bytes, "The relay counts its retained events' bytes.");
+  HEADRACE_INVARIANT(topic_shares_.total() == held, "Each retained event counts for its holder.");
 }
 
 }  // namespace headrace::outbox

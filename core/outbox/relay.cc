@@ -44,7 +44,10 @@ Result<void> Relay::open(Turn& turn, const Snapshot& store) {
   return marks_.open(turn, store)
       .and_then([&] { return lines_.uptime().open(store, lines_.time(turn.mono)); })
       .and_then([&] { return ids_.open(lines_.time(turn.mono), store); })
-      .and_then([&] { return open_retained(turn, store); });
+      .and_then([&] {
+        return retained_.open(turn, store,
+                              [&](const EventRow& event) { config_.stored(event, {}); });
+      });
 }
 
 Stream& Relay::add_stream(const FoundLine& found) {

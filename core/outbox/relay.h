@@ -13,6 +13,7 @@
 #include "core/outbox/inbox.h"
 #include "core/outbox/marks.h"
 #include "core/outbox/recent_ids.h"
+#include "core/outbox/retained_rows.h"
 #include "core/outbox/stream.h"
 #include "core/outbox/unrouted.h"
 
@@ -69,8 +70,9 @@ class Relay final : private Marks::Taker {
   std::vector<std::string> take_spent() { return std::exchange(spent_, {}); }
 
   // All or none: kNotFound, kFull. With `of_job`, rows are never repeats, and a full disk is fine.
+  // Retained events count against the share of `holder`: see Shares.
   Result<std::vector<Stored>> publish(Turn& turn, const std::vector<BytesView>& rows,
-                                      bool of_job = false);
+                                      bool of_job = false, std::string_view holder = {});
   // Returns the batch that commits all changes so far. The caller writes it in this turn.
   WriteBatch seal(Turn& turn);
   // Returns false if the kind is unknown. A malformed message makes `in` fail.
@@ -154,9 +156,8 @@ class Relay final : private Marks::Taker {
   void forward_page(Turn& turn, Forward forward);
 
   // relay_publish.cc
-  Result<void> open_retained(Turn& turn, const Snapshot& store);
-  Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job);
-  void retain(Turn& turn, const EventRow& event, BytesView row);
+  Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job,
+                     std::string_view holder);
   void warn_of_used_id(Turn& turn, const EventRow& event);
   void tell_stored(Turn& turn);
 
@@ -188,9 +189,8 @@ class Relay final : private Marks::Taker {
 
   std::uint64_t seq_ = 0;
   Bytes row_;     // Reused to avoid allocations.
-  Bytes stored_;  // The depth and the row of each event of this turn.
-  std::map<std::string, std::size_t, std::less<>> retained_;  // bytes, by topic
-  std::size_t retained_bytes_ = 0;
+  Bytes stored_;  // The depth, the row and the holder of each event of this turn.
+  RetainedRows retained_;
 };
 
 }  // namespace headrace::outbox

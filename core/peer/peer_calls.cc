@@ -22,7 +22,8 @@ void Peer::serve(Ticket ticket, call::Any& call) {
     if constexpr (requires { answer(caller, which); }) {
       router_.close_call(ticket, answer(caller, which));
     } else if constexpr (std::is_same_v<Call, call::Publish>) {
-      turn_.act(box(ClientPublish{ticket, std::move(which)}));
+      std::string holder(holder_of(caller.identity));
+      turn_.act(box(ClientPublish{ticket, std::move(which), std::move(holder)}));
     } else if constexpr (Call::kServer == call::Server::kNode) {
       static_assert(Call::kAction == call::Action::kManageDaemon, "The call needs Peer::answer().");
       const bool other_user = caller.identity && caller.identity->other_user;
@@ -119,7 +120,9 @@ Result<Answer> Peer::answer(const Caller&, call::Revoke& call) {
 }
 
 Result<Answer> Peer::answer(const Caller& caller, call::Subscribe& call) {
-  return router_.subscriptions().subscribe(caller.client, call).map([] { return Nothing{}; });
+  return router_.subscriptions()
+      .subscribe(caller.client, holder_of(caller.identity), call)
+      .map([] { return Nothing{}; });
 }
 
 Result<Answer> Peer::answer(const Caller& caller, call::Unsubscribe& call) {

@@ -50,6 +50,7 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
   const bool known =
       head.sender == node_.config.id ||
       (member != nullptr && member->live() && member->life->incarnation == head.sender_incarnation);
+  if (known && client.empty()) router_.node_identities().note(head.sender, identity);
   const auto count = [this](bool known_kind, const wire::Reader& in) {
     if (!known_kind) ++unknown_kinds_;
     if (!in.ok()) ++bad_frames_;

@@ -6,6 +6,7 @@
 #include "core/router/caller_identity.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
+#include "headrace/limits/shares.h"
 
 namespace headrace {
 namespace {
@@ -75,6 +76,10 @@ Bytes whole_add_answer(const Added& added) {
   return part_answer(added.ids.size()) + (added.existing.empty() ? "" : call::to_bytes(added));
 }
 
+AddParts::AddParts()
+    : shares_(limits::kPartsBytes, limits::kCredentialPartsBytes, "bytes of partly received jobs") {
+}
+
 Result<std::size_t> AddParts::take(MonoTime now, const Caller& caller, call::AddPart& part) {
   if (part.jobs.empty() || part.first + part.jobs.size() > part.total) {
     return fail(Code::kInvalid,
@@ -82,14 +87,20 @@ Result<std::size_t> AddParts::take(MonoTime now, const Caller& caller, call::Add
   }
   const std::pair key(caller.source(), caller.call);
   if (part.first > 0 && !adds_.contains(key)) return 0;
-  const auto at = adds_.try_emplace(key).first;
+  const auto [at, is_new] = adds_.try_emplace(key);
   Begun& add = at->second;
+  if (is_new) add.holder = holder_of(caller.identity);
   add.heard = now;
   if (part.first != add.jobs.size()) return std::min<std::size_t>(add.jobs.size(), part.total - 1);
   for (auto& job : part.jobs) {
     add.bytes += call::bytes_of(job);
     bytes_ += call::bytes_of(job);
+    shares_.take(add.holder, call::bytes_of(job));
     add.jobs.push_back(std::move(job));
+  }
+  if (auto room = shares_.check(add.holder, 0, "add fewer jobs in one call"); !room) {
+    erase(at);
+    return fail(room.error());
   }
   if (bytes_ > limits::kPartsBytes) {
     erase(at);
@@ -105,6 +116,7 @@ Result<std::size_t> AddParts::take(MonoTime now, const Caller& caller, call::Add
 
 AddParts::Adds::iterator AddParts::erase(Adds::iterator add) {
   bytes_ -= add->second.bytes;
+  shares_.release(add->second.holder, add->second.bytes);
   return adds_.erase(add);
 }
 

@@ -1,13 +1,14 @@
 // An add that is too large for one message goes to its owner in parts. Each part is sent when the
 // previous part has arrived. The owner joins the parts in memory, and adds all jobs or none.
 //
-// All callers together may have limits::kPartsBytes waiting. A caller that sends no part for half a
-// minute must start again.
+// All callers together may have limits::kPartsBytes waiting, and a limited credential a share of
+// that. A caller that sends no part for half a minute must start again.
 #pragma once
 
 #include <map>
 #include <vector>
 
+#include "core/base/shares.h"
 #include "core/call/calls.h"
 #include "core/router/caller.h"
 
@@ -22,6 +23,8 @@ Bytes whole_add_answer(const Added& added);
 
 class AddParts final {
  public:
+  AddParts();
+
   // Returns how many jobs of the add have arrived. Once all have arrived, they are moved into `part`.
   // Fails with kFull or kInvalid.
   Result<std::size_t> take(MonoTime now, const Caller& caller, call::AddPart& part);
@@ -32,12 +35,14 @@ class AddParts final {
     std::vector<NewJob> jobs;
     std::size_t bytes = 0;
     MonoTime heard{};
+    std::string holder{};  // See Shares.
   };
   using Adds = std::map<std::pair<Bytes, std::uint64_t>, Begun>;  // By source and call.
   Adds::iterator erase(Adds::iterator add);
 
   Adds adds_;
   std::size_t bytes_ = 0;
+  Shares shares_;
 };
 
 }  // namespace headrace

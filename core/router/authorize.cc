@@ -5,6 +5,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/schedule/firing.h"
+#include "core/value/value_codec.h"
 #include "headrace/limits/durable.h"
 
 namespace headrace {
@@ -105,11 +106,29 @@ bool covers(const CallerIdentity& identity, std::string_view topic) {
   return identity.topics.empty() || std::ranges::any_of(identity.topics, is_root);
 }
 
+// Whether a job of this topic goes to the queue anyway, or all topics of the queue are covered.
+bool is_own_queue(const CallerIdentity& identity, const job::QueueTable& table,
+                  const std::string& queue, std::string_view topic) {
+  const job::TaskOptions* task = table.tasks().find(topic, {});
+  if (table.of(topic, {}).name == queue || (task != nullptr && task->queue == queue)) return true;
+  const job::QueueSpec* spec = table.find(queue);
+  return spec != nullptr && !spec->shape.topics.empty() &&
+         std::ranges::all_of(spec->shape.topics, [&](const TopicPattern& pattern) {
+           return covers(identity, pattern.text());
+         });
+}
+
+// Python's tasks describe their arguments in `$corrections`. A subscriber that publishes an event
+// again must keep its `$hops`.
+bool is_reserved_parameter(std::string_view name) {
+  return name.starts_with('$') && name != "$corrections" && name != "$hops";
+}
+
 // Checks the contents of a call whose action the identity's role allows.
 class ContentCheck final {
  public:
-  ContentCheck(const CallerIdentity& identity, Caller::Kind from, const IsReservedId& is_reserved)
-      : identity_(identity), from_(from), is_reserved_(is_reserved) {}
+  ContentCheck(const CallerIdentity& identity, Caller::Kind from, const ClusterFacts& facts)
+      : identity_(identity), from_(from), facts_(facts) {}
 
   // A call that has no overload here could reach any topic.
   template <typename Call>
@@ -124,7 +143,9 @@ class ContentCheck final {
   Result<void> operator()(const call::GetJob& /*call*/) const { return {}; }
   Result<void> operator()(const call::WaitJob& /*call*/) const { return {}; }
 
-  Result<void> operator()(const call::Publish& call) const { return check_topic(call.topic); }
+  Result<void> operator()(const call::Publish& call) const {
+    return check_contents(call.topic, call.params);
+  }
   Result<void> operator()(const call::AddJobs& call) const { return check_jobs(call.jobs); }
   Result<void> operator()(const call::AddPart& call) const { return check_jobs(call.jobs); }
 
@@ -143,7 +164,9 @@ class ContentCheck final {
     if (!items) return fail(items.error());
     for (const auto row : items->events) {
       const auto event = EventRow::read(row).value_or(EventRow{});
-      if (auto good = check_topic(event.topic); !good) return good;
+      if (auto good = check_contents(event.topic, event.params); !good) return good;
+      if (is_of_schedule(JobId::from_raw(event.id.raw())))
+        return refuse("give an event the id of a schedule's run");
     }
     return check_jobs(items->jobs);
   }
@@ -158,19 +181,36 @@ class ContentCheck final {
     return refuse("use the topic " + shown(topic));
   }
 
-  Result<void> check_jobs(const std::vector<NewJob>& jobs) const {
-    for (const NewJob& job : jobs) {
-      if (auto good = check_topic(job.topic); !good) return good;
-      // The IDs that a node makes count up, so the caller could take the ID of a future job.
-      if (job.id && is_reserved_ && is_reserved_(*job.id))
-        return refuse("give a job an id that begins like the id of a node");
-      if (!job.extras) continue;
-      if (auto good = check_options(*job.extras); !good) return good;
+  Result<void> check_contents(std::string_view topic, BytesView params) const {
+    if (auto good = check_topic(topic); !good) return good;
+    if (params.find('$') == BytesView::npos) return {};  // Most calls need no decoding.
+    const auto decoded = decode_params(params);
+    if (!decoded) return fail(decoded.error());
+    for (const Param& param : *decoded) {
+      if (is_reserved_parameter(param.name))
+        return refuse("set the reserved parameter " + shown(param.name) + "; use a name without $");
     }
     return {};
   }
 
-  Result<void> check_options(const JobExtras& options) const {
+  bool is_of_schedule(const JobId& id) const {
+    return facts_.is_of_schedule && facts_.is_of_schedule(id);
+  }
+
+  Result<void> check_jobs(const std::vector<NewJob>& jobs) const {
+    for (const NewJob& job : jobs) {
+      if (auto good = check_contents(job.topic, job.params); !good) return good;
+      // The IDs that a node makes count up, so the caller could take the ID of a future job.
+      if (job.id && facts_.is_of_node && facts_.is_of_node(*job.id))
+        return refuse("give a job an id that begins like the id of a node");
+      if (job.id && is_of_schedule(*job.id)) return refuse("give a job the id of a schedule's run");
+      if (!job.extras) continue;
+      if (auto good = check_options(*job.extras, job.topic); !good) return good;
+    }
+    return {};
+  }
+
+  Result<void> check_options(const JobExtras& options, std::string_view topic) const {
     // A schedule knows its jobs by these three, and would skip, delay or misreport its own runs.
     const auto of_schedule = [](const std::string& text) {
       return text.starts_with(schedule::kTag);
@@ -179,7 +219,10 @@ class ContentCheck final {
         std::ranges::any_of(options.tags, of_schedule))
       return refuse("use a key or a tag that begins with " + shown(schedule::kTag));
     if (identity_.topics.empty()) return {};
-    if (!options.queue.empty()) return refuse("name a queue; the job's topic selects the queue");
+    if (!options.queue.empty() && facts_.queues != nullptr &&
+        !is_own_queue(identity_, *facts_.queues, options.queue, topic))
+      return refuse("use the queue " + shown(options.queue) +
+                    "; name a queue of the credential's topics, or none");
     // All topics of a queue share its ordering keys, so a job could hold up those of other topics.
     if (options.key.empty() || covers(identity_, options.key)) return {};
     return refuse("use the ordering key " + shown(options.key) + "; begin the key with " +
@@ -188,7 +231,7 @@ class ContentCheck final {
 
   const CallerIdentity& identity_;
   Caller::Kind from_;
-  const IsReservedId& is_reserved_;
+  const ClusterFacts& facts_;
 };
 
 Error user_refusal(const std::string& user, const PeerConfig& node) {
@@ -201,14 +244,14 @@ Error user_refusal(const std::string& user, const PeerConfig& node) {
 }  // namespace
 
 Result<void> authorize(const Caller& caller, const call::Any& call, const PeerConfig& node,
-                       const IsReservedId& is_reserved) {
+                       const ClusterFacts& facts) {
   const auto action = call::action_of(call);
   const IdentityPtr& identity = caller.identity;
   if (identity && !identity->admitted && action != call::Action::kConnect)
     return fail(user_refusal(identity->name, node));
   if (is_limited(identity)) {
     auto allowed = check_role(*identity, action);
-    if (allowed) allowed = std::visit(ContentCheck(*identity, caller.kind, is_reserved), call);
+    if (allowed) allowed = std::visit(ContentCheck(*identity, caller.kind, facts), call);
     if (!allowed) return allowed;
   }
   return check_kind(caller.kind, action, node);

@@ -29,6 +29,7 @@ struct ClientSubscribe {
 struct ClientPublish {
   std::uint64_t ticket = 0;
   call::Publish event;
+  std::string holder{};  // A retained event counts against this share: see Shares.
 };
 // A client makes a call that only the daemon answers. This action needs PeerConfig::daemon. Report
 // the outcome with Peer::served().

@@ -128,7 +128,8 @@ void CallRouter::pass_on(Ticket ticket, Call& call, const NodeId& to) {
 template <>
 void CallRouter::pass_on(Ticket ticket, call::AddJobs& call, const NodeId&) {
   PendingCalls::Entry& open = pending_calls_.at(ticket);
-  if (needs_parts(call, is_limited(open.caller.identity) ? kIdentityBytes : 0)) open.part = 0;
+  if (needs_parts(call, credential_of(open.caller.identity).empty() ? 0 : kIdentityBytes))
+    open.part = 0;
   call.hears = node_.hears_jobs;
   forward(ticket, std::move(call));
 }

@@ -25,6 +25,14 @@ bool is_known_when_repeated(const call::Any& call) {
   return add->jobs.size() == 1 || std::ranges::none_of(add->jobs, is_unique);
 }
 
+// The owner needs a limited identity to authorize the call, and any other credential to record it
+// in new jobs. A retry adds jobs too.
+bool needs_identity(const IdentityPtr& identity, const call::Any& call, ProtocolLevel owner) {
+  if (is_limited(identity)) return true;
+  return !credential_of(identity).empty() && !is_known_to_lack(owner, Feature::kJobCredentials) &&
+         (call::adds(call) || std::holds_alternative<call::ChangeJobs>(call));
+}
+
 }  // namespace
 
 // A node asks one that has a store, which passes the call on only to its own owner.
@@ -170,7 +178,8 @@ void CallRouter::send_call(Ticket ticket) {
            return blob;
          });
   const auto lane = call::lane_of(*call.question, message);
-  if (is_limited(call.caller.identity)) {
+  if (call.caller.identity &&
+      needs_identity(call.caller.identity, *call.question, node_.level_of(*owner))) {
     const Bytes inner = std::exchange(message, {});
     encode(message, CallOnBehalf{*call.caller.identity, inner});
   }

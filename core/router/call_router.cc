@@ -82,7 +82,10 @@ void CallRouter::ask_own(call::Any call, std::function<void(const Answer&)> then
 bool CallRouter::receive_from_node(const NodeId& from, Incarnation life, wire::Kind kind,
                                    wire::Reader& in) {
   const Bytes source(from.raw());
-  const Caller caller{.kind = Caller::Kind::kNode, .node = from, .life = life};
+  const Caller caller{.kind = Caller::Kind::kNode,
+                      .node = from,
+                      .life = life,
+                      .identity = node_identities_.find(from)};
   switch (kind) {
     case wire::Kind::kBlob: payloads_.add_piece(turn_.mono, source, in); return true;
     case wire::Kind::kAnswer: on_reply(in, source); return true;
@@ -98,7 +101,8 @@ bool CallRouter::receive_from_client(BytesView client, const IdentityPtr& identi
   subscriptions_.heard(source);
   switch (kind) {
     case wire::Kind::kBlob:
-      if (may_send_payloads(identity)) payloads_.add_piece(turn_.mono, source, in);
+      if (may_send_payloads(identity))
+        payloads_.add_piece(turn_.mono, source, in, holder_of(identity));
       return true;
     case wire::Kind::kClientAlive: return true;
     default:
@@ -141,7 +145,7 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
     return true;  // it waits with its caller, who repeats it
   if (!pending_calls_.is_in_order(caller, *call)) return true;  // likewise
   if (!asked) {
-    if (auto room = pending_calls_.has_room(caller); !room) {
+    if (auto room = pending_calls_.has_room(caller, *call); !room) {
       reply(caller, fail(room.error()));
       return true;
     }
@@ -171,6 +175,7 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
   const std::size_t parts = joined != nullptr ? joined->jobs.size() : 0;
   const auto ticket = pending_calls_.open(std::move(caller), deadline, parts);
   auto& open = pending_calls_.at(ticket);
+  pending_calls_.count_if_request(ticket, call);
   open.changes = call::changes(call);
   open.joined = joined != nullptr;
   if (open.joined &&
@@ -184,11 +189,18 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
 }
 
 Result<void> CallRouter::may_call(const Caller& caller, const call::Any& call) const {
-  const auto is_reserved = [this](const JobId& job) {
+  if (!is_limited(caller.identity)) return authorize(caller, call, node_.config);
+  // A node without a store knows neither schedules nor queues. Its owner checks the call again.
+  ClusterFacts facts;
+  facts.is_of_node = [this](const JobId& job) {
     return std::ranges::any_of(node_.membership.members(),
                                [&](const auto& member) { return has_made(member.id(), job); });
   };
-  return authorize(caller, call, node_.config, is_reserved);
+  if (store_ != nullptr) {
+    facts.is_of_schedule = [this](const JobId& job) { return store_->is_schedule_id(job); };
+    facts.queues = &store_->queues();
+  }
+  return authorize(caller, call, node_.config, facts);
 }
 
 void CallRouter::admit(Ticket ticket, call::Any& call) {

@@ -17,6 +17,7 @@
 #include "core/router/change_log.h"
 #include "core/router/client_subscriptions.h"
 #include "core/router/large_payloads.h"
+#include "core/router/node_identities.h"
 #include "core/router/owner_routing.h"
 #include "core/router/pending_calls.h"
 #include "core/router/ports.h"
@@ -67,12 +68,16 @@ class CallRouter final {
 
   PendingCalls& pending_calls() { return pending_calls_; }
   const PendingCalls& pending_calls() const { return pending_calls_; }
+  NodeIdentities& node_identities() { return node_identities_; }
   LargePayloads& payloads() { return payloads_; }
   ClientSubscriptions& subscriptions() { return subscriptions_; }
 
   // --- What membership finds out.
   void on_reachable(const NodeId& node) { newly_reachable_.insert(node); }
-  void on_forgotten(const NodeId& node) { routing_.forget(node); }
+  void on_forgotten(const NodeId& node) {
+    routing_.forget(node);
+    node_identities_.forget(node);
+  }
   void on_advert(const NodeId& node, const NodeAdvert& advert);  // Also for this node's own store.
   // A message from `sender` was addressed to this incarnation, so `sender` knows this node.
   void note_known_by(const NodeId& sender, Incarnation life);
@@ -150,6 +155,7 @@ class CallRouter final {
 
   PendingCalls pending_calls_;
   ChangeLog changes_{node_};
+  NodeIdentities node_identities_;
   LargePayloads payloads_;
   ClientSubscriptions subscriptions_{turn_, payloads_};
   OwnerRouting routing_{node_};

@@ -22,7 +22,8 @@ struct Caller {
   Bytes client{};        // routing id
   Incarnation life = 0;  // of the node: its next life numbers its calls anew
   std::uint64_t result_bytes = limits::kResultInRow;  // the largest result of a job that it takes
-  // Of the client that made the call, also if another node has forwarded it. Null: not verified.
+  // Of the client or node that made the call, also if another node has forwarded it. Null: not
+  // verified, or the call is from this node's own program.
   IdentityPtr identity{};
 
   bool operator==(const Caller&) const = default;

@@ -1,12 +1,14 @@
-// CallerIdentity: who a client is, as verified by the node's loop. authorize() decides what
+// CallerIdentity: who a caller is, as verified by the node's loop. authorize() decides what
 // the identity may do.
 //
-// A node that forwards a call of a limited identity sends the identity along, in a CallOnBehalf
-// message. Nodes trust each other, so the receiver does not verify the identity again.
+// A node that forwards a call of a limited identity, or a call that adds jobs, sends the identity
+// along in a CallOnBehalf message. Nodes trust each other, so the receiver does not verify the
+// identity again.
 #pragma once
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/trust/certificate.h"
@@ -39,6 +41,19 @@ IdentityPtr identity_of_other_user(const std::string& user, bool admitted);
 // True for the roles client and viewer.
 inline bool is_limited(const IdentityPtr& identity) {
   return identity && identity->role != trust::Role::kNode;
+}
+
+// The following three names are empty if the identity has no such name.
+inline std::string_view credential_of(const IdentityPtr& identity) {
+  return identity && !identity->other_user ? identity->name : std::string_view();
+}
+// The holder under which Shares counts the caller.
+inline std::string_view holder_of(const IdentityPtr& identity) {
+  return is_limited(identity) ? identity->name : std::string_view();
+}
+// A tenant is a credential that is limited to topics.
+inline std::string_view tenant_of(const IdentityPtr& identity) {
+  return is_limited(identity) && !identity->topics.empty() ? identity->name : std::string_view();
 }
 
 // The most that an identity adds to the size of a call.

@@ -5,8 +5,11 @@
 #include "core/event/registration.h"
 #include "core/router/call_actions.h"
 #include "headrace/limits/clients.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
+#include "headrace/limits/shares.h"
 
 namespace headrace {
 namespace {
@@ -15,13 +18,32 @@ constexpr std::chrono::seconds kClientSilence{10};
 
 }  // namespace
 
-Result<void> ClientSubscriptions::subscribe(const Bytes& routing_id, call::Subscribe& call) {
-  if (auto wanted = to_registration(call.wanted); !wanted) return fail(wanted.error());
-  if (!clients_.contains(routing_id) && clients_.size() >= limits::kClients) {
+ClientSubscriptions::ClientSubscriptions(Turn& turn, LargePayloads& payloads)
+    : turn_(turn),
+      payloads_(payloads),
+      client_shares_(limits::kClients, limits::kCredentialClients, "subscribing clients"),
+      subscription_shares_(limits::kRegistrations, limits::kCredentialSubscriptions,
+                           "subscriptions"),
+      byte_shares_(limits::kAdvertBytes, limits::kCredentialSubscriptionBytes,
+                   "bytes in the topics and selectors of subscriptions") {}
+
+Result<void> ClientSubscriptions::admit(const Bytes& routing_id, std::string_view holder) {
+  if (clients_.contains(routing_id)) return {};
+  if (clients_.size() >= limits::kClients) {
     return fail(Code::kFull, std::to_string(limits::kClients) +
                                  " clients have registrations at this node, which is the limit");
   }
-  Client& client = clients_[routing_id];
+  if (auto room = client_shares_.check(holder, 1, "connect to another node"); !room) return room;
+  client_shares_.take(holder, 1);
+  clients_[routing_id].holder = holder;
+  return {};
+}
+
+Result<void> ClientSubscriptions::subscribe(const Bytes& routing_id, std::string_view holder,
+                                            call::Subscribe& call) {
+  if (auto wanted = to_registration(call.wanted); !wanted) return fail(wanted.error());
+  if (auto admitted = admit(routing_id, holder); !admitted) return admitted;
+  Client& client = clients_.at(routing_id);
   client.heard = turn_.mono;
   next_client_check_ = std::min(next_client_check_, turn_.mono + kClientSilence);
   if (client.subscriptions.contains(call.subscription)) return {};
@@ -30,11 +52,25 @@ Result<void> ClientSubscriptions::subscribe(const Bytes& routing_id, call::Subsc
                                  " registrations of this client are active, which is the limit: "
                                  "remove some, or use a wildcard pattern");
   }
+  constexpr std::string_view kRemedy = "remove some, or use a wildcard pattern";
+  const auto bytes = call::to_bytes(call).size();
+  auto room = subscription_shares_.check(client.holder, 1, kRemedy);
+  if (room) room = byte_shares_.check(client.holder, bytes, kRemedy);
+  if (!room) return room;
+  subscription_shares_.take(client.holder, 1);
+  byte_shares_.take(client.holder, bytes);
   const auto number = ++last_subscription_;
-  client.subscriptions[call.subscription] = number;
+  client.subscriptions[call.subscription] = {number, bytes};
   subscriptions_[number] = {routing_id, call.subscription};
   turn_.act(box(ClientSubscribe{number, std::move(call.wanted)}));
   return {};
+}
+
+void ClientSubscriptions::end(const Client& client, const Subscription& subscription) {
+  subscription_shares_.release(client.holder, 1);
+  byte_shares_.release(client.holder, subscription.bytes);
+  subscriptions_.erase(subscription.number);
+  turn_.act(ClientUnsubscribe{subscription.number});
 }
 
 void ClientSubscriptions::unsubscribe(const Bytes& routing_id, const call::Unsubscribe& call) {
@@ -42,8 +78,7 @@ void ClientSubscriptions::unsubscribe(const Bytes& routing_id, const call::Unsub
   if (client == clients_.end()) return;
   auto& subscriptions = client->second.subscriptions;
   if (const auto at = subscriptions.find(call.subscription); at != subscriptions.end()) {
-    subscriptions_.erase(at->second);
-    turn_.act(ClientUnsubscribe{at->second});
+    end(client->second, at->second);
     subscriptions.erase(at);
   }
 }
@@ -54,13 +89,11 @@ void ClientSubscriptions::heard(const Bytes& routing_id) {
 }
 
 void ClientSubscriptions::on_client_gone(const Bytes& routing_id) {
+  payloads_.forget(routing_id);
   const auto at = clients_.find(routing_id);
   if (at == clients_.end()) return;
-  for (const auto& [theirs, ours] : at->second.subscriptions) {
-    subscriptions_.erase(ours);
-    turn_.act(ClientUnsubscribe{ours});
-  }
-  payloads_.forget(at->first);
+  for (const auto& [theirs, ours] : at->second.subscriptions) end(at->second, ours);
+  client_shares_.release(at->second.holder, 1);
   clients_.erase(at);
 }
 

@@ -1,7 +1,8 @@
 // ClientSubscriptions: which client receives the events of which registration at this node.
 //
 // The registrations themselves live in the event plane, which this class instructs by actions. A
-// client that has been silent for ten seconds loses its subscriptions.
+// client that has been silent for ten seconds loses its subscriptions. A limited credential has a
+// share of the clients and of the subscriptions.
 //
 // Owned by the CallRouter. One thread.
 #pragma once
@@ -9,6 +10,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "core/base/shares.h"
 #include "core/call/event_calls.h"
 #include "core/router/large_payloads.h"
 #include "core/turn/turn.h"
@@ -19,10 +21,10 @@ namespace headrace {
 class ClientSubscriptions final {
  public:
   // Both arguments must outlive this object.
-  ClientSubscriptions(Turn& turn, LargePayloads& payloads) : turn_(turn), payloads_(payloads) {}
+  ClientSubscriptions(Turn& turn, LargePayloads& payloads);
 
   // A repeated call changes nothing. Fails with kInvalid or kFull.
-  Result<void> subscribe(const Bytes& routing_id, call::Subscribe& call);
+  Result<void> subscribe(const Bytes& routing_id, std::string_view holder, call::Subscribe& call);
   void unsubscribe(const Bytes& routing_id, const call::Unsubscribe& call);
   // `subscription` is the number that ClientSubscribe has given.
   void send(std::uint64_t subscription, const wire::ClientEventMessage& event);
@@ -36,16 +38,27 @@ class ClientSubscriptions final {
   void invariants() const;
 
  private:
+  struct Subscription {
+    std::uint64_t number = 0;  // Ours.
+    std::size_t bytes = 0;
+  };
   struct Client {
     MonoTime heard{};
-    std::map<std::uint64_t, std::uint64_t> subscriptions;  // From the client's number to ours.
+    std::string holder{};                                   // See Shares.
+    std::map<std::uint64_t, Subscription> subscriptions{};  // By the client's number.
   };
+
+  Result<void> admit(const Bytes& routing_id, std::string_view holder);
+  void end(const Client& client, const Subscription& subscription);
 
   Turn& turn_;
   LargePayloads& payloads_;
   std::map<Bytes, Client> clients_;
   // From our number to the client and the client's number.
   std::unordered_map<std::uint64_t, std::pair<Bytes, std::uint64_t>> subscriptions_;
+  Shares client_shares_;
+  Shares subscription_shares_;
+  Shares byte_shares_;
   std::uint64_t last_subscription_ = 0;
   MonoTime next_client_check_ = kNever;
 };

@@ -4,7 +4,7 @@
 namespace headrace {
 
 void PendingCalls::invariants() const {
-  std::size_t remote = 0, indexed = 0, bytes = 0;
+  std::size_t remote = 0, indexed = 0, bytes = 0, limited = 0;
   for (const auto& [ticket, call] : calls_) {
     HEADRACE_INVARIANT(ticket <= last_, "A ticket is never given twice.");
     HEADRACE_INVARIANT(call.state == State::kHere || call.question != nullptr,
@@ -19,13 +19,15 @@ void PendingCalls::invariants() const {
     HEADRACE_INVARIANT(!call.split || call.split->unanswered > 0,
                        "A joined add is closed with the answer for its last job.");
     bytes += call.forwarded_bytes;
+    if (!holder_of(call.caller.identity).empty()) ++limited;
     if (call.caller.kind == Caller::Kind::kProgram || call.part_of != 0) continue;
     ++remote;
     HEADRACE_INVARIANT(repeated(call.caller) == ticket,
                        "A repeat of a remote call finds the call in progress.");
   }
   HEADRACE_INVARIANT(bytes == forwarded_bytes_, "The bytes of forwarded adds are counted once.");
-  for (const auto& [source, calls] : open_) indexed += calls.size();
+  HEADRACE_INVARIANT(limited == call_shares_.total(), "Each call of a limited client is counted.");
+  for (const auto& [name, source] : open_) indexed += source.calls.size();
   HEADRACE_INVARIANT(indexed == remote, "Only calls in progress are indexed by their caller.");
   for (const auto& [job, tickets] : waiters_) {
     for (const auto ticket : tickets) {
@@ -42,7 +44,7 @@ void ClientSubscriptions::invariants() const {
   for (const auto& [routing_id, client] : clients_) {
     count += client.subscriptions.size();
     for (const auto& [theirs, ours] : client.subscriptions) {
-      const auto at = subscriptions_.find(ours);
+      const auto at = subscriptions_.find(ours.number);
       HEADRACE_INVARIANT(at != subscriptions_.end() && at->second == std::pair(routing_id, theirs),
                          "The events of a subscription go to the client that made it.");
     }

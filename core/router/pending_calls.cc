@@ -5,13 +5,52 @@
 #include <utility>
 
 #include "headrace/limits/clients.h"
+#include "headrace/limits/events.h"
 #include "headrace/limits/node.h"
+#include "headrace/limits/shares.h"
 
 namespace headrace {
+namespace {
 
-Result<void> PendingCalls::has_room(const Caller& caller) const {
+bool is_request_call(const call::Any& call) {
+  const auto* event = std::get_if<call::Publish>(&call);
+  return event != nullptr && event->answers != call::Publish::Answers::kNone;
+}
+
+// Such calls count against their credential's share, and not against the node that forwards them.
+bool is_on_behalf(const Caller& caller) {
+  return caller.kind == Caller::Kind::kNode && is_limited(caller.identity);
+}
+
+// Whether the call may use the reserved places. A greeting is answered at once. The role node may
+// also inspect and manage nodes, which includes revoking the credential that fills the table.
+bool may_use_reserve(const Caller& caller, const call::Any& call) {
+  const auto server = std::visit([](const auto& which) { return which.kServer; }, call);
+  if (server != call::Server::kNode) return false;
+  const auto action = call::action_of(call);
+  return action == call::Action::kConnect ||
+         (!is_limited(caller.identity) &&
+          (action == call::Action::kRead || action == call::Action::kManage));
+}
+
+}  // namespace
+
+PendingCalls::PendingCalls()
+    : call_shares_(limits::kPendingCalls, limits::kCredentialCalls, "calls in progress"),
+      request_shares_(limits::kOpenRequests, limits::kCredentialRequests, "open requests") {}
+
+Result<void> PendingCalls::has_room(const Caller& caller, const call::Any& call) const {
+  if (may_use_reserve(caller, call) &&
+      calls_.size() < limits::kPendingCalls + limits::kReservedCalls)
+    return {};
+  constexpr std::string_view kRemedy = "try again when some have finished";
+  const auto holder = holder_of(caller.identity);
+  auto share = call_shares_.check(holder, 1, kRemedy);
+  if (share && is_request_call(call)) share = request_shares_.check(holder, 1, kRemedy);
+  if (!share) return share;
   const auto open = open_.find(caller.source());
-  if (open != open_.end() && open->second.size() >= limits::kClientCalls) {
+  if (open != open_.end() && !is_on_behalf(caller) &&
+      open->second.calls.size() - open->second.on_behalf >= limits::kClientCalls) {
     return fail(Code::kFull, std::to_string(limits::kClientCalls) +
                                  " calls of this client are in progress, which is the limit: try "
                                  "again when some have finished");
@@ -25,8 +64,8 @@ Result<void> PendingCalls::has_room(const Caller& caller) const {
 std::optional<Ticket> PendingCalls::repeated(const Caller& caller) const {
   const auto open = open_.find(caller.source());
   if (open == open_.end()) return {};
-  const auto at = open->second.find(caller.call);
-  return at == open->second.end() ? std::nullopt : std::optional(at->second);
+  const auto at = open->second.calls.find(caller.call);
+  return at == open->second.calls.end() ? std::nullopt : std::optional(at->second);
 }
 
 void PendingCalls::refuse(const Caller& caller, const Error& why, std::size_t part) {
@@ -56,15 +95,28 @@ bool PendingCalls::is_in_order(const Caller& caller, call::Any& call) {
 Ticket PendingCalls::open(Caller caller, MonoTime deadline, std::size_t parts) {
   const auto ticket = ++last_;
   last_ += parts;
-  if (caller.kind != Caller::Kind::kProgram) open_[caller.source()].emplace(caller.call, ticket);
+  if (caller.kind != Caller::Kind::kProgram) {
+    Source& source = open_[caller.source()];
+    source.calls.emplace(caller.call, ticket);
+    if (is_on_behalf(caller)) ++source.on_behalf;
+    call_shares_.take(holder_of(caller.identity), 1);
+  }
   if (caller.kind == Caller::Kind::kProgram && caller.call != 0) of_program_[caller.call] = ticket;
   calls_[ticket].caller = std::move(caller);
   set_deadline(ticket, deadline);
   return ticket;
 }
 
+void PendingCalls::count_if_request(Ticket ticket, const call::Any& call) {
+  if (!is_request_call(call)) return;
+  Entry& entry = at(ticket);
+  entry.request = true;
+  request_shares_.take(holder_of(entry.caller.identity), 1);
+}
+
 void PendingCalls::split(Ticket ticket) {
   Entry& joined = at(ticket);
+  call_shares_.take(holder_of(joined.caller.identity), joined.ids.size());
   for (Ticket part = ticket + 1; part <= ticket + joined.ids.size(); ++part) {
     calls_.emplace(part, Entry{.caller = joined.caller, .changes = true, .part_of = ticket});
     set_deadline(part, joined.deadline);
@@ -102,14 +154,17 @@ std::optional<PendingCalls::Entry> PendingCalls::close(Ticket ticket) {
   Entry call = std::move(at->second);
   calls_.erase(at);  // its times find nothing and are passed over
   forwarded_bytes_ -= call.forwarded_bytes;
+  call_shares_.release(holder_of(call.caller.identity), 1);
+  if (call.request) request_shares_.release(holder_of(call.caller.identity), 1);
   if (call.part_of != 0) return call;
   if (call.caller.kind == Caller::Kind::kProgram) {
     of_program_.erase(call.caller.call);
     return call;
   }
   const auto open = open_.find(call.caller.source());
-  open->second.erase(call.caller.call);
-  if (open->second.empty()) open_.erase(open);
+  open->second.calls.erase(call.caller.call);
+  if (is_on_behalf(call.caller)) --open->second.on_behalf;
+  if (open->second.calls.empty()) open_.erase(open);
   return call;
 }
 
@@ -124,6 +179,8 @@ std::vector<PendingCalls::Entry> PendingCalls::close_all() {
   calls_.clear();
   of_program_.clear();
   open_.clear();
+  call_shares_.clear();
+  request_shares_.clear();
   waiters_.clear();
   adds_ = {};
   forwarded_bytes_ = 0;

@@ -3,7 +3,8 @@
 // interprets the content of a call.
 //
 // Owned by the CallRouter and called by its thread. One caller may have limits::kClientCalls calls,
-// and all callers together limits::kPendingCalls.
+// and all callers together limits::kPendingCalls. A limited credential has a share of that number,
+// which includes the calls that other nodes forward for it.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/base/shares.h"
 #include "core/call/add_order.h"
 #include "core/call/calls.h"
 #include "core/router/caller.h"
@@ -28,6 +30,8 @@ namespace headrace {
 
 class PendingCalls final {
  public:
+  PendingCalls();
+
   enum class State : std::uint8_t {
     kHere,   // This node answers the call.
     kToAsk,  // Another node will answer, but the call has not been sent yet.
@@ -52,6 +56,7 @@ class PendingCalls final {
     std::optional<JobId> waits{};           // The call waits until this job has finished.
     std::unique_ptr<call::Any> question{};  // The call that is forwarded.
     std::optional<std::size_t> part{};      // For an add in parts, the first job of the next part.
+    bool request = false;                   // The call waits for the replies to an event.
     bool last_part = false;                 // The call completes a remote caller's add in parts.
     NodeId to{};                            // The node that answers. Zero means this node's owner.
     // Set during a search for a job at all owners. These owners do not have the job.
@@ -70,8 +75,8 @@ class PendingCalls final {
     std::function<void(const Answer&)> then{};  // For a call that the node makes itself.
   };
 
-  // Fails with kFull if this caller may not start another call.
-  Result<void> has_room(const Caller& caller) const;
+  // Fails with kFull if this caller may not start this call.
+  Result<void> has_room(const Caller& caller, const call::Any& call) const;
   // The ticket of the call in progress that this call repeats, if any.
   std::optional<Ticket> repeated(const Caller& caller) const;
   // Remembers that a change was refused. Otherwise a late repeat could make a change of which the
@@ -86,6 +91,8 @@ class PendingCalls final {
 
   // A joined add reserves the tickets after its own for its `parts` jobs.
   Ticket open(Caller caller, MonoTime deadline, std::size_t parts = 0);
+  // If the call is a request, counts it as such until it is closed.
+  void count_if_request(Ticket ticket, const call::Any& call);
   // Opens the reserved ticket of each of the add's `ids`. These calls take over the deadline.
   void split(Ticket ticket);
   // The first unanswered job of a joined add that was split, or else the call itself.
@@ -127,8 +134,13 @@ class PendingCalls final {
   Ticket last_ = 0;
   std::unordered_map<Ticket, Entry> calls_;
   std::unordered_map<std::uint64_t, Ticket> of_program_;  // By the number of the program's call.
-  // The calls of remote callers, by source and by the caller's own number.
-  std::map<Bytes, std::unordered_map<std::uint64_t, Ticket>> open_;
+  struct Source {
+    std::unordered_map<std::uint64_t, Ticket> calls;  // By the caller's own number.
+    std::size_t on_behalf = 0;  // Those calls that a node has forwarded for limited clients.
+  };
+  std::map<Bytes, Source> open_;  // The calls of remote callers.
+  Shares call_shares_;
+  Shares request_shares_;
   using Refused = std::map<std::tuple<Bytes, std::uint64_t, std::size_t>, Error>;
   Refused refused_;
   std::deque<Refused::iterator> refusals_;  // Oldest first, and at most limits::kClientCalls.

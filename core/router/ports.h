@@ -8,6 +8,7 @@
 #include <string>
 
 #include "core/call/calls.h"
+#include "core/queue/queue_table.h"
 #include "core/router/caller.h"
 
 namespace headrace {
@@ -46,6 +47,9 @@ class StorePort {
   virtual bool has_unfinished_jobs() const = 0;
   // Whether one of the newest jobs that were added here has this ID.
   virtual bool has_added_lately(const JobId& job) const = 0;
+  // Whether a schedule would give this ID to the job or event of some time.
+  virtual bool is_schedule_id(const JobId& id) const = 0;
+  virtual const job::QueueTable& queues() const = 0;
   // Whether the jobs that the store had when `owner` became its owner node have left.
   virtual bool has_handed_over(const NodeId& owner) const = 0;
   virtual std::string why_not_handed_over() const = 0;

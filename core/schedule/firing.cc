@@ -13,6 +13,13 @@ std::uint64_t mixed(std::uint64_t x) {
   return x ^ x >> 31;
 }
 
+// The inverse of mixed().
+std::uint64_t unmixed(std::uint64_t x) {
+  x = (x ^ x >> 31 ^ x >> 62) * 0x319642b2d24d8ec3ULL;
+  x = (x ^ x >> 27 ^ x >> 54) * 0x96de1b173f119089ULL;
+  return x ^ x >> 30 ^ x >> 60;
+}
+
 Result<Bytes> with_occasion(BytesView params, const FiringContext& occasion) {
   return (params.empty() ? ParamSet{} : decode_params(params))
       .and_then([&](ParamSet all) -> Result<Bytes> {
@@ -79,6 +86,8 @@ JobId firing_id(std::string_view name, WallTime due) {
   const auto low = mixed(of_name + static_cast<std::uint64_t>(due.time_since_epoch().count()));
   return JobId::from_halves(mixed(of_name ^ low), low);
 }
+
+std::uint64_t name_hash_in(const JobId& id) { return unmixed(id.high()) ^ id.low(); }
 
 Result<FiringOutput> make(const ScheduleDefinition& definition, const FiringContext& occasion) {
   auto items = read_items(definition.item, 1);

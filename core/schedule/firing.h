@@ -12,6 +12,8 @@ inline constexpr std::string_view kTag = "schedule:";
 // These two are part of the protocol. All nodes of all releases must compute the same values.
 std::uint64_t name_hash(std::string_view name);
 JobId firing_id(std::string_view name, WallTime due);
+// The name_hash() of the only schedule for which firing_id() can return this ID.
+std::uint64_t name_hash_in(const JobId& id);
 
 struct FiringContext {
   std::string name;

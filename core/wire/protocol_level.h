@@ -44,7 +44,8 @@ enum class Feature : std::uint8_t {
   kStoreMoves = 4,       // An owner heeds held places, and takes failed jobs and durable events.
   kOutboxForwards = 4,
   kScheduleMoves = 4,
-  kLargeOutputs = 4,  // A job may add as many jobs and events as a transaction.
+  kJobCredentials = 4,  // An owner records the credential that has added a job.
+  kLargeOutputs = 4,    // A job may add as many jobs and events as a transaction.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

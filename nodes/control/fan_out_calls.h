@@ -9,8 +9,9 @@
 
 namespace headrace::control {
 
-Result<JobPage> search_jobs(FanOut& nodes, const JobFilter& filter);
-Result<JobTally> count_jobs(FanOut& nodes, const JobFilter& filter);
+// Nodes of release 0.3 and earlier ignore JobQuery::without_tenant.
+Result<JobPage> search_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant = false);
+Result<JobTally> count_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant = false);
 
 Result<QueueReport> list_queues(FanOut nodes);
 Result<QueueReport> show_queue(FanOut nodes, const std::string& name);

@@ -94,7 +94,7 @@ Result<Bytes> JobControl::payload(JobId id, Millis timeout) const {
                                    "release that cannot return payloads");
 }
 
-Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter) {
+Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant) {
   const auto positions = check_filter(filter).and_then([&] { return read_cursor(filter.after); });
   if (!positions) return fail(positions.error());
   if (!positions->empty() && positions->contains(0) == filter.everywhere) {
@@ -105,6 +105,7 @@ Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter) {
   std::map<std::uint64_t, std::deque<JobInfo>> pages;
   const auto prepare = [&](JobQuery& query) {
     query.detail = JobQuery::Detail::kAll;
+    query.without_tenant = without_tenant;
     if (const auto at = positions->find(query.owner.high()); at != positions->end())
       (filter.newest ? query.below : query.above) = at->second;
   };
@@ -121,12 +122,15 @@ Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter) {
   return page;
 }
 
-Result<JobTally> control::count_jobs(FanOut& nodes, const JobFilter& filter) {
+Result<JobTally> control::count_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant) {
   if (auto good = check_filter(filter); !good) return fail(good.error());
   if (!filter.after.empty())
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   std::uint64_t count = 0;
-  const auto prepare = [](JobQuery& query) { query.detail = JobQuery::Detail::kCount; };
+  const auto prepare = [&](JobQuery& query) {
+    query.detail = JobQuery::Detail::kCount;
+    query.without_tenant = without_tenant;
+  };
   const auto add = [&](const JobQuery&, const FoundJobs& found) {
     count += found.count;
     return Result<void>{};

@@ -76,6 +76,13 @@ Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query,
                   "the node runs release 0.1, which can only list jobs by one state and one topic; "
                   "upgrade that node");
     }
+    // An older owner, or an older node that forwards the call, has dropped the condition.
+    if (selects_adder(filter, {}) && !page->by_adder) {
+      return fail(
+          Code::kUnreachable,
+          "the owner node, or the node that forwards the call, runs release 0.3 or earlier, "
+          "which cannot select jobs by credential or tenant; upgrade that node");
+    }
     if (page->end != 0 && !page->refined && is_refined(filter, query)) {
       auto rest = find_and_refine(ask, filter, query);
       if (!rest) return rest;

@@ -107,7 +107,7 @@ void Clients::publish(ClientPublish& wanted) {
     inner->with_peer([&](Peer& peer) { peer.served(ticket, body); });
   };
   plane_.publish_async(event.topic, event.params, event.payload, event.patience, done,
-                       {event.headers, event.retain});
+                       {.headers = event.headers, .retain = event.retain, .holder = wanted.holder});
 }
 
 // Answers may come to their end on any thread.

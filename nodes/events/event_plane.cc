@@ -87,7 +87,7 @@ Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, 
                                                      Millis timeout, const EventOptions& options) {
   event.time = hooks_.wall();
   auto offered = is_shut() ? closed() : machine_.offer(event, timeout, {0, options.local}, &copy);
-  if (options.retain && offered) machine_.retain(event, copy);
+  if (options.retain && offered) machine_.retain(event, copy, options.holder);
   return offered;
 }
 

@@ -79,6 +79,7 @@ struct EventOptions {
   bool retain = false;
   bool local = false;
   const PayloadCopy* loan = nullptr;  // the payload is this result of loan()
+  std::string_view holder{};          // of a retained event: see Shares
 };
 
 class NodePool;

@@ -193,6 +193,20 @@ TEST_CASE("A search for failed jobs and its answer have the bytes of the specifi
         to_hex(golden("refined_jobs_body")));
 }
 
+TEST_CASE("A search by credential and its answer have the bytes of the specification") {
+  call::FindJobs find{{.limit = 100, .max_attempts = 3, .credential = "jo", .tenant = "t"},
+                      {JobQuery::Detail::kBrief, kOne, 0, 9, {}, {}, false, true}};
+  find = check_call("call_find_by_credential", find);
+  CHECK(to_hex(test::encoded(5, find)) == to_hex(golden("call_find_by_credential")));
+
+  FoundJobs found;
+  REQUIRE(call::from_body(golden("credential_jobs_body"), {}, found));
+  CHECK((found.by_adder && !found.refined));
+  CHECK((found.jobs.at(0).credential == "jo" && found.jobs[0].tenant == "t"));
+  CHECK(to_hex(call::to_body(Answer{found}, {0, kTime}).value()) ==
+        to_hex(golden("credential_jobs_body")));
+}
+
 TEST_CASE("A daemon's answers about itself have the bytes of the specification") {
   using View = call::ViewDaemon::View;
   CHECK(to_hex(call::to_bytes(View{"/d", View::Retirement::kFailed, 2, "no"})) ==

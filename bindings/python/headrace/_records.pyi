@@ -193,6 +193,14 @@ class JobInfo:
     def delivery_log_dropped(self) -> int:
         """The number of older deliveries that are not in `delivery_log`."""
 
+    @property
+    def credential(self) -> str | None:
+        """The name of the credential that added the job, as a node has verified it."""
+
+    @property
+    def tenant(self) -> str | None:
+        """The topic-limited credential that added this job, or the job it follows or retries."""
+
     def to_dict(self) -> dict[str, Any]:
         """Returns all attributes as a dict, in the form of `headrace job show --json`.
 

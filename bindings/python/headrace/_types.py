@@ -125,6 +125,10 @@ class Criteria(TypedDict, total=False):
     """Whether `Jobs.retry()` has made a copy of the job."""
     worker: str | None
     """The name or ID of the node that runs the job or ran it last, or the name of its host."""
+    credential: str | None
+    """The name of the credential that added the job."""
+    tenant: str | None
+    """The name in `JobInfo.tenant`."""
     everywhere: bool
     """Searches all owner nodes of the cluster."""
     cluster_queues: bool

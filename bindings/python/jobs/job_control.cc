@@ -57,6 +57,8 @@ constexpr auto kCriteria = std::to_array<Criterion>({
     {"failed", [](auto& f, auto v) { f.failed = to_switch(v, "failed"); }},
     {"retried", [](auto& f, auto v) { f.retried = to_switch(v, "retried"); }},
     {"worker", [](auto& f, auto v) { f.worker = to_criterion(v, "worker"); }},
+    {"credential", [](auto& f, auto v) { f.credential = to_criterion(v, "credential"); }},
+    {"tenant", [](auto& f, auto v) { f.tenant = to_criterion(v, "tenant"); }},
     {"cluster_queues", [](auto& f, auto v) { f.cluster_queues = to_switch(v, "cluster_queues"); }},
     {"everywhere",
      [](auto& f, auto v) { f.everywhere = py::bool_(py::reinterpret_borrow<py::object>(v)); }},

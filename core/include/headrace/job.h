@@ -209,6 +209,12 @@ struct JobInfo {
   // release.
   std::vector<JobDelivery> delivery_log{};
   std::uint64_t delivery_log_dropped = 0;  // The number of older deliveries that are not listed.
+  // The name of the credential that added the job, as a node has verified it. Empty without a
+  // credential, and if an older release has stored the job.
+  std::string credential{};
+  // The credential with topic limits that added this job, or the job that this job follows or
+  // retries. Empty for all other jobs.
+  std::string tenant{};
 };
 
 // Selects jobs. A job must match every field that you set.
@@ -233,6 +239,9 @@ struct JobFilter {
   std::string worker{};
   // Without `everywhere`, also search the other owner nodes, but only for jobs of cluster queues.
   bool cluster_queues = false;
+  // The job's JobInfo::credential and JobInfo::tenant. An owner node of an older release cannot
+  // select by these, and counts as offline.
+  std::string credential{}, tenant{};
 };
 
 // An owner node, which is any node with a store.

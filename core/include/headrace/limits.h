@@ -24,5 +24,6 @@
 #include "headrace/limits/selectors.h"
 #include "headrace/limits/settings.h"
 #include "headrace/limits/shared_memory.h"
+#include "headrace/limits/shares.h"
 #include "headrace/limits/sockets.h"
 #include "headrace/limits/windows.h"

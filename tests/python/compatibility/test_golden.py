@@ -208,6 +208,9 @@ EXPECTED = {
     "call_find_jobs": [[93, 5, 3, "a.b", 100]],
     "call_find_newest": [[93, 5, 0, "", 100, True]],
     "call_find_refined": [[93, 5, 0, "", 100, False, 2, QUERY]],
+    "call_find_by_credential": [
+        [93, 5, 0, "", 100, False, 2, [*QUERY[:13], False, b"jo", b"t", True]]
+    ],
     "call_wait_job": [[94, 5, JOB, 1000]],
     "call_wait_job_results": [[94, 5, JOB, 1000, (16 << 20) + 1024]],
     "call_members": [[95, 5]],
@@ -287,6 +290,15 @@ EXPECTED = {
             + [[None, [], 0, PARAMS, False, 0, False, None, "", b"h/w"]]
         ],
         [301, 1, False, True],
+    ],
+    "credential_jobs_body": [
+        [
+            [JOB, "a.b", "q", 1, 0, 4, 0, 10, 0, ONE, None, TIME, [None, None, None]]
+            + [None, b"", [], None, 300]
+            + [[ONE, True, None, None, 0, "", "", "", [], None, None, b"", b"jo", b"t"]]
+            + [[None, [], 0, PARAMS, False, 0, False, None, ""]]
+        ],
+        [301, 1, False, False, True],
     ],
     "unnumbered_jobs_body": [
         [

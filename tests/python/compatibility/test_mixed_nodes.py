@@ -200,3 +200,17 @@ def test_queues_events_and_schedules_cross_between_a_release_and_today(
     assert b.ask("node.queues['line'].info().home") == "b"
     fired = len(b.ask("got"))
     wait_for(lambda: len(b.ask("got")) >= fired + 3, PATIENCE)
+
+
+@pytest.mark.parametrize("older", ["owner", "forwarder"])
+@pytest.mark.parametrize("release", since("0.2"))
+def test_an_older_node_never_drops_the_filter_by_credential(elsewhere, release, older):
+    owner = elsewhere(RELEASES[release] if older == "owner" else TODAY)
+    front = elsewhere(RELEASES[release], data=None, join=owner.endpoint)
+    with headrace.connect((owner if older == "owner" else front).endpoint) as client:
+        job = client.jobs.add("parked")
+        for change in client.jobs.find, client.jobs.count, client.jobs.stop, client.jobs.remove:
+            for name in "credential", "tenant":
+                with pytest.raises(headrace.Unreachable, match="by credential or tenant"):
+                    change(**{name: "thief"})
+        assert job.info().state == "QUEUED"

@@ -7,16 +7,18 @@
 
 #include "core/event/latest_seen.h"
 #include "headrace/limits/events.h"
+#include "headrace/limits/shares.h"
 
 using namespace headrace;
 
 namespace {
 
-void put(RetainedEvents& retained, std::string_view topic, std::string_view payload) {
+void put(RetainedEvents& retained, std::string_view topic, std::string_view payload,
+         std::string_view holder = {}) {
   wire::EventMessage event;
   event.topic = topic;
   event.payload = payload;
-  retained.put(event);
+  retained.put(event, {}, holder);
 }
 
 std::vector<std::string> kept(const RetainedEvents& retained) {
@@ -54,6 +56,33 @@ TEST_CASE("what was published longest ago makes room for others") {
   put(large, "e", "x");
   CHECK(large.events().size() == 4);
   CHECK(large.events().front()->event.topic == "b");
+}
+
+TEST_CASE("A limited credential beyond its share displaces only events of limited credentials") {
+  RetainedEvents retained;
+  put(retained, "price", "first");
+  const auto fill = [&](const std::string& holder, std::size_t topics) {
+    for (std::size_t i = 0; i < topics; ++i)
+      put(retained, holder + std::to_string(i), holder + std::to_string(i), holder);
+  };
+  fill("a", limits::kCredentialRetainedTopics);
+  CHECK(kept(retained).at(1) == "a0");
+  fill("a", limits::kCredentialRetainedTopics + 1);
+  CHECK(kept(retained).at(1) == "a1");
+  CHECK(retained.events().size() == 1 + limits::kCredentialRetainedTopics);
+
+  for (const char* holder : {"b", "c", "d", "e"}) fill(holder, limits::kCredentialRetainedTopics);
+  CHECK(retained.events().size() == 1 + limits::kRetainedTopics * 3 / 4);
+  CHECK(kept(retained).front() == "first");
+
+  RetainedEvents large;
+  put(large, "price", "first");
+  const Bytes half(limits::kCredentialRetainedBytes / 2 - sizeof(EventParcel) - 1, 'x');
+  for (const auto* topic : {"a", "b"}) put(large, topic, half, "hall");
+  CHECK(large.events().size() == 3);
+  put(large, "c", "x", "hall");
+  CHECK(large.events().size() == 3);
+  CHECK(large.events().front()->event.topic == "price");
 }
 
 TEST_CASE("a young registration knows what it was offered, by topic and publisher") {

@@ -2,11 +2,11 @@
 #include "core/router/authorize.h"
 
 #include "core/router/add_parts.h"
-#include "core/wire/blob.h"
-#include "core/wire/call.h"
+#include "core/schedule/firing.h"
+#include "core/value/value_codec.h"
 #include "tests/unit/call_bytes.h"
 #include "tests/unit/metric.h"
-#include "tests/unit/peer/peer_world.h"
+#include "tests/unit/peer/test_client.h"
 
 namespace headrace::authorize_test {
 namespace {
@@ -83,63 +83,6 @@ std::string who_may(const call::Any& call) {
   if (allows(identity_of_other_user("bob", false), call)) allowed += 'r';
   return allowed;
 }
-
-// A client with an identity, which makes its calls at one node.
-class TestClient {
- public:
-  TestClient(PeerWorld& world, TestPeer& node, IdentityPtr who)
-      : world_(world), node_(node), who_(std::move(who)) {}
-
-  void send(const Bytes& message) {
-    const auto frame =
-        std::make_shared<const Bytes>(PeerWorld::framed(world_.client_head(node_), {message}));
-    node_.peer->on_frame(world_.now, wire::Lane::kControl, name_, *frame, frame, who_);
-    world_.settle();
-  }
-
-  // Sends a large payload in pieces, as a real client does.
-  void begin(call::Any call) {
-    node_.to_clients[name_].clear();
-    Bytes message;
-    call::encode(message, world_.next_call(), call, false, [this](BytesView payload) {
-      const auto blob = world_.next_call();
-      wire::cut_blob(blob, payload, limits::kChunkBytes, [this](const Bytes& one) { send(one); });
-      return blob;
-    });
-    send(message);
-  }
-
-  bool is_answered() const { return !node_.to_clients[name_].empty(); }
-
-  // Returns the body of the answer to the last call.
-  Result<Bytes> answer() const {
-    REQUIRE(is_answered());
-    wire::Reader in(node_.to_clients[name_].back());
-    in.array(64);
-    REQUIRE(in.u64() == number(wire::Kind::kAnswer));
-    wire::AnswerMessage reply;
-    REQUIRE(decode(in, reply));
-    if (reply.code != 0) return fail(static_cast<Code>(reply.code), std::string(reply.message));
-    return Bytes(reply.body.inlined);
-  }
-
-  Result<Bytes> ask(call::Any call) {
-    begin(std::move(call));
-    return answer();
-  }
-
-  Error refusal(call::Any call) {
-    const auto answered = ask(std::move(call));
-    REQUIRE_FALSE(answered);
-    return answered.error();
-  }
-
- private:
-  PeerWorld& world_;
-  TestPeer& node_;
-  IdentityPtr who_;
-  Bytes name_ = "client-" + std::to_string(world_.next_call());
-};
 
 std::size_t count_seen(const PeerWorld& w, wire::Kind kind) {
   return static_cast<std::size_t>(
@@ -284,12 +227,64 @@ TEST_CASE("A client gives no job an option that reaches other jobs") {
     return who_may(call);
   };
   CHECK(who_may_add({.unique = "any", .title = "any", .tags = {"any"}}) == "ncta");
-  CHECK(who_may_add({.queue = "fast"}) == "nca");
   CHECK(who_may_add({.key = "account-7"}) == "nca");
   CHECK(who_may_add({.key = "sensor.7"}) == "ncta");
   CHECK(who_may_add({.key = "schedule:nightly"}) == "na");
   CHECK(who_may_add({.unique = "schedule:nightly"}) == "na");
   CHECK(who_may_add({.tags = {"any", "schedule:nightly"}}) == "na");
+}
+
+TEST_CASE("A client with topics names only the queues of its topics") {
+  const auto queue = [](const char* name, std::vector<std::string> topics) {
+    job::QueueSpec spec;
+    spec.name = name;
+    for (const auto& topic : topics)
+      spec.shape.topics.push_back(TopicPattern::parse(topic).value());
+    return spec;
+  };
+  job::TaskTable tasks;
+  REQUIRE(tasks.read({{"topic", "sensor"}, {"options", ParamSet{{"queue", "declared"}}}}));
+  const job::QueueTable table(
+      {queue("shared", {"sensor", "payroll"}), queue("declared", {}),
+       queue("doors", {"hall.door.>"}), queue("hall", {"hall.>"}), queue("fast", {})},
+      {}, {}, tasks);
+  const auto may_name = [&](const IdentityPtr& who, const char* name) {
+    return authorize({.kind = Kind::kClient, .identity = who}, add_with({.queue = name}),
+                     daemon_config(), {.queues = &table})
+        .has_value();
+  };
+  for (const char* name : {"shared", "declared", "doors"}) CHECK(may_name(sensor_client(), name));
+  for (const char* name : {"hall", "fast", "default", "missing"}) {
+    CAPTURE(name);
+    CHECK_FALSE(may_name(sensor_client(), name));
+    CHECK(may_name(identity(Role::kClient), name));
+  }
+}
+
+TEST_CASE("A client sets no reserved parameter") {
+  const auto who_may_set = [](const std::string& name) {
+    const ParamSet params{{name, "$text"}};
+    auto jobs = add({"sensor"});
+    jobs.jobs.front().params = encode(params).value();
+    DurableEvent event;
+    event.topic = "sensor";
+    event.params = params;
+    call::Transact durable;
+    REQUIRE(append_item(durable.items, event, EventId::from_halves(1, 2)));
+    CHECK(who_may(durable) == who_may(jobs));
+    CHECK(who_may(as_transaction(jobs)) == who_may(jobs));
+    CHECK(who_may(call::Publish{"sensor", jobs.jobs.front().params}) == who_may(jobs));
+    return who_may(jobs);
+  };
+  for (const char* name : {"$schedule", "$due", "$other"}) CHECK(who_may_set(name) == "na");
+  for (const char* name : {"$corrections", "$hops", "price$"}) CHECK(who_may_set(name) == "ncta");
+}
+
+TEST_CASE("The ID of a schedule's run shows the schedule, whatever the time") {
+  for (const std::int64_t due : {0L, 1L, 1'790'000'000'123'456L, -5L}) {
+    const JobId id = schedule::firing_id("nightly", WallTime{Micros{due}});
+    CHECK(schedule::name_hash_in(id) == schedule::name_hash("nightly"));
+  }
 }
 
 TEST_CASE("A client's transaction holds nothing but events and jobs") {
@@ -399,6 +394,7 @@ TEST_CASE("A forwarded identity with an unknown role is malformed") {
 
 TEST_CASE("Calls of the role node and of other users are forwarded as earlier releases expect") {
   PeerWorld w;
+  w.configure = [](PeerConfig& config) { config.advertised_level = 3; };
   w.add(1, true);
   auto& front = w.add(2, false);
   w.meet();

@@ -213,6 +213,9 @@ int run_job_wait(const Arguments& arguments) {
   options.rest("id");
   auto add = options.add();
   add("tag", text_value("TAG"), "Wait for all jobs with this tag.");
+  add("tenant", text_value("NAME"),
+      "With --tag, wait for the jobs of this credential with topic limits. Without this option, "
+      "such jobs count only if no other job has the tag.");
   add("timeout", text_value("DURATION"), "Stop waiting after this long. The jobs continue.");
   options.reaches_node();
   options.example("headrace job wait 3fa1c07e --timeout 5m");
@@ -223,12 +226,16 @@ int run_job_wait(const Arguments& arguments) {
   if (ids.empty() && tag.empty()) return options.wrong("ID is missing; give an ID or --tag TAG");
   if (ids.size() != (options.has("tag") ? 0U : 1U))
     return options.wrong("give one ID, or --tag TAG to wait for several jobs");
-  const auto timeout = (ids.empty() ? check_filter({.tag = tag}) : check_id_part(ids.front()))
+  const auto tenant = options.text_or_empty("tenant");
+  if (options.has("tenant") && (tenant.empty() || !ids.empty()))
+    return options.wrong("--tenant needs the name of a credential, and --tag TAG");
+  const JobFilter filter{.tag = tag, .tenant = tenant};
+  const auto timeout = (ids.empty() ? check_filter(filter) : check_id_part(ids.front()))
                            .and_then([&] { return time_to_wait(options, "timeout"); });
   if (!timeout) return options.wrong(timeout.error().message);
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  if (ids.empty()) return wait_for_tag(*client, {tag, *timeout, options.json()});
+  if (ids.empty()) return wait_for_tag(*client, {tag, *timeout, options.json(), false, tenant});
   const auto id = resolve_id(*client, ids.front());
   if (!id) return ended(options, id.error());
   return wait_for(*client, options, *id, *timeout);

@@ -18,9 +18,10 @@
 namespace headrace::cli {
 namespace {
 
-constexpr std::array kFilterOptions{
-    "state", "topic",        "queue",        "where",  "key",         "tag",   "since",
-    "until", "min-attempts", "max-attempts", "failed", "not-retried", "worker"};
+constexpr std::array kFilterOptions{"state",        "topic",         "queue",  "where",
+                                    "key",          "tag",           "since",  "until",
+                                    "min-attempts", "max-attempts",  "failed", "not-retried",
+                                    "worker",       "by-credential", "tenant"};
 
 Result<WallTime> time_or_age(const std::string& text) {
   if (const auto age = parse_duration(text))
@@ -76,6 +77,11 @@ void declare_filter(Options& options) {
            "Jobs added at or after a time in UTC, such as 2026-11-30T12:00, or within an age, such "
            "as 2h.");
   contents("until", text_value("TIME|AGE"), "Jobs added before a time, or older than an age.");
+  auto origin = options.group("Select by origin");
+  origin("by-credential", text_value("NAME"), "Jobs that the credential with this name has added.");
+  origin("tenant", text_value("NAME"),
+         "Jobs that this credential with topic limits has added, and their follow-up jobs and "
+         "retried copies.");
   options.group("Scope")("everywhere", "Cover all jobs of all owner nodes in the cluster.");
 }
 
@@ -92,7 +98,9 @@ Result<JobFilter> filter_of(const Options& options) {
                                    {"where", &filter.where},
                                    {"key", &filter.key},
                                    {"tag", &filter.tag},
-                                   {"worker", &filter.worker}}) {
+                                   {"worker", &filter.worker},
+                                   {"by-credential", &filter.credential},
+                                   {"tenant", &filter.tenant}}) {
     *text = options.text_or_empty(name);
     if (options.has(name) && text->empty())
       return fail(Code::kInvalid, std::string("option --") + name + " is empty");

@@ -53,6 +53,8 @@ std::string block(const JobInfo& job, const JobNodeNames& names) {
   text("consumer", names.worker_of(job));
   row("added", format_rfc3339(job.added));
   if (job.added_by) row("by", (job.by_client ? "a client of " : "") + cell(names.of(*job.added_by)));
+  text("credential", job.credential);
+  text("tenant", job.tenant);
   if (job.retry_of) row("retry of", job.retry_of->hex());
   if (job.retried_as) row("retried as", job.retried_as->hex());
   time("expires", job.expires);

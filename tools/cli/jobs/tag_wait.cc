@@ -99,16 +99,62 @@ std::string first_with_hidden_jobs(const control::FanOut& nodes,
   return {};
 }
 
+// For a tag that only the jobs of tenants have. Fails with kInvalid if several tenants use the tag.
+Result<TagTenant> only_tenant_of(control::FanOut& nodes, const std::string& tag) {
+  JobFilter filter{.limit = 1, .tag = tag, .everywhere = true};
+  const auto first = control::search_jobs(nodes, filter);
+  if (!first) return fail(first.error());
+  if (first->jobs.empty() || first->jobs.front().tenant.empty()) return TagTenant("");
+  const auto all = control::count_jobs(nodes, filter);
+  if (!all) return fail(all.error());
+  filter.tenant = first->jobs.front().tenant;
+  const auto own = control::count_jobs(nodes, filter);
+  if (!own) return fail(own.error());
+  if (own->away.size() > all->away.size()) return TagTenant();  // An older owner knows no tenants.
+  if (own->count >= all->count) return TagTenant(filter.tenant);
+  return fail(Code::kInvalid, "the jobs with the tag " + shown(tag) +
+                                  " belong to several credentials with topic limits, such as " +
+                                  shown(filter.tenant) + "; choose one with --tenant NAME");
+}
+
+// Counts the jobs that a wait covers. The first jobs that are found decide whose jobs these are, so
+// a tenant cannot prolong or fail the wait for other jobs by using their tag.
+class TagCounter final {
+ public:
+  explicit TagCounter(const TagWait& wait)
+      : tag_(wait.tag), tenant_(wait.tenant), decided_(wait.has_jobs || !wait.tenant.empty()) {}
+
+  Result<TagCounts> count(control::FanOut& nodes) {
+    auto counts = count_tag(nodes, tag_, tenant_);
+    if (counts && counts->total() > 0) decided_ = true;
+    if (decided_ || !counts || !counts->offline.empty()) return counts;
+    return only_tenant_of(nodes, tag_).and_then([&](const TagTenant& tenant) {
+      tenant_ = tenant;
+      decided_ = true;
+      return count_tag(nodes, tag_, tenant_);
+    });
+  }
+  const TagTenant& tenant() const { return tenant_; }
+
+ private:
+  std::string tag_;
+  TagTenant tenant_;
+  bool decided_;
+};
+
 }  // namespace
 
-Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag) {
+Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag,
+                            const TagTenant& tenant) {
   TagCounts counts;
   std::vector<OwnerInfo> offline;
   Result<void> good;
   const auto count = [&](std::vector<JobState> states, bool without_retried = false) {
     JobFilter filter{.states = std::move(states), .tag = tag, .everywhere = true};
+    filter.tenant = tenant.value_or("");
     if (without_retried) filter.retried = false;
-    const auto tally = good.and_then([&] { return control::count_jobs(nodes, filter); });
+    const auto tally =
+        good.and_then([&] { return control::count_jobs(nodes, filter, tenant == ""); });
     if (!tally) good = fail(tally.error());
     if (tally) offline.insert(offline.end(), tally->away.begin(), tally->away.end());
     return tally ? tally->count : 0;
@@ -127,13 +173,15 @@ Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag) {
   return good.map([&] { return counts; });
 }
 
-std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const TagCounts& counts) {
+std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const TagCounts& counts,
+                          const TagTenant& tenant) {
   if (!counts.offline.empty()) {
     return "owner " + counts.offline + " is offline, and may have jobs with this tag";
   }
   if (counts.active > 0) return {};
-  const auto page = control::search_jobs(
-      nodes, {.state = JobState::kQueued, .limit = 1, .tag = tag, .everywhere = true});
+  JobFilter filter{.state = JobState::kQueued, .limit = 1, .tag = tag, .everywhere = true};
+  filter.tenant = tenant.value_or("");
+  const auto page = control::search_jobs(nodes, filter, tenant == "");
   return page && !page->jobs.empty() ? page->jobs.front().why : "";
 }
 
@@ -142,13 +190,14 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
   const auto began = TagClock::now();
   const auto deadline = began + wait.timeout.value_or(kLongestDuration);
   TagDisplay display(wait.tag);
+  TagCounter counter(wait);
   std::optional<TagCounts> last;
   for (bool has_jobs = wait.has_jobs;;) {
     const auto asked = TagClock::now();
     const auto timeout =
         std::clamp(std::chrono::ceil<Millis>(deadline - asked), Millis{5000}, Millis{30000});
     auto nodes = job_fan_out(client, timeout);
-    const auto counts = count_tag(nodes, wait.tag);
+    const auto counts = counter.count(nodes);
     const Code code = counts ? Code::kTimeout : counts.error().code;
     if (!counts && (!last || (code != Code::kUnreachable && code != Code::kTimeout))) {
       display.clear();
@@ -164,7 +213,7 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
     const auto now = TagClock::now();
     if (!counts) display.note(counts.error().message);
     if (counts && (now - began >= kQuiet || now >= deadline)) {
-      display.note(why_tag_waits(nodes, wait.tag, *last));
+      display.note(why_tag_waits(nodes, wait.tag, *last, counter.tenant()));
     }
     if (now >= deadline) break;
     display.show(*last);

@@ -21,16 +21,23 @@ struct TagCounts {
   bool complete() const { return unfinished() == 0 && offline.empty(); }
 };
 
+// Selects the jobs with this JobInfo::tenant, which may be empty. Unset selects all jobs.
+using TagTenant = std::optional<std::string>;
+
 // Counts the jobs with the tag on all owner nodes, which read each of their jobs to answer.
-Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag);
+Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag,
+                            const TagTenant& tenant = {});
 // Says why none of the tag's jobs runs, or which owner node is offline. Empty without a reason.
-std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const TagCounts& counts);
+std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const TagCounts& counts,
+                          const TagTenant& tenant = {});
 
 struct TagWait {
   std::string tag;
   std::optional<Millis> timeout{};
   bool json = false;
   bool has_jobs = false;  // The caller has added jobs, so finding none is not an error.
+  // If empty, the jobs of a tenant count only if no other job has the tag.
+  std::string tenant{};
 };
 
 // Shows a progress bar if standard error is a terminal, and prints the counts at the end. Returns

@@ -166,6 +166,8 @@ def _matches(job: QueuedJob, filter: dict[str, Any]) -> bool:
         "failed": lambda failed: not failed or (job.state in _FAILED and not is_retried),
         "retried": lambda retried: retried == is_retried,
         "worker": lambda _: False,
+        "credential": lambda _: False,
+        "tenant": lambda _: False,
     }
     return all(test(filter[name]) for name, test in tests.items() if filter.get(name) is not None)
 

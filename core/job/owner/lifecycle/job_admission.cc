@@ -103,7 +103,7 @@ Result<void> AddRequest::refuse(std::size_t job, Error why) {
 }
 
 void JobAdmission::add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
-                       Origin from, ExtraRows extra_rows) {
+                       const Origin& from, ExtraRows extra_rows) {
   Pending add{{std::move(jobs), from.adder, 0, std::move(extra_rows)},
               std::move(done),
               may_repeat,
@@ -112,7 +112,7 @@ void JobAdmission::add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Ad
 }
 
 void JobAdmission::add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
-                              Origin from) {
+                              const Origin& from) {
   Pending add{{std::move(jobs), from.adder}, std::move(done), may_repeat, from.line};
   add.joined = true;
   begin(turn, add);
@@ -331,7 +331,7 @@ bool JobAdmission::has_room_for(const Now& now, const TransferBatch& transfer) {
   return claims_.admit_transfer(now.mono, queue, transfer.label.from, transfer.jobs.size());
 }
 
-JobId JobAdmission::create(Turn& turn, NewJob spec, AddedBy by) {
+JobId JobAdmission::create(Turn& turn, NewJob spec, const AddedBy& by) {
   Job job;
   job.number = storage_.numbers().take(turn, Numbering::kJobs);
   job.foreign_id = spec.id.has_value();

@@ -52,11 +52,11 @@ class JobAdmission final {
 
   // Adds all jobs or none. `may_repeat`: the caller may have added them before. An existing ID
   // stands for its job, and fails with kInvalid if the topic, parameters or payload length differ.
-  void add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done, Origin from = {},
-           ExtraRows extra_rows = {});
+  void add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
+           const Origin& from = {}, ExtraRows extra_rows = {});
   // Like add(), but accepts or refuses each job by itself. The IDs must differ.
   void add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
-                  Origin from);
+                  const Origin& from);
 
   // Adds without lookups. The jobs share a batch with all rows up to the journal's next cut.
   Result<Added> admit(Turn& turn, AddRequest add);
@@ -91,7 +91,7 @@ class JobAdmission final {
                                       const AddRequest& add) const;
   Result<void> check_room(const Now& now, AddRequest& add);
   Result<void> count_job(const Now& now, NewJob& job, const AddRequest& add, Demand& demand);
-  JobId create(Turn& turn, NewJob spec, AddedBy by);
+  JobId create(Turn& turn, NewJob spec, const AddedBy& by);
 
   JobStorage& storage_;
   Queues& queues_;

@@ -22,7 +22,7 @@ NewJob retry_of(const Job& job) {
 
 }  // namespace
 
-void JobChanger::change(Turn& turn, const call::ChangeJobs& call, AddedBy by, Changed done) {
+void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy& by, Changed done) {
   struct Change {
     ChangedJobs result;
     std::size_t open;
@@ -69,7 +69,7 @@ void JobChanger::give_way(const JobId& id, std::function<void()> done) {
 }
 
 // Returns whether the job is, or will be, in the requested state.
-Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how, AddedBy by) {
+Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how, const AddedBy& by) {
   if (outgoing_.contains_failure(job->number))
     return fail(Code::kUnreachable, "job " + job->id.hex() + " can't be changed now: " + kIsSent);
   if (how == How::kRetry) return retry(turn, job, by).map([] { return true; });
@@ -119,7 +119,7 @@ void JobChanger::erase(Turn& turn, const JobPtr& job) {
   notifier_.notify(turn, News::kRemoved, *job);
 }
 
-Result<void> JobChanger::retry(Turn& turn, const JobPtr& job, AddedBy by) {
+Result<void> JobChanger::retry(Turn& turn, const JobPtr& job, const AddedBy& by) {
   if (job->extended->retried_as) return {};
   const auto refuse = [&](const std::string& why) {
     return fail(Code::kInvalid, "cannot retry job " + job->id.hex() + ": " + why);
@@ -136,7 +136,8 @@ Result<void> JobChanger::retry(Turn& turn, const JobPtr& job, AddedBy by) {
   if (queues_.table()->find(job->extras->queue) == nullptr)
     again.front().extras.edit().queue.clear();
   if (auto valid = check_new(again); !valid) return valid;
-  const auto added = admission_.admit(turn, {std::move(again), by});
+  const auto added = admission_.admit(
+      turn, {std::move(again), by.with(by.names->credential, job->adder.names->tenant)});
   if (!added) return fail(added.error());
   job->stored() ? storage_.journal().segments().retried(*job) : storage_.memory_jobs().handle(*job);
   job->extended.edit().retried_as = added->ids.front();

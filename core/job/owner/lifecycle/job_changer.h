@@ -23,7 +23,7 @@ class JobChanger final {
 
   using Changed = std::function<void(ChangedJobs changed, const After& after)>;
   // Calls `done` once, now or in a later turn.
-  void change(Turn& turn, const call::ChangeJobs& call, AddedBy by, Changed done);
+  void change(Turn& turn, const call::ChangeJobs& call, const AddedBy& by, Changed done);
   // Another owner has a job with this ID too. If the job here was added here, it is dropped as soon
   // as no worker has it.
   void give_way(const JobId& id, std::function<void()> done);
@@ -34,11 +34,12 @@ class JobChanger final {
   void drop_oldest(Turn& turn);
 
  private:
-  Result<bool> change_one(Turn& turn, const JobPtr& job, call::ChangeJobs::How how, AddedBy by);
+  Result<bool> change_one(Turn& turn, const JobPtr& job, call::ChangeJobs::How how,
+                          const AddedBy& by);
   bool drop_unless_begun(Turn& turn, ActiveJob& active);
   void stop_run(Turn& turn, ActiveJob& active, JobState state);
   void erase(Turn& turn, const JobPtr& job);
-  Result<void> retry(Turn& turn, const JobPtr& job, AddedBy by);
+  Result<void> retry(Turn& turn, const JobPtr& job, const AddedBy& by);
   std::uint64_t excess_of(const Queue& queue) const;
   void drop(Turn& turn, const Queue& queue, const Result<JobPtr>& job);
 

@@ -48,7 +48,9 @@ Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::Job
   if (done.outputs > 0) {
     auto outputs = read_items(done.result.substr(result.size()), limits::kOutputJobs);
     if (!outputs) return fail(outputs.error());
-    AddRequest add{std::move(outputs->jobs), {*job->consumer}, job->number};
+    const AddedBy worker =
+        AddedBy{*job->consumer}.with(credential_of_(*job->consumer), job->adder.names->tenant);
+    AddRequest add{std::move(outputs->jobs), worker, job->number};
     if (!outputs->events.empty())
       add.extra_rows = [&](Turn& now) { return publish_(now, outputs->events); };
     if (auto added = admission_.admit(turn, std::move(add)); !added) return fail(added.error());

@@ -27,6 +27,9 @@ class JobOutcomes final {
   using Publish =
       std::function<Result<WriteBatch>(Turn& turn, const std::vector<BytesView>& events)>;
   void publish_by(Publish publish) { publish_ = std::move(publish); }
+  // Returns the name of a worker's credential, for the jobs that its handlers add.
+  using CredentialOf = std::function<std::string(const NodeId& node)>;
+  void name_credentials_by(CredentialOf credential) { credential_of_ = std::move(credential); }
 
   // For a job whose dispatch has ended.
   void apply(Turn& turn, const JobPtr& job, const wire::JobDone& done);
@@ -53,6 +56,7 @@ class JobOutcomes final {
   JobRequeuer& requeuer_;
   JobAdmission& admission_;
   Publish publish_;
+  CredentialOf credential_of_ = [](const NodeId&) { return std::string(); };
   MonoTime workers_met_at_{};
   std::uint64_t retried_ = 0, rerouted_ = 0;
 };

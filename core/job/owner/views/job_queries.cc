@@ -71,6 +71,7 @@ void JobQueries::find(Turn& turn, Search search) {
       merge_found(*found, storage_.memory_jobs().list(filter, view, active_for(filter)), filter);
       found->end = end;
       found->refined = is_refined(filter.given(), filter.query());
+      found->by_adder = selects_adder(filter.given(), filter.query());
       if (filter.query().detail == JobQuery::Detail::kAll) {
         statistics_.explain(found->jobs);
         for (JobInfo& job : found->jobs) name_workers(job);
