@@ -7,7 +7,6 @@
 namespace headrace::schedule {
 namespace {
 
-constexpr Millis kAskAgain{250};
 constexpr Millis kAskInTurn{2'000};
 constexpr std::size_t kMarksAtOnce = 256;  // About 40 kB, and at most 800 kB.
 
@@ -56,6 +55,21 @@ bool Exchange::end_round(MonoTime now) {
   return true;
 }
 
+void Exchange::compare_records(MonoTime now) {
+  for (auto& [node, other] : others_) {
+    other.comparing = other.digest != digest_;
+    if (other.comparing) ask_soon(other, now);
+  }
+}
+
+bool Exchange::records_agree(MonoTime now, MonoTime since) const {
+  const auto agrees_or_is_silent = [&](const auto& one) {
+    const Other& other = one.second;
+    return other.digest == digest_ || now >= std::max(since, other.answered_at) + kSilence;
+  };
+  return now >= since + kLongestRound || std::ranges::all_of(others_, agrees_or_is_silent);
+}
+
 void Exchange::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in) {
   const auto other = others_.find(from);
   if (other == others_.end())
@@ -72,12 +86,16 @@ void Exchange::on(Turn& turn, const NodeId& from, Other& other, const TellMarks&
   for (const Mark& mark : tell.marks) {
     if (!hears_.mark(mark)) other.again = std::min(other.has, other.again.value_or(other.has));
   }
-  if (tell.number == 0 || tell.after != other.has) return;
+  if (tell.number == 0) return;
+  other.digest = tell.digest;
+  other.answered_at = turn.mono;
+  if (tell.after != other.has) return;
   other.has = tell.through;
   if (tell.more) return ask_soon(other, turn.mono);
+  const bool comparing = std::exchange(other.comparing, false);
   if (tell.digest == digest_) {
     other.answered = std::max(other.answered, tell.number);
-  } else if (round_until_) {
+  } else if (round_until_ || comparing) {
     hears_.differs(turn.mono, from);
   }
   if (!round_until_ || other.answered == round_) other.ask_at = kNever;

@@ -61,6 +61,13 @@ class Exchange final {
   // records, or after kLongestRound. A silent node is then assumed to be cut off.
   bool end_round(MonoTime now);
 
+  // Asks the nodes that have not reported this node's records yet. Repeat it after kAskAgain.
+  void compare_records(MonoTime now);
+  // Whether all live nodes have reported the same records, if the comparison began at `since`. A
+  // node that is silent for kSilence is assumed to be cut off. True after kLongestRound.
+  bool records_agree(MonoTime now, MonoTime since) const;
+  static constexpr Millis kAskAgain{250};
+
   // `in` must be positioned after the kind. A malformed message makes `in` fail.
   void receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in);
   // Call once in each turn. Outgoing marks wait for `stored`, which makes them durable.
@@ -69,12 +76,17 @@ class Exchange final {
 
  private:
   static constexpr Millis kLongestRound{10'000};
+  // A node that has stalled for this long begins a round before it fires anything.
+  static constexpr Millis kSilence{2'000};
 
   struct Other {
     std::uint64_t has = 0;                 // This node has its marks up to this serial.
     std::optional<std::uint64_t> again{};  // Where to ask again once missing records have arrived.
     std::uint64_t answered = 0;            // The last round that it has answered.
     MonoTime ask_at{};
+    std::uint64_t digest = 0;  // Of its records, in its last answer.
+    MonoTime answered_at{};
+    bool comparing = false;  // compare_records() awaits its answer.
   };
   void on(Turn& turn, const NodeId& from, Other& other, const TellMarks& tell);
   void ask_soon(Other& other, MonoTime at);

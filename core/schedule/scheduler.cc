@@ -82,14 +82,43 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
   entry.declared_at = turn.mono;
   entry.catches_up = {};
   entry.told_orphan = false;
-  if (is_new && made_here) {  // No node can have fired it yet.
+  if (is_new && made_here) {  // No node has a mark for this record yet.
     entry.role = Role::kHome;
     entry.informed = true;
   }
   assign(turn, entry);
+  if (is_new && made_here && entry.informed) await_confirmation(turn, entry);
   if (!entry.times && entry.role != Role::kNone)
     turn.note(LogCode::warning("schedule.cannot_fire"),
               entry.times.error().message + "; the schedule does not fire");
+}
+
+// Two nodes can create the same schedule at once. Each would be its home, and fire it, until the
+// other's record arrives.
+void Scheduler::await_confirmation(Turn& turn, Entry& entry) {
+  if (!exchange_.lowest()) return;  // This node is alone.
+  entry.unconfirmed = true;
+  arm(entry);
+  // A question that left before the record would get an outdated answer.
+  turn.when(settings_.stored(turn),
+            [this, name = entry.name(), born = entry.record.born](Turn& later) {
+              unconfirmed_.push_back({name, born, later.mono});
+              compare_at_ = later.mono;
+            });
+}
+
+void Scheduler::confirm(const Now& now) {
+  for (; !unconfirmed_.empty(); unconfirmed_.pop_front()) {
+    const Unconfirmed& oldest = unconfirmed_.front();
+    Entry* entry = find(oldest.name, oldest.born);
+    if (entry == nullptr) continue;
+    if (!exchange_.records_agree(now.mono, oldest.stored)) break;
+    entry->unconfirmed = false;
+    arm(*entry);
+  }
+  if (unconfirmed_.empty() || now.mono < compare_at_) return;
+  compare_at_ = now.mono + Exchange::kAskAgain;
+  exchange_.compare_records(now.mono);
 }
 
 void Scheduler::count(const Entry& entry, bool in) {
@@ -261,6 +290,7 @@ void Scheduler::fire_due(Turn& turn, Conditions conditions) {
       if (entry.role != Role::kNone && !std::exchange(entry.informed, true)) arm(entry);
     }
   }
+  confirm(turn);
   holding_ = holds_jobs();
   for (std::uint64_t steps = 0; conditions.open && steps < kStepsATurn && !timers_.empty() &&
                                 timers_.begin()->first <= turn.wall;)
@@ -279,7 +309,9 @@ MonoTime Scheduler::next_timer(const Now& now) const {
   Micros wait = kLookAtClock;
   if (conditions_.open && !timers_.empty())
     wait = std::clamp(timers_.begin()->first, now.wall, now.wall + wait) - now.wall;
-  return std::max(now.mono, std::min({now.mono + wait, assign_at_, exchange_.next_timer()}));
+  const auto compare_at = unconfirmed_.empty() ? kNever : compare_at_;
+  return std::max(now.mono,
+                  std::min({now.mono + wait, assign_at_, compare_at, exchange_.next_timer()}));
 }
 
 }  // namespace headrace::schedule

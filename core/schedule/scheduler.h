@@ -4,11 +4,14 @@
 // A schedule is a shared record, and its *home* node fires it. With `failover`, the node with the
 // lowest ID fires while the home is offline, and is called the *stand-in*. A job and its last-fired
 // time (Mark) are written in one batch. Before a node takes a schedule over, and after a stall, it
-// asks all other nodes for their marks in a round (Exchange).
+// asks all other nodes for their marks in a round (Exchange). A new schedule first fires when the
+// other nodes have the same record, because one of them may have created the schedule too.
 //
 // Owned by the StoreEngine. One thread. Only the first use of a time zone blocks. The cost of a
 // turn depends only on the schedules that are due.
 #pragma once
+
+#include <deque>
 
 #include "core/base/metric_list.h"
 #include "core/call/schedule_calls.h"
@@ -101,8 +104,9 @@ class Scheduler final {
     Result<Times> times = fail(Code::kInvalid, "");
     Mark* mark = nullptr;
     Role role = Role::kNone;
-    bool informed = false;  // This node knows what other nodes have fired.
-    bool firing = false;    // A firing is in progress.
+    bool informed = false;     // This node knows what other nodes have fired.
+    bool unconfirmed = false;  // It is new, and other nodes may have a record of their own.
+    bool firing = false;       // A firing is in progress.
     bool told_orphan = false;
     bool awaited_daemon = false;      // when its role was last assigned
     std::optional<WallTime> wakes{};  // The key in `timers_`.
@@ -113,9 +117,17 @@ class Scheduler final {
     WallTime floor() const { return std::max(record.since, mark->through); }
   };
 
+  struct Unconfirmed {
+    std::string name;
+    std::uint64_t born = 0;
+    MonoTime stored{};  // When the record became durable here, and so could be sent.
+  };
+
   // scheduler.cc
   Entry* find(const std::string& name, std::uint64_t born);
   void follow(Turn& turn, const std::string& name, bool made_here = false);
+  void await_confirmation(Turn& turn, Entry& entry);
+  void confirm(const Now& now);
   void count(const Entry& entry, bool in);
   void forget(const std::string& name);
   NodeId who_fires(const Record& record) const;
@@ -192,6 +204,8 @@ class Scheduler final {
   std::set<NodeId> away_;              // The home nodes whose failover has begun.
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
+  std::deque<Unconfirmed> unconfirmed_;  // The oldest first.
+  MonoTime compare_at_{};
   bool may_be_home_ = false;       // This node may be the home of some schedule.
   std::set<std::string> to_mend_;  // This set is their home, but their records allow failover.
   std::uint64_t doubts_ = 0;       // Counts doubt(), which invalidates firings in progress.

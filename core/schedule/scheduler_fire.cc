@@ -18,7 +18,8 @@ bool may_pass(const Error& error) {
 }  // namespace
 
 bool Scheduler::is_armed(const Entry& entry) {
-  return entry.role != Role::kNone && entry.informed && entry.times && !entry.record.suspended;
+  return entry.role != Role::kNone && entry.informed && !entry.unconfirmed && entry.times &&
+         !entry.record.suspended;
 }
 
 void Scheduler::arm(Entry& entry, WallTime not_before) {

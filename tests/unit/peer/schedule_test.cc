@@ -159,6 +159,62 @@ TEST_CASE("A home that has slept does not fire what was removed meanwhile") {
   CHECK(w.home.started.empty());
 }
 
+TEST_CASE("Two nodes that create the same schedule at once fire each time once") {
+  // A record leaves its node after the sync, and either node's record may win.
+  const auto [first_sync, second_sync] =
+      GENERATE(table<Millis, Millis>({{500ms, 500ms}, {100ms, 5s}, {5s, 100ms}}));
+  ScheduleWorld w;
+  TestPeer& other = w.add(2, true);
+  w.meet();
+  w.advance(3s);
+  const auto definition = to_definition({.when = {"every 100ms"},
+                                         .job = JobSpec{"work"},
+                                         .catch_up = CatchUp::kAll,
+                                         .overlap = Overlap::kAllow});
+  for (TestPeer* one : {&w.home, &other}) {
+    const auto number = w.next_call();
+    one->disk_stands_still = true;
+    one->peer->ask(
+        w.now, number,
+        call::ChangeSchedule{
+            ScheduleHow::kSet, "s", wire::ChangeId::from_halves(1, number), {}, definition.value()},
+        kNever);
+  }
+  w.settle();
+  for (Millis passed{}; passed < 6s; passed += 100ms) {
+    w.home.disk_stands_still = passed < first_sync;
+    other.disk_stands_still = passed < second_sync;
+    w.advance(100ms);
+  }
+  std::vector<JobId> jobs;
+  for (TestPeer* one : {&w.home, &other}) {
+    const auto number = w.next_call();
+    one->peer->ask(w.now, number, call::FindJobs{{JobState::kQueued, "", 1000}}, kNever);
+    w.settle();
+    for (const auto& job : std::get<FoundJobs>(one->answers.at(number).value()).jobs)
+      jobs.push_back(job.id);
+  }
+  CHECK(jobs.size() == 60);
+  CHECK(std::set(jobs.begin(), jobs.end()).size() == jobs.size());
+}
+
+TEST_CASE("A new schedule waits for a round trip, or for two seconds if a node is silent") {
+  const bool silent = GENERATE(false, true);
+  ScheduleWorld w;
+  w.add(2, true);
+  w.meet();
+  w.advance(3s);
+  if (silent)
+    w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kMarksTell; };
+  REQUIRE(w.set({.when = {"every 1h"}, .first = w.now.wall}));
+  if (silent) {
+    w.advance(1900ms);
+    CHECK(w.counts().fired == 0);
+    w.advance(100ms);
+  }
+  CHECK(w.counts().fired == 1);
+}
+
 TEST_CASE("A home gives way with the first hundred times that were fired for it, too") {
   ScheduleWorld w;
   TestPeer& other = w.add(2, true);
