@@ -1,5 +1,7 @@
 #include "transport/listening/acceptor.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
@@ -30,6 +32,15 @@ constexpr int kRouterEvents = ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_ACCEPT_FAILED | ZMQ
 // Without a free descriptor, libzmq repeats accept() without a pause and reports each failure. The
 // acceptor reads those reports in batches, so that its thread does not spin too.
 constexpr Millis kPauseInShortage{1};
+// By then, libzmq has freed the buffers of a closed connection.
+constexpr Millis kReleaseMemoryAfter{1'000};
+
+// glibc keeps freed blocks that lie below a block in use, until it is asked to return them.
+void release_free_memory() {
+#ifdef __GLIBC__
+  ::malloc_trim(0);
+#endif
+}
 
 }  // namespace
 
@@ -38,7 +49,7 @@ Acceptor::Acceptor(zmq::context_t& context, const Security& security, KeyTable& 
       security_(security),
       keys_(keys),
       news_(news),
-      connections_(trust::listens_securely(security.mode)) {}
+      connections_(trust::listens_securely(security.mode), security.admitted_users) {}
 
 Result<void> Acceptor::open(const Endpoint& listen, bool unix_socket) {
   // Without a ZAP handler, CURVE admits every key. So the handler is bound first and closed last.
@@ -181,8 +192,9 @@ void Acceptor::wait() {
   }
   if (unix_listener_ && unix_listener_->fd() >= 0)
     items.push_back({nullptr, unix_listener_->fd(), ZMQ_POLLIN, 0});
-  const auto next = std::min(certificate_server_ ? certificate_server_->next() : kNever,
-                             unix_listener_ ? unix_listener_->next() : kNever);
+  const auto next = std::min({certificate_server_ ? certificate_server_->next() : kNever,
+                              unix_listener_ ? unix_listener_->next() : kNever,
+                              connections_.next_byte_check(), release_memory_at_});
   zmq_poll(items.data(), static_cast<int>(items.size()),
            next == kNever ? -1 : wait_ms(next - steady_now()));
 }
@@ -193,6 +205,7 @@ void Acceptor::read_monitors() {
   int accepts = 0;
   bool shortage = false;
   const auto enforce_limits = [&] {
+    limit_memory();
     const auto closed =
         std::exchange(accepts, 0) > 0 ? connections_.enforce_limits(steady_now()) : 0;
     if (closed == 0) return;
@@ -228,6 +241,23 @@ void Acceptor::read_monitors() {
   }
   enforce_limits();
   if (shortage) std::this_thread::sleep_for(kPauseInShortage);
+}
+
+void Acceptor::limit_memory() {
+  const auto now = steady_now();
+  if (now >= release_memory_at_) {
+    release_memory_at_ = kNever;
+    release_free_memory();
+  }
+  const auto closed = connections_.limit_unauthenticated_bytes(now);
+  if (closed == 0) return;
+  handshakes_refused_ += closed;
+  release_memory_at_ = now + kReleaseMemoryAfter;
+  news_.note_once(LogCode::warning("network.unauthenticated_bytes"),
+                  "peers that this node has not admitted have sent more than " +
+                      std::to_string(limits::kUnauthenticatedBytes >> 20) +
+                      " MiB: closing the connections that have sent most; if this goes on, find "
+                      "the senders with `ss -tnp`, and block them");
 }
 
 // False if no request waits.

@@ -65,6 +65,7 @@ class Acceptor final {
   void run();
   void wait();
   void read_monitors();
+  void limit_memory();
   bool answer_zap();
 
   zmq::context_t& context_;
@@ -86,6 +87,7 @@ class Acceptor final {
   std::array<zmq::socket_t, 2> monitors_;
   std::optional<CertificateServer> certificate_server_;
   std::optional<UnixListener> unix_listener_;
+  MonoTime release_memory_at_ = kNever;
   Waker stop_;
   std::thread thread_;
 };

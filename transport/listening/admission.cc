@@ -1,7 +1,5 @@
 #include "transport/listening/admission.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <charconv>
 
@@ -59,9 +57,8 @@ std::string Admission::list_users(wire::Lane lane) {
                       "node admits the connection; to keep other users out, give the node a "
                       "credential with --credential");
     }
-    const bool other =
-        dialler.kind == Dialler::Kind::kUser && dialler.user != 0 && dialler.user != ::geteuid();
-    list += std::to_string(fd) + kUserFollows + (other ? std::to_string(dialler.user) : "");
+    const auto other = other_user_of(dialler);
+    list += std::to_string(fd) + kUserFollows + (other ? std::to_string(*other) : "");
     list += kEntryEnd;
   }
   return list;
@@ -78,9 +75,7 @@ std::optional<Origin> Admission::origin_of(std::string_view user_id, std::string
   if (listed->empty()) return Origin{};
   uid_t user = 0;
   std::from_chars(listed->data(), listed->data() + listed->size(), user);
-  const auto& admitted = security_.admitted_users;
-  return Origin{nullptr, user,
-                admitted.empty() || std::ranges::find(admitted, user) != admitted.end()};
+  return Origin{nullptr, user, is_admitted(user, security_.admitted_users)};
 }
 
 }  // namespace headrace::transport

@@ -55,8 +55,9 @@ bool duplicate_into(const Descriptor& slot, int fd) {
 
 }  // namespace
 
-Connections::Connections(bool secure)
+Connections::Connections(bool secure, std::vector<uid_t> admitted_users)
     : secure_(secure),
+      admitted_users_(std::move(admitted_users)),
       placeholder_(::eventfd(0, EFD_CLOEXEC)),
       slot_(::fcntl(placeholder_.get(), F_DUPFD_CLOEXEC, 0)) {
   HEADRACE_CHECK(slot_.get() >= 0);
@@ -71,11 +72,15 @@ bool Connections::accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime
       socket_end(fd, ::getpeername).host.empty())
     return true;
   if (!secure_) connection.dialler = dialler_of(fd);
+  const auto other_user = other_user_of(connection.dialler);
+  connection.refused = other_user && !is_admitted(*other_user, admitted_users_);
   const bool shortage = connection.dialler.kind == Dialler::Kind::kShortage;
   const MutexLock lock(mutex_);
   if (shortage || connection.dialler.kind == Dialler::Kind::kGone) shut(connection);
   connection.number = connection.used = ++uses_;
   table(lane).insert_or_assign(fd, connection);
+  unauthenticated_.push_back({lane, fd, connection.number});
+  check_bytes_at_ = std::min(check_bytes_at_, now + kBetweenByteChecks);
   newest_fd_ = static_cast<std::size_t>(fd);
   return !shortage;
 }
@@ -89,9 +94,12 @@ std::optional<NodeId> Connections::ended(wire::Lane lane, int fd) {
 }
 
 bool Connections::is_answered(Connection& connection) const {
+  return connection.answered || is_answered(connection, tcp_counts(connection.fd));
+}
+
+bool Connections::is_answered(Connection& connection, const TcpCounts& counts) const {
   const auto before_answer = kGreetingBytes + (secure_ ? kWelcomeBytes : 0) + kSlackBytes;
-  if (!connection.answered)
-    connection.answered = tcp_counts(connection.fd).acknowledged > before_answer;
+  if (counts.acknowledged > before_answer) connection.answered = true;
   return connection.answered;
 }
 
@@ -101,8 +109,8 @@ std::size_t Connections::enforce_limits(MonoTime now) {
   const MutexLock lock(mutex_);
   // The kernel gives the lowest free descriptor, so a high one shows that few are left.
   const bool shortage = newest_fd_ >= files - files / 8;
-  if (!shortage && tables_[0].size() + tables_[1].size() <= std::min(most, limits::kHandshakes))
-    return 0;
+  const auto lowest_limit = std::min({most, limits::kHandshakes, limits::kRefusedConnections});
+  if (!shortage && tables_[0].size() + tables_[1].size() <= lowest_limit) return 0;
   std::vector<Connection*> open;
   for (auto& lane : tables_) {
     for (auto& [fd, connection] : lane) {
@@ -130,6 +138,7 @@ std::size_t Connections::enforce_limits(MonoTime now) {
   const auto is_idle_client = [&](const Connection* one) {
     return is_idle(one) && one->from && one->from->is_client();
   };
+  keep_only(limits::kRefusedConnections, [](const Connection* one) { return one->refused; });
   keep_only(limits::kHandshakes, [&](Connection* connection) {
     return now - connection->accepted <= kHandshakeTime && !is_answered(*connection);
   });
@@ -142,6 +151,41 @@ std::size_t Connections::enforce_limits(MonoTime now) {
   keep_only(most, [](const Connection*) { return true; });
   for (Connection* connection : surplus) shut(*connection);
   return surplus.size();
+}
+
+std::size_t Connections::limit_unauthenticated_bytes(MonoTime now) {
+  const MutexLock lock(mutex_);
+  if (now < check_bytes_at_) return 0;
+  std::vector<std::pair<std::uint64_t, Connection*>> senders;
+  std::uint64_t total = 0;
+  for (const Source& source : std::exchange(unauthenticated_, {})) {
+    auto* const connection = find(source);
+    if (connection == nullptr || connection->closing) continue;
+    // Both counts come from one moment. A peer's first frame acknowledges the end of the
+    // handshake, so the frames of an admitted peer never count.
+    const auto counts = tcp_counts(connection->fd);
+    // libzmq has closed an older handshake, even if the kernel reports no counts.
+    const bool in_handshake =
+        !is_answered(*connection, counts) && now - connection->accepted <= 2 * kHandshakeTime;
+    if (!in_handshake && !connection->refused) continue;
+    senders.emplace_back(counts.received, connection);
+    total += counts.received;
+    unauthenticated_.push_back(source);
+  }
+  check_bytes_at_ = senders.empty() ? kNever : now + kBetweenByteChecks;
+  if (total <= limits::kUnauthenticatedBytes) return 0;
+  std::ranges::sort(senders, std::greater{});
+  std::size_t closed = 0;
+  for (; total > limits::kUnauthenticatedBytes; ++closed) {
+    total -= senders[closed].first;
+    shut(*senders[closed].second);
+  }
+  return closed;
+}
+
+MonoTime Connections::next_byte_check() {
+  const MutexLock lock(mutex_);
+  return check_bytes_at_;
 }
 
 std::size_t Connections::close_stalled(MonoTime now) {

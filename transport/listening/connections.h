@@ -1,11 +1,11 @@
-// Connections: the incoming connections of a node's two ROUTERs, and the limits on their number.
+// Connections: the incoming connections of a node's two ROUTERs, and their limits.
 //
 // libzmq accepts every connection and cannot be told to close one. But its monitor reports the
 // descriptor of each connection, and each frame names the descriptor over which it came. This class
 // shuts such a descriptor down, and libzmq then closes it. Descriptors are reused and reports are
 // late, so each entry also remembers which socket the descriptor meant.
 //
-// Any thread. Nothing blocks. The limits are limits::kHandshakes and limits::kConnections.
+// Any thread. Nothing blocks. The limits are in headrace/limits/security.h.
 #pragma once
 
 #include <sys/types.h>
@@ -30,7 +30,8 @@ namespace headrace::transport {
 class Connections final {
  public:
   // Takes two descriptors. Like a Waker, it ends the process if there are none.
-  explicit Connections(bool secure);
+  // `admitted_users` is Security::admitted_users.
+  explicit Connections(bool secure, std::vector<uid_t> admitted_users = {});
 
   // The most connections that stay open, under the present limit of open files.
   static std::size_t limit();
@@ -43,6 +44,16 @@ class Connections final {
   std::optional<NodeId> ended(wire::Lane lane, int fd);
   // Closes the connections beyond the limits, and returns their number.
   std::size_t enforce_limits(MonoTime now);
+
+  // libzmq has one size limit for the commands of a handshake and for frames, and no limit for the
+  // number of a message's parts. So a peer that may do nothing could fill the memory. This method
+  // asks the kernel what such peers have sent. Beyond limits::kUnauthenticatedBytes, it closes the
+  // connections that have sent most, and returns their number. It does nothing before
+  // next_byte_check(), which is kNever while no such peer is connected.
+  std::size_t limit_unauthenticated_bytes(MonoTime now);
+  MonoTime next_byte_check();
+  // In this time, libzmq can read a few megabytes beyond the limit.
+  static constexpr Millis kBetweenByteChecks{5};
 
   // CURVE does not protect the length of a frame. After an altered length, libzmq waits for bytes
   // that never come and swallows the later frames. This method closes the secure connections that
@@ -86,6 +97,7 @@ class Connections final {
     std::uint64_t number = 0;  // The value of uses_ at the accept.
     std::uint64_t used = 0;    // The value of uses_ at the accept or at the latest frame.
     bool answered = false;     // By ZAP.
+    bool refused = false;      // Its user is not admitted.
     bool closing = false;
     std::optional<RoutingId> from{};  // Known from the first frame on.
     const trust::Certificate* certificate = nullptr;
@@ -98,15 +110,19 @@ class Connections final {
   }
   Connection* find(const Source& source) HEADRACE_REQUIRES(mutex_);
   bool is_answered(Connection& connection) const;
+  bool is_answered(Connection& connection, const TcpCounts& counts) const;
   void shut(Connection& connection) HEADRACE_REQUIRES(mutex_);
 
   const bool secure_;
+  const std::vector<uid_t> admitted_users_;
   // shut() puts a duplicate into the slot, and afterwards the placeholder again.
   const Descriptor placeholder_;
   const Descriptor slot_;
   Mutex mutex_;
   std::array<Table, 2> tables_ HEADRACE_GUARDED_BY(mutex_);
   std::uint64_t uses_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  std::vector<Source> unauthenticated_ HEADRACE_GUARDED_BY(mutex_);
+  MonoTime check_bytes_at_ HEADRACE_GUARDED_BY(mutex_) = kNever;
   MonoTime looked_at_ HEADRACE_GUARDED_BY(mutex_){};
   std::size_t newest_fd_ HEADRACE_GUARDED_BY(mutex_) = 0;
 };

@@ -4,7 +4,9 @@
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <netinet/in.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -162,6 +164,16 @@ Dialler dialler_of(int connection) {
   }
   // Address translation hides the dialler's socket, and some kernels know no sockets at all.
   return {address_by(connection, ::getpeername) ? Kind::kUnknown : Kind::kGone};
+}
+
+std::optional<uid_t> other_user_of(const Dialler& dialler) {
+  const bool other =
+      dialler.kind == Dialler::Kind::kUser && dialler.user != 0 && dialler.user != ::geteuid();
+  return other ? std::optional(dialler.user) : std::nullopt;
+}
+
+bool is_admitted(uid_t other_user, const std::vector<uid_t>& admitted_users) {
+  return admitted_users.empty() || std::ranges::count(admitted_users, other_user) > 0;
 }
 
 std::optional<uid_t> listener_at(const Endpoint& at) {

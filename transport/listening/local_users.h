@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "transport/endpoint.h"
 
@@ -24,6 +25,11 @@ struct Dialler {
   uid_t user = 0;
 };
 Dialler dialler_of(int connection);
+
+// The dialler's user, if the dialler runs on this machine as neither this process's user nor root.
+std::optional<uid_t> other_user_of(const Dialler& dialler);
+// Whether a plain listener admits such a user. An empty list admits all users.
+bool is_admitted(uid_t other_user, const std::vector<uid_t>& admitted_users);
 
 // The user who listens at a numeric address of this machine. Nothing if nobody does.
 std::optional<uid_t> listener_at(const Endpoint& at);

@@ -1,12 +1,17 @@
 """Idle connections cannot use up the file descriptors of a daemon."""
 
 import contextlib
+import os
+import re
 import resource
 import socket
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 from processes import DEADLINE
 from sandbox import LOOPBACK, machine  # noqa: F401 - a fixture
+from waiting import wait_for
 
 # ruff: noqa: F811 - the tests take the imported fixture as an argument
 
@@ -71,3 +76,60 @@ def test_jobs_are_stored_and_run_beside_idle_connections(machine, held, secure, 
         machine.runs_a_job("late", "--payload", payload, *node)
     daemon.stop()
     assert daemon.returncode == 0
+
+
+def megabytes(daemon, key):
+    status = Path(f"/proc/{daemon.pid}/status").read_text()
+    return int(re.search(rf"{key}:\s+(\d+) kB", status)[1]) / 1024
+
+
+def send_until_closed(connection, data):
+    with contextlib.suppress(ConnectionError):
+        connection.sendall(data)
+
+
+def data_address(machine, *node):
+    return "127.0.0.1", int(machine.members(*node)["a"]["endpoints"][DATA].rpartition(":")[2])
+
+
+def test_unfinished_handshakes_take_little_memory_and_keep_nobody_out(machine, held):
+    credential = "--credential", machine.keygen("hall")
+    daemon = machine.daemon("a", *LOOPBACK, *credential)
+    node = "--node", daemon.endpoint, *credential
+    address, size = data_address(machine, *node), 2 << 20
+    unfinished = GREETING.replace(b"NULL\0", b"CURVE") + b"\x06" + size.to_bytes(8, "big")
+    unfinished += bytes(size - 1)
+    before = megabytes(daemon, "VmRSS")
+
+    def flood():
+        for _ in range(200):  # Without a limit, these connections hold 400 MB.
+            connection = held.enter_context(socket.create_connection(address, DEADLINE))
+            send_until_closed(connection, unfinished)
+
+    with ThreadPoolExecutor(1) as pool:
+        flooding = pool.submit(flood)
+        daemon.wait_for_log("network.unauthenticated_bytes")
+        assert "a" in machine.members(*node)
+        flooding.result()
+    assert megabytes(daemon, "VmHWM") - before < 100
+    # glibc cannot be made to return the end of a thread's heap, which holds up to about 10 MB.
+    wait_for(lambda: megabytes(daemon, "VmRSS") - before < 16)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
+def test_a_refused_user_cannot_fill_the_memory_with_one_message(machine):
+    daemon = machine.daemon("a", *LOOPBACK, "--private")
+    address = data_address(machine, "--node", daemon.endpoint)
+    os.seteuid(54321)
+    try:
+        connection = socket.create_connection(address, DEADLINE)
+    finally:
+        os.seteuid(0)
+    before, size = megabytes(daemon, "VmRSS"), 1 << 20
+    part = b"\x03" + size.to_bytes(8, "big") + bytes(size)  # Its flags announce a further part.
+    with connection:
+        shake_hands(connection)
+        with pytest.raises(ConnectionError):
+            connection.sendall(part * 150)
+    daemon.wait_for_log("network.unauthenticated_bytes")
+    assert megabytes(daemon, "VmHWM") - before < 100

@@ -2,6 +2,7 @@
 #include "transport/listening/connections.h"
 
 #include <fcntl.h>
+#include <sys/fsuid.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -12,6 +13,7 @@
 #include <thread>
 
 #include "headrace/limits/security.h"
+#include "tests/unit/transport/other_user.h"
 #include "tests/unit/transport/secure_support.h"
 #include "transport/client_channel.h"
 
@@ -60,6 +62,26 @@ struct Incoming {
     REQUIRE(tcp_send(ends.accepted, Bytes(count, 'x')));
     REQUIRE(turn_all({}, [&] { return tcp_counts(ends.accepted.get()).acknowledged >= count; }));
   }
+  // As the dialler would send them, and libzmq would read them.
+  static void receive_bytes(const Ends& ends, std::size_t count) {
+    const auto wanted = tcp_counts(ends.accepted.get()).received + count;
+    Bytes buffer(std::size_t{64} << 10, 'x');
+    while (count > 0) {
+      const auto sent =
+          ::send(ends.dialler.get(), buffer.data(), std::min(count, buffer.size()), MSG_DONTWAIT);
+      REQUIRE((sent > 0 || errno == EAGAIN));
+      if (sent > 0) count -= static_cast<std::size_t>(sent);
+      ::recv(ends.accepted.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
+    }
+    REQUIRE(turn_all({}, [&] {
+      while (::recv(ends.accepted.get(), buffer.data(), buffer.size(), MSG_DONTWAIT) > 0) continue;
+      return tcp_counts(ends.accepted.get()).received == wanted;
+    }));
+  }
+  std::size_t check_bytes() {
+    now += Connections::kBetweenByteChecks;
+    return connections.limit_unauthenticated_bytes(now);
+  }
   std::size_t enforce_with_file_limit(rlim_t files) {
     const FileLimit lowered(files);
     return connections.enforce_limits(now);
@@ -92,6 +114,49 @@ TEST_CASE_METHOD(Incoming, "beyond the limit of handshakes the oldest unfinished
   CHECK(connections.enforce_limits(kAccepted) == 1);
   CHECK(closed() == Positions{1});
   CHECK(connections.enforce_limits(kAccepted) == 0);
+}
+
+TEST_CASE_METHOD(Incoming, "beyond the limit of unauthenticated bytes the largest sender closes") {
+  constexpr std::size_t kHello = 264;
+  constexpr std::size_t kThird = limits::kUnauthenticatedBytes / 3;
+  receive_bytes(accept(), kThird);
+  receive_bytes(accept(), limits::kUnauthenticatedBytes - kThird - kHello);
+  receive_bytes(accept(), kHello);
+  CHECK(check_bytes() == 0);
+  receive_bytes(open[2], 1);
+  CHECK(check_bytes() == 1);
+  CHECK(closed() == Positions{1});
+  CHECK(check_bytes() == 0);
+}
+
+TEST_CASE_METHOD(Incoming, "the bytes of an authenticated peer are neither counted nor checked") {
+  CHECK(connections.next_byte_check() == kNever);
+  send_bytes(accept(), 64 + 170 + 32);
+  CHECK(connections.next_byte_check() == now + Connections::kBetweenByteChecks);
+  receive_bytes(open[0], limits::kUnauthenticatedBytes + 1);
+  CHECK(check_bytes() == 0);
+  CHECK(connections.next_byte_check() == kNever);
+}
+
+TEST_CASE("beyond the limit of refused users' connections the least used one is closed") {
+  if (!OtherUser::is_possible()) return;
+  const bool admitted = GENERATE(false, true);
+  const RawListener listener;
+  Connections connections(false, {0, admitted ? kOtherUser : kOtherUser + 1});
+  std::deque<Descriptor> diallers;
+  std::deque<Descriptor> accepted;
+  const auto dial = [&] {
+    // A socket belongs to the file system user of the thread that creates it.
+    ::setfsuid(kOtherUser);
+    diallers.push_back(tcp_connect(listener.at));
+    ::setfsuid(0);
+    const int fd = accepted.emplace_back(listener.accept()).get();
+    connections.accepted(Lane::kControl, fd, listener.at.port, kAccepted);
+    return connections.enforce_limits(kAccepted + 2 * kHandshakeTime);
+  };
+  while (accepted.size() < limits::kRefusedConnections) REQUIRE(dial() == 0);
+  CHECK(dial() == (admitted ? 0 : 1));
+  CHECK(is_closed(accepted.front(), Millis{0}) == !admitted);
 }
 
 TEST_CASE_METHOD(Incoming, "beyond half of the open files the least used connection is closed") {

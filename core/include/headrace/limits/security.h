@@ -19,7 +19,12 @@ inline constexpr std::size_t kIssuedFileBytes = 16 << 20;
 // Beyond these limits, a node closes the oldest or least used connection. Certificate exchanges
 // (kDoorVisits) are also limited to an eighth of the open-file limit, and connections to half.
 inline constexpr std::size_t kDoorVisits = 256;
-inline constexpr std::size_t kHandshakes = 256;  // Each can hold one frame's worth of memory.
+inline constexpr std::size_t kHandshakes = 256;
+inline constexpr std::size_t kRefusedConnections = 256;  // Of users whom a private node refuses.
 inline constexpr std::size_t kConnections = 16'384;
+// What all unfinished handshakes and refused users together may have sent over open connections.
+// A handshake needs a few hundred bytes. The rest lets a refused client send the largest frame, so
+// that the client learns why it is refused.
+inline constexpr std::size_t kUnauthenticatedBytes = 3 << 20;
 
 }  // namespace headrace::limits
