@@ -14,6 +14,14 @@
 #include "nodes/trust/private_file.h"
 
 namespace headrace::console {
+namespace {
+
+bool is_same_secret(std::string_view given, std::string_view secret) {
+  return given.size() == secret.size() &&
+         ::sodium_memcmp(given.data(), secret.data(), secret.size()) == 0;
+}
+
+}  // namespace
 
 std::string random_token() {
   constexpr std::size_t kRandomBytes = 16;
@@ -74,8 +82,7 @@ bool Access::knows_host(std::string_view host_header) const {
 bool Access::has_token(std::string_view token_header, std::string_view authorization_header) const {
   constexpr std::string_view kScheme = "Bearer ";
   const auto is_token = [this](std::string_view given) {
-    return given.size() == token.size() &&
-           ::sodium_memcmp(given.data(), token.data(), token.size()) == 0;
+    return is_same_secret(given, token) || is_same_secret(given, page_token);
   };
   return is_token(token_header) ||
          (authorization_header.size() > kScheme.size() &&

@@ -20,14 +20,17 @@ Result<std::string> token_from_file(const std::filesystem::path& path);
 std::string host_name_in(std::string_view text);
 
 struct Access {
-  std::string token;
+  std::string token;  // The token that users know. With --token-file, it outlasts the process.
+  // Pages exchange `token` for this one, which ends with the process. An open page keeps sending
+  // requests, also to another program that listens on the console's port later.
+  std::string page_token = random_token();
   transport::Endpoint listen;
   std::vector<std::string> further_hosts;  // From host_name_in().
 
   // The port does not count, because a tunnel or a proxy has a port of its own.
   bool knows_host(std::string_view host_header) const;
   // The page sends the token in a header of its own, because a proxy that asks for a password needs
-  // the header Authorization. Scripts can use either header.
+  // the header Authorization. Scripts can use either header. Both tokens are accepted.
   bool has_token(std::string_view token_header, std::string_view authorization_header) const;
 };
 

@@ -184,6 +184,11 @@ HttpResponse Site::respond_to_api(const HttpRequest& http) const {
                            "printed, or send the header 'Authorization: Bearer TOKEN'"},
                           {{"WWW-Authenticate", "Bearer"}});
   }
+  // This is no route of the table, because it must work without a node and with --read-only.
+  if (http.path == "/api/sign-in") {
+    return http.is_post ? json_response(200, daemon::line({{"token", access_.page_token}}))
+                        : wrong_method_response(http.path, "POST");
+  }
   const auto found = routes_.by_path.find(http.path);
   if (found == routes_.by_path.end()) {
     std::vector<std::string> paths;

@@ -72,10 +72,11 @@ class Ui:
         self.pages.append(page)
         return page
 
-    def open(self, console: Any, route: str = "/", **options: Any) -> Any:
-        """Returns a page at `route`. `console` needs the attributes `address` and `token`."""
+    def open(self, console: Server, route: str = "/", **options: Any) -> Any:
+        """Returns a page at `route` that has already signed in."""
         page = self.blank(**options)
-        page.add_init_script(f"localStorage.setItem('headrace.token', '{console.token}')")
+        token = console.post("sign-in")["token"]
+        page.add_init_script(f"localStorage.setItem('headrace.page-token', '{token}')")
         page.goto(f"{console.address}/#{route}")
         return page
 

@@ -237,6 +237,20 @@ def test_the_role_of_the_credential_bounds_the_console(tmp_path: Path) -> None:
         assert "role viewer or node" in complaint(*arguments, code=1, env=env)
 
 
+def test_the_page_token_ends_with_the_process(birch: Daemon, tmp_path: Path) -> None:
+    options = "--read-only", "--token-file", str(tmp_path / "token")
+    with Server(birch, *options) as first:
+        assert first.ask("/api/sign-in", "", Authorization="")[0] == 401
+        assert first.ask("/api/sign-in")[0] == 405
+        token = first.post("sign-in")["token"]
+        assert re.fullmatch("[0-9a-f]{32}", token) and token != first.token
+        as_page = {"Authorization": "", "Headrace-Token": token}
+        assert first.ask("/api/session", None, **as_page)[0] == 200
+    with Server(birch, *options) as second:
+        assert second.ask("/api/session", None, **as_page)[0] == 401
+        assert second.ask("/api/session", Authorization=f"Bearer {first.token}")[0] == 200
+
+
 def test_a_token_file_keeps_the_token_and_hides_it_from_a_log(
     birch: Daemon, served: Server, tmp_path: Path
 ) -> None:

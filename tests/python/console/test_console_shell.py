@@ -10,7 +10,7 @@ import pytest
 from browsing import MARKUP, NARROW, ui  # noqa: F401
 from consoles import PATIENCE, ROOT, Server
 from credentials import keygen
-from processes import reserved_endpoint
+from processes import reserved_endpoint, reserved_port
 from sandbox import LOOPBACK, machine  # noqa: F401
 from waiting import wait_for
 
@@ -78,6 +78,54 @@ def test_a_shared_link_asks_for_the_token_and_the_token_leaves_the_address(ui, c
     await_charts(page)  # A reload would abort the loading of the library, which logs an error.
     page.reload()
     ui.expect(page.locator("h1")).to_have_text("Overview")
+
+
+@pytest.mark.ci
+def test_a_page_sends_the_lasting_token_only_when_the_user_gives_it(ui, machine):
+    birch = machine.daemon("birch", *LOOPBACK)
+    options = "--http", str(reserved_port()), "--token-file", str(machine.folder / "token")
+    first = ui.console(birch.endpoint, *options)
+    page, sent = ui.blank(), []
+    page.context.on("request", lambda one: sent.append((one.url, str(one.headers))))
+
+    def requests_with_token():
+        return [url.removeprefix(first.address) for url, headers in sent if first.token in headers]
+
+    page.goto(f"{first.address}/#/jobs")
+    page.evaluate(f"localStorage.setItem('headrace.token', '{first.token}')")  # As release 0.3 did.
+    page.reload()
+    page.get_by_label("Token").wait_for()
+    assert requests_with_token() == []
+    page.goto(first.url)
+    await_charts(page)
+    ui.go(page, "/jobs")
+    tab = page.context.new_page()
+    tab.goto(f"{first.address}/#/queues")
+    ui.expect(tab.locator("h1")).to_have_text("Queues")
+    assert first.token not in page.evaluate("JSON.stringify([localStorage, sessionStorage])")
+
+    first.process.kill()
+    ui.expect(page.locator(".banner")).to_contain_text("This page has lost the console.")
+    ui.console(birch.endpoint, *options)
+    for one in page, tab:
+        ui.expect(one.get_by_role("alert")).to_contain_text("The console has restarted")
+    assert requests_with_token() == ["/api/sign-in"]
+    page.get_by_label("Token").fill(first.token)
+    page.keyboard.press("Enter")
+    ui.expect(page.locator("h1")).to_have_text("Jobs")
+    ui.expect(tab.locator("h1")).to_have_text("Queues")
+    assert requests_with_token() == ["/api/sign-in"] * 2
+
+
+@pytest.mark.ci
+def test_a_sign_in_without_an_answer_is_not_repeated(ui, console):
+    page, attempts = ui.blank(), []
+    page.route("**/api/sign-in", lambda route: (attempts.append(1), route.abort()))
+    page.goto(console.url)
+    ui.expect(page.get_by_role("alert")).to_contain_text("The console does not answer")
+    page.reload()
+    page.get_by_label("Token").wait_for()
+    assert len(attempts) == 1
 
 
 @pytest.mark.ci

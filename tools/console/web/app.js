@@ -1,7 +1,7 @@
 // Starts the console: takes the token from the address, and opens the page that the address names.
 
 import { button, cancelQuestion, overlays } from "./lib/actions.js";
-import { access, setToken } from "./lib/api.js";
+import { access, followOtherTabs, signIn } from "./lib/api.js";
 import { mount, redraw } from "./lib/dom.js";
 import { currentRoute } from "./lib/links.js";
 import { Page } from "./lib/page.js";
@@ -12,16 +12,20 @@ import { card, empty, loading, pageHeader } from "./lib/ui.js";
 
 /** @typedef {() => import("./lib/dom.js").Child} Content */
 
+const TOKEN_PREFIX = "#token=";
+
 /** @type {{path: string, page: Page, content: Content} | null} */
 let current = null;
+let signsInFromAddress = false;
 
-/** Moves a token from the address into storage, so that a copied link does not hold it. */
-function takeToken() {
-  const token = /^#token=([^&]*)/.exec(location.hash)?.[1];
-  if (token === undefined) return;
+/** Signs in with the token in the address, and removes it, so that no link or reload repeats it. */
+async function takeToken() {
+  const [token] = location.hash.slice(TOKEN_PREFIX.length).split("&");
   history.replaceState(null, "", "#/");
   close();
-  setToken(token);
+  signsInFromAddress = true;
+  await signIn(token);
+  signsInFromAddress = false;
 }
 
 function close() {
@@ -59,9 +63,9 @@ async function load(path) {
 }
 
 async function open() {
-  takeToken();
+  if (location.hash.startsWith(TOKEN_PREFIX)) await takeToken();
   redraw();
-  if (!access.token || access.refused) return;
+  if (!access.token || access.problem) return;
   const previous = current;
   if (!previous) startSession();
   cancelQuestion();
@@ -105,12 +109,10 @@ function nameTab() {
 
 function view() {
   queueMicrotask(nameTab);
-  if (access.refused) close();
+  if (access.problem) close();
   if (current) return [shell(current.path, guarded(current.content)), overlays()];
-  return tokenForm((token) => {
-    setToken(token);
-    open();
-  });
+  if (signsInFromAddress) return loading();
+  return tokenForm((token) => signIn(token).then(open));
 }
 
 /**
@@ -129,6 +131,7 @@ function focusSearch(event) {
 
 addEventListener("hashchange", open);
 addEventListener("keydown", focusSearch);
+followOtherTabs(open);
 // Ages keep counting, and a console that hangs is noticed, even when no answer arrives.
 setInterval(() => document.hidden || redraw(), 2000);
 open();

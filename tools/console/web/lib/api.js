@@ -3,7 +3,12 @@
 import { redraw } from "./dom.js";
 import { query } from "./links.js";
 
-const TOKEN_KEY = "headrace.token";
+const TOKEN_KEY = "headrace.page-token";
+const OLD_TOKEN_KEY = "headrace.token"; // Release 0.3 stored the console's own token here.
+const WRONG_TOKEN =
+  "The console did not accept the token. A console that was restarted may have a new one.";
+const SIGNED_OUT = "The console has restarted, so this page needs the token again. If you did " +
+  "not expect a restart, first check that the console is the program at this address.";
 const TIMEOUT_MS = 60_000;
 
 export class ApiError extends Error {
@@ -21,11 +26,15 @@ export class ApiError extends Error {
   }
 }
 
-/** `refused` is true after the console has rejected `token`. */
-export const access = { token: storedToken(), refused: false };
+/**
+ * `token` is the page token, which ends with the console's process. `problem` says why the page
+ * must ask for the console's token, and is empty while nothing has failed.
+ */
+export const access = { token: storedToken(), problem: "" };
 
 function storedToken() {
   try {
+    localStorage.removeItem(OLD_TOKEN_KEY);
     return localStorage.getItem(TOKEN_KEY) ?? "";
   } catch {
     return ""; // The browser blocks storage.
@@ -33,17 +42,42 @@ function storedToken() {
 }
 
 /**
- * Uses a token from now on, also in new tabs.
+ * Exchanges the console's token for the page token, which new tabs use too. The console's token may
+ * outlast the console, and another program may then listen on its port. So this function sends
+ * that token once, and does not keep it.
  * @param {string} token
  */
-export function setToken(token) {
+export async function signIn(token) {
+  Object.assign(access, { token: "", problem: "" });
   // A header cannot hold other characters, and no valid token has them.
-  Object.assign(access, { token, refused: !/^[!-~]+$/.test(token) });
+  if (!/^[!-~]+$/.test(token)) {
+    access.problem = WRONG_TOKEN;
+    return;
+  }
   try {
-    localStorage.setItem(TOKEN_KEY, token);
+    access.token = (await request("/api/sign-in", { method: "POST" }, token)).token;
+  } catch (error) {
+    const { status, message } = /** @type {ApiError} */ (error);
+    access.problem = status === 401 ? WRONG_TOKEN : message;
+    return;
+  }
+  try {
+    localStorage.setItem(TOKEN_KEY, access.token);
   } catch {
     // The browser blocks storage, so the token lasts until the page is reloaded.
   }
+}
+
+/**
+ * Takes over the page token when another tab has signed in, and then calls `changed`.
+ * @param {() => void} changed
+ */
+export function followOtherTabs(changed) {
+  addEventListener("storage", ({ key, newValue }) => {
+    if (key !== TOKEN_KEY || !newValue || (access.token && !access.problem)) return;
+    Object.assign(access, { token: newValue, problem: "" });
+    changed();
+  });
 }
 
 /**
@@ -63,10 +97,10 @@ export function parseJson(text) {
 /**
  * @param {string} path
  * @param {RequestInit} options
+ * @param {string} [token]
  * @returns {Promise<any>}
  */
-async function request(path, options) {
-  const token = access.token;
+async function request(path, options, token = access.token) {
   // The header Authorization stays free for a proxy that asks for a password.
   const headers = { ...options.headers, "Headrace-Token": token };
   const timeout = new AbortController();
@@ -85,8 +119,8 @@ async function request(path, options) {
     clearTimeout(timer);
   }
   // A proxy's demand for its password has no JSON error, and says nothing about the token.
-  if (status === 401 && answer?.error && token === access.token) {
-    access.refused = true;
+  if (status === 401 && answer?.error && token && token === access.token) {
+    access.problem = SIGNED_OUT;
     redraw();
   }
   if (answer?.error?.message) {
