@@ -11,6 +11,7 @@
 #include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/daemon.h"
+#include "nodes/daemon/exposed_secrets.h"
 #include "nodes/daemon/kept_rows.h"
 #include "nodes/daemon/registration_options.h"
 #include "nodes/daemon/secrets.h"
@@ -52,7 +53,7 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValu
                                                                  const std::string& text) {
     say(code, "registration " + name + " " + text);
   };
-  KeyValues left(std::move(settings));
+  KeyValues left(settings);
   const auto options = take_on_options(left);
   const auto count = take_count(left);
   take_name(left);
@@ -63,6 +64,8 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValu
              [note](LogCode code, const std::string& text) { note(code, "prints: " + text); },
              other_user});
   if (!action) return fail(action.error());
+  // The entries of the file have no number. Their secrets are checked when the file is read.
+  if (entry.number != 0) log_exposed_secrets(find_exposed_secrets(settings), options_.note);
   const auto wanted = to_wanted(entry.text.topic, options);
   if (!wanted) return fail(wanted.error());
   if (const auto good = to_registration(*wanted); !good) return fail(good.error());

@@ -170,6 +170,94 @@ def test_mail_takes_its_password_from_a_file(tmp_path, data, env):
         wait_for(lambda: row(node, plain)["acted"] == 1)
 
 
+def test_a_daemon_warns_once_of_each_secret_file_that_others_can_read(tmp_path, data, env):
+    closed = f"127.0.0.1:{closed_port()}"
+    texts = {"url": f"http://{closed}/{SECRET}", "header": f"Key: {SECRET}", "body": "{}"}
+    texts |= dict.fromkeys(["mail", "relay", "option", "added"], SECRET)
+    file = {name: tmp_path / name for name in texts}
+    for name, text in texts.items():
+        file[name].write_text(text)
+    database = f"postgresql://me@{closed}/shop"
+    mail = f'action = "email"\nto = "a@b"\nsmtp = "{closed}"\nuser = "me"'
+    config = tmp_path / "node.toml"
+    config.write_text(f"""
+        [[register]]\ntopic = "a"\naction = "webhook"\nurl-file = "{file["url"]}"
+        header-file = ["{file["header"]}"]\nbody_file = "{file["body"]}"
+        [[consume]]\ntopic = "b"\nparallel = 2\n{mail}\npassword-file = "{file["mail"]}"
+        [[relay]]\ndatabase = "{database}"\ntable = "more"\npassword-file = "{file["relay"]}"
+    """)
+    options = *data, "--allow-exec", "--config", str(config), "--database", database
+    options += "--database-password-file", str(file["option"])
+    for mode, times in (0o600, 0), (0o640, 1), (0o604, 1):
+        for one in file.values():
+            one.chmod(mode)
+        with Daemon(*options, env=env) as node:
+            words = "to=a@b", f"smtp={closed}", "user=me", f"password-file={file['added']}"
+            number = register(node, "c", "email", *words)
+            run("register", "remove", str(number), *at(node))
+            log = whole_output(node)
+        warned = {name: log.count(f"chmod 600 {path}\n") for name, path in file.items()}
+        assert warned == dict.fromkeys(file, times)
+        assert log.count("security.secret_readable") == times * len(file)
+        assert SECRET not in log
+
+
+@pytest.mark.parametrize(
+    ("setting", "holds_password"),
+    [
+        (f'url = "http://me:{SECRET}@127.0.0.1/"', True),
+        (f'url = "http://127.0.0.1/"\nheader = ["A: b", "authorization: {SECRET}"]', True),
+        (f'url = "http://127.0.0.1/"\n[[relay]]\ndatabase = "postgresql://a:{SECRET}@h/b"', True),
+        ('url = "http://127.0.0.1/a@b"\nheader = "Accept: */*"', False),
+    ],
+)
+def test_a_readable_configuration_with_a_password_gets_a_warning(
+    tmp_path, data, env, setting, holds_password
+):
+    config = tmp_path / "node.toml"
+    config.write_text(f'[[register]]\ntopic = "a"\naction = "webhook"\n{setting}')
+    for mode in 0o600, 0o644:
+        config.chmod(mode)
+        check = run("node", "--check", "--listen", ANY_PORT, *data, "--config", config, env=env)
+        assert (f"chmod 600 {config}" in check.stderr) == (holds_password and mode == 0o644)
+
+
+def test_a_reload_warns_of_a_password_in_the_configuration(tmp_path, data, env):
+    config = tmp_path / "node.toml"
+    config.write_text("")
+    config.chmod(0o644)
+    with Daemon(*data, "--config", str(config), env=env) as node:
+        mail = f'to = "a@b"\nsmtp = "127.0.0.1:{closed_port()}"\nuser = "me"\npassword = "{SECRET}"'
+        config.write_text(f'[[register]]\ntopic = "a"\naction = "email"\n{mail}')
+        run("reload", *at(node))
+        assert str(config) in node.stderr.line_with("security.secret_readable")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file away")
+def test_a_group_may_read_the_secret_file_of_another_owner(tmp_path, data, env):
+    file = tmp_path / "password"
+    file.write_text(SECRET)
+    os.chown(file, OTHER_USER, 0)
+    check = "node", "--check", "--listen", ANY_PORT, *data, "--database", "postgresql://me@h/shop"
+    check += "--database-password-file", str(file)
+    file.chmod(0o640)
+    assert "other users" not in run(*check, env=env).stderr
+    file.chmod(0o644)
+    assert f"chmod o-r {file}" in run(*check, env=env).stderr
+    from_systemd = env | {"CREDENTIALS_DIRECTORY": str(tmp_path)}
+    assert "other users" not in run(*check, env=from_systemd).stderr
+
+
+def test_a_python_relay_warns_of_a_readable_password_file(node, tmp_path, caplog):
+    pytest.importorskip("psycopg")
+    file = tmp_path / "password"
+    file.write_text(SECRET)
+    for mode in 0o600, 0o644:
+        file.chmod(mode)
+        outbox.Relay(node, f"postgresql://me@127.0.0.1:{closed_port()}/shop", password_file=file)
+        assert (f"chmod 600 {file}" in caplog.text) == (mode == 0o644)
+
+
 def test_only_a_password_on_the_command_line_is_warned_of(data, env):
     place = f"127.0.0.1:{closed_port()}/shop"
     for url, warnings in (

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "nodes/daemon/actions/retry.h"
+#include "nodes/daemon/exposed_secrets.h"
 #include "nodes/daemon/http/http_server.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/secrets.h"
@@ -71,6 +72,21 @@ Error with_line_of_key(Error error, const daemon::NodeFile& file) {
   return error;
 }
 
+std::vector<std::string> exposed_secrets_of(const Options& options, const daemon::NodeFile& file) {
+  std::vector<daemon::KeyValue> settings;
+  if (options.has("database-password-file"))
+    settings.push_back({"database-password-file", options.text("database-password-file")});
+  for (const auto& option : file.options) {
+    for (const auto& value : option.values) settings.push_back({option.name, value});
+  }
+  for (const auto* tables : {&file.registrations, &file.consumers, &file.relays}) {
+    for (const auto& table : *tables)
+      settings.insert(settings.end(), table.settings.begin(), table.settings.end());
+  }
+  return daemon::find_exposed_secrets(settings,
+                                      options.has("config") ? options.text("config") : "");
+}
+
 }  // namespace
 
 Result<NodePlan> read_plan(Options& options) {
@@ -80,6 +96,7 @@ Result<NodePlan> read_plan(Options& options) {
   auto plan = plan_of(options, *file);
   if (!plan) return fail(with_line_of_key(plan.error(), *file));
   plan->typed_databases = std::move(typed_databases);
+  plan->exposed_secrets = exposed_secrets_of(options, *file);
   if (!options.has("config")) return plan;
   // Symbolic links are not resolved, because a link may be pointed at each new version of the file.
   std::error_code unknown;

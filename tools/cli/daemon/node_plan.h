@@ -23,7 +23,8 @@ struct NodePlan {
   transport::Endpoint listen{};         // With the address of a named interface.
   daemon::DaemonOptions daemon{};       // Its log discards all messages.
   std::vector<std::string> warnings{};  // What the node logs about its security when it starts.
-  std::filesystem::path data{};         // The data directory, with `~` expanded.
+  std::vector<std::string> exposed_secrets{};  // Warnings of files that other users can read.
+  std::filesystem::path data{};                // The data directory, with `~` expanded.
   Millis drain{};
   daemon::Relays relays{};                     // Not started.
   std::vector<std::string> typed_databases{};  // The URLs of the command line, without the file's.

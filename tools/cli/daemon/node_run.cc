@@ -8,6 +8,7 @@
 
 #include "core/base/words.h"
 #include "nodes/daemon/daemon.h"
+#include "nodes/daemon/exposed_secrets.h"
 #include "nodes/daemon/host_service.h"
 #include "nodes/daemon/http/monitor.h"
 #include "nodes/daemon/job_consumers.h"
@@ -115,6 +116,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
     return ended(options, started.error());
   }
   warn_of_typed_passwords(plan.typed_databases, log);
+  daemon::log_exposed_secrets(plan.exposed_secrets, log);
   monitor.set_running(*node);
   record_last_start(plan, *node);
   host.start(*node, plan.drain);
