@@ -1,5 +1,6 @@
 #include "nodes/daemon/event_json.h"
 
+#include "core/base/c1_controls.h"
 #include "core/base/utf8.h"
 
 namespace headrace::daemon {
@@ -75,7 +76,8 @@ Json to_json(const ClientEvent& event) {
 
 // What is no UTF-8 (a name or an error that some node made) is shown as far as it can be.
 std::string line(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return escape_c1_controls(json.dump(-1, ' ', false, Json::error_handler_t::replace),
+                            C1Escape::kJson);
 }
 
 }  // namespace headrace::daemon

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "core/base/c1_controls.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/system/thread.h"
@@ -23,7 +24,7 @@ void Notes::print(const Message& message) const {
   if (note.level == NoteLevel::kInformation && std::getenv("HEADRACE_LOG") == nullptr) return;
   const auto node = note.node.empty() ? std::string() : ' ' + note.node;
   // One write for each line, because other threads and processes write there too.
-  std::fputs(("headrace" + node + ": " + note.text + '\n').c_str(), stderr);
+  std::fputs(escape_c1_controls("headrace" + node + ": " + note.text + '\n').c_str(), stderr);
 }
 
 void Notes::add(LogCode code, std::string text, MonoTime now) {

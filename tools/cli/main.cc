@@ -5,6 +5,7 @@
 #include "tools/cli/commands.h"
 #include "tools/cli/describing_commands.h"
 #include "tools/cli/cluster/host_command.h"
+#include "tools/cli/safe_output.h"
 #include "transport/system/standard_streams.h"
 
 namespace headrace::cli {
@@ -70,6 +71,7 @@ int run_program(const Arguments& arguments) {
 int main(int argc, char** argv) {
   using namespace headrace::cli;
   headrace::transport::fill_standard_streams();
+  filter_standard_streams();
   const int code = run_program({argv + 1, argv + argc});
   if (std::cout.flush() || code != kDone) return code;
   return failure({headrace::Code::kInternal, "cannot write the output"});

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/base/c1_controls.h"
 #include "nodes/control/fan_out.h"
 
 namespace headrace::daemon {
@@ -83,7 +84,7 @@ std::string prometheus_escaped(std::string_view text, bool in_quotes) {
       escaped += static_cast<unsigned char>(c) < ' ' || c == '\x7f' ? '?' : c;
     }
   }
-  return escaped;
+  return escape_c1_controls(std::move(escaped), C1Escape::kQuestionMark);
 }
 
 std::string prometheus_label(const std::string& name, std::string_view value) {

@@ -99,6 +99,21 @@ def test_a_worker_with_a_store_and_its_processes_are_private(site, users):
         assert (followed["private"], list(followed["allow_users"])) == (True, users)
 
 
+def test_the_log_escapes_the_control_characters_of_a_job(site):
+    code = """
+        @app.task(name="shout", max_attempts=1)
+        def shout(text):
+            logging.getLogger("shop").warning("own %s", text)
+            raise ValueError(text)
+    """
+    with headrace.Node(data=site.folder / "owner") as owner:
+        worker = site.start("--node", owner.endpoint, app=write_app(site, code))
+        owner.jobs.add("shout", {"text": "a\x9b2J\x1b[0m"})
+        wait_for(lambda: "ValueError: a\\u009b2J\\u001b[0m" in worker.log())
+        assert "own a\\u009b2J\x1b[0m" in worker.log()  # The application may use colours.
+        assert "\x9b" not in worker.log()
+
+
 def test_a_password_on_the_command_line_gets_a_warning(site):
     pytest.importorskip("psycopg")
     worker, _ = site.back_end(f"--database=postgresql://shop:hunter2@127.0.0.1:{closed_port()}/db")

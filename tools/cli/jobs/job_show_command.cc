@@ -9,6 +9,7 @@
 #include "tools/cli/jobs/job_timeline.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/safe_output.h"
 #include "tools/cli/table.h"
 
 namespace headrace::cli {
@@ -85,7 +86,7 @@ int run_job_show(const Arguments& arguments) {
                   "deliveries. The first or last four or more "
                   "digits of the ID are enough, if no other job shares them.");
   options.positional("id");
-  options.add()("payload", "Print only the job's payload.");
+  options.add()("payload", "Print only the job's payload. A terminal gets escapes in place of control characters.");
   options.example("headrace job show 3fa1c07e");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
@@ -97,7 +98,7 @@ int run_job_show(const Arguments& arguments) {
   if (options.has("payload")) {
     const auto payload = client->jobs().payload(*id);
     if (!payload) return ended(options, payload.error());
-    std::cout << (options.json() ? line({{"id", id->hex()}, {"payload", base64(*payload)}}) + '\n' : *payload);
+    print_data(options.json() ? line({{"id", id->hex()}, {"payload", base64(*payload)}}) + '\n' : *payload);
     return kDone;
   }
   const auto job = client->get(*id);

@@ -24,6 +24,7 @@ from .loading import load_app
 from .nodes import open_node
 from .options import Options, parse
 from .outcomes import Outcomes
+from .printable import printable
 from .relays import relaying
 from .service import Service
 from .signals import Signals, reset_signals
@@ -91,7 +92,7 @@ def _write(descriptor: int, text: str) -> None:
         with contextlib.suppress(AttributeError, OSError, ValueError):
             stream.flush()  # type: ignore[union-attr]
     with contextlib.suppress(OSError), open(descriptor, "wb", closefd=False) as file:
-        file.write(text.encode(errors="backslashreplace"))
+        file.write(printable(text).encode(errors="backslashreplace"))
 
 
 def _load(options: Options) -> App:

@@ -11,6 +11,7 @@ from collections.abc import Callable
 
 from .. import _log
 from .._threads import unpatched
+from .printable import printable
 
 _FORMAT = "%(asctime)s %(levelname)s [%(process)d] %(message)s"
 _logger = logging.getLogger("headrace")
@@ -66,6 +67,9 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
             logger = logger.parent
         return False
 
+    def format(self, record: logging.LogRecord) -> str:
+        return printable(super().format(record), keep_ascii=record.name != _logger.name)
+
     def createLock(self) -> None:
         super().createLock()
         self.lock = unpatched("_thread", "RLock")()  # The jobs run on threads, not on greenlets.
@@ -83,7 +87,7 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
                 date = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(now // 1000))
                 self._prefix = (now, f"{date},{now % 1000:03d} INFO [{os.getpid()}] ")
             try:
-                self.stream.write(f"{self._prefix[1]}{text}\n")
+                self.stream.write(f"{self._prefix[1]}{printable(text)}\n")
                 self.stream.flush()
             except Exception:
                 return  # A full disk, or a closed or replaced stream, must not fail the job.
