@@ -264,6 +264,15 @@ void runtime::count(const Node& node, const MetricList& increments) {
   if (node.runtime_->usable()) node.runtime_->board().count(increments);
 }
 
+Result<void> runtime::check_credential(const Node& node) {
+  const auto runtime = std::static_pointer_cast<Runtime>(target_of(node));
+  return runtime->usable() ? runtime->board().check_credential() : Result<void>();
+}
+
+void runtime::warn_of_unprotected_authority(const Node& node) {
+  std::static_pointer_cast<Runtime>(target_of(node))->warn_of_unprotected_authority();
+}
+
 void runtime::watch(const Node& node, const std::shared_ptr<RelayHeartbeat>& heartbeat) {
   const auto runtime = std::static_pointer_cast<Runtime>(target_of(node));
   if (runtime->usable()) runtime->board().watch(heartbeat);

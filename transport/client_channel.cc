@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "transport/system/forks.h"
-#include "transport/system/interfaces.h"
 #include "transport/dialling/redial_watch.h"
 #include "transport/sockets.h"
 #include "transport/system/standard_streams.h"
@@ -44,11 +43,6 @@ constexpr Millis kDataIdle{1'000};
 // last answers of a node that stops. With this pause, the DEALER is replaced long before it redials.
 constexpr int kRedialPutOffMs = std::numeric_limits<int>::max();
 
-bool is_this_machine(const Endpoint& at) {
-  return at.is_loopback() ||
-         std::ranges::any_of(interfaces(), [&](const Interface& own) { return own.host == at.host; });
-}
-
 // What is left until `end`, in whole milliseconds, never too short.
 long left_ms(SteadyClock::time_point end) {
   const auto left = std::chrono::ceil<Millis>(end - SteadyClock::now()).count();
@@ -66,7 +60,6 @@ class ClientChannel::Impl {
  public:
   Impl(const Endpoint& node, Resolver::LookUp look_up, Security security)
       : node_(node),
-        given_mode_(security.mode),
         security_(std::move(security)),
         look_up_(std::move(look_up)) {
     forget_names();
@@ -85,6 +78,7 @@ class ClientChannel::Impl {
   void redial();
   void stop_dialling();
   void resume_dialling();
+  void revoke(const trust::RevokedKeys& keys);
   Result<void> set_data_endpoint(const Endpoint& data);
   Result<void> send(Lane lane, Bytes& frame, Millis timeout);
   Result<std::optional<Frame>> recv(Millis timeout);
@@ -122,8 +116,7 @@ class ClientChannel::Impl {
   std::optional<std::size_t> seek(Millis pause);
 
   const Endpoint node_;
-  const trust::Mode given_mode_;
-  Security security_;  // for the address that is dialled
+  Security security_;
   std::optional<CertificateClient> exchange_;
   std::optional<Listener> listener_;  // as the latest certificate exchange has found it
   const pid_t pid_ = getpid();
@@ -167,10 +160,7 @@ Result<void> ClientChannel::Impl::open_control() {
   forget_data();
   listener_.reset();
   if (!at_) return {};
-  security_.mode = is_this_machine(*at_) ? trust::Mode::kSecureMigrating : given_mode_;
-  const auto is_revoked = [this](const trust::Key& key) {
-    return std::ranges::find(security_.revoked, key) != security_.revoked.end();
-  };
+  const auto is_revoked = [this](const trust::Key& key) { return security_.revoked.contains(key); };
   exchange_.emplace(*at_, security_, is_revoked, steady_now());
   return {};
 }
@@ -383,6 +373,14 @@ void ClientChannel::Impl::resume_dialling() {
   stopped_ = false;
 }
 
+// The exchange that follows is refused, unless another node has taken the address.
+void ClientChannel::Impl::revoke(const trust::RevokedKeys& keys) {
+  security_.revoked.insert(keys.begin(), keys.end());
+  if (!listener_ || !listener_->key || !security_.revoked.contains(*listener_->key)) return;
+  broke_ |= state_ == State::kConnected;
+  static_cast<void>(open_control());
+}
+
 void ClientChannel::Impl::redial() {
   resume_dialling();
   watch();
@@ -536,6 +534,7 @@ Result<void> ClientChannel::connect(Millis timeout, const std::function<bool()>&
 void ClientChannel::redial() { impl_->redial(); }
 void ClientChannel::stop_dialling() { impl_->stop_dialling(); }
 void ClientChannel::resume_dialling() { impl_->resume_dialling(); }
+void ClientChannel::revoke(const trust::RevokedKeys& keys) { impl_->revoke(keys); }
 bool ClientChannel::was_cut_off() const { return impl_->was_cut_off_; }
 const Error* ClientChannel::refusal() const { return impl_->refusal_ ? &*impl_->refusal_ : nullptr; }
 Result<void> ClientChannel::set_data_endpoint(const Endpoint& data) {

@@ -14,7 +14,7 @@
 // while none answers.
 //
 // With a credential, a certificate exchange at the node's address precedes each connection. Such a
-// channel accepts a plain node only on this machine, or if its Security says so. It queues nothing
+// channel accepts a plain node only if its Security says so. It queues nothing
 // while it has no connection, only connect() and recv() make a new connection, and each new
 // connection needs set_data_endpoint() again.
 #pragma once
@@ -59,6 +59,8 @@ class ClientChannel final {
   // resume_dialling() or redial(). Call set_data_endpoint() again afterwards.
   void stop_dialling();
   void resume_dialling();
+  // Refuses these keys from now on. If the node has one of them, the connection breaks.
+  void revoke(const trust::RevokedKeys& keys);
   // Whether the other side has accepted a connection and closed it again, since connect() began.
   bool was_cut_off() const;
   // Why the latest attempt to connect was refused, by the node or by this side. Null if it was not.

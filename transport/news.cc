@@ -12,6 +12,12 @@ void News::ended(const NodeId& node) {
   waker_.wake();
 }
 
+void News::revoked(Bytes revocation) {
+  const MutexLock lock(mutex_);
+  items_.revocations.push_back(std::move(revocation));
+  waker_.wake();
+}
+
 void News::connected(std::unique_ptr<UnixReceiver> receiver) {
   const MutexLock lock(mutex_);
   items_.connected.push_back(std::move(receiver));

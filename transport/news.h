@@ -26,10 +26,12 @@ class News final {
   struct Items {
     std::vector<NodeId> ended;  // Nodes whose control connection has ended.
     std::vector<Note> notes;
+    std::vector<Bytes> revocations;  // From listeners that have refused this node. Not checked.
     std::vector<std::unique_ptr<UnixReceiver>> connected;
   };
 
   void ended(const NodeId& node);
+  void revoked(Bytes revocation);
   void connected(std::unique_ptr<UnixReceiver> receiver);
   void note_once(LogCode code, std::string text);
   void note_shortage();  // An incoming connection has found no free descriptor.

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "core/trust/credential.h"
@@ -16,9 +17,14 @@ struct Security {
   // A client listens nowhere, so its mode only says whether the client accepts a plain node.
   trust::Mode mode = trust::Mode::kPlain;
   std::shared_ptr<const trust::Credential> credential{};  // Null exactly in the mode kPlain.
-  std::vector<trust::Key> revoked{};
+  trust::RevokedKeys revoked{};
   // The only users of this machine whom a plain listener admits. Empty: all users.
   std::vector<uid_t> admitted_users{};
+  // A peer whose credential is bound to another cluster is refused. Empty: any cluster.
+  std::string cluster{};
+  // In the mode kSecure, a client still accepts a plain node of this machine if is_trusted_user()
+  // holds for the node's user.
+  bool trusts_local_users = false;
 };
 
 // What has been verified about the connection over which a frame came.

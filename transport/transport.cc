@@ -61,7 +61,7 @@ class Transport::Impl {
   Result<void> bind();
   Sent send(LinkId id, Lane lane, Bytes& frame);
   Sent reply(const RoutingId& client, Bytes& frame);
-  std::vector<RoutingId> revoke(const std::vector<trust::Key>& keys);
+  std::vector<RoutingId> revoke(const trust::RevokedKeys& keys);
   void close_idle(Nanos idle);
   Turn poll(Nanos at_most, TransportEvents& events);
   void watch(std::span<const int> fds) { watched_.assign(fds.begin(), fds.end()); }
@@ -132,10 +132,12 @@ Sent Transport::Impl::reply(const RoutingId& client, Bytes& frame) {
   return sent(outcome);
 }
 
-std::vector<RoutingId> Transport::Impl::revoke(const std::vector<trust::Key>& keys) {
+std::vector<RoutingId> Transport::Impl::revoke(const trust::RevokedKeys& keys) {
   keys_.revoke(keys);
   dealers_.close_revoked();
-  return acceptor_->cut_off(keys);
+  std::vector<trust::Key> revoked;
+  for (const auto& [key, revocation] : keys) revoked.push_back(key);
+  return acceptor_->cut_off(revoked);
 }
 
 void Transport::Impl::close_idle(Nanos idle) {
@@ -207,6 +209,7 @@ void Transport::Impl::tell_news(TransportEvents& events) {
   for (auto& receiver : items.connected) receivers_.push_back(std::move(receiver));
   for (const auto& node : items.ended) events.on_ended(node);
   for (auto& note : items.notes) events.on_note(std::move(note));
+  for (const auto& revocation : items.revocations) events.on_revocation(revocation);
 }
 
 // True if the lane's share of the turn is used up.
@@ -310,7 +313,8 @@ Sent Transport::send(LinkId link, Lane lane, Bytes& frame) {
 }
 Sent Transport::reply(const RoutingId& client, Bytes& frame) { return impl_->reply(client, frame); }
 void Transport::look_for_certificate_server(LinkId link) { impl_->dealers().look_for_certificate_server(link); }
-std::vector<RoutingId> Transport::revoke(const std::vector<trust::Key>& keys) {
+void Transport::look_at_other_cluster(const Endpoint& node) { impl_->dealers().look_at_other_cluster(node); }
+std::vector<RoutingId> Transport::revoke(const trust::RevokedKeys& keys) {
   return impl_->revoke(keys);
 }
 Turn Transport::poll(Nanos at_most, TransportEvents& events) {

@@ -98,6 +98,8 @@ class TransportEvents {
   virtual void on_ended(const NodeId& /*node*/) {}
   // A log message, for example about a peer that was refused.
   virtual void on_note(Note&& /*note*/) {}
+  // A listener has refused this node's key, and has sent this as the revocation. Check its signature.
+  virtual void on_revocation(BytesView /*revocation*/) {}
   // One of watch()'s has become readable.
   virtual void on_readable(int /*fd*/) {}
   // The thread begins to wait, and is about to go on. In between, and by one thread at a time, send()
@@ -152,9 +154,12 @@ class Transport final {
 
   // Without a credential: finds out whether the link leads to a secure node, and logs that if so.
   void look_for_certificate_server(LinkId link);
+  // With a credential: logs a warning if the node at this numeric address, which belongs to another
+  // cluster, has the same authority. That node is sent nothing.
+  void look_at_other_cluster(const Endpoint& node);
   // Closes all connections to and from these keys, and refuses the keys from now on. Returns the
   // clients that were cut off.
-  std::vector<RoutingId> revoke(const std::vector<trust::Key>& keys);
+  std::vector<RoutingId> revoke(const trust::RevokedKeys& keys);
 
   // Frames over limits::kFrameBytes are a fault of the caller's. Large ones are not copied.
   Sent send(LinkId link, Lane lane, Bytes& frame);

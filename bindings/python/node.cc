@@ -29,6 +29,7 @@
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/shared_memory.h"
+#include "nodes/runtime/setup.h"
 
 namespace headrace::python {
 
@@ -191,6 +192,7 @@ void bind_member(py::module_& module) {
       .def_property_readonly("version",
                              [](const Member& member) { return from_text(member.version); })
       .def_readonly("has_store", &Member::has_store)
+      .def_readonly("revoked", &Member::revoked)
       .def_readonly("draining", &Member::draining)
       .def_property_readonly("tags",
                              [](const Member& member) { return from_texts(member.tags); })
@@ -289,6 +291,9 @@ void bind_life(NodeClass& node) {
       .def("__exit__", [](const NodeObject& self, const py::args&) { stop_relays(self), self.node->close(); })
       .def("stop", [](const NodeObject& self) { self.node->stop(); })
       .def("run", [](const NodeObject& self) { self.node->run(); })
+      .def("_check_credential", [](const NodeObject& self) { take(runtime::check_credential(self.node->get())); })
+      .def("_warn_of_unprotected_authority",
+           [](const NodeObject& self) { runtime::warn_of_unprotected_authority(self.node->get()); })
       .def("wait_ready", wait_ready, py::arg("timeout") = 5.0)
       .def_property_readonly("id", [](const NodeObject& self) { return self.node->id(); })
       .def_property_readonly("name",

@@ -84,12 +84,12 @@ class WeakNode final : public Host, public std::enable_shared_from_this<WeakNode
   const std::weak_ptr<CallTarget> target_;
 };
 
-void wait_readable(int fd, int other) {
+void wait_readable(int fd, int other, const Node& node) {
   std::array<pollfd, 2> wait{pollfd{fd, POLLIN, 0}, pollfd{other, POLLIN, 0}};
   const int slice = static_cast<int>(runtime::kInterruptLook.count());
   for (;;) {
     const int ready = ::poll(wait.data(), wait.size(), slice);
-    if (ready > 0 || runtime::interrupted()) return;
+    if (ready > 0 || runtime::interrupted() || !runtime::check_credential(node)) return;
     if (ready < 0 && errno != EINTR) return;
   }
 }
@@ -244,11 +244,12 @@ void OpenNode::run() {
   }
   if (closing_) raise({Code::kClosed, "the node is closed"});
   const auto signals = take(runtime::SignalWatch::start());
+  const auto node = node_;
   {
     const GilRelease release;
-    wait_readable(stop_fd_, signals.fd());
+    wait_readable(stop_fd_, signals.fd(), *node);
   }
-  if (PyErr_Occurred() == nullptr) return;
+  if (PyErr_Occurred() == nullptr) return take(runtime::check_credential(*node));
   if (PyErr_ExceptionMatches(PyExc_KeyboardInterrupt) == 0) throw py::error_already_set();
   PyErr_Clear();
 }

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/trust/revocations.h"
 #include "core/wire/protocol_level.h"
 #include "headrace/bytes.h"
 #include "headrace/durable.h"
@@ -60,6 +61,9 @@ struct Greeting {
   bool outside_set = false;  // The cluster has a replica set, and the owner is a single disk.
   bool set_is_gone = false;  // The set in call::Hello is dissolving, dissolved or forgotten.
   bool hands_over = false;   // New jobs may wait until the node's earlier jobs reach the owner.
+  // The node's revocations, if call::Hello has named another digest. Otherwise 0 and empty.
+  std::uint64_t revocations_digest = 0;
+  std::vector<Bytes> revocations{};
 
   ProtocolLevel level() const {
     return derive_level(stated_level, {.has_queues = has_queues, .has_metrics = has_metrics});
@@ -77,6 +81,9 @@ struct Greeting {
     f.later(owner, NodeId{}).later(owner_away, false).later(stated_level, kUnknownLevel);
     f.later(owner_name, std::string{}).later(owner_is_set, false).later(outside_set, false);
     f.later(set_is_gone, false).later(hands_over, false);
+    f.later(revocations_digest, std::uint64_t{0}).later_if(!revocations.empty(), [&] {
+      f.bins(revocations, limits::kAllRevocations, trust::kRevocationBytes);
+    });
   }
 };
 

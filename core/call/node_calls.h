@@ -25,10 +25,12 @@ struct Hello {
   using Answer = Greeting;
   std::string user{};  // Who runs the client, for the log. The node does not verify this.
   NodeId set{};        // The replica set in which the client keeps its jobs, or zero.
+  // The digest of the revocations that the client has. 0 if the client wants none.
+  std::uint64_t revocations = 0;
 
   template <typename Fields>
   void fields(Fields& f) {
-    f.later(user, std::string{}).later(set, NodeId{});
+    f.later(user, std::string{}).later(set, NodeId{}).later(revocations, std::uint64_t{0});
   }
 };
 

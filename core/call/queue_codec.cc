@@ -86,9 +86,10 @@ struct Row<OwnerInfo> {
         .flag(of.away)
         .number_or_nil(of.unfinished)
         .span(of.oldest);
-    bool more = !of.queues.empty() || of.last_backup;
+    bool more = !of.queues.empty() || of.last_backup || of.revoked;
     f.later(more, false);
-    if (more) f.list(of.queues, limits::kBacklogQueues).span(of.last_backup);
+    if (more)
+      f.list(of.queues, limits::kBacklogQueues).span(of.last_backup).later(of.revoked, false);
   }
 };
 

@@ -44,11 +44,12 @@ struct NodeReport {
   // An endpoint that the node is configured to join, and at which it has never met a node.
   std::string silent_seed{};
   Bytes progress{};  // An encoded ProgressReport. Empty from release 0.3.
+  Bytes security{};  // An encoded SecurityReport. Empty from release 0.3.
 
   void fields(auto& f) {
     f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
     f.bin(outbox, limits::kFrameBytes).later(move, Bytes{}).later(silent_seed, Bytes{});
-    f.later(progress, Bytes{});
+    f.later(progress, Bytes{}).later(security, Bytes{});
   }
 };
 

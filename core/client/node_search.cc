@@ -41,7 +41,7 @@ MonoTime NodeSearch::start_of(std::size_t attempt) const {
 
 Bytes NodeSearch::hello_frame() const {
   FrameWriter writer;
-  writer.write_hello(kSearchHello, {plan_.user, plan_.rule.set()});
+  writer.write_hello(kSearchHello, {plan_.user, plan_.rule.set(), plan_.revocations});
   return writer.lane(wire::Lane::kControl).take();
 }
 

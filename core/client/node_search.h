@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,6 +25,7 @@ struct SearchPlan {
   std::string user;                    // As in call::Hello.
   Millis timeout;                      // For the whole search.
   OwnerRule rule;
+  std::uint64_t revocations = 0;  // As in call::Hello.
 };
 
 struct FoundNode {

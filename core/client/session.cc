@@ -13,6 +13,7 @@ namespace {
 
 // After this long without a sign of life, the node may have dropped the subscriptions.
 constexpr Millis kSubscriptionsExpire{3000};
+constexpr Millis kAskForRevocations{10'000};
 constexpr std::size_t kMostBlobs = 64;
 constexpr std::size_t kMostBlobBytes = limits::kEventPayloadBytes + 4 * limits::kJobPayloadBytes;
 
@@ -76,6 +77,7 @@ void Session::on_answer(const Now& now, const wire::AnswerMessage& reply, bool f
 
 void Session::on_greeting(MonoTime now, Greeting greeting, Actions& out) {
   hello_call_ = 0;
+  take_revocations(greeting, out);
   const Greeting& known = node().greeting;
   if (!node().online || greeting.id != known.id || greeting.incarnation != known.incarnation) {
     out.greeting = std::move(greeting);
@@ -85,6 +87,12 @@ void Session::on_greeting(MonoTime now, Greeting greeting, Actions& out) {
   learn_owner(calls_, node(), greeting);
   failover_.on_greeting(now, greeting);
   apply_owner_rule(was_refused, true, out);
+}
+
+void Session::take_revocations(Greeting& greeting, Actions& out) {
+  if (greeting.revocations_digest == 0 || own_revocations_ == 0) return;
+  heard_revocations_ = greeting.revocations_digest;
+  out.revocations = std::exchange(greeting.revocations, {});
 }
 
 // --- The connection.
@@ -130,6 +138,7 @@ void Session::on_broken(MonoTime now, Actions& out) {
   failover_.on_offline();
   sender_.close_batch(now);
   hello_at_ = {};
+  heard_revocations_ = 0;
   for (auto& [number, call] : calls_) ++call.breaks;
   frames_.clear();
   fail_unrepeatable(calls_, "the connection to the node at " + node().endpoint() + " broke",
@@ -177,17 +186,22 @@ void Session::fail_unsent(const Error& why, std::uint64_t last, Actions& out) {
 
 void Session::tick(MonoTime now, Actions& out) {
   const bool is_overdue = sender_.tick(now, out.completions);
-  if (is_overdue || says_hello()) say_hello_if_due(now);
+  if (is_overdue || says_hello() || now >= next_revocation_check()) say_hello_if_due(now);
   if (node().online && now - alive_at_ >= kRepeatEvery) say_alive(now);
 }
 
 MonoTime Session::next_timer(MonoTime now) const {
-  auto next = sender_.next_timer();
+  auto next = std::min(sender_.next_timer(), next_revocation_check());
   if (says_hello()) next = std::min(next, hello_at_ + kRepeatEvery);
   if (node().has_fallbacks())
     next = std::min(next, failover_.next_decision(calls_, !subscriptions_.empty()));
   if (is_in_use()) next = std::min(next, (node().online ? alive_at_ : now) + kRepeatEvery);
   return next;
+}
+
+MonoTime Session::next_revocation_check() const {
+  const bool asks = own_revocations_ != 0 && node().online && node().greeting.security != "plain";
+  return asks ? hello_at_ + kAskForRevocations : kNever;
 }
 
 // Whether a hello is due each second. With several endpoints, the search says hello while offline.
@@ -205,7 +219,8 @@ void Session::say_hello(MonoTime now) {
   hello_at_ = now;
   hello_call_ = calls_.new_number();
   failover_.on_hello_sent(now);
-  frames_.write_hello(hello_call_, {options_.user, node().rule.set()});
+  const auto revocations = heard_revocations_ != 0 ? heard_revocations_ : own_revocations_;
+  frames_.write_hello(hello_call_, {options_.user, node().rule.set(), revocations});
 }
 
 void Session::say_alive(MonoTime now) {
@@ -255,8 +270,8 @@ SearchPlan Session::first_search() const {
 SearchPlan Session::plan_search(std::vector<std::size_t> order) const {
   const Greeting& known = node().greeting;
   const auto& cluster = known.id.is_zero() ? options_.cluster : known.cluster;
-  return {options_.endpoints, std::move(order), cluster,
-          options_.user,      options_.timeout, node().rule};
+  return {options_.endpoints, std::move(order), cluster,         options_.user,
+          options_.timeout,   node().rule,      own_revocations_};
 }
 
 void Session::move_to(MonoTime now, const FoundNode& found, Actions& out) {
@@ -267,7 +282,8 @@ void Session::move_to(MonoTime now, const FoundNode& found, Actions& out) {
   hello_at_ = now;
   hello_call_ = 0;
   out.move_to = found.endpoint;
-  out.greeting = found.greeting;
+  heard_revocations_ = 0;
+  take_revocations(out.greeting.emplace(found.greeting), out);
 }
 
 }  // namespace headrace::client

@@ -5,7 +5,9 @@
 // The node's answer to a hello, its Greeting, says who the node is and where its data lane is. The
 // client says hello again when the connection has broken or when calls stay unanswered. If another
 // incarnation answers, the client repeats its open calls and subscriptions there. A client with
-// several endpoints says hello each second, which also keeps Greeting::owner up to date.
+// several endpoints says hello each second, which also keeps Greeting::owner up to date. The
+// greeting also brings the node's revocations, so a client with a credential says hello at least
+// every ten seconds while it is connected.
 #pragma once
 
 #include <cstdint>
@@ -39,6 +41,7 @@ struct Actions {
   std::optional<Error> refusal;  // All subscriptions have ended for this reason.
   std::vector<Event> events;
   std::optional<std::size_t> move_to;  // Use the search's connection to this endpoint from now on.
+  std::vector<Bytes> revocations;      // Keep them, and call set_revocations() if they are new.
   Completions completions;
   std::optional<Greeting> greeting;  // Connect the data lane to this node, then call go_online().
   std::optional<SearchPlan> search;  // Run a NodeSearch, for as long as is_searching() holds.
@@ -62,6 +65,8 @@ class Session final {
   // first call::Subscribe and the call::Unsubscribe itself.
   void remember_subscription(std::uint64_t number, Wanted wanted);
   void forget_subscription(std::uint64_t number) { subscriptions_.erase(number); }
+  // The digest of the client's revocations. Without this call, the session asks for none.
+  void set_revocations(std::uint64_t digest) { own_revocations_ = digest; }
 
   // The frames that wait for the connection.
   wire::FrameBuilder& lane(wire::Lane which) { return frames_.lane(which); }
@@ -99,6 +104,8 @@ class Session final {
  private:
   void on_answer(const Now& now, const wire::AnswerMessage& reply, bool from_node, Actions& out);
   void on_greeting(MonoTime now, Greeting greeting, Actions& out);
+  void take_revocations(Greeting& greeting, Actions& out);
+  MonoTime next_revocation_check() const;
   void apply_owner_rule(bool was_refused, bool online, Actions& out);
   void fail_held(std::uint64_t last, Actions& out);
   void on_no_node(const Error& why, Actions& out);
@@ -118,6 +125,10 @@ class Session final {
   std::map<std::uint64_t, Wanted> subscriptions_;
   std::uint64_t hello_call_ = 0;  // The number of the unanswered hello, or 0.
   MonoTime hello_at_{}, alive_at_{};
+  std::uint64_t own_revocations_ = 0;
+  // The digest that the current node has sent, or 0. It is not named to another node, because a
+  // revoked node could then keep the client from asking for that node's revocation.
+  std::uint64_t heard_revocations_ = 0;
   MonoTime greeting_deadline_ = kNever;
   std::uint64_t last_call_before_search_ = 0;
   std::size_t moved_from_ = 0;  // The endpoint before a move, until the move is complete.

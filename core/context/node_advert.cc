@@ -48,7 +48,7 @@ OwnerRole read_role(wire::Reader& in) {
 Bytes encode_advert(const NodeAdvert& advert) {
   Bytes bytes;
   wire::Writer out(bytes);
-  const std::size_t parts = advert.cores == 0 ? 2 : advert.stated_level != kUnknownLevel ? 13 : advert.role != OwnerRole{} ? 12 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
+  const std::size_t parts = advert.cores == 0 ? 2 : advert.stated_level != kUnknownLevel ? (advert.credential_key ? 14 : 13) : advert.role != OwnerRole{} ? 12 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
   out.array(parts).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
     out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
@@ -65,6 +65,7 @@ Bytes encode_advert(const NodeAdvert& advert) {
   if (parts > 10) out.text(advert.version);
   if (parts > 11) write_role(out, advert.role);
   if (parts > 12) out.u64(advert.stated_level);
+  if (parts > 13) out.bin(trust::bytes_of(*advert.credential_key));
   return bytes;
 }
 
@@ -103,6 +104,7 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
   if (parts >= 11) advert.version = in.text(limits::kNameBytes);
   if (parts >= 12) advert.role = read_role(in);
   if (parts >= 13) advert.stated_level = in.u64();
+  if (parts >= 14) advert.credential_key = trust::key_from(in.bin(sizeof(trust::Key)));
   if (!in.ok()) return fail(Code::kProtocol, "the node metadata cannot be read");
   return advert;
 }

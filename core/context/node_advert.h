@@ -2,10 +2,12 @@
 // bytes; its parts go to the owner of jobs and to the event plane.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "core/context/owner_directory.h"
 #include "core/job/consumer/job_intake.h"
+#include "core/trust/key.h"
 #include "core/trust/mode.h"
 #include "core/wire/protocol_level.h"
 #include "headrace/bytes.h"
@@ -28,6 +30,7 @@ struct NodeAdvert {
   BytesView version{};  // The node's release. Releases 0.1 and 0.2 do not send it.
   OwnerRole role{};
   ProtocolLevel stated_level = kUnknownLevel;  // Releases 0.1 to 0.3 state none.
+  std::optional<trust::Key> credential_key{};  // Sent only together with `stated_level`.
 
   ProtocolLevel level() const {
     return derive_level(stated_level, {.cores = cores, .release = version});

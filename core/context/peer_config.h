@@ -16,6 +16,7 @@
 #include "core/job/consumer/supervision.h"
 #include "core/job/owner/owner_options.h"
 #include "core/schedule/declared.h"
+#include "core/trust/key.h"
 #include "core/trust/mode.h"
 #include "core/wire/protocol_level.h"
 #include "headrace/ids.h"
@@ -70,8 +71,11 @@ struct PeerConfig {
 
   trust::Mode security = trust::Mode::kPlain;
   std::string credential{};  // The name in the node's certificate. Empty without a credential.
+  std::optional<trust::Key> credential_key{};  // The key in that certificate.
   // Null without a credential. The Peer adds to the set, which outlives the Peer.
   std::shared_ptr<trust::Revocations> revocations{};
+  // Saves the set unless it is saved already, and returns the cause of a failure. May be empty.
+  std::function<std::string()> save_revocations{};
   // How the node listens, for workers that follow it.
   std::string listen_host{};  // "*" or a numeric address.
   bool lan = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/random_id.h"
+#include "core/trust/revocations.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/queues.h"
@@ -10,7 +11,7 @@
 namespace headrace {
 namespace {
 
-// Followed by an owner's ID. The value has its name, its backlog, and the age of that backlog.
+// Followed by an owner's ID. The value has its name, its backlog, and the key of its credential.
 constexpr std::string_view kOwnerRecords = "$owner.";
 // Each update of the record costs every other owner a sync.
 constexpr Millis kLookAtBacklog{500}, kTellBacklog{3000}, kForEachMember{200};
@@ -23,6 +24,12 @@ std::vector<OwnerInfo::Backlog> backlog_by_queue(const ParamSet& record) {
     queues.push_back({fit_text(name, limits::kQueueNameBytes), jobs.as_uint().value_or(0)});
   }
   return queues;
+}
+
+bool is_revoked_owner(const ParamSet& record, const PeerConfig& node) {
+  const auto bytes = trust::from_base64(record.get<std::string>("key").value_or(""));
+  const auto key = trust::key_from(bytes.value_or(""));
+  return key && node.revocations && node.revocations->contains(*key);
 }
 
 }  // namespace
@@ -70,6 +77,8 @@ void BacklogService::tell_backlog() {
     backlog.set("since", since_.value_or(turn_.wall)).set("queues", std::move(queues));
   }
   if (now.last_backup) backlog.set("backup", *now.last_backup);
+  if (const auto& key = node_.config.credential_key)
+    backlog.set("key", trust::to_base64(trust::bytes_of(*key)));
   const auto name = std::string(kOwnerRecords) + node_.config.id.hex();
   const auto bytes = encode(backlog);
   // If the table has no room for the record, other nodes report the backlog as unknown.
@@ -92,6 +101,7 @@ void BacklogService::describe_owners(std::map<NodeId, OwnerInfo>& all) const {
     owner.queues = backlog_by_queue(told);
     if (const auto backup = told.get<WallTime>("backup"))
       owner.last_backup = turn_.wall - std::clamp(*backup, WallTime{}, turn_.wall);
+    owner.revoked = owner.away && is_revoked_owner(told, node_.config);
     if (owner.away && settings_.is_retired(*id)) all.erase(*id);
   });
 }

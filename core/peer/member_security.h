@@ -1,10 +1,11 @@
 // MemberSecurity: the security mode and the credential that each member's advert names. The values
-// serve Member rows and the warning about an unfinished upgrade, and decide nothing.
+// serve Member rows and warnings, and decide nothing.
 //
 // Owned by the Peer and used by its thread.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "core/context/node_advert.h"
@@ -20,7 +21,9 @@ class MemberSecurity final {
 
   void on_advert(const MemberRecord& member, const NodeAdvert& advert);
   void forget(const NodeId& member) { known_.erase(member); }
-  // Sets `security` and `credential` in a row that has its ID and its incarnation.
+  // Another node has sent a frame that names another cluster.
+  void on_other_cluster(const NodeId& sender);
+  // Sets `security`, `credential`, `key` and `revoked` in a row that has its ID and its incarnation.
   void describe(Member& row) const;
 
  private:
@@ -28,10 +31,12 @@ class MemberSecurity final {
     Incarnation incarnation = 0;
     trust::Mode mode = trust::Mode::kPlain;
     std::string credential{};
+    std::optional<trust::Key> key{};
   };
 
   NodeContext& node_;
   std::map<NodeId, Known> known_;
+  bool knows_other_cluster_ = false;
 };
 
 }  // namespace headrace

@@ -52,6 +52,7 @@ Result<Answer> Peer::answer(const Caller&, call::Hello& call) {
                     .admitted_users = config.admitted_users,
                     .stated_level = kProtocolLevel};
   router_.routing().describe_owner(call.set, greeting);
+  revocations_.tell_client(call.revocations, greeting);
   return greeting;
 }
 
@@ -90,6 +91,7 @@ Result<Answer> Peer::answer(const Caller&, call::ReadReport& call) {
   if (call.probe == Probe::kAdd) progress::report_readiness(node_, router_, store(), facts);
   if (call.probe != Probe::kNone) progress_->probe_store(call.probe == Probe::kAdd ? Level::kDisk : Level::kOs);
   report.progress = call::to_bytes(std::move(facts));
+  report.security = revocations_.report();
   return call::to_bytes(std::move(report));
 }
 

@@ -39,6 +39,8 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
   const bool stood_down = is_superseded() && head.sender != node_.config.id;
   if ((!ours || stood_down) && client.empty()) {
     ++strange_mail_;
+    if (head.cluster != wire::cluster_hash(node_.config.cluster))
+      member_security_.on_other_cluster(head.sender);
     const bool greets = head.receiver.is_zero() && !stood_down;
     if (const auto message = greets ? reader.next() : std::nullopt)
       node_.membership.receive_foreign(now.mono, *message, node_.config.cluster);

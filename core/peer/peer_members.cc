@@ -150,6 +150,7 @@ void Peer::publish_advert() {
   NodeAdvert advert{intake_.adverts(), registrations_, config.cores, node_.hears_jobs, node_.jobs_travel, {}, declared, hashes, durables,
                     config.credential, config.security, config.version};
   advert.stated_level = config.advertised_level;
+  advert.credential_key = config.credential_key;
   if (engine_) {
     advert.succeeds = engine_->succeeds();
     advert.role.is_set = config.is_replica_set;

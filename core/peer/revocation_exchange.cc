@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "core/base/words.h"
 #include "core/trust/revocations.h"
+#include "core/trust/security_report.h"
 #include "headrace/limits/security.h"
 
 namespace headrace {
@@ -21,7 +23,7 @@ void encode(Bytes& out, const RevocationsMessage& message) {
 bool decode(wire::Reader& in, RevocationsMessage& message) {
   message.digest = in.u64();
   if (in.try_nil()) return in.ok();
-  auto& list = message.list.emplace(in.array(limits::kRevocations));
+  auto& list = message.list.emplace(in.array(limits::kAllRevocations));
   for (auto& revocation : list) revocation = in.bin(trust::kRevocationBytes);
   return in.ok();
 }
@@ -63,6 +65,22 @@ void RevocationExchange::receive(const NodeId& from, wire::Reader& in) {
 
 void RevocationExchange::on_met(const NodeId& member) {
   if (node_.config.revocations) need_digest_.insert(member);
+}
+
+void RevocationExchange::tell_client(std::uint64_t digest, Greeting& greeting) const {
+  const auto& own = node_.config.revocations;
+  if (digest == 0 || !own || own->size() == 0 || own->digest() == digest) return;
+  greeting.revocations_digest = own->digest();
+  greeting.revocations = own->all();
+}
+
+Bytes RevocationExchange::report() const {
+  const PeerConfig& config = node_.config;
+  trust::SecurityReport facts;
+  if (config.revocations) facts = trust::SecurityReport::of(*config.revocations);
+  if (config.save_revocations)
+    facts.not_saved = fit_text(config.save_revocations(), limits::kErrorBytes);
+  return call::to_bytes(std::move(facts));
 }
 
 RevocationExchange::Merged RevocationExchange::merge(const std::vector<Bytes>& revocations) {

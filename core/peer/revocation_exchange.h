@@ -1,6 +1,6 @@
-// RevocationExchange: keeps PeerConfig::revocations equal to the sets of the other members.
-// docs/internals/protocol.md gives the rules. On a node without a credential, the class sends
-// nothing and has no timer.
+// RevocationExchange: keeps PeerConfig::revocations equal to the sets of the other members, and
+// passes the set on to clients. docs/internals/protocol.md gives the rules. On a node without a
+// credential, the class sends nothing and has no timer.
 //
 // Owned by the Peer and used by its thread.
 #pragma once
@@ -10,6 +10,7 @@
 #include <set>
 #include <vector>
 
+#include "core/call/answers.h"
 #include "core/context/node_context.h"
 #include "core/wire/codec.h"
 
@@ -37,6 +38,10 @@ class RevocationExchange final {
   void receive(const NodeId& from, wire::Reader& in);
   // The member has joined, has returned or has restarted.
   void on_met(const NodeId& member);
+  // Puts the set into the greeting for a client whose call::Hello has named another digest.
+  void tell_client(std::uint64_t digest, Greeting& greeting) const;
+  // Returns an encoded SecurityReport. If the set is not saved yet, first tries again to save it.
+  Bytes report() const;
 
   // Call this after membership has sent its messages, so that a new member knows this node.
   void end_turn();

@@ -35,4 +35,8 @@ Result<Credential> Authority::issue(const Key& secret, std::string name, Role ro
 
 Bytes Authority::revoke(const Key& key) const { return sign(kRevocationTag, bytes_of(key)); }
 
+Bytes Authority::replace(const Key& previous) const {
+  return sign(kPreviousAuthorityTag, bytes_of(previous));
+}
+
 }  // namespace headrace::trust

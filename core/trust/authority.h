@@ -10,6 +10,13 @@
 
 namespace headrace::trust {
 
+inline constexpr const char* kAuthorityFile = "authority";
+// Keeps the previous authority while it is being replaced.
+inline constexpr const char* kOldAuthorityFile = "authority.old";
+// Begins the file of an authority that has no passphrase.
+inline constexpr std::string_view kAuthorityPrefix = "hra1_";
+inline constexpr std::string_view kPreviousAuthorityTag = "HRP1";
+
 class Authority final {
  public:
   // `seed` is the secret: 32 random bytes.
@@ -24,6 +31,8 @@ class Authority final {
                            std::vector<std::string> topics = {}) const;
   // Returns the signed revocation of a public key.
   Bytes revoke(const Key& key) const;
+  // Returns the signed statement that this authority replaces the one with that public key.
+  Bytes replace(const Key& previous) const;
 
  private:
   Bytes sign(std::string_view tag, BytesView contents) const;

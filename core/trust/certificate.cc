@@ -15,7 +15,21 @@ namespace headrace::trust {
 namespace {
 
 constexpr std::array<std::string_view, 3> kRoleNames{"node", "client", "viewer"};
+// The cluster is a fifth field. It is omitted if it is empty, because release 0.3 refuses it.
 constexpr std::size_t kCertificateFields = 4;
+
+// The same rule as for the cluster of a node.
+Result<void> check_cluster_name(std::string_view name) {
+  bool good = name.size() <= limits::kNameBytes;
+  for (auto rest = name; good && !rest.empty();) {
+    const auto point = take_code_point(rest);
+    good = point != kBadUtf8 && point > ' ' && (point < 0x7F || point > 0xA0);
+  }
+  if (good) return {};
+  return fail(Code::kInvalid, "the cluster " + shown(name) + " must be at most " +
+                                  std::to_string(limits::kNameBytes) +
+                                  " bytes of UTF-8, without spaces or control characters");
+}
 
 Result<void> check_name(std::string_view name) {
   if (name.empty() || name.size() > limits::kNameBytes) {
@@ -45,6 +59,7 @@ std::optional<Role> role_named(std::string_view name) {
 
 Result<void> check_certificate(const Certificate& certificate) {
   if (auto good = check_name(certificate.name); !good) return good;
+  if (auto good = check_cluster_name(certificate.cluster); !good) return good;
   if (!certificate.topics.empty() && certificate.role != Role::kClient)
     return fail(Code::kInvalid, "only the role client can be limited to topics");
   if (certificate.topics.size() > limits::kIdentityTopics) {
@@ -66,21 +81,29 @@ Result<void> check_certificate(const Certificate& certificate) {
 Bytes encode_certificate(const Certificate& certificate) {
   Bytes bytes;
   wire::Writer out(bytes);
-  out.array(kCertificateFields).bin(bytes_of(certificate.key)).text(certificate.name);
+  const bool is_bound = !certificate.cluster.empty();
+  out.array(kCertificateFields + (is_bound ? 1 : 0));
+  out.bin(bytes_of(certificate.key)).text(certificate.name);
   out.text(role_name(certificate.role)).array(certificate.topics.size());
   for (const auto& topic : certificate.topics) out.text(topic);
+  if (is_bound) out.text(certificate.cluster);
   return bytes;
 }
 
 Result<Certificate> decode_certificate(BytesView contents) {
   wire::Reader in(contents);
-  if (in.array(kCertificateFields) != kCertificateFields) in.fail();
+  const auto fields = in.array(kCertificateFields + 1);
+  if (fields < kCertificateFields) in.fail();
   Certificate certificate;
   const auto key = key_from(in.bin(sizeof(Key)));
   certificate.name = in.text(limits::kNameBytes);
   const auto role = role_named(in.text(limits::kNameBytes));
   certificate.topics.resize(in.array(limits::kIdentityTopics));
   for (auto& topic : certificate.topics) topic = in.text(limits::kTopicBytes);
+  if (fields > kCertificateFields) {
+    certificate.cluster = in.text(limits::kNameBytes);
+    if (certificate.cluster.empty()) in.fail();
+  }
   if (!in.ok() || !in.at_end() || !key || !role) {
     return fail(
         Code::kInvalid,

@@ -23,7 +23,12 @@ struct Certificate {
   std::string name{};
   Role role = Role::kNode;
   std::vector<std::string> topics{};  // Limits a client to these topics and the topics below them.
+  std::string cluster{};              // Limits the credential to this cluster. Empty: any cluster.
 
+  // An empty name stands for a cluster that is not known yet.
+  bool is_valid_in(std::string_view name_of_cluster) const {
+    return cluster.empty() || name_of_cluster.empty() || cluster == name_of_cluster;
+  }
   bool operator==(const Certificate&) const = default;
 };
 

@@ -2,6 +2,7 @@
 // or log message may quote it. Pure functions; any thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,8 +15,16 @@ struct Credential {
   Key secret{};
   Bytes signed_certificate{};
   Certificate certificate{};  // The contents of `signed_certificate`.
-  Key authority{};
-  Revocations revocations{authority};  // As they were when the credential was issued.
+  Key authority{};            // Has signed the certificate.
+  // Also trusted, while the authority is being replaced. It may be the old one or the new one.
+  std::optional<Key> second_authority{};
+  // As they were when the credential was issued.
+  Revocations revocations{authority, second_authority};
+
+  // As open_certificate(), for the certificate of a peer. Either authority may have signed it.
+  Result<Certificate> open(BytesView peer) const;
+  // Drops the revocations of an authority that is no longer trusted.
+  void set_second_authority(const std::optional<Key>& second);
 };
 
 inline constexpr std::string_view kCredentialPrefix = "hrc1_";

@@ -10,6 +10,15 @@ namespace headrace::trust {
 namespace {
 
 constexpr int kBase64 = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
+constexpr std::string_view kAuthorityKeyPrefix = "hrt1_";
+
+Bytes with_checksum(const Key& key) {
+  constexpr std::size_t kChecksumBytes = 4;
+  start_sodium();
+  Key hash{};
+  crypto_generichash(hash.data(), hash.size(), key.data(), key.size(), nullptr, 0);
+  return Bytes(bytes_of(key)).append(bytes_of(hash).substr(0, kChecksumBytes));
+}
 
 }  // namespace
 
@@ -50,6 +59,17 @@ std::optional<Bytes> from_base64(std::string_view text) {
   }
   bytes.resize(size);
   return bytes;
+}
+
+std::string authority_key_text(const Key& authority) {
+  return std::string(kAuthorityKeyPrefix) + to_base64(with_checksum(authority));
+}
+
+std::optional<Key> parse_authority_key(std::string_view text) {
+  if (!text.starts_with(kAuthorityKeyPrefix)) return std::nullopt;
+  const auto bytes = from_base64(text.substr(kAuthorityKeyPrefix.size())).value_or("");
+  const auto key = key_from(BytesView(bytes).substr(0, sizeof(Key)));
+  return key && with_checksum(*key) == bytes ? key : std::nullopt;
 }
 
 std::optional<Bytes> open_signed(BytesView signed_data, std::string_view tag,

@@ -26,6 +26,10 @@ std::optional<Key> key_from(BytesView bytes);
 std::string to_base64(BytesView bytes);
 std::optional<Bytes> from_base64(std::string_view text);
 
+// The public key of an authority as operators copy it, with a checksum against typing errors.
+std::string authority_key_text(const Key& authority);
+std::optional<Key> parse_authority_key(std::string_view text);
+
 // The contents of `signed_data` after `tag`, if `authority` has signed the data.
 std::optional<Bytes> open_signed(BytesView signed_data, std::string_view tag, const Key& authority);
 

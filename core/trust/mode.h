@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
+#include <optional>
 #include <string_view>
 
 namespace headrace::trust {
@@ -25,6 +27,21 @@ constexpr std::string_view mode_name(Mode mode) {
     case Mode::kSecure: break;
   }
   return "secure";
+}
+
+constexpr std::optional<Mode> mode_named(std::string_view name) {
+  for (const Mode mode :
+       {Mode::kPlain, Mode::kPlainMigrating, Mode::kSecureMigrating, Mode::kSecure}) {
+    if (name == mode_name(mode)) return mode;
+  }
+  return std::nullopt;
+}
+
+// What the operator does next with a node in this mode, during a rolling upgrade.
+constexpr std::string_view next_upgrade_step(Mode mode) {
+  if (mode == Mode::kPlain) return "restart it with a credential and --insecure --migrate";
+  if (mode == Mode::kPlainMigrating) return "open its third port and restart it without --insecure";
+  return "restart it without --migrate";
 }
 
 }  // namespace headrace::trust

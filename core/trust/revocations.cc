@@ -2,6 +2,7 @@
 
 #include <sodium.h>
 
+#include <algorithm>
 #include <array>
 #include <string>
 
@@ -10,43 +11,75 @@
 
 namespace headrace::trust {
 
+Revocations::Revocations(const Key& authority, const std::optional<Key>& second)
+    : by_authority_{OfAuthority{authority}} {
+  if (second) by_authority_.push_back({*second});
+}
+
 Result<bool> Revocations::add(BytesView revocation) {
-  const auto key = revocation.size() == kRevocationBytes
-                       ? key_from(revocation.substr(kRevocationBytes - sizeof(Key)))
-                       : std::nullopt;
-  // Whole sets are exchanged, so most revocations are known and need no signature check.
-  const auto known = key ? by_key_.find(*key) : by_key_.end();
-  if (known != by_key_.end() && known->second == revocation) return false;
-  if (!key || !open_signed(revocation, kRevocationTag, authority_))
+  const auto foreign = [] {
     return fail(Code::kForbidden, "the revocation is from another authority");
-  if (known != by_key_.end()) return false;
-  if (size() >= limits::kRevocations) {
-    return fail(Code::kFull, std::to_string(limits::kRevocations) +
-                                 " credentials have been revoked, which is the limit; create a new "
-                                 "authority and new credentials");
+  };
+  if (revocation.size() != kRevocationBytes) return foreign();
+  const Key key = *key_from(revocation.substr(kRevocationBytes - sizeof(Key)));
+  // Whole sets are exchanged, so most revocations are known and need no signature check.
+  for (const auto& [authority, revoked] : by_authority_) {
+    const auto known = revoked.find(key);
+    if (known != revoked.end() && known->second == revocation) return false;
   }
-  by_key_.emplace(*key, revocation);
-  return true;
+  for (auto& [authority, revoked] : by_authority_) {
+    if (!open_signed(revocation, kRevocationTag, authority)) continue;
+    if (revoked.size() < limits::kRevocations || revoked.contains(key))
+      return revoked.emplace(key, revocation).second;
+    return fail(Code::kFull, std::to_string(limits::kRevocations) +
+                                 " credentials have been revoked, which is the limit; replace the "
+                                 "authority with `headrace authority replace`");
+  }
+  return foreign();
+}
+
+bool Revocations::contains(const Key& key) const {
+  return std::ranges::any_of(by_authority_,
+                             [&](const OfAuthority& one) { return one.revoked.contains(key); });
+}
+
+std::size_t Revocations::size() const {
+  std::size_t count = 0;
+  for (const auto& one : by_authority_) count += one.revoked.size();
+  return count;
+}
+
+RevokedKeys Revocations::by_key() const {
+  RevokedKeys both;
+  for (const auto& one : by_authority_) both.insert(one.revoked.begin(), one.revoked.end());
+  return both;
 }
 
 std::vector<Key> Revocations::keys() const {
   std::vector<Key> keys;
-  keys.reserve(size());
-  for (const auto& [key, revocation] : by_key_) keys.push_back(key);
+  for (const auto& one : by_authority_) {
+    for (const auto& [key, revocation] : one.revoked) keys.push_back(key);
+  }
   return keys;
 }
 
 std::vector<Bytes> Revocations::all() const {
   std::vector<Bytes> all;
-  all.reserve(size());
-  for (const auto& [key, revocation] : by_key_) all.push_back(revocation);
+  for (const auto& one : by_authority_) {
+    for (const auto& [key, revocation] : one.revoked) all.push_back(revocation);
+  }
   return all;
 }
 
 std::uint64_t Revocations::digest() const {
-  start_sodium();
+  // Two nodes may list the same authorities in different orders.
+  std::map<Key, Bytes> sorted;
+  for (const auto& [authority, revoked] : by_authority_) {
+    for (const auto& [key, revocation] : revoked) sorted[authority] += bytes_of(key);
+  }
   Bytes keys;
-  for (const auto& [key, revocation] : by_key_) keys += bytes_of(key);
+  for (const auto& [authority, of_authority] : sorted) keys += of_authority;
+  start_sodium();
   std::array<char, crypto_generichash_BYTES> hash{};
   crypto_generichash(reinterpret_cast<unsigned char*>(hash.data()), hash.size(),
                      reinterpret_cast<const unsigned char*>(keys.data()), keys.size(), nullptr, 0);

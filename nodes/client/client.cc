@@ -33,7 +33,7 @@ Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions&
     std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
   return client::Connection::open(
       {std::move(*nodes), options.cluster, time_to_answer(options.timeout), on_demand, is_default,
-       options.owner},
+       options.owner, std::move(protection->revocations)},
       std::move(protection->security));
 }
 

@@ -54,7 +54,9 @@ SessionOptions session_options(const Dialing& dialing) {
 Connection::Connection(Dialing dialing, transport::Security security)
     : dialing_(std::move(dialing)),
       security_(std::move(security)),
-      session_(session_options(dialing_)) {}
+      session_(session_options(dialing_)) {
+  if (dialing_.revocations) session_.set_revocations(dialing_.revocations->digest());
+}
 
 Connection::~Connection() {
   close();

@@ -45,6 +45,8 @@ struct Dialing {
   bool on_demand = false;
   bool is_default = false;  // The program has named no node. See default_node.h.
   std::string owner{};      // As ClientOptions::owner.
+  // Null without a credential. The client adds what it learns from its nodes.
+  std::shared_ptr<trust::Revocations> revocations{};
 };
 
 class Connection final : public CallTarget, public std::enable_shared_from_this<Connection> {
@@ -148,13 +150,13 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   void on_broken();
   void on_end();
   void carry_out();
+  void keep_revocations(const std::vector<Bytes>& revocations);
   void deliver(Actions::Event& arrived);
   void complete_calls();
   bool go_online(const Greeting& greeting);
 
   ChannelSlot channel_;
   const Dialing dialing_;
-  const transport::Security security_;
   std::atomic<std::size_t> at_{0};  // The index of node().
   std::atomic<std::uint64_t> last_subscription_{0};
   Greeting first_;
@@ -164,6 +166,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
 
   // Only the client's thread uses these members.
   Actions actions_;
+  transport::Security security_;
   MonoTime dialled_at_{};
   unsigned cut_offs_ = 0;  // How often the node has closed the connection during this dial.
   std::unique_ptr<SearchThreads> search_;

@@ -1,9 +1,12 @@
 // The client's thread: passes frames and time to the Session, and carries out its actions.
 #include <algorithm>
+#include <atomic>
+#include <cstdio>
 #include <utility>
 
 #include "core/value/value_codec.h"
 #include "nodes/client/connection.h"
+#include "nodes/trust/revocation_file.h"
 #include "transport/system/thread.h"
 
 namespace headrace::client {
@@ -95,7 +98,10 @@ void Connection::choose_node() {
 }
 
 void Connection::begin_search(SearchPlan plan) {
-  search_ = std::make_unique<SearchThreads>(std::move(plan), dialing_.nodes, security_,
+  // A greeting only claims its cluster, but a certificate that is bound to one proves it.
+  auto security = security_;
+  if (security.cluster.empty()) security.cluster = plan.cluster;
+  search_ = std::make_unique<SearchThreads>(std::move(plan), dialing_.nodes, std::move(security),
                                             [this] { channel_.wake(); });
 }
 
@@ -129,6 +135,8 @@ void Connection::carry_out() {
     at_ = *move_to;
     previous = channel_.exchange(std::move(found_channel_));
   }
+  // The search may have begun before the client learned of a revocation.
+  if (move_to || !actions_.revocations.empty()) keep_revocations(std::exchange(actions_.revocations, {}));
   complete_calls();
   if (actions_.greeting) {
     const bool is_online = go_online(*std::exchange(actions_.greeting, std::nullopt));
@@ -136,6 +144,28 @@ void Connection::carry_out() {
     if (move_to) flush();
   }
   if (actions_.search) begin_search(*std::exchange(actions_.search, std::nullopt));
+}
+
+// Saves new revocations for the later programs of this user. This blocks on the disk.
+void Connection::keep_revocations(const std::vector<Bytes>& revocations) {
+  if (!dialing_.revocations) return;
+  trust::Revocations& own = *dialing_.revocations;
+  const auto before = own.size();
+  // A node that trusts a second authority also sends revocations that this client cannot check.
+  for (const auto& revocation : revocations) static_cast<void>(own.add(revocation));
+  security_.revoked = own.by_key();
+  if (channel_) channel_->revoke(security_.revoked);
+  if (own.size() == before) return;
+  {
+    const std::lock_guard lock(mutex_);
+    session_.set_revocations(own.digest());
+  }
+  static std::atomic<bool> warned{false};
+  if (const auto saved = runtime::save_revocations(own, {}); !saved && !warned.exchange(true)) {
+    const auto line = "headrace: warning: this client will forget a revocation when it ends: " +
+                      saved.error().message + "; a new credential would carry the revocation\n";
+    std::fputs(line.c_str(), stderr);
+  }
 }
 
 void Connection::deliver(Actions::Event& arrived) {

@@ -10,12 +10,14 @@ namespace {
 
 // A mode of a later release counts as the strictest one.
 trust::Mode mode_of(const Listening& listening) {
-  using trust::Mode;
-  for (const Mode mode : {Mode::kPlain, Mode::kPlainMigrating, Mode::kSecureMigrating}) {
-    if (listening.security == trust::mode_name(mode)) return mode;
-  }
-  return Mode::kSecure;
+  return trust::mode_named(listening.security).value_or(trust::Mode::kSecure);
 }
+
+bool has_credential(const FollowedNode& node) {
+  return node.credential_named || !node.default_credential.empty();
+}
+
+bool chooses_address(const NodeOptions& worker) { return worker.lan || !worker.listen.empty(); }
 
 Result<void> check_can_meet(const FollowedNode& node, const NodeOptions& worker) {
   const trust::Mode mode = mode_of(node.listening);
@@ -24,11 +26,19 @@ Result<void> check_can_meet(const FollowedNode& node, const NodeOptions& worker)
                                     " is secure, and does not connect to a worker that listens in "
                                     "plain text; leave out --insecure");
   }
-  if (mode == trust::Mode::kPlain && node.credential_named && !worker.migrate) {
+  if (mode != trust::Mode::kPlain) return {};
+  if (node.credential_named && !(worker.migrate && worker.insecure)) {
     return fail(Code::kInvalid,
                 "node " + node.name +
                     " uses no credential, and cannot connect to a worker that uses one; leave out "
-                    "--credential and $HEADRACE_CREDENTIAL, or pass --migrate");
+                    "--credential and $HEADRACE_CREDENTIAL, or pass --insecure --migrate");
+  }
+  const bool on_network = !transport::Endpoint{node.listening.host}.is_loopback();
+  if (has_credential(node) && on_network && !worker.insecure && !chooses_address(worker)) {
+    return fail(Code::kInvalid,
+                "node " + node.name +
+                    " listens on the network in plain text, and this machine has a credential; to "
+                    "let anyone who can reach this worker run jobs on it, pass --insecure");
   }
   return {};
 }
@@ -70,19 +80,18 @@ Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker) {
   const trust::Mode mode = mode_of(node.listening);
   const bool migrates =
       mode == trust::Mode::kPlainMigrating || mode == trust::Mode::kSecureMigrating;
-  const bool has_credential = node.credential_named || !node.default_credential.empty();
-  if (migrates && has_credential) worker.migrate = true;
+  if (migrates && has_credential(node)) worker.migrate = true;
   // On loopback, a node uses the default credential only if the options name it.
-  if ((trust::listens_securely(mode) || worker.migrate) && !node.credential_named) {
+  if (mode != trust::Mode::kPlain && !node.credential_named)
     worker.credential = node.default_credential;
-  }
 
-  // The node's choice of plain text does not extend to an address that the caller has chosen.
-  if (worker.lan || !worker.listen.empty()) return worker;
+  // The node's choice of plain text does not extend to an address that the caller has chosen. Nor
+  // does it extend to a worker with a credential, because a plain node cannot prove who it is.
+  if (chooses_address(worker)) return worker;
   const transport::Endpoint address{node.listening.host, 0};
   if (!address.is_loopback()) worker.listen = address.text();
   worker.lan = node.listening.lan;
-  if (!trust::listens_securely(mode) && (!address.is_loopback() || worker.migrate)) {
+  if (!trust::listens_securely(mode) && !address.is_loopback() && !has_credential(node)) {
     worker.insecure = true;
   }
   return worker;

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "core/base/utf8.h"
@@ -61,6 +62,10 @@ Result<std::string> only_line_of(std::string text) {
 
 }  // namespace
 
+Result<std::string> secret_in(std::string contents) {
+  return only_line_of(utf16_to_utf8(std::move(contents)));
+}
+
 Result<std::string> read_secret_file(const std::string& path) {
   if (path.empty() || path.find("://") != std::string::npos ||
       path.find('\0') != std::string::npos) {
@@ -76,7 +81,7 @@ Result<std::string> read_secret_file(const std::string& path) {
   }
   const auto bytes = file->read(limits::kSecretFileBytes);
   if (!bytes) return fail(Code::kInvalid, bytes.error().message);
-  auto secret = only_line_of(utf16_to_utf8(*bytes));
+  auto secret = secret_in(*bytes);
   if (!secret) secret.error().message.insert(0, refusal);
   return secret;
 }

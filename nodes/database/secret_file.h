@@ -8,6 +8,9 @@
 
 namespace headrace::database {
 
+// The secret in the contents of such a file. See read_secret_file().
+Result<std::string> secret_in(std::string contents);
+
 // The only line of the file at `path`, as UTF-8. The file is UTF-8, or UTF-16 with a byte order
 // mark. Blank lines around the secret are dropped, but spaces on its line belong to the secret.
 // A leading `~` is the home directory. kInvalid. No error quotes the contents.

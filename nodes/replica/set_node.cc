@@ -140,7 +140,7 @@ runtime::InternalOptions SetNode::internal_options_for(const replica::Config& co
   set.protection.warnings.clear();
   if (auto& revocations = set.protection.revocations) {
     revocations = std::make_shared<trust::Revocations>(*revocations);
-    set.protection.security.revoked = revocations->keys();
+    set.protection.security.revoked = revocations->by_key();
   }
   for (const Member& member : shared_.board.members()) {
     const bool helps = member.state == "alive" && member.has_store && member.id != config.set &&

@@ -30,13 +30,25 @@ void Board::set_ready() {
 
 Result<void> Board::wait_ready(MonoTime deadline) {
   std::unique_lock lock(mutex_);
-  wait_until(changed_, lock, deadline, [this] { return ready_ || closed_; });
+  wait_until(changed_, lock, deadline, [this] { return ready_ || closed_ || !credential_; });
   if (closed_) return fail(Code::kClosed, "the node is closed");
+  if (!credential_) return credential_;
   if (ready_) return {};
   return fail(
       Code::kTimeout,
       "the node is not ready: no node in `join` has sent its full list of members and "
       "registrations yet; check that those nodes are running and use the same cluster name");
+}
+
+bool Board::set_revoked(const Error& error) {
+  const std::lock_guard lock(mutex_);
+  changed_.notify_all();
+  return std::exchange(credential_, fail(error)).has_value();
+}
+
+Result<void> Board::check_credential() const {
+  const std::lock_guard lock(mutex_);
+  return credential_;
 }
 
 void Board::set_closed() {

@@ -26,7 +26,7 @@ class Board final {
   std::vector<Member> members() const;
 
   void set_ready();
-  // kTimeout, kClosed.
+  // kTimeout, kClosed, or the error of check_credential().
   Result<void> wait_ready(MonoTime deadline);
 
   // Adds to counters that the node keeps for code on other threads, such as a database relay.
@@ -35,6 +35,10 @@ class Board final {
   void watch(std::weak_ptr<RelayHeartbeat> heartbeat);
   void held_up(Nanos duration);
   void report_progress(call::ProgressReport& report) const;
+
+  // The node has stopped, because its credential has been revoked. Returns false for a repeat.
+  bool set_revoked(const Error& error);
+  Result<void> check_credential() const;  // Returns that error.
 
   void set_closed();
   bool closed() const;
@@ -48,6 +52,7 @@ class Board final {
       std::make_shared<const std::vector<Member>>();  // all guarded by mutex_
   MetricList counted_;
   std::vector<std::weak_ptr<RelayHeartbeat>> heartbeats_;
+  Result<void> credential_;
   bool ready_ = false;
   bool closed_ = false;
 };

@@ -27,6 +27,7 @@ constexpr Millis kDeafFor{100};
 // those whose pause ends first.
 constexpr Millis kPauseForEach{10};
 constexpr Millis kPauseMost{500};
+constexpr std::size_t kOtherClusters = 16;
 
 }  // namespace
 
@@ -101,8 +102,15 @@ void Discovery::take(const transport::Beacon::Datagram& datagram, const transpor
   const auto& self = options_.self;
   // What a user runs here is not for the programs of others, unless somebody names it.
   const bool foreign = packet->user && self.user && packet->user != self.user;
+  const transport::Endpoint at{packet->host.empty() ? datagram.source : packet->host, packet->port};
+  // No name to be looked up for a stranger, and no loopback address from another machine.
+  const bool loopback = options_.reach == transport::BeaconReach::kLoopback;
+  const bool may_dial = at.is_numeric() && !at.is_wildcard() && at.is_loopback() == loopback;
   if (packet->cluster != self.cluster || foreign) {
     ++stats_.others;
+    const bool has_room = other_clusters_.size() < kOtherClusters;
+    if (hooks_.other_cluster && !foreign && may_dial && has_room && other_clusters_.insert(packet->cluster).second)
+      hooks_.other_cluster(at);
     return;
   }
   const auto is_source = [&](const auto& one) { return one.host == datagram.source; };
@@ -110,10 +118,7 @@ void Discovery::take(const transport::Beacon::Datagram& datagram, const transpor
   const bool from_here = packet->host.empty() ? std::any_of(here.begin(), here.end(), is_source)
                                               : packet->host == self.host;
   if (packet->node == self.node && packet->port == self.port && from_here) return;  // its own
-  const transport::Endpoint at{packet->host.empty() ? datagram.source : packet->host, packet->port};
-  // No name to be looked up for a stranger, and no loopback address from another machine.
-  const bool loopback = options_.reach == transport::BeaconReach::kLoopback;
-  if (!at.is_numeric() || at.is_wildcard() || at.is_loopback() != loopback) {
+  if (!may_dial) {
     ++stats_.malformed;
     return;
   }

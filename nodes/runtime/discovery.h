@@ -10,6 +10,7 @@
 #include <array>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,8 @@ struct DiscoveryHooks {
   // Nobody listens at the address of this node any more.
   std::function<void(const NodeId& node)> refused;
   Log note;
+  // A node of another cluster says that it is there. Called once for each of the first 16 clusters.
+  std::function<void(const transport::Endpoint& at)> other_cluster{};
 };
 
 struct DiscoveryStats {
@@ -83,6 +86,7 @@ class Discovery final {
   MonoTime filled_{};
   bool ready_ = false;
   std::optional<MonoTime> deaf_until_;
+  std::set<std::uint64_t> other_clusters_;
   DiscoveryStats stats_;
 };
 

@@ -38,6 +38,7 @@
 #include "nodes/runtime/links.h"
 #include "nodes/runtime/member_news.h"
 #include "nodes/runtime/network_watch.h"
+#include "nodes/runtime/revocation_keeper.h"
 #include "nodes/runtime/setup.h"
 #include "nodes/storage/storage.h"
 #include "nodes/threads/inbox.h"
@@ -58,6 +59,7 @@ struct LoopParts {
   std::function<void(RegistrationId)> run_here;
   DurableCallbacks& durables;
   Workers& callbacks;
+  std::function<void()> on_revoked;  // The node has stopped, and the Board has the error.
 };
 
 // For each life of a node that keeps anything. As LevelDbStore::open.
@@ -171,6 +173,7 @@ class Loop final : private transport::TransportEvents {
   void on_room(transport::LinkId link, wire::Lane lane) override;
   void on_ended(const NodeId& node) override;
   void on_note(Note&& note) override { act(note); }
+  void on_revocation(BytesView revocation) override;
   void on_readable(int) override { discovery_.ready(); }
   void on_wait() override { turn_.unlock(); }
   void on_waited() override { turn_.lock(); }
@@ -197,8 +200,7 @@ class Loop final : private transport::TransportEvents {
   void act(ServeCall& action);
   void act(MembersChanged&) { members_changed_ = true; }
   void act(ReadyNow&) { parts_.board.set_ready(); }
-  void act(RevocationsChanged&) { apply_revocations(); }
-  void apply_revocations();
+  void act(RevocationsChanged&);
   void act(IncarnationNeeded& action);
   void act(Note& action) { parts_.note(action.code, std::move(action.text)); }
   void flush();
@@ -208,7 +210,7 @@ class Loop final : private transport::TransportEvents {
   DiscoveryHooks discovery_hooks();
   Result<void> begin_life(Incarnation incarnation);
   Storage::Reports reports();
-  PeerConfig peer_config(Incarnation incarnation) const;
+  PeerConfig peer_config(Incarnation incarnation);
   void end_life(const Error& why);
   void live_on();
   Result<void> open_again();
@@ -249,8 +251,7 @@ class Loop final : private transport::TransportEvents {
   NetworkWatch network_;
   Discovery discovery_;
   ClientIdentities identities_;
-  std::size_t revocations_applied_ = parts_.setup.protection.security.revoked.size();
-  std::size_t revocations_saved_ = revocations_applied_;
+  RevocationKeeper revocations_{parts_.setup, parts_.transport, parts_.note};
   Calls calls_;
   JobRunner jobs_;
   std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();

@@ -2,9 +2,7 @@
 // ago if it waited for a commit, so its consumer, run, registration, call or client may be gone.
 #include <utility>
 
-#include "core/base/utf8.h"
 #include "nodes/runtime/loop.h"
-#include "nodes/trust/revocation_file.h"
 
 namespace headrace::runtime {
 
@@ -131,30 +129,14 @@ void Loop::act(ServeCall& action) {
   parts_.setup.internal.service.serve({std::move(action.call), std::move(answer), action.other_user});
 }
 
-// Blocks on the disk, so that the answer to the revoking call is true after a crash.
-void Loop::apply_revocations() {
-  const auto& protection = parts_.setup.protection;
-  if (!protection.revocations) return;
-  const auto& revocations = *protection.revocations;
-  if (std::exchange(revocations_applied_, revocations.size()) != revocations.size()) {
-    for (const auto& client : parts_.transport.revoke(revocations.keys()))
-      gone_clients_.emplace_back(client.raw());
-    const auto& own = protection.security.credential->certificate;
-    parts_.note(LogCode::warning("security.revoked"),
-                revocations.contains(own.key)
-                    ? "this node's credential " + shown(own.name) +
-                          " has been revoked; get a new one with `headrace pair`, and restart the node"
-                    : "a credential has been revoked, and this node now refuses it (" +
-                          std::to_string(revocations.size()) + " in all)");
-  }
-  if (revocations_saved_ == revocations.size()) return;
-  if (const auto saved = save_revocations(revocations, parts_.setup.options.data)) {
-    revocations_saved_ = revocations.size();
-  } else {
-    parts_.note(LogCode::warning("security.revocations_not_saved"),
-                saved.error().message + "; a restart could make this node forget a revocation, so remove the "
-                                        "cause, and repeat `headrace revoke` with this node as --node");
-  }
+void Loop::act(RevocationsChanged&) {
+  revocations_.apply(gone_clients_);
+  if (auto own = revocations_.own_revocation()) life_ends_ = std::move(own);
+}
+
+void Loop::on_revocation(BytesView revocation) {
+  woke_up();
+  if (RevocationsChanged changed; revocations_.add(revocation)) act(changed);
 }
 
 void Loop::act(IncarnationNeeded& action) {

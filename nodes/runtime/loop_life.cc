@@ -91,10 +91,11 @@ DiscoveryHooks Loop::discovery_hooks() {
           [this](const NodeId& node) {
             if (peer_) peer_->on_refused(now_, node);
           },
-          parts_.note};
+          parts_.note,
+          [this](const transport::Endpoint& at) { parts_.transport.look_at_other_cluster(at); }};
 }
 
-PeerConfig Loop::peer_config(Incarnation incarnation) const {
+PeerConfig Loop::peer_config(Incarnation incarnation) {
   const auto& setup = parts_.setup;
   PeerConfig config;
   config.id = setup.identity.id;
@@ -142,8 +143,12 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.other_progress = [this](call::ProgressReport& report) { parts_.board.report_progress(report); };
   const auto& security = setup.protection.security;
   config.security = security.mode;
-  if (security.credential) config.credential = security.credential->certificate.name;
+  if (security.credential) {
+    config.credential = security.credential->certificate.name;
+    config.credential_key = security.credential->certificate.key;
+  }
   config.revocations = setup.protection.revocations;
+  config.save_revocations = [this] { return revocations_.save(); };
   config.listen_host = setup.listen.host;
   config.version = kLibraryVersion;
   config.lan = setup.options.lan;
@@ -232,11 +237,12 @@ void Loop::end_life(const Error& why) {
   down_ = Error{Code::kStore, why.message};
   calls_.end(peer_ ? peer_->abandon(why) : std::vector<AnswerCall>{}, why);
   jobs_.runs().stop_all(StopReason::kLost);
-  apply_revocations();  // The Peer may have learned of one in its last turn.
+  revocations_.apply(gone_clients_);  // The Peer may have learned of one in its last turn.
   waiting_reads_.clear();
   clients_.reset();
   peer_.reset();
-  links_.reset();
+  // A revoked node may have passed its own revocation on, and those frames must still leave.
+  if (!revocations_.own_revocation()) links_.reset();
   storage_.reset();
   ++era_;
 }
@@ -245,8 +251,18 @@ void Loop::end_life(const Error& why) {
 // lost: the only way on is that of a crash. The Peer ends, the store is closed and opened anew, and
 // a new Peer with a new incarnation takes up what is there, with the consumers and registrations of
 // before. While the store does not open, calls fail with the reason and it is tried again, at
-// growing distances.
+// growing distances. A node whose credential has been revoked gets no new Peer.
 void Loop::live_on() {
+  if (const auto revoked = revocations_.own_revocation()) {
+    end_life(*revoked);
+    down_ = *revoked;
+    open_again_at_ = kNever;
+    again_ = true;
+    discovery_.stop();
+    if (!parts_.board.set_revoked(*revoked)) return;
+    parts_.note(LogCode::error("security.own_credential_revoked"), revoked->message);
+    return parts_.on_revoked();
+  }
   if (life_ends_) {
     parts_.note(LogCode::warning("node.restarting"), life_ends_->message);
     end_life(Error(*life_ends_));

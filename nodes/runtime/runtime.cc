@@ -10,7 +10,10 @@
 #include <utility>
 
 #include "core/base/name.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "core/rows/hosts.h"
+#include "core/trust/authority.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
@@ -19,6 +22,8 @@
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
+#include "nodes/trust/adopted_users.h"
+#include "nodes/trust/credential_files.h"
 #include "transport/system/standard_streams.h"
 
 namespace headrace::runtime {
@@ -72,6 +77,7 @@ Result<void> Runtime::bring_up() {
   }
   const auto incarnation = make_identity_and_name(storage.get());
   if (!incarnation) return fail(incarnation.error());
+  adopt_admitted_users();
   if (auto bound = open_sockets(); !bound) return bound;
   stop_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (stop_fd_ < 0)
@@ -98,6 +104,40 @@ Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
   return begin_incarnation(storage->store(), wall_now());
 }
 
+// Beacons on loopback and beacons on the LAN do not reach each other.
+transport::PrivateNode Runtime::as_private_node() const {
+  const std::uint64_t port = setup_.beacon_port;
+  return {setup_.cluster, port == 0 ? 0 : 2 * port + (setup_.options.lan ? 1U : 0U),
+          transport_ ? transport_->control_endpoint() : transport::Endpoint{}};
+}
+
+// The node of a replica set admits the same users as its host.
+void Runtime::adopt_admitted_users() {
+  auto& security = setup_.protection.security;
+  if (trust::listens_securely(security.mode) || !security.admitted_users.empty() || setup_.internal.set) return;
+  auto seeds = setup_.options.join;
+  if (!setup_.options.owner.empty()) seeds.push_back(setup_.options.owner);
+  auto adopted = adopt_users(as_private_node(), seeds);
+  if (!adopted) return;
+  security.admitted_users = std::move(adopted->users);
+  std::vector<std::string> ids;
+  for (const auto user : security.admitted_users) ids.push_back(std::to_string(user));
+  log()(LogCode::info("security.users_adopted"),
+        "like the private node at " + adopted->node + ", this node admits only root and the users with these IDs: " +
+            join_texts(ids) + "; --allow-user chooses other users");
+}
+
+void Runtime::warn_of_unprotected_authority() {
+  if (has_looked_for_authority_.exchange(true)) return;
+  const auto file = find_unprotected_authority(setup_.protection.credential_path);
+  if (file.empty()) return;
+  log()(LogCode::warning("security.authority_readable"),
+        "every job that runs here can read the cluster's signing key in " + printable(file.native()) + "; " +
+            (file.filename() == trust::kAuthorityFile
+                 ? "run `headrace authority protect`, or `headrace authority move` to take it off this machine"
+                 : "`headrace authority finish` deletes that previous key"));
+}
+
 Result<void> Runtime::open_sockets() {
   auto transport = transport::Transport::open({.node = setup_.identity.id,
                                                .listen = setup_.listen,
@@ -106,6 +146,9 @@ Result<void> Runtime::open_sockets() {
                                                .unix_sockets = setup_.options.unix_sockets});
   if (!transport) return fail(transport.error());
   transport_.emplace(std::move(*transport));
+  const auto& security = setup_.protection.security;
+  if (!security.admitted_users.empty() && !trust::listens_securely(security.mode))
+    private_name_.emplace(as_private_node());
   setup_.place = place_of(transport_->control_endpoint(), transport_->data_endpoint());
   for (const auto& warning : setup_.protection.warnings) log()(warning.code, warning.text);
   return {};
@@ -142,7 +185,11 @@ Result<void> Runtime::start_threads(std::unique_ptr<Storage> storage, Incarnatio
         if (callbacks_.by_program()) return schedule(id);
         callbacks_.run_here([this, id] { plane_->run(id); });
       },
-      durables_, callbacks_});
+      durables_, callbacks_,
+      [this] {
+        stop();
+        callbacks_.push([this] { plane_->shut(); });
+      }});
   if (auto opened = loop_->open(std::move(storage), incarnation); !opened) return opened;
   return loop_->start();
 }
@@ -205,6 +252,7 @@ void Runtime::shut_down(MonoTime drained_by) {
   for_plain_.close();
   if (plane_) plane_->close();
   if (open) loop_->join(kLinger);
+  private_name_.reset();
   if (plane_) plane_->end_shared_memory();
 }
 
@@ -290,7 +338,7 @@ Result<void> Runtime::run() {
   const int patience = interrupt_check == nullptr ? -1 : static_cast<int>(kInterruptLook.count());
   for (;;) {
     const int ready = ::poll(wait.data(), wait.size(), patience);
-    if (ready > 0 || interrupted()) return {};
+    if (ready > 0 || interrupted()) return board_.check_credential();
     if (ready < 0 && errno != EINTR) return fail(Code::kInternal, "the wait failed");
   }
 }

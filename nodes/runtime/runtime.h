@@ -38,6 +38,7 @@
 #include "nodes/threads/workers.h"
 #include "transport/system/forks.h"
 #include "transport/transport.h"
+#include "transport/unix/private_nodes.h"
 
 namespace headrace::runtime {
 
@@ -82,6 +83,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<std::shared_ptr<ConsumerHandle>> consume(job::ConsumerConfig config, Handler handler,
                                                   bool one_thread);
   std::vector<std::string> abandoned_jobs();  // See setup.h.
+  void warn_of_unprotected_authority();       // See setup.h.
   void stop_consumer(std::uint64_t key, std::size_t patterns);
 
   Result<void> publish_async(const DurableEvent& event, std::function<void(Result<Stored>)> done);
@@ -97,6 +99,8 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   static Result<void> inherited();  // what a forked child is told
   Result<void> bring_up();
   Result<Incarnation> make_identity_and_name(Storage* storage);
+  transport::PrivateNode as_private_node() const;
+  void adopt_admitted_users();
   Result<void> open_sockets();
   void make_plane(Incarnation incarnation);
   Result<void> start_threads(std::unique_ptr<Storage> storage, Incarnation incarnation);
@@ -133,11 +137,13 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Notes notes_;
   DoneQueue done_;
   std::optional<transport::Transport> transport_;
+  std::optional<transport::PrivateNodeName> private_name_;
   std::unique_ptr<EventPlane> plane_;
   std::unique_ptr<Loop> loop_;  // uses all of the above
 
   std::atomic<std::uint64_t> last_consumer_{0};
   std::atomic<std::size_t> consumers_{0};  // added and not stopped
+  std::atomic<bool> has_looked_for_authority_{false};
   std::mutex slots_mutex_;
   std::vector<std::weak_ptr<Slots>> slots_;  // of all consumers; guarded by slots_mutex_
   std::vector<std::string> abandoned_jobs_;  // guarded by slots_mutex_

@@ -180,6 +180,8 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
                                                          Handler handler, bool one_thread) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   if (board_.closed()) return node_closed();
+  if (auto valid = board_.check_credential(); !valid) return fail(valid.error());
+  if (!setup_.internal.supervisor) warn_of_unprotected_authority();  // Otherwise the parent warns.
   auto threads = jobs_.reserve(one_thread ? 1 : config.parallel);
   if (!threads) return fail(threads.error());
   const auto key = ++last_consumer_;

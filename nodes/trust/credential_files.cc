@@ -8,6 +8,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/trust/authority.h"
 #include "headrace/limits/security.h"
 #include "nodes/storage/data_directory.h"
 #include "nodes/trust/private_file.h"
@@ -79,7 +80,7 @@ Result<std::string> read_credential_pipe(PrivateFile& pipe) {
   return text;
 }
 
-// The result has a warning if other users can read the file.
+// The result has a warning if other users can read or change the file.
 Result<FoundCredential> credential_from_file(const std::filesystem::path& path) {
   const auto unreadable = [](const Error& error) {
     return fail(error.code == Code::kStore ? Code::kInvalid : error.code,
@@ -130,6 +131,24 @@ std::filesystem::path config_folder() {
   return base.empty() ? base : expand_path(base) / ".config/headrace";
 }
 
+std::filesystem::path default_authority_folder() {
+  const auto named = unquoted_value(environment_text("HEADRACE_AUTHORITY"));
+  return named.empty() ? config_folder() : expand_path(named);
+}
+
+std::filesystem::path find_unprotected_authority(const std::filesystem::path& credential) {
+  for (const auto& folder :
+       {default_authority_folder(), config_folder(), credential.parent_path()}) {
+    if (folder.empty()) continue;
+    for (const char* name : {trust::kAuthorityFile, trust::kOldAuthorityFile}) {
+      auto file = PrivateFile::open(folder / name, O_RDONLY | O_NONBLOCK);
+      const auto text = file ? file->read(limits::kCredentialFileBytes).value_or("") : "";
+      if (unquoted_value(ascii_of(text)).starts_with(trust::kAuthorityPrefix)) return folder / name;
+    }
+  }
+  return {};
+}
+
 bool names_credential(std::string_view option) {
   return !option.empty() || !unquoted_value(environment_text(kCredentialVariable)).empty();
 }
@@ -147,6 +166,8 @@ Result<FoundCredential> find_credential(std::string_view option) {
   const auto folder = config_folder();
   if (folder.empty() || !is_visible(folder / "credential")) return FoundCredential{};
   auto found = credential_from_file(folder / "credential");
+  if (const auto hidden = check_private_folder(folder); found && !hidden)
+    found->warning = hidden.error().message;
   if (found && !found->warning.empty())
     return fail(Code::kForbidden, "cannot use the default credential: " + found->warning);
   return found;

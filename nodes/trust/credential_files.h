@@ -14,13 +14,20 @@ namespace headrace::runtime {
 // $XDG_CONFIG_HOME/headrace, or ~/.config/headrace. Empty if the user has no home.
 std::filesystem::path config_folder();
 
+// The folder of the authority unless an option names one: $HEADRACE_AUTHORITY, or config_folder().
+std::filesystem::path default_authority_folder();
+
+// The file of an authority that this process can read and that has no passphrase, in
+// default_authority_folder(), in config_folder() or beside `credential`. Empty if there is none.
+std::filesystem::path find_unprotected_authority(const std::filesystem::path& credential);
+
 // Whether `option` or $HEADRACE_CREDENTIAL names a credential.
 bool names_credential(std::string_view option);
 
 struct FoundCredential {
   std::shared_ptr<const trust::Credential> credential{};  // Null if there is none.
   std::filesystem::path path{};  // Absolute. Empty if the credential was given as text.
-  std::string warning{};         // Other users can read a named file.
+  std::string warning{};         // Other users can read or change a named file.
 };
 
 // Reads the credential that `option` names, or else the one that $HEADRACE_CREDENTIAL names, or

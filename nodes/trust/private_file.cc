@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <system_error>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "nodes/storage/data_directory.h"
 
@@ -47,11 +48,28 @@ bool rename_unless_present(const char* from, const char* to) {
   return true;
 }
 
+// A service may read the file as another user than the administrator who replaces it.
+bool replace_with_rights(const char* draft, const char* path) {
+  struct stat old {};
+  const bool has_rights = ::stat(path, &old) != 0 || (::chown(draft, old.st_uid, old.st_gid) == 0 &&
+                                                      ::chmod(draft, old.st_mode & 0777) == 0);
+  // The owner of a file may not be able to keep its group, and the new file is then private.
+  return (has_rights || old.st_uid == ::geteuid()) && ::rename(draft, path) == 0;
+}
+
+// Root may use the configuration folder of another user, as with `sudo -E`.
+bool has_trusted_owner(const struct stat& file, const std::filesystem::path& path) {
+  if (file.st_uid == 0 || file.st_uid == ::geteuid()) return true;
+  struct stat folder {};
+  return ::geteuid() == 0 && ::stat(path.parent_path().c_str(), &folder) == 0 &&
+         folder.st_uid == file.st_uid;
+}
+
 Result<void> write_atomically(const std::filesystem::path& path, std::string_view text,
                               bool replace) {
   const auto draft = write_draft(path, text);
   if (!draft) return fail(draft.error());
-  const bool renamed = replace ? ::rename(draft->c_str(), path.c_str()) == 0
+  const bool renamed = replace ? replace_with_rights(draft->c_str(), path.c_str())
                                : rename_unless_present(draft->c_str(), path.c_str());
   if (renamed) return sync_folder(path.parent_path());
   const int error = errno;
@@ -74,9 +92,30 @@ PrivateFile::~PrivateFile() {
 }
 
 Result<void> PrivateFile::check_private() const {
-  if (!S_ISREG(status_.st_mode) || (status_.st_mode & (S_IRGRP | S_IROTH)) == 0) return {};
+  if (!S_ISREG(status_.st_mode)) return {};
   const auto name = printable(path_.native());
-  return fail(Code::kForbidden, "other users can read " + name + "; run: chmod 600 " + name);
+  const bool writable = (status_.st_mode & (S_IWGRP | S_IWOTH)) != 0;
+  const bool readable = (status_.st_mode & (S_IRGRP | S_IROTH)) != 0;
+  if (writable || readable) {
+    const std::string can = !writable ? "read " : readable ? "read and change " : "change ";
+    return fail(Code::kForbidden,
+                "other users can " + can + name + "; run: chmod 600 " + shell_word(name));
+  }
+  if (has_trusted_owner(status_, path_)) return {};
+  return fail(Code::kForbidden, "user " + std::to_string(status_.st_uid) + " owns " + name +
+                                    ", and can change it; if you trust the file, run: chown " +
+                                    std::to_string(::geteuid()) + ' ' + shell_word(name));
+}
+
+// With the umask 002, a folder is writable for its group, which then has only one user.
+Result<void> check_private_folder(const std::filesystem::path& folder) {
+  struct stat status {};
+  if (::stat(folder.c_str(), &status) != 0 || (status.st_mode & S_ISVTX) != 0) return {};
+  const bool own_group = status.st_gid == ::getegid() || status.st_gid == status.st_uid;
+  if ((status.st_mode & (own_group ? S_IWOTH : S_IWOTH | S_IWGRP)) == 0) return {};
+  const auto name = printable(folder.native());
+  return fail(Code::kForbidden, "other users can replace the files in " + name +
+                                    "; run: chmod 700 " + shell_word(name));
 }
 
 Result<std::string> PrivateFile::read(std::size_t most) {
@@ -103,6 +142,12 @@ Result<void> PrivateFile::write(std::string_view text) {
   // Some file systems cannot sync a folder.
   if (::fsync(fd_) != 0 && errno != EINVAL) return file_error("sync", path_);
   return {};
+}
+
+void PrivateFile::give_to_owner_of_folder() const {
+  struct stat folder {};
+  if (::geteuid() == 0 && ::stat(path_.parent_path().c_str(), &folder) == 0)
+    static_cast<void>(!::fchown(fd_, folder.st_uid, folder.st_gid));
 }
 
 Result<void> PrivateFile::lock() {
@@ -165,7 +210,9 @@ Result<void> create_private_file(const std::filesystem::path& path, std::string_
 }
 
 Result<void> replace_private_file(const std::filesystem::path& path, std::string_view text) {
-  return write_atomically(path, text, true);
+  std::error_code missing;
+  const auto target = std::filesystem::canonical(path, missing);
+  return write_atomically(missing ? path : target, text, true);
 }
 
 Result<void> check_can_create(const std::filesystem::path& path) {

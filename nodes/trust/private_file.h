@@ -25,13 +25,15 @@ class PrivateFile final {
 
   // As it was when the file was opened.
   const struct stat& status() const { return status_; }
-  // kForbidden if other users can read the file. The message names the chmod command.
+  // kForbidden if other users can read or change the file. The message names the remedy.
   Result<void> check_private() const;
 
   // Reads to the end. kInvalid: the file is a folder, or has more than `most` bytes.
   Result<std::string> read(std::size_t most);
   // Writes `text`, and syncs the file.
   Result<void> write(std::string_view text);
+  // Root calls this after it has created a file in another user's folder, as with `sudo -E`.
+  void give_to_owner_of_folder() const;
   // Waits for an exclusive lock, which lasts until the file is closed.
   Result<void> lock();
 
@@ -45,6 +47,9 @@ class PrivateFile final {
 
 // False also if this user cannot enter a folder on the way to `path`.
 bool is_visible(const std::filesystem::path& path);
+
+// kForbidden if other users can replace or delete the files in the folder.
+Result<void> check_private_folder(const std::filesystem::path& folder);
 
 // The folder in which systemd gives a service its secrets: $CREDENTIALS_DIRECTORY. Empty if unset.
 std::filesystem::path service_secrets_folder();
@@ -61,6 +66,7 @@ Result<void> sync_folder(const std::filesystem::path& folder);
 
 // These functions are atomic, and sync the file and its folder. kInUse: the file exists.
 Result<void> create_private_file(const std::filesystem::path& path, std::string_view text);
+// An existing file keeps its owner and its mode. A symbolic link keeps pointing to the file.
 Result<void> replace_private_file(const std::filesystem::path& path, std::string_view text);
 // Returns the error that create_private_file() would return now, and leaves no file behind.
 Result<void> check_can_create(const std::filesystem::path& path);

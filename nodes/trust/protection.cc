@@ -24,7 +24,7 @@ Result<Protection> with_credential(std::string_view option, Mode mode,
   if (!found->credential) return Protection{};
   auto revocations = load_revocations(*found->credential, data);
   if (!revocations) return fail(revocations.error());
-  Protection protection{{mode, found->credential, revocations->keys()},
+  Protection protection{{mode, found->credential, revocations->by_key()},
                         std::make_shared<trust::Revocations>(std::move(*revocations)),
                         std::move(found->path)};
   if (!found->warning.empty()) {
@@ -59,6 +59,17 @@ Error lacks_credential(Mode mode, const NodeOptions& options, const transport::E
               " without a credential; run `headrace pair` once, or name a credential with "
               "--credential or $HEADRACE_CREDENTIAL; to do without encryption and authentication "
               "on a trusted network, pass --insecure (Python: insecure=True)"};
+}
+
+// An empty `cluster` stands for the one that the credential is bound to, or else for any cluster.
+Result<void> choose_cluster(transport::Security& security, const std::string& cluster) {
+  const auto& own = security.credential->certificate;
+  security.cluster = cluster.empty() ? own.cluster : cluster;
+  if (own.is_valid_in(cluster)) return {};
+  return fail(Code::kForbidden,
+              "the credential " + shown(own.name) + " is bound to the cluster " +
+                  shown(own.cluster) + ", not " + shown(cluster) +
+                  "; change --cluster (Python: cluster=), or use another credential");
 }
 
 Result<void> check_may_be_node(const Protection& protection) {
@@ -117,6 +128,8 @@ Result<Protection> protect_node(const NodeOptions& options, const transport::End
     if (!protection) return protection;
     if (!protection->security.credential) return fail(lacks_credential(*mode, options, listen));
     if (auto good = check_may_be_node(*protection); !good) return fail(good.error());
+    if (auto good = choose_cluster(protection->security, options.cluster); !good)
+      return fail(good.error());
   }
   auto users = admitted_users(options);
   if (!users) return fail(users.error());
@@ -129,8 +142,15 @@ Result<Protection> protect_client(const ClientOptions& options) {
   const auto migrate = wants_migration(options.migrate);
   if (!migrate) return fail(migrate.error());
   const bool accepts_plain = *migrate || options.insecure;
-  return with_credential(options.credential, accepts_plain ? Mode::kSecureMigrating : Mode::kSecure,
-                         {});
+  auto protection = with_credential(options.credential,
+                                    accepts_plain ? Mode::kSecureMigrating : Mode::kSecure, {});
+  if (!protection || !protection->security.credential) return protection;
+  // A paired user also runs plain nodes on loopback, but a named credential asks for proof.
+  protection->security.trusts_local_users = !names_credential(options.credential);
+  const auto good = choose_cluster(protection->security, options.cluster);
+  // A client that names another cluster than its default credential's may mean such a plain node.
+  if (!good && !protection->security.trusts_local_users) return fail(good.error());
+  return protection;
 }
 
 }  // namespace headrace::runtime

@@ -46,6 +46,9 @@ Result<void> add_revocations_from(const std::filesystem::path& folder, trust::Re
 Result<void> append_revocations_to(const std::filesystem::path& folder,
                                    const trust::Revocations& set) {
   if (auto made = make_private_folder(folder); !made) return made;
+  // No program of the folder's user would start if that user could not read the file.
+  if (const auto made = PrivateFile::open(folder / kRevokedFile, O_WRONLY | O_CREAT | O_EXCL))
+    made->give_to_owner_of_folder();
   auto file = PrivateFile::open(folder / kRevokedFile, O_RDWR | O_CREAT | O_APPEND);
   if (!file) return fail(file.error());
   const auto text = file->read(limits::kRevokedFileBytes);
@@ -82,11 +85,11 @@ Result<void> save_revocations(const trust::Revocations& revocations,
     return fail(Code::kNotFound,
                 "this user has no home directory for the file of revocations; set XDG_CONFIG_HOME");
   }
-  const auto in_data = data.empty() ? Result<void>() : append_revocations_to(data, revocations);
-  const auto in_config = data.empty() || is_visible(config)
-                             ? append_revocations_to(config, revocations)
-                             : Result<void>();
-  return in_data ? in_config : in_data;
+  if (data.empty()) return append_revocations_to(config, revocations);
+  // A container may mount this folder read-only for its credential.
+  if (config != data && is_visible(config))
+    static_cast<void>(append_revocations_to(config, revocations));
+  return append_revocations_to(data, revocations);
 }
 
 }  // namespace headrace::runtime

@@ -14,8 +14,8 @@ namespace headrace::runtime {
 Result<trust::Revocations> load_revocations(const trust::Credential& credential,
                                             const std::filesystem::path& data);
 
-// Adds what the files lack, and syncs them. Writes to `data` if that is given. Writes to
-// config_folder() if `data` is empty or that folder exists, so that clients find the revocations.
+// Adds what the files lack, and syncs them. Writes to `data`, or to config_folder() if `data` is
+// empty. With `data`, also tries config_folder() if that exists, for this user's other programs.
 Result<void> save_revocations(const trust::Revocations& revocations,
                               const std::filesystem::path& data);
 

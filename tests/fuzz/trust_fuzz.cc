@@ -1,5 +1,6 @@
-// The parsers of the certificate server, certificates, revocations, credentials, the authority's files and pairing. The first byte of the input selects the parser. Accepted input must read back the same, and no error may quote the
-// secret key.
+// The parsers of the certificate server, certificates, revocations, credentials, the authority's
+// files, pairing, security reports and the names of private nodes. The first byte of the input
+// selects the parser. Accepted input must read back the same, and no error may quote the secret key.
 //
 // A fuzzer cannot forge a signature, so this program also signs fuzzed contents with a fixed
 // authority. The signed seeds in corpus/trust depend on kAuthoritySeed and kSecret.
@@ -14,13 +15,16 @@
 #include <string>
 
 #include "core/base/check.h"
+#include "core/call/fields.h"
 #include "core/trust/authority.h"
+#include "core/trust/security_report.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
 #include "tools/cli/security/authority_text.h"
 #include "tools/cli/security/pairing_code.h"
 #include "tools/cli/security/pairing_message.h"
 #include "transport/certificates/certificate_exchange.h"
+#include "transport/unix/private_nodes.h"
 
 namespace {
 
@@ -110,6 +114,7 @@ void check_round_trip(const Credential& credential) {
   HEADRACE_CHECK(again && again->secret == credential.secret);
   HEADRACE_CHECK(again->certificate == credential.certificate);
   HEADRACE_CHECK(again->authority == credential.authority);
+  HEADRACE_CHECK(again->second_authority == credential.second_authority);
   HEADRACE_CHECK(again->revocations.all() == credential.revocations.all());
 }
 
@@ -208,17 +213,37 @@ void fuzz_revoked_file(BytesView contents) {
 }
 
 void fuzz_authority_file(std::string_view text) {
-  if (const auto seed = cli::parse_authority(text))
-    HEADRACE_CHECK(cli::parse_authority(cli::authority_text(*seed)) == seed);
+  if (const auto file = cli::parse_authority(text))
+    HEADRACE_CHECK(cli::parse_authority(cli::authority_text(*file)) == file);
+}
+
+void fuzz_authority_key(std::string_view text) {
+  if (const auto key = parse_authority_key(text))
+    HEADRACE_CHECK(parse_authority_key(authority_key_text(*key)) == key);
+}
+
+// Any user can choose these names, and a node dials what they say.
+void fuzz_private_nodes(std::string_view table) {
+  for (const PrivateNode& node : parse_private_nodes(table))
+    HEADRACE_CHECK(node.endpoint.is_numeric() && check_dialable(node.endpoint));
+}
+
+void fuzz_security_report(BytesView bytes) {
+  trust::SecurityReport report, again;
+  if (!call::from_bytes(bytes, report)) return;
+  const Bytes encoded = call::to_bytes(report);
+  HEADRACE_CHECK(call::from_bytes(encoded, again) && call::to_bytes(again) == encoded);
 }
 
 // A further line adds one entry to an intact file, and does not hide the damage in another file.
 void fuzz_issued_file(std::string_view text) {
-  const Key& signer = authority().public_key();
+  // The fixed authority is the previous one here, so that lines are checked against both keys.
+  static const auto kSigner =
+      cli::make_authority_file(kSecret, {}, authority().public_key()).value();
   const Certificate added{.key = public_key_of(kSecret), .name = "added"};
   const auto line = cli::issued_line(WallTime{}, authority().certify(added).value());
-  const auto before = cli::parse_issued(text, signer);
-  const auto after = cli::parse_issued(std::string(text) + '\n' + line, signer);
+  const auto before = cli::parse_issued(text, kSigner);
+  const auto after = cli::parse_issued(std::string(text) + '\n' + line, kSigner);
   if (before) {
     HEADRACE_CHECK(after && after->size() == before->size() + 1);
     HEADRACE_CHECK(after->back().certificate == added);
@@ -243,6 +268,7 @@ void fuzz_pairing_message(BytesView bytes) {
   HEADRACE_CHECK(again && again->kind == message->kind && again->key == message->key);
   HEADRACE_CHECK(again->text == message->text && again->certificate == message->certificate);
   HEADRACE_CHECK(again->revocations == message->revocations);
+  HEADRACE_CHECK(again->second_authority == message->second_authority);
 }
 
 }  // namespace
@@ -260,6 +286,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 'f': fuzz_credential_file(input); break;
     case 'v': fuzz_revoked_file(input); break;
     case 'a': fuzz_authority_file(input); break;
+    case 'k': fuzz_authority_key(input); break;
+    case 'u': fuzz_private_nodes(input); break;
+    case 's': fuzz_security_report(input); break;
     case 'i': fuzz_issued_file(input); break;
     case 'p': fuzz_pairing_code(input); break;
     case 'm': fuzz_pairing_message(input); break;

@@ -2,6 +2,7 @@
 #include "core/call/calls.h"
 #include "core/context/node_advert.h"
 #include "core/peer/revocation_exchange.h"
+#include "core/trust/security_report.h"
 #include "tests/golden/golden.h"
 #include "tests/unit/call_bytes.h"
 
@@ -34,6 +35,17 @@ TEST_CASE("An advert names the credential and the mode as the specification has 
   CHECK(decode_advert(bytes).value().security == trust::Mode::kSecureMigrating);
   bytes.back() = 9;  // A mode of a newer release.
   CHECK(decode_advert(bytes).value().security == trust::Mode::kSecure);
+}
+
+TEST_CASE("Keys and digests of revocations have the bytes of the specification") {
+  const Bytes bytes = golden("advert_key_body");
+  const auto advert = decode_advert(bytes).value();
+  CHECK(advert.credential_key == trust::key_from(Bytes(32, 'k')));
+  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_key_body")));
+  CHECK(to_hex(test::encoded(5, call::Hello{.revocations = 7})) ==
+        to_hex(golden("call_hello_revocations")));
+  const trust::SecurityReport report{{{"a", {1, 2}}}, "x"};
+  CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("security_report_body")));
 }
 
 TEST_CASE("A greeting and a member row tell about security as the specification has it") {

@@ -41,5 +41,6 @@ int run_pair(const Arguments& arguments);
 int run_keygen(const Arguments& arguments);
 int run_keys(const Arguments& arguments);
 int run_revoke(const Arguments& arguments);
+int run_authority(const Arguments& arguments);
 
 }  // namespace headrace::cli

@@ -27,6 +27,8 @@ Json to_json(const Member& member) {
                                 ? Json(static_cast<double>(member.clock_skew->count()) / 1'000)
                                 : Json(nullptr)},
           {"security", member.security},
+          {"key", member.key.empty() ? Json(nullptr) : Json(member.key)},
+          {"revoked", member.revoked},
           {"credential", member.credential},
           {"host", member.host},
           {"version", member.version},

@@ -57,6 +57,7 @@ int run_program(const Arguments& arguments) {
        {"keygen", "issue a credential as a file", run_keygen},
        {"keys", "list the issued credentials", run_keys},
        {"revoke", "revoke a credential permanently", run_revoke},
+       {"authority", "protect, move or replace the cluster's signing key", run_authority},
 
        {"bench", "measure Headrace on this machine", bench::run_bench, {}, "Tools"},
        {"completion", "print a completion script for bash or zsh", completion},

@@ -114,6 +114,8 @@ least four. The command fails if several jobs match. Event IDs and the option `-
 | `COLUMNS` | The program | The width to which tables are fitted in a terminal. |
 | `HEADRACE_CREDENTIAL` | All | The path or the text of a credential. The option `credential` \
 takes precedence. |
+| `HEADRACE_AUTHORITY` | `pair`, `keygen`, `keys`, `revoke`, `authority` | The folder of the \
+authority, as with `--authority`. |
 | `HEADRACE_MIGRATE` | All | The value `1` has the effect of the option `migrate`. |
 | `HEADRACE_BEACON` | All | The UDP port of the [discovery beacon](../operations/network.md), or \
 `off`. The default is 7420. A port given in the node's options takes precedence. |

@@ -5,6 +5,7 @@
 
 #include "core/base/utf8.h"
 #include "transport/certificates/certificate_exchange.h"
+#include "transport/listening/local_users.h"
 #include "transport/sockets.h"
 #include "transport/system/interfaces.h"
 
@@ -24,24 +25,54 @@ std::optional<Result<Listener>> CertificateClient::step(MonoTime now) {
   const auto item = read_exchange_item(received_);
   if (item.state == ExchangeItem::State::kIncomplete && open && now < deadline_)
     return std::nullopt;
+  if (awaits_revocation_) {  // A server of release 0.3 closes the connection instead.
+    revocation_ = item.contents;
+    return fail(own_refusal("has been revoked; get a new one with `headrace pair`"));
+  }
   if (item.state != ExchangeItem::State::kComplete) return fail(no_answer());
   if (offered_) return take_verdict(item.contents);
   if (auto met = meet_certificate_server(item.contents); !met) return fail(met.error());
+  if (!is_revoked_) return *offered_;
+  if (!tcp_send(socket_, exchange_item(security_->credential->signed_certificate)))
+    return fail(no_answer());
   received_.clear();
   return std::nullopt;
 }
 
 Result<Listener> CertificateClient::meet_plain() const {
-  if (security_->mode == trust::Mode::kSecure) {
-    return fail(
-        refusal("listens in plain text, so it cannot prove that it belongs to the cluster; "
-                "if the cluster is being upgraded, pass --migrate (Python: migrate=True); a client "
-                "also accepts "
-                "such a node with --insecure"));
-  }
+  if (auto good = check_plain_listener(); !good) return fail(good.error());
   const auto peer = socket_end(fd(), ::getpeername);
   if (peer.host.empty()) return fail(no_answer());
   return Listener{peer};
+}
+
+// Any user of this machine can listen at a port that is free, so the address alone proves nothing.
+Result<void> CertificateClient::check_plain_listener() const {
+  using Kind = Dialler::Kind;
+  if (security_->mode != trust::Mode::kSecure) return {};
+  const auto other = security_->trusts_local_users ? dialler_of(fd()) : Dialler{Kind::kRemote};
+  if (other.kind == Kind::kGone || other.kind == Kind::kShortage) return fail(no_answer());
+  if (other.kind == Kind::kUser && is_trusted_user(other.user)) return {};
+  std::string owner;
+  if (other.kind == Kind::kUser) owner = "belongs to user " + std::to_string(other.user) + " and ";
+  if (other.kind == Kind::kUnknown) owner = "belongs to a user whom the kernel does not name, and ";
+  return fail(refusal(
+      owner +
+      "listens in plain text, so it cannot prove that it is part of the cluster; "
+      "during an upgrade, pass --migrate (Python: migrate=True); otherwise, a client "
+      "that trusts the node can pass --insecure, and so can a worker that names no credential"));
+}
+
+Result<void> CertificateClient::check_listener(const trust::Certificate& listener) const {
+  const auto shows = "shows the credential " + shown(listener.name);
+  if (listener.role != trust::Role::kNode) return fail(refusal(shows + ", which is no node's"));
+  if (!is_revoked_) return {};
+  if (!listener.is_valid_in(security_->cluster)) {
+    return fail(refusal(shows + ", which is bound to the cluster " + shown(listener.cluster) +
+                        ", not " + shown(security_->cluster)));
+  }
+  if (!is_revoked_(listener.key)) return {};
+  return fail(refusal("has the revoked credential " + shown(listener.name)));
 }
 
 Result<void> CertificateClient::meet_certificate_server(BytesView contents) {
@@ -49,31 +80,43 @@ Result<void> CertificateClient::meet_certificate_server(BytesView contents) {
   if (!offer) return fail(no_answer());
   const auto& credential = security_->credential;
   if (!credential) return fail(refusal("is secure, and this program uses no credential"));
-  const auto listener = trust::open_certificate(offer->certificate, credential->authority);
+  const auto listener = credential->open(offer->certificate);
   if (!listener) {
     return fail(refusal("is not trusted: " + listener.error().message +
-                        "; both sides need credentials from the same `headrace pair` or `keygen`"));
+                        "; both sides need credentials from the same authority, or else "
+                        "`headrace authority trust` while the authority is being replaced"));
   }
-  if (listener->role != trust::Role::kNode)
-    return fail(refusal("shows the credential " + shown(listener->name) + ", which is no node's"));
-  if (is_revoked_(listener->key))
-    return fail(refusal("has the revoked credential " + shown(listener->name)));
+  if (auto good = check_listener(*listener); !good) return good;
   const auto peer = socket_end(fd(), ::getpeername);
-  if (peer.host.empty() || !tcp_send(socket_, exchange_item(credential->signed_certificate)))
-    return fail(no_answer());
-  offered_ = Listener{{peer.host, offer->control_port}, offer->data_port, listener->key};
+  if (peer.host.empty()) return fail(no_answer());
+  offered_ = Listener{
+      {peer.host, offer->control_port}, offer->data_port, listener->key, listener->cluster};
   return {};
 }
 
-Result<Listener> CertificateClient::take_verdict(BytesView contents) const {
+std::optional<Result<Listener>> CertificateClient::take_verdict(BytesView contents) {
   const auto verdict = decode_verdict(contents);
   if (!verdict || !offered_) return fail(no_answer());
   if (verdict == Verdict::kAdmitted) return *offered_;
-  const auto refuses = "refuses the credential " + shown(security_->credential->certificate.name);
-  return fail(
-      refusal(refuses + (verdict == Verdict::kRevoked
-                             ? ", which has been revoked; get a new one with `headrace pair`"
-                             : ", which is from another authority or a newer release")));
+  const std::string& cluster = security_->credential->certificate.cluster;
+  if (verdict == Verdict::kOtherCluster)
+    return fail(own_refusal("is bound to the cluster " + shown(cluster)));
+  if (verdict == Verdict::kOtherAuthority) {
+    return fail(own_refusal(
+        cluster.empty() ? "is from another authority or a newer release"
+                        : "is from another authority, or is bound to a cluster although that node "
+                          "runs release 0.3"));
+  }
+  // Anybody could send this verdict, so a node stops only for the signed revocation.
+  awaits_revocation_ = true;
+  received_.clear();
+  tcp_send(socket_, exchange_item({}));
+  return std::nullopt;
+}
+
+Error CertificateClient::own_refusal(const std::string& why) const {
+  return refusal("refuses the credential " + shown(security_->credential->certificate.name) +
+                 ", which " + why);
 }
 
 Error CertificateClient::no_answer() const {

@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "core/wire/frame.h"
 #include "headrace/time.h"
@@ -22,6 +23,7 @@ struct Listener {
   Endpoint control;                 // The host is spelled as libzmq spells it.
   std::uint16_t data_port = 0;      // A plain listener does not announce this port.
   std::optional<trust::Key> key{};  // Empty if the listener is plain.
+  std::string cluster{};            // To which the listener's credential is bound, if any.
 };
 
 class CertificateClient final {
@@ -29,7 +31,8 @@ class CertificateClient final {
   using IsRevoked = std::function<bool(const trust::Key& key)>;
 
   // `at` is numeric. `security` must outlive this object. Without a credential, the client only
-  // finds out whether the listener is secure.
+  // finds out whether the listener is secure. Without `is_revoked`, it only reads the listener's
+  // certificate, whatever the cluster, and sends nothing.
   CertificateClient(Endpoint at, const Security& security, IsRevoked is_revoked, MonoTime now);
 
   // Call step() when fd() is readable, and at deadline() at the latest.
@@ -40,11 +43,17 @@ class CertificateClient final {
   std::optional<Result<Listener>> step(MonoTime now);
   // Whether the server has presented a certificate that this side trusts.
   bool has_met_server() const { return offered_.has_value(); }
+  // What the server has sent as the revocation of the dialler's key. The signature is not checked.
+  const Bytes& revocation() const { return revocation_; }
+  const Endpoint& at() const { return at_; }
 
  private:
   Result<Listener> meet_plain() const;
+  Result<void> check_plain_listener() const;
+  Result<void> check_listener(const trust::Certificate& listener) const;
   Result<void> meet_certificate_server(BytesView contents);
-  Result<Listener> take_verdict(BytesView contents) const;
+  std::optional<Result<Listener>> take_verdict(BytesView contents);
+  Error own_refusal(const std::string& why) const;
   Error no_answer() const;
   Error refusal(const std::string& why) const;
 
@@ -55,6 +64,8 @@ class CertificateClient final {
   MonoTime deadline_;
   Bytes received_;
   std::optional<Listener> offered_;
+  bool awaits_revocation_ = false;
+  Bytes revocation_;
 };
 
 // The delay after a failed exchange. It doubles from 200 ms to 5 s, like libzmq's redial interval.

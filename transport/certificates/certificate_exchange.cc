@@ -49,7 +49,7 @@ Bytes encode_verdict(Verdict verdict) { return {static_cast<char>(verdict)}; }
 std::optional<Verdict> decode_verdict(BytesView contents) {
   if (contents.size() != 1) return std::nullopt;
   const auto verdict = static_cast<Verdict>(contents.front());
-  return verdict <= Verdict::kRevoked ? std::optional(verdict) : std::nullopt;
+  return verdict <= Verdict::kOtherCluster ? std::optional(verdict) : std::nullopt;
 }
 
 }  // namespace headrace::transport

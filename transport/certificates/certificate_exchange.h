@@ -1,6 +1,6 @@
-// The three messages ("items") of a certificate exchange: the server's offer, the dialler's
-// certificate, and the server's decision. docs/internals/protocol.md gives the format. Pure
-// functions; any thread.
+// The messages ("items") of a certificate exchange: the server's offer, the dialler's certificate,
+// and the server's decision. A revoked dialler then sends an empty item, and gets its signed
+// revocation. docs/internals/protocol.md gives the format. Pure functions; any thread.
 #pragma once
 
 #include <cstdint>
@@ -36,7 +36,7 @@ Bytes encode_offer(const ServerOffer& offer);
 std::optional<ServerOffer> decode_offer(BytesView contents);
 
 // The server's decision on the dialler's key. Not authenticated, so only used for error messages.
-enum class Verdict : std::uint8_t { kAdmitted, kOtherAuthority, kRevoked };
+enum class Verdict : std::uint8_t { kAdmitted, kOtherAuthority, kRevoked, kOtherCluster };
 Bytes encode_verdict(Verdict verdict);
 std::optional<Verdict> decode_verdict(BytesView contents);
 

@@ -24,10 +24,10 @@ std::string visitor_host(const sockaddr_storage& address) {
 
 }  // namespace
 
-CertificateServer::CertificateServer(Descriptor listener, const trust::Credential& credential,
+CertificateServer::CertificateServer(Descriptor listener, const Security& security,
                                      const ServerOffer& offer, KeyTable& keys, News& news)
     : listener_(std::move(listener)),
-      authority_(credential.authority),
+      security_(security),
       offer_(exchange_item(encode_offer(offer))),
       keys_(keys),
       news_(news) {}
@@ -76,8 +76,12 @@ bool CertificateServer::attend(Visitor& visitor) {
   const bool open = tcp_receive(visitor.socket, visitor.received, kExchangeItemBytes);
   const auto item = read_exchange_item(visitor.received);
   if (item.state == ExchangeItem::State::kIncomplete) return open;
-  if (item.state == ExchangeItem::State::kComplete) {
+  if (!visitor.revocation.empty()) {
+    tcp_send(visitor.socket, exchange_item(visitor.revocation));
+  } else if (item.state == ExchangeItem::State::kComplete) {
     tcp_send(visitor.socket, exchange_item(encode_verdict(judge(visitor, item.contents))));
+    visitor.received.clear();
+    return !visitor.revocation.empty();
   } else if (visitor.received.front() == kZeroMqSignature) {
     refuse(visitor, "it uses no credential; run `headrace pair` to give that machine one");
   } else {
@@ -86,13 +90,19 @@ bool CertificateServer::attend(Visitor& visitor) {
   return false;
 }
 
-Verdict CertificateServer::judge(const Visitor& visitor, BytesView certificate) {
-  const auto opened = trust::open_certificate(certificate, authority_);
+Verdict CertificateServer::judge(Visitor& visitor, BytesView certificate) {
+  const auto opened = security_.credential->open(certificate);
   if (!opened) {
     refuse(visitor, opened.error().message);
     return Verdict::kOtherAuthority;
   }
+  if (!opened->is_valid_in(security_.cluster)) {
+    refuse(visitor, "its credential " + shown(opened->name) + " is bound to the cluster " +
+                        shown(opened->cluster));
+    return Verdict::kOtherCluster;
+  }
   if (keys_.admit(*opened)) return Verdict::kAdmitted;
+  visitor.revocation = keys_.revocation_of(opened->key);
   refuse(visitor, "its credential " + shown(opened->name) + " has been revoked");
   return Verdict::kRevoked;
 }

@@ -11,11 +11,11 @@
 #include <deque>
 #include <vector>
 
-#include "core/trust/credential.h"
 #include "headrace/time.h"
 #include "transport/certificates/certificate_exchange.h"
 #include "transport/certificates/key_table.h"
 #include "transport/news.h"
+#include "transport/security.h"
 #include "transport/system/forks.h"
 #include "transport/system/tcp.h"
 
@@ -23,9 +23,9 @@ namespace headrace::transport {
 
 class CertificateServer final {
  public:
-  // `keys` and `news` must outlive the server.
-  CertificateServer(Descriptor listener, const trust::Credential& credential,
-                    const ServerOffer& offer, KeyTable& keys, News& news);
+  // `security`, which has a credential, `keys` and `news` must outlive the server.
+  CertificateServer(Descriptor listener, const Security& security, const ServerOffer& offer,
+                    KeyTable& keys, News& news);
 
   // Call serve() when one of these is readable, and at next() at the latest.
   std::vector<int> fds() const;
@@ -42,16 +42,17 @@ class CertificateServer final {
     MonoTime deadline{};
     std::string host;
     Bytes received{};
+    Bytes revocation{};  // Of its key. The dialler may ask for it after the verdict.
   };
 
   void accept(MonoTime now);
   bool attend(Visitor& visitor);
-  Verdict judge(const Visitor& visitor, BytesView certificate);
+  Verdict judge(Visitor& visitor, BytesView certificate);
   void refuse(const Visitor& visitor, const std::string& why);
 
   const Descriptor listener_;
   const NotForChildren not_for_children_ = NotForChildren::descriptor(listener_.get());
-  const trust::Key authority_;
+  const Security& security_;
   const Bytes offer_;
   KeyTable& keys_;
   News& news_;

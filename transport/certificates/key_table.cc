@@ -9,7 +9,7 @@ bool KeyTable::admit(const trust::Certificate& certificate) {
   return true;
 }
 
-void KeyTable::revoke(const std::vector<trust::Key>& keys) {
+void KeyTable::revoke(const trust::RevokedKeys& keys) {
   const MutexLock lock(mutex_);
   revoked_.insert(keys.begin(), keys.end());
 }
@@ -23,6 +23,12 @@ const trust::Certificate* KeyTable::find(const trust::Key& key) {
 bool KeyTable::is_revoked(const trust::Key& key) {
   const MutexLock lock(mutex_);
   return revoked_.contains(key);
+}
+
+Bytes KeyTable::revocation_of(const trust::Key& key) {
+  const MutexLock lock(mutex_);
+  const auto found = revoked_.find(key);
+  return found == revoked_.end() ? Bytes() : found->second;
 }
 
 }  // namespace headrace::transport

@@ -5,10 +5,9 @@
 #pragma once
 
 #include <map>
-#include <set>
-#include <vector>
 
 #include "core/trust/certificate.h"
+#include "core/trust/revocations.h"
 #include "transport/system/mutex.h"
 
 namespace headrace::transport {
@@ -17,17 +16,19 @@ class KeyTable final {
  public:
   // False if the key is revoked.
   bool admit(const trust::Certificate& certificate);
-  void revoke(const std::vector<trust::Key>& keys);
+  void revoke(const trust::RevokedKeys& keys);
 
   // Null unless the key has been admitted and is not revoked. The certificate lives as long as the
   // table.
   const trust::Certificate* find(const trust::Key& key);
   bool is_revoked(const trust::Key& key);
+  // The signed revocation. Empty if the key is not revoked.
+  Bytes revocation_of(const trust::Key& key);
 
  private:
   Mutex mutex_;
   std::map<trust::Key, trust::Certificate> admitted_ HEADRACE_GUARDED_BY(mutex_);
-  std::set<trust::Key> revoked_ HEADRACE_GUARDED_BY(mutex_);
+  trust::RevokedKeys revoked_ HEADRACE_GUARDED_BY(mutex_);
 };
 
 }  // namespace headrace::transport

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/trust/shared_authority.h"
 #include "headrace/limits/sockets.h"
 #include "transport/lost_addresses.h"
 #include "transport/sockets.h"
@@ -195,6 +196,7 @@ void Dealers::continue_exchange(const LaneOf& lane, Dealer& dealer) {
   if (!dealer.exchange) dealer.exchange = begin_exchange(dealer.at);
   const auto outcome = dealer.exchange->step(now_);
   if (!outcome) return;
+  if (!dealer.exchange->revocation().empty()) news_.revoked(dealer.exchange->revocation());
   dealer.exchange.reset();
   dealer.backoff.failed(now_);  // Of no effect once the DEALER has a socket.
   if (!*outcome) {
@@ -221,10 +223,25 @@ void Dealers::look_for_certificate_server(LinkId id) {
   looks_.push_back(begin_exchange(address_for(found->second, Lane::kControl)));
 }
 
+void Dealers::look_at_other_cluster(const Endpoint& node) {
+  if (options_.security.credential && looks_.size() < kLooksAtOnce)
+    looks_.emplace_back(node, options_.security, nullptr, now_);
+}
+
+// If both credentials are bound to their clusters, the shared authority does no harm.
+void Dealers::warn_of_shared_authority(const Endpoint& at, const Listener& node) {
+  const auto& own = options_.security.credential->certificate;
+  if (!node.key || (!node.cluster.empty() && !own.cluster.empty())) return;
+  auto warning = trust::shared_authority_warning("the node at " + at.text());
+  news_.note_once(warning.code, std::move(warning.text));
+}
+
 void Dealers::go_on_looking() {
   std::erase_if(looks_, [this](CertificateClient& look) {
     const auto outcome = look.step(now_);
-    if (outcome && !*outcome && outcome->error().code == Code::kForbidden) {
+    if (options_.security.credential) {
+      if (outcome && *outcome) warn_of_shared_authority(look.at(), **outcome);
+    } else if (outcome && !*outcome && outcome->error().code == Code::kForbidden) {
       news_.note_once(LogCode::warning("security.dial_refused"),
                       outcome->error().message +
                           "; to join that node, run `headrace pair` once, and start this node with "

@@ -50,6 +50,7 @@ class Dealers final {
   void close_idle(Nanos idle);
   void lost_addresses(const std::vector<std::string>& hosts) const;
   void look_for_certificate_server(LinkId id);
+  void look_at_other_cluster(const Endpoint& node);
   Sent send(LinkId id, Lane lane, Bytes& frame);
   std::vector<Bytes> take_spare() { return spare_->take(); }
   void close(Millis flush);
@@ -103,6 +104,7 @@ class Dealers final {
   CertificateClient begin_exchange(const Endpoint& at);
   void continue_exchange(const LaneOf& lane, Dealer& dealer);
   void go_on_looking();
+  void warn_of_shared_authority(const Endpoint& at, const Listener& node);
   void give_up(std::optional<Dealer>& dealer, Lane lane);
   void drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linger);
   void close_spare();
@@ -126,7 +128,7 @@ class Dealers final {
   std::uint32_t dealers_made_ = std::random_device{}();
   std::vector<LaneOf> full_;              // Lanes whose owner waits for on_room().
   std::vector<LinkId> backlogs_;          // Links whose UnixSender may have frames that wait.
-  std::vector<CertificateClient> looks_;  // Started by look_for_certificate_server().
+  std::vector<CertificateClient> looks_;  // Exchanges that end with the listener's offer.
   MonoTime now_ = steady_now();
 };
 

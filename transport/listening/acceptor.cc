@@ -68,9 +68,9 @@ Result<void> Acceptor::open(const Endpoint& listen, bool unix_socket) {
   if (opened) opened = open_router(wire::Lane::kData, behind(bound_[0]), true);
   if (!opened) return opened;
   if (secure) {
-    const auto& credential = *security_.credential;
-    const ServerOffer offer{credential.signed_certificate, bound_[0].port, bound_[1].port};
-    certificate_server_.emplace(std::move(*certificate_server), credential, offer, keys_, news_);
+    const ServerOffer offer{security_.credential->signed_certificate, bound_[0].port,
+                            bound_[1].port};
+    certificate_server_.emplace(std::move(*certificate_server), security_, offer, keys_, news_);
   } else {
     endpoint_ = bound_[0];
     if (auto listener = unix_socket ? unix_listen(bound_[1]) : Descriptor())

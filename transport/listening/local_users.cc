@@ -190,4 +190,9 @@ std::optional<uid_t> listener_at(const Endpoint& at) {
   return on_all_addresses;
 }
 
+bool is_trusted_user(uid_t user) {
+  constexpr uid_t kFirstOrdinaryUser = 1000;
+  return user < kFirstOrdinaryUser || user == ::geteuid();
+}
+
 }  // namespace headrace::transport

@@ -12,7 +12,7 @@
 
 namespace headrace::transport {
 
-// The other end of an accepted connection.
+// The other end of a connection. It is usually the dialler, but may be the listener too.
 struct Dialler {
   enum class Kind : std::uint8_t {
     kRemote,    // Another machine, or another network namespace.
@@ -33,5 +33,9 @@ bool is_admitted(uid_t other_user, const std::vector<uid_t>& admitted_users);
 
 // The user who listens at a numeric address of this machine. Nothing if nobody does.
 std::optional<uid_t> listener_at(const Endpoint& at);
+
+// True for this process's user, for root, and for the system users, whose daemons are meant for the
+// whole machine.
+bool is_trusted_user(uid_t user);
 
 }  // namespace headrace::transport

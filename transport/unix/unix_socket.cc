@@ -12,8 +12,11 @@ namespace {
 // payload then fit, or one piece with that setting's usual default.
 constexpr int kUnixBufferBytes = 768 << 10;
 
-SocketAddress unix_address(const std::string& host, std::uint16_t port) {
-  const std::string name = "headrace-data-" + host + ":" + std::to_string(port);
+std::string data_name(const std::string& host, std::uint16_t port) {
+  return "headrace-data-" + host + ":" + std::to_string(port);
+}
+
+SocketAddress unix_address(const std::string& name) {
   SocketAddress address;
   auto& local = reinterpret_cast<sockaddr_un&>(address.bytes);
   local.sun_family = AF_UNIX;
@@ -27,7 +30,8 @@ Descriptor unix_socket() {
   return Descriptor(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-Descriptor connect_to_name(const SocketAddress& address) {
+Descriptor connect_to_name(const std::string& name) {
+  const auto address = unix_address(name);
   auto socket = unix_socket();
   if (!socket || ::connect(socket.get(), address.get(), address.size) != 0 || !is_own_user(socket))
     return Descriptor();
@@ -37,19 +41,24 @@ Descriptor connect_to_name(const SocketAddress& address) {
 
 }  // namespace
 
-Descriptor unix_listen(const Endpoint& data) {
-  const auto address = unix_address(data.is_wildcard() ? "*" : data.host, data.port);
+Descriptor unix_bind(const std::string& name) {
+  const auto address = unix_address(name);
   auto socket = unix_socket();
-  const bool listens = socket && ::bind(socket.get(), address.get(), address.size) == 0 &&
-                       ::listen(socket.get(), SOMAXCONN) == 0;
+  const bool bound = socket && ::bind(socket.get(), address.get(), address.size) == 0;
+  return bound ? std::move(socket) : Descriptor();
+}
+
+Descriptor unix_listen(const Endpoint& data) {
+  auto socket = unix_bind(data_name(data.is_wildcard() ? "*" : data.host, data.port));
+  const bool listens = socket && ::listen(socket.get(), SOMAXCONN) == 0;
   return listens ? std::move(socket) : Descriptor();
 }
 
 Descriptor unix_connect(const Endpoint& data) {
-  auto socket = connect_to_name(unix_address(data.host, data.port));
+  auto socket = connect_to_name(data_name(data.host, data.port));
   // For any other host, the name with the wildcard would confuse a node of this machine with a node
   // that has the same port on another machine.
-  if (!socket && data.is_loopback()) return connect_to_name(unix_address("*", data.port));
+  if (!socket && data.is_loopback()) return connect_to_name(data_name("*", data.port));
   return socket;
 }
 

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 
 #include "transport/endpoint.h"
 #include "transport/system/tcp.h"
@@ -22,6 +23,8 @@ inline constexpr char kUnixAdmitted = 1;
 // The size of the big-endian length in front of each frame.
 inline constexpr std::size_t kUnixLengthBytes = 4;
 
+// Takes an abstract name, without listening. Returns no descriptor if the name is taken.
+Descriptor unix_bind(const std::string& name);
 // Listens under the name of the TCP endpoint `data`. Returns no descriptor if the name is taken.
 Descriptor unix_listen(const Endpoint& data);
 // Returns no descriptor unless a process of this user listens under the name of `data`.

@@ -41,6 +41,7 @@ from ._settings import Settings as Settings
 from ._sql.sources import Source
 from ._supervision import _complete_address as _complete_address
 from ._supervision import _open_supervised as _open_supervised
+from ._supervision import _options_to_join as _options_to_join
 from ._supervision import _Service as _Service
 from ._types import Overflow, Params, Payload, Seconds
 from .outbox import Relay
@@ -58,13 +59,6 @@ _OnJob = TypeVar("_OnJob", bound=Callable[[RunningJob], object])
 def _open_client(
     node: Any, cluster: Any, credential: Any, migrate: Any, insecure: Any, timeout: Any, owner: Any
 ) -> Client: ...
-def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str, Any]:
-    """Completes the keywords of a `Node` that joins the node at `endpoint` as a worker.
-
-    It asks that node, and so blocks and fails like the first call of a client. `endpoint` has the
-    forms and the default of `connect()`.
-    """
-
 def _to_seconds(duration: Seconds, what: str, /) -> float:
     """Reads a duration as every argument does, or raises `Invalid` with the name `what`."""
 
@@ -194,9 +188,12 @@ class Node:
     def run(self) -> None:
         """Blocks until Ctrl-C, SIGTERM, `stop()` or `close()`.
 
-        Do not call it from a callback of this node.
+        Do not call it from a callback of this node. It raises `Forbidden` if the node has stopped
+        because its credential has been revoked.
         """
 
+    def _check_credential(self) -> None: ...
+    def _warn_of_unprotected_authority(self) -> None: ...
     def wait_ready(self, timeout: Seconds = 5.0) -> None:
         """Waits until this node knows the members and registrations that its seeds know."""
 

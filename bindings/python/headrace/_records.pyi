@@ -265,6 +265,10 @@ class Member:
         """The name of the member's credential, or an empty string if the member has none."""
 
     @property
+    def revoked(self) -> bool:
+        """Whether this node knows that the member's credential has been revoked."""
+
+    @property
     def host(self) -> str:
         """The name of the daemon that a worker follows. For any other node, its own name."""
 

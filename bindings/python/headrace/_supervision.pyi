@@ -6,6 +6,12 @@ from ._headrace import Node
 from ._types import Seconds
 
 def _complete_address(address: str, /) -> str: ...
+def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str, Any]:
+    """Completes the keywords of a `Node` that joins the node at `endpoint` as a worker.
+
+    It asks that node, and so blocks and fails like the first call of a client. `endpoint` has the
+    forms and the default of `connect()`.
+    """
 
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(

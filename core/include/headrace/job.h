@@ -259,6 +259,7 @@ struct OwnerInfo {
   };
   std::vector<Backlog> queues{};
   std::optional<Micros> last_backup{};  // The age of its last backup, as last reported.
+  bool revoked = false;                 // The node is offline, and its credential has been revoked.
 };
 
 // One page from JobControl::search().

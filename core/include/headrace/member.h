@@ -42,6 +42,10 @@ struct Member {
   // Grows with the features of the member's release. 0 if the reporting node does not know the
   // level. A node of release 0.3 reports at most 3. See docs/internals/protocol.md.
   std::uint64_t protocol_level = 0;
+  // The public key of the member's credential, which `headrace revoke` takes. Empty without a
+  // credential, and if the member or the reporting node runs release 0.3 or older.
+  std::string key = {};
+  bool revoked = false;  // The reporting node has the revocation of `key`.
 };
 
 }  // namespace headrace

@@ -6,6 +6,7 @@
 
 #include "core/rows/hosts.h"
 #include "core/store/space.h"
+#include "nodes/daemon/status/status_security.h"
 #include "nodes/daemon/status/status_single_disk.h"
 #include "nodes/daemon/status/status_stalls.h"
 #include "nodes/daemon/status/status_troubles.h"
@@ -40,6 +41,10 @@ HostStatus host_of_owner(const Survey& survey, const OwnerInfo& owner) {
   HostStatus host = node != nullptr ? host_of_node(*node, survey.time)
                                     : HostStatus{owner.name, owner.id, "offline"};
   host.has_store = true;
+  if (is_revoked(survey, owner)) {
+    host.state = "revoked";
+    host.since.reset();
+  }
   if (host.owns) return host;
   host.last_known = true;
   host.owns = owner.unfinished;
@@ -191,8 +196,11 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   status.queues = queues_of(survey);
   count_durable_events(survey, status);
   status.troubles = find_troubles(survey, status.queues, criteria);
-  for (Trouble& found : find_single_disk_work(survey, criteria))
-    (found.severity == Severity::kOk ? status.notes : status.troubles).push_back(std::move(found));
+  for (const auto find : {find_security_troubles, find_single_disk_work}) {
+    for (Trouble& found : find(survey, criteria))
+      (found.severity == Severity::kOk ? status.notes : status.troubles)
+          .push_back(std::move(found));
+  }
   add_stalls(survey, criteria, status);
   std::ranges::stable_sort(status.troubles, std::greater(), &Trouble::severity);
   if (!status.troubles.empty()) status.severity = status.troubles.front().severity;

@@ -36,7 +36,7 @@ struct Trouble {
 struct HostStatus {
   std::string name{};
   std::optional<NodeId> id{};  // The host's daemon. Empty if only its workers are members.
-  std::string state{};         // "up", "silent", "duplicate", "dead", "left" or "offline".
+  std::string state{};  // "up", "silent", "duplicate", "dead", "left", "offline" or "revoked".
   std::optional<Micros> since{};
   std::string version{};
   bool has_store = false, draining = false;
@@ -90,6 +90,8 @@ struct Criteria {
   Millis max_wait{60'000};
   std::optional<Millis> max_backup_age{};  // If empty, an old backup is no trouble.
   std::string node{};  // If not empty, the remedies that any node can serve get this --node.
+  // The revocations that the caller's machine has. Each member should have them too.
+  trust::SecurityReport revocations{};
 };
 
 Status assess(const Survey& survey, const Criteria& criteria);

@@ -26,6 +26,7 @@ void ask_for_report(FanOut& nodes, SurveyedNode& node) {
     } else if (call::NodeReport report; call::from_bytes(*body, report)) {
       if (!call::from_body(report.outbox, node.outbox)) node.outbox = {};
       if (!call::from_bytes(report.progress, node.progress.emplace())) node.progress.reset();
+      if (!call::from_bytes(report.security, node.security.emplace())) node.security.reset();
       node.report = std::move(report);
     }
   });
@@ -114,12 +115,16 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
   if (!members) return fail(members.error());
 
   Survey survey{greeting->cluster, greeting->id};
-  for (const Member& member : *members) survey.nodes.push_back({member});
+  for (Member& member : *members) {
+    if (member.revoked && is_live(member)) member.state = "dead";
+    survey.nodes.push_back({member});
+  }
   control::ReplicaSurvey replicas{std::move(*members)};
   // A node without a store forwards this call to its owner, which may be frozen.
   Result<QueueView> known;
   nodes.ask({}, call::ViewQueues{}, [&](Result<QueueView> view) {
     known = std::move(view);
+    survey.owners_known = known.has_value();
     survey.owners = known ? known->owners : owners_among(replicas.members);
     add_unlisted_stores(nodes, survey);
   });

@@ -13,6 +13,7 @@
 
 #include "core/call/progress_report.h"
 #include "core/call/report_calls.h"
+#include "core/trust/security_report.h"
 #include "headrace/durable.h"
 #include "headrace/member.h"
 #include "headrace/queue.h"
@@ -26,7 +27,7 @@ class CallTarget;
 namespace headrace::status {
 
 struct SurveyedNode {
-  Member member{};
+  Member member{};      // A revoked member counts as dead, even before membership has noticed.
   bool silent = false;  // The node counts as live, but did not answer.
   // Empty for a node that is offline or silent, or that runs release 0.1 or 0.2.
   std::optional<call::NodeReport> report{};
@@ -38,6 +39,7 @@ struct SurveyedNode {
   std::optional<call::ProgressReport> progress{};  // Decoded from the report, if it has one.
   // Set by await_syncs() for a store that has shown neither a sync nor a stall in time.
   bool sync_unconfirmed = false;
+  std::optional<trust::SecurityReport> security{};  // Decoded from the report, if it has one.
 };
 
 // The ID of the home node of each cluster queue. QueueInfo has only the home's name, which a host
@@ -60,6 +62,7 @@ struct Survey {
   QueueHomes homes{};
   // The node of each set is also among `owners`. A set whose hosts are all offline lists no hosts.
   std::vector<ReplicaSetInfo> replica_sets{};
+  bool owners_known = true;  // If not set, no store has answered, and `owners` has only members.
 };
 
 // Fails only if the node of `target` does not answer within `timeout`, or refuses the caller.

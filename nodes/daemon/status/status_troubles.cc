@@ -129,7 +129,10 @@ class TroubleFinder final {
     const SurveyedNode* node = find_node(survey_, owner.id);
     if ((node != nullptr && is_live(node->member)) || is_replica_set(survey_, owner.id)) return;
     std::string message = owner.name + " is offline. ";
-    if (node != nullptr) {
+    const bool revoked = is_revoked(survey_, owner);
+    if (revoked) {
+      message = "The credential of " + owner.name + " has been revoked. ";
+    } else if (node != nullptr) {
       const auto age = format_age(std::max(survey_.time - node->member.since, Micros{0}));
       message = owner.name + (node->member.state == "left" ? " shut down " + age + " ago. "
                                                            : " has been dead for " + age + ". ");
@@ -137,7 +140,10 @@ class TroubleFinder final {
     message += backlog_sentence(owner);
     std::vector<Remedy> remedies;
     const SurveyedNode* namesake = namesake_of(owner);
-    if (namesake == nullptr) {
+    if (namesake == nullptr && revoked) {
+      remedies.push_back(
+          {"If you trust that host again, to give it a new credential", "headrace pair"});
+    } else if (namesake == nullptr) {
       remedies.push_back({"To start its service, on that host", "systemctl start headrace"});
     } else {
       message += " Another node named " + owner.name + " is online, with another data directory.";
@@ -557,6 +563,12 @@ bool is_replica_set(const Survey& survey, const NodeId& id) {
   const SurveyedNode* node = find_node(survey, id);
   return std::ranges::count(survey.replica_sets, id, &ReplicaSetInfo::id) > 0 ||
          (node != nullptr && control::is_set_node(node->member));
+}
+
+// The member's own word is newer than the owner's shared record.
+bool is_revoked(const Survey& survey, const OwnerInfo& owner) {
+  const SurveyedNode* node = find_node(survey, owner.id);
+  return node != nullptr && !node->member.key.empty() ? node->member.revoked : owner.revoked;
 }
 
 job::QueueSpec spec_of(const QueueInfo& queue) {

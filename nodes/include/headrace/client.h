@@ -62,8 +62,9 @@ struct ClientOptions {
   // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that
   // `headrace pair` has stored, if there is one. See docs/operations/security.md.
   std::string credential{};
-  // A client with a credential accepts a node that listens in plain text only on its own machine, or
-  // with one of these two options. $HEADRACE_MIGRATE=1 sets `migrate`.
+  // A client with a credential accepts a node that listens in plain text only with one of these two
+  // options. $HEADRACE_MIGRATE=1 sets `migrate`. If the credential is not named, the client also
+  // accepts such a node of this machine that belongs to the same user, to root or to a system user.
   bool migrate = false;
   bool insecure = false;
   // Further nodes of the same cluster, which the client uses while `endpoint` does not answer.
@@ -229,8 +230,8 @@ class Client {
 //
 // The worker joins the node's cluster and listens as the node does: on loopback, on one address or
 // on all interfaces, and securely or in plain text. It migrates if the node does, and admits the
-// same users. Options that you have set take precedence. With your own `listen` or `lan`, the
-// worker listens on the network in plain text only if you also set `insecure`.
+// same users. Options that you have set take precedence. With a credential, or with your own
+// `listen` or `lan`, the worker listens on the network in plain text only if you set `insecure`.
 // A worker on the node's machine takes the node's host and tags. On another machine, the worker's
 // host is that machine's name. See docs/operations/hosts.md.
 // kInvalid: the node could not connect to a worker with your `insecure` or `credential`.

@@ -126,7 +126,8 @@ struct NodeOptions {
   bool migrate = false;
   // Other users of this machine whom a plain node admits, by name or ID. Implies `is_private`.
   std::vector<std::string> allow_users{};
-  // A plain node refuses all users of this machine but its own, root and `allow_users`.
+  // A plain node refuses all users of this machine but its own, root and `allow_users`. Without
+  // either option, a node admits the same users as a private node that it joins at its start.
   bool is_private = false;
 
   // The endpoint on which the node of a replica set listens while this node is the set's primary.
@@ -195,8 +196,10 @@ class Node {
   // Runs the due callbacks on the calling thread: about 5 ms of events per registration, and one
   // job per consumer slot. If more work is due, the descriptor becomes readable again.
   void run_ready();
-  void stop();         // Makes run() return, now and in later calls. Never blocks.
-  Result<void> run();  // Blocks until stop(), close(), SIGINT or SIGTERM. [no callback]
+  void stop();  // Makes run() return, now and in later calls. Never blocks.
+  // Blocks until stop(), close(), SIGINT or SIGTERM. kForbidden: the node has stopped, because its
+  // credential has been revoked. [no callback]
+  Result<void> run();
 
   const NodeId& id() const;
   const std::string& name() const;

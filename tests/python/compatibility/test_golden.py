@@ -249,6 +249,11 @@ EXPECTED = {
     "secure_members_body": [[[ONE, "one", "alive", "c:1", 1000, {}, "d:2", 7, 0, None, None, b"secure", b"a"]]],
     "advert_security_body": [[[], b"", 2, False, False, [], b"", b"", b"", ["a", 2]]],
     "advert_release_body": [[[], b"", 2, False, False, [], b"", b"", b"", ["", 0], "0.3.0"]],
+    "advert_key_body": [
+        [[], b"", 2, False, False, [], b"", b"", b"", ["a", 2], "", [False, bytes(16), False, bytes(16), "", []], 4, b"k" * 32]
+    ],
+    "call_hello_revocations": [[101, 5, b"", bytes(16), 7]],
+    "security_report_body": [[[[b"a", [1, 2]]], "x"]],
     "revocations_digest": [[16, 7, None]],
     "revocations": [[16, 7, [b"r", b"s"]]],
     "call_revoke": [[126, 5, [b"r", b"s"]]],

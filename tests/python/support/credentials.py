@@ -15,7 +15,7 @@ def config_folder(home: Path) -> Path:
 def environment(home: Path) -> dict[str, str]:
     """The environment of a program whose configuration and default data are in `home`."""
     home.mkdir(parents=True, exist_ok=True)
-    dropped = ("HEADRACE_CREDENTIAL", "HEADRACE_MIGRATE", "XDG_STATE_HOME")
+    dropped = ("HEADRACE_AUTHORITY", "HEADRACE_CREDENTIAL", "HEADRACE_MIGRATE", "XDG_STATE_HOME")
     kept = {name: value for name, value in os.environ.items() if name not in dropped}
     return kept | {"HOME": str(home), "XDG_CONFIG_HOME": str(config_folder(home).parent)}
 

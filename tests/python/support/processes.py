@@ -416,7 +416,7 @@ def is_running(pid):
 def isolate_environment():
     """Keeps the nodes of this process and its children from other tests and the user's settings."""
     os.environ.update(HEADRACE_BEACON="off", XDG_CONFIG_HOME=os.devnull)
-    for name in ("HEADRACE_CREDENTIAL", "HEADRACE_MIGRATE", "HEADRACE_NODE"):
+    for name in ("HEADRACE_AUTHORITY", "HEADRACE_CREDENTIAL", "HEADRACE_MIGRATE", "HEADRACE_NODE"):
         os.environ.pop(name, None)
 
 

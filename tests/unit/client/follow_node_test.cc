@@ -39,21 +39,30 @@ TEST_CASE("a worker listens on the addresses of its node, and discovers nodes if
   CHECK(follow_node({.listening = {.host = "fd00::5"}}, {})->listen == "tcp://[fd00::5]:*");
 }
 
-TEST_CASE("a worker on the network takes the mode of its node") {
-  const auto [mode, insecure, migrate] = GENERATE(table<std::string, bool, bool>({
-      {"plain", true, false},
-      {"plain+migrate", true, true},
-      {"secure+migrate", false, true},
-      {"secure", false, false},
-      {"a mode of a later release", false, false},
+TEST_CASE("a worker with a credential listens on the network in plain text only if it is told to") {
+  const FollowedNode node{.listening = {.host = "*"}, .default_credential = "/paired"};
+  for (const bool migrate : {false, true}) {
+    const auto refused = follow_node(node, {.migrate = migrate});
+    REQUIRE_FALSE(refused);
+    CHECK_THAT(refused.error().message, Catch::Contains("pass --insecure"));
+  }
+  CHECK(follow_node(node, {.insecure = true}).value().credential.empty());
+}
+
+TEST_CASE("a worker with a credential listens securely, and migrates if its node does") {
+  const auto [mode, migrate] = GENERATE(table<std::string, bool>({
+      {"plain+migrate", true},
+      {"secure+migrate", true},
+      {"secure", false},
+      {"a mode of a later release", false},
   }));
   const auto worker =
       follow_node({.listening = {.host = "*", .security = mode}, .default_credential = "/paired"},
                   {})
           .value();
-  CHECK(worker.insecure == insecure);
+  CHECK_FALSE(worker.insecure);
   CHECK(worker.migrate == migrate);
-  CHECK(worker.credential == (insecure && !migrate ? "" : "/paired"));
+  CHECK(worker.credential == "/paired");
 }
 
 TEST_CASE("a worker without a credential stays plain in the first step of an upgrade") {

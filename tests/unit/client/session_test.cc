@@ -60,6 +60,37 @@ TEST_CASE("An idle session with one endpoint has no timer") {
   CHECK(client.session.next_timer(kStart) == kNever);
 }
 
+TEST_CASE(
+    "An idle session with a credential asks a secure node for revocations every ten seconds") {
+  Driver client({"a"});
+  client.session.set_revocations(1);
+  Greeting node = single_disk(1);
+  node.security = "secure";
+  client.move_to(0, node);
+  CHECK(client.session.next_timer(kStart) == at_ms(10'000));
+  node.revocations_digest = 2;
+  node.revocations = {"r"};
+  client.greet(10'000, node);
+  CHECK(client.out.revocations == std::vector<Bytes>{"r"});
+  CHECK(client.session.next_timer(at_ms(10'000)) == at_ms(20'000));
+}
+
+TEST_CASE("A session names a node's digest of revocations only to that node") {
+  Driver client;
+  client.session.set_revocations(1);
+  Greeting liar = single_disk(1);
+  liar.revocations_digest = 2;
+  client.move_to(0, liar);
+  const auto named_at = [&](Millis::rep millis) {
+    client.session.tick(at_ms(millis), client.out);
+    return client.others().at(0).hello.revocations;
+  };
+  CHECK(named_at(1000) == 2);
+  CHECK(client.session.first_search().revocations == 1);
+  client.move_to(1, single_disk(2));
+  CHECK(named_at(2000) == 1);
+}
+
 TEST_CASE("A session repeats its calls and subscriptions at a restarted node") {
   Driver client({"a"});
   Greeting node = single_disk(1);

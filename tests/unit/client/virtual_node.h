@@ -41,6 +41,7 @@ struct SentCall {
   std::uint64_t number = 0;
   NodeId receiver{};
   call::AddJobs add{};  // Empty unless the call is an add.
+  call::Hello hello{};  // Empty unless the call is a hello.
 };
 
 // Empties the lane, and returns its calls without the signs of life.
@@ -56,6 +57,7 @@ inline std::vector<SentCall> take_calls(wire::FrameBuilder& lane) {
       if (kind == wire::Kind::kClientAlive || kind == wire::Kind::kBlob) continue;
       SentCall& sent = calls.emplace_back(SentCall{kind, in.u64(), reader.head().receiver});
       if (kind == call::AddJobs::kKind) HEADRACE_CHECK(call::Get::rest(in, sent.add, nullptr));
+      if (kind == call::Hello::kKind) HEADRACE_CHECK(call::Get::rest(in, sent.hello, nullptr));
     }
   }
   return calls;

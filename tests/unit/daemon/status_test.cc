@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "nodes/daemon/status/revocation_check.h"
+
 namespace headrace::status {
 namespace {
 
@@ -45,6 +47,46 @@ TEST_CASE("A silent owner is critical and shows its last report") {
   CHECK((status.hosts.front().owns == 3U && status.hosts.front().last_known));
   CHECK(status.queues.front().unreachable == 3);
   CHECK_FALSE(status.durable_known);
+}
+
+TEST_CASE("A member lacks only the revocations of the authorities that it trusts") {
+  Survey survey;
+  add_owner(survey, "anvil").security = trust::SecurityReport{{{"old", {1}}, {"new", {2}}}};
+  add_owner(survey, "birch").security = trust::SecurityReport{{{"old", {1}}}};
+  CHECK(codes_of(survey) == "security.two_authorities ");
+  survey.nodes.back().security->authorities.front().revoked.clear();
+  CHECK(codes_of(survey) == "security.two_authorities security.revocation_missing ");
+}
+
+TEST_CASE("Only a node that reports a saved revocation has confirmed it") {
+  const trust::Certificate stolen{.key = {7}, .name = "stolen"};
+  const auto key = trust::SecurityReport::fingerprint(stolen.key);
+  Survey survey;
+  add_owner(survey, "a").security = trust::SecurityReport{{{"authority", {key}}}};
+  add_owner(survey, "b").security = trust::SecurityReport{{{"authority", {key + 1}}}};
+  add_owner(survey, "c").security = trust::SecurityReport{{{"authority", {key}}}, "disk full"};
+  add_owner(survey, "d").security.emplace();  // It has no credential.
+  add_owner(survey, "e");                     // Release 0.3.
+  const auto add_silent = [&](const std::string& name, const std::string& credential) {
+    SurveyedNode& node = add_owner(survey, name);
+    node = {node.member, true};
+    node.member.credential = credential;
+    return &node.member;
+  };
+  add_silent("f", "other");
+  add_silent("g", "stolen");
+  add_silent("h", "stolen")->key = "of a newer credential with that name";
+  add_silent("i", "other")->state = "left";
+  survey.owners.push_back(
+      {.id = NodeId::from_halves(2, 2), .name = "j", .away = true, .revoked = true});
+  std::string states;
+  for (const auto& row : check_revocation(survey, {stolen}, false))
+    states.append(to_string(row.kind)) += ' ';
+  CHECK(states ==
+        "confirmed lacking not_saved lacking too_old silent revoked silent offline revoked ");
+  CHECK(to_string(check_revocation(survey, {stolen}, true).at(7).kind) == "other_key");
+  survey.owners_known = false;
+  CHECK(to_string(check_revocation(survey, {stolen}, false).front().kind) == "no_stores");
 }
 
 TEST_CASE("A node that does not report its progress is a note, and neither well nor stalled") {

@@ -104,7 +104,7 @@ TEST_CASE_METHOD(Machine, "a node needs a credential of the role node that is no
     trust::Revocations set(authority.public_key());
     REQUIRE(set.add(authority.revoke(trust::public_key_of(test::filled_key(secret)))));
     REQUIRE(save_revocations(set, {}));
-    return set.keys();
+    return set.by_key();
   };
   const auto keys = revoke(3);
   CHECK(protect_node({.credential = named}, {"*", 0}).value().security.revoked == keys);

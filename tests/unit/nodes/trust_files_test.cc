@@ -182,6 +182,28 @@ TEST_CASE_METHOD(Home,
   CHECK(find_credential("").value().warning.empty());
 }
 
+TEST_CASE_METHOD(Home, "a credential that others can change is refused as the default") {
+  const std::string path = config / "credential";
+  for (const mode_t mode : {0620U, 0602U}) {
+    put(path, text, mode);
+    CHECK_THAT(refusal_of("").message, Contains("can change " + path));
+    CHECK_THAT(find_credential(path).value().warning, Contains("can change " + path));
+  }
+  put(path, text);
+  REQUIRE(::chmod(config.c_str(), 0703) == 0);
+  CHECK_THAT(refusal_of("").message, Contains("chmod 700 " + config.native()));
+  REQUIRE(::chmod(config.c_str(), 0775) == 0);  // As the umask 002 makes it.
+  CHECK(name_found("") == "hall");
+}
+
+TEST_CASE_METHOD(Home, "a replaced file keeps its mode and the links that point to it") {
+  put(root / "file", "old", 0640);
+  fs::create_symlink(root / "file", root / "link");
+  REQUIRE(replace_private_file(root / "link", "new"));
+  CHECK(contents(root / "file") == "new");
+  CHECK(fs::status(root / "file").permissions() == fs::perms{0640});
+}
+
 TEST_CASE_METHOD(Home, "a home that is not a folder has no default and no revocations") {
   const Variable nowhere("XDG_CONFIG_HOME", "/dev/null");
   CHECK(name_found("") == "none");

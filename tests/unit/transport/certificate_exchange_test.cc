@@ -43,7 +43,7 @@ struct OpenCertificateServer {
   RawListener listener;
   KeyTable keys;
   News news;
-  CertificateServer certificate_server{std::move(listener.socket), *own.credential,
+  CertificateServer certificate_server{std::move(listener.socket), own,
                                        ServerOffer{own.credential->signed_certificate, 7421, 7422},
                                        keys, news};
 };
@@ -68,7 +68,7 @@ TEST_CASE("an offer needs a certificate and two ports, and a verdict is one know
                           "\x93\xc4\x01Z\x07\xce\x00\x01\x00\x01"s})
     CHECK_FALSE(decode_offer(bad));
   CHECK(decode_verdict("\x02") == Verdict::kRevoked);
-  for (const auto& bad : {""s, "\x03"s, "\xff"s, "\0\0"s}) CHECK_FALSE(decode_verdict(bad));
+  for (const auto& bad : {""s, "\x04"s, "\xff"s, "\0\0"s}) CHECK_FALSE(decode_verdict(bad));
 }
 
 TEST_CASE_METHOD(OpenCertificateServer, "the server admits a certificate that comes in pieces") {
@@ -93,9 +93,23 @@ TEST_CASE_METHOD(OpenCertificateServer,
   for (const auto& item : {foreign, altered, exchange_item(""), exchange_item(Bytes(4096, 'c'))})
     CHECK(decode_verdict(answer_to(item)) == Verdict::kOtherAuthority);
   CHECK(keys.find(public_key(2)) == nullptr);
-  keys.revoke({public_key(3)});
+  keys.revoke(revocation_of(3));
   CHECK(decode_verdict(answer_to(certificate_item(secured(3)))) == Verdict::kRevoked);
   CHECK(certificate_server.refused() == 5);
+}
+
+TEST_CASE_METHOD(OpenCertificateServer,
+                 "the server gives a revoked dialler its revocation on request") {
+  keys.revoke(revocation_of(3));
+  const auto visitor = enter();
+  REQUIRE(tcp_send(visitor, certificate_item(secured(3))));
+  // Release 0.3 takes any bytes after the verdict for an error.
+  REQUIRE(decode_verdict(next_item(visitor)) == Verdict::kRevoked);
+  certificate_server.serve(kOpening);
+  CHECK_FALSE(is_ready(visitor, POLLIN, Millis{0}));
+  REQUIRE(tcp_send(visitor, exchange_item("")));
+  CHECK(next_item(visitor) == revocation_of(3).at(public_key(3)));
+  CHECK(is_closed(visitor));
 }
 
 TEST_CASE_METHOD(OpenCertificateServer,

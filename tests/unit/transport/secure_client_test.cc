@@ -63,9 +63,9 @@ TEST_CASE("a client reads the last answer of a secure node, and reconnects after
 
 TEST_CASE("a client that is refused, or refuses the node, learns why") {
   auto distrusting = secured(2);
-  distrusting.revoked = {public_key(1)};
+  distrusting.revoked = revocation_of(1);
   auto security = secured(1);
-  security.revoked = {public_key(3)};
+  security.revoked = revocation_of(3);
   Station node(1, security);
   const std::vector<std::pair<Security, std::string>> cases{
       {Security{}, "headrace pair"},
@@ -96,25 +96,30 @@ TEST_CASE("a client that is revoked while it is connected is cut off, and learns
   Station node(1, secured(1));
   auto client = channel_to(node.address(), secured(2, Mode::kSecure, Role::kClient));
   greet(client, node);
-  const auto cut_off = node.transport.revoke({public_key(2)});
+  const auto cut_off = node.transport.revoke(revocation_of(2));
   CHECK(std::ranges::count(cut_off, client.routing_id()) > 0);
   REQUIRE(breaks(client));
   REQUIRE(turn_all({&node}, [&] { return client.recv(Millis{10}) && client.refusal(); }));
   CHECK_THAT(client.refusal()->message, Catch::Contains("has been revoked"));
 }
 
-TEST_CASE(
-    "a client with a credential accepts a plain node only on its machine or while migrating") {
-  Station node(1, Security{});
-  auto local = channel_to(node.address(), secured(2));
-  greet(local, node);
-  node.inbox.mail.clear();
+TEST_CASE("a client that learns that its node is revoked leaves that node") {
+  Station node(1, secured(1));
+  auto client = channel_to(node.address(), secured(2, Mode::kSecure, Role::kClient));
+  greet(client, node);
+  client.revoke(revocation_of(3));
+  REQUIRE(client.recv(Millis{0}));
+  client.revoke(revocation_of(1));
+  Bytes frame = "secret";
+  for (const auto lane : kBothLanes) CHECK_FALSE(client.send(lane, frame, Millis{0}));
+  REQUIRE(breaks(client));
+  REQUIRE(turn_all({&node}, [&] { return client.recv(Millis{10}) && client.refusal(); }));
+  CHECK_THAT(client.refusal()->message, Catch::Contains("has the revoked credential"));
+}
 
-  // This spelling stays on this machine, but does not count as loopback.
-  const Endpoint elsewhere{"::ffff:127.0.0.1", node.address().port};
-  REQUIRE_FALSE(elsewhere.is_loopback());
-  if (!tcp_connect(elsewhere)) return;  // This machine has no IPv6.
-  auto strict = channel_to(elsewhere, secured(2));
+TEST_CASE("a client with a credential accepts a plain node only of a trusted user, or if told") {
+  Station node(1, Security{});
+  auto strict = channel_to(node.address(), secured(2));
   CHECK_FALSE(strict.set_data_endpoint(node.transport.data_endpoint()));
   const auto connected = strict.connect(kDeadline);
   REQUIRE_FALSE(connected);
@@ -123,8 +128,58 @@ TEST_CASE(
     Bytes frame = "secret";
     CHECK_FALSE(strict.send(lane, frame, Millis{0}));
   }
-  auto migrating = channel_to(elsewhere, secured(2, Mode::kSecureMigrating));
-  greet(migrating, node);
+  auto paired = secured(2);
+  paired.trusts_local_users = true;
+  for (const auto& security : {paired, secured(2, Mode::kSecureMigrating)}) {
+    auto client = channel_to(node.address(), security);
+    greet(client, node);
+    node.inbox.mail.clear();
+  }
+}
+
+// An empty `bound` gives a credential for all clusters.
+Security in_cluster(unsigned char number, const std::string& bound, const std::string& cluster) {
+  const trust::Authority authority(filled_key(kOurAuthority));
+  const auto certificate =
+      authority.certify({.key = public_key(number), .name = "n", .cluster = bound});
+  const auto credential =
+      trust::make_credential(filled_key(number), *certificate, authority.public_key());
+  return {.mode = Mode::kSecure,
+          .credential = std::make_shared<const trust::Credential>(*credential),
+          .cluster = cluster};
+}
+
+TEST_CASE("a credential that is bound to a cluster works in no other, on either side") {
+  const auto [of_node, of_client, wanted, connects] =
+      GENERATE(table<std::string, std::string, std::string, bool>({
+          {"production", "production", "production", true},
+          {"production", "", "", true},
+          {"", "production", "production", true},
+          {"production", "", "staging", false},
+          {"production", "staging", "staging", false},
+          {"", "staging", "staging", false},
+          {"production", "staging", "", false},  // A client that skips its own check.
+      }));
+  Station node(1, in_cluster(1, of_node, "production"));
+  const auto found = exchange_certificates(node.address(), in_cluster(2, of_client, wanted));
+  REQUIRE(found.has_value() == connects);
+  if (!found) CHECK_THAT(found.error().message, Catch::Contains("is bound to the cluster"));
+}
+
+TEST_CASE("two sides connect exactly if each trusts the authority of the other") {
+  const auto with = [](unsigned char number, unsigned char issuer, bool trusts_both) {
+    auto credential = *secured(number, Mode::kSecure, Role::kNode, issuer).credential;
+    const auto other = issuer == kOurAuthority ? kForeignAuthority : kOurAuthority;
+    if (trusts_both)
+      credential.set_second_authority(trust::Authority(filled_key(other)).public_key());
+    return Security{Mode::kSecure, std::make_shared<const trust::Credential>(credential)};
+  };
+  const bool node_trusts_both = GENERATE(false, true);
+  const bool client_trusts_both = GENERATE(false, true);
+  const auto issuer = GENERATE(kOurAuthority, kForeignAuthority);
+  Station node(1, with(1, kOurAuthority, node_trusts_both));
+  CHECK(exchange_certificates(node.address(), with(2, issuer, client_trusts_both)).has_value() ==
+        (issuer == kOurAuthority || (node_trusts_both && client_trusts_both)));
 }
 
 }  // namespace

@@ -38,6 +38,11 @@ inline trust::Key public_key(unsigned char number) {
   return trust::public_key_of(filled_key(number));
 }
 
+inline trust::RevokedKeys revocation_of(unsigned char number) {
+  const auto key = public_key(number);
+  return {{key, trust::Authority(filled_key(kOurAuthority)).revoke(key)}};
+}
+
 inline Transport open_transport(const TransportOptions& options) {
   auto opened = Transport::open(options);
   INFO((opened ? std::string() : opened.error().message));

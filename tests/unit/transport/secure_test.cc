@@ -152,7 +152,7 @@ TEST_CASE("a revoked key is cut off in both directions in the middle of traffic"
   REQUIRE(gets_through(thief, from_thief, node, "before"));
   REQUIRE(gets_through(node, to_thief, thief, "before"));
   for (const auto lane : kBothLanes) thief.send(from_thief, lane, "under way");
-  CHECK(node.transport.revoke({public_key(2)}).empty());
+  CHECK(node.transport.revoke(revocation_of(2)).empty());
   node.inbox.mail.clear();
   CHECK(is_refused(node, to_thief, "has the revoked credential"));
   CHECK(turn_all({&node, &thief}, [&] {
@@ -168,7 +168,7 @@ TEST_CASE("a revoked key is cut off in both directions in the middle of traffic"
 TEST_CASE("a key that is revoked after its visit fails the handshake") {
   Station node(1, secured(1));
   const auto listener = exchange_certificates(node.address(), secured(2)).value();
-  node.transport.revoke({public_key(2)});
+  node.transport.revoke(revocation_of(2));
   zmq::context_t context;
   const auto dealer = raw_dealer(context, secured(2), RoutingId::new_client(), listener, "late");
   CHECK(turn_all({&node}, [&] { return metric(node.transport, "connections_refused_total") > 0; }));
@@ -177,7 +177,7 @@ TEST_CASE("a key that is revoked after its visit fails the handshake") {
 
 TEST_CASE("a node that starts with a revocation refuses that key") {
   auto security = secured(1);
-  security.revoked = {public_key(2)};
+  security.revoked = revocation_of(2);
   Station node(1, security);
   Station thief(2, secured(2));
   CHECK(is_refused(thief, thief.link_to(node), "has been revoked"));

@@ -71,6 +71,16 @@ TEST_CASE("A certificate with an unknown role or field is refused") {
   CHECK_FALSE(decode_certificate(contents(4, "node", Bytes(33, 'k'))));
 }
 
+TEST_CASE("Only a certificate that is bound to a cluster has a fifth field") {
+  CHECK(encode_certificate({kPublicKey, "hall"}) == contents(4, "node"));
+  const Bytes bound = contents(5, "node") + "\xa4test";
+  CHECK(encode_certificate({.key = kPublicKey, .name = "hall", .cluster = "test"}) == bound);
+  CHECK(decode_certificate(bound).value().cluster == "test");
+  CHECK_FALSE(decode_certificate(contents(5, "node") + "\xa0"));
+  CHECK_FALSE(decode_certificate(contents(5, "node") + "\xa3x y"));
+  CHECK_FALSE(decode_certificate(contents(6, "node") + "\xa4test\x01"));
+}
+
 TEST_CASE("A certificate that breaks a rule is neither signed nor decoded") {
   const std::vector<Certificate> broken{
       {kPublicKey, ""},

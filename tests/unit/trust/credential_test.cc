@@ -78,6 +78,34 @@ TEST_CASE("A credential needs the secret key and the authority of its certificat
       make_credential(test::kSecret, test::kSignedCertificate, test::kOtherAuthority.public_key()));
 }
 
+TEST_CASE("A second authority is trusted until it is dropped, and so are its revocations") {
+  auto issued = test::kAuthority.issue(test::kSecret, "a").value();
+  const auto alone = credential_text(issued);
+  const Bytes peer = test::kOtherAuthority.certify({test::kPublicKey, "b"}).value();
+  CHECK_FALSE(issued.open(peer));
+  issued.set_second_authority(test::kOtherAuthority.public_key());
+  REQUIRE(issued.revocations.add(test::kOtherAuthority.revoke(test::filled_key(1))));
+
+  auto parsed = parse_credential(credential_text(issued)).value();
+  CHECK(parsed.open(peer).value().name == "b");
+  CHECK(parsed.open(parsed.signed_certificate));
+  CHECK(parsed.revocations.contains(test::filled_key(1)));
+  parsed.set_second_authority(std::nullopt);
+  CHECK(credential_text(parsed) == alone);
+}
+
+TEST_CASE("The public key of an authority is refused with any character changed") {
+  const Key& key = test::kAuthority.public_key();
+  const auto text = authority_key_text(key);
+  CHECK(parse_authority_key(text) == key);
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    auto altered = text;
+    altered[i] = altered[i] == 'A' ? 'B' : 'A';
+    CHECK_FALSE(parse_authority_key(altered));
+    CHECK_FALSE(parse_authority_key(text.substr(0, i)));
+  }
+}
+
 TEST_CASE("A credential carries revocations up to the limit") {
   auto issued = test::kAuthority.issue(test::kSecret, "a").value();
   for (const auto& one : test::revocations(0, limits::kRevocations))

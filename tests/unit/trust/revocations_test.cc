@@ -61,4 +61,20 @@ TEST_CASE("A full set of revocations refuses new keys and still accepts known ke
   CHECK(set.all() == all);
 }
 
+TEST_CASE("Each of two authorities has its own room for revocations, in any order") {
+  const Key& first = test::kAuthority.public_key();
+  const Key& second = test::kOtherAuthority.public_key();
+  Revocations set(first, second), reversed(second, first), single(first);
+  for (const auto& one : test::revocations(0, limits::kRevocations)) {
+    for (auto* into : {&set, &reversed, &single}) REQUIRE(into->add(one).value());
+  }
+  CHECK(set.digest() == single.digest());
+  // Only this second revocation of the key outlasts the first authority.
+  const Bytes again = test::kOtherAuthority.revoke(test::numbered_key(0));
+  for (auto* into : {&set, &reversed}) REQUIRE(into->add(again).value());
+  CHECK(set.size() == limits::kRevocations + 1);
+  CHECK(set.digest() == reversed.digest());
+  CHECK(set.digest() != single.digest());
+}
+
 }  // namespace headrace::trust

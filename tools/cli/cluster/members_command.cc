@@ -78,7 +78,7 @@ void print_table(const std::vector<Member>& members, const std::vector<std::stri
   Table table(std::move(columns));
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : cell(text); };
   for (const auto& member : members) {
-    std::vector row{cell(member.name), cell(member.state),
+    std::vector row{cell(member.name), member.revoked ? "revoked" : cell(member.state),
                     format_age(std::max(now() - member.since, Micros{0})),
                     cell(host_of(member.name, member.tags)), marks_of(member, suspended),
                     or_dash(member.version), cell(member.endpoint), round_trip(member),

@@ -6,6 +6,7 @@
 #include "nodes/client/connection.h"
 #include "nodes/daemon/status/status_json.h"
 #include "nodes/daemon/status/status_syncs.h"
+#include "nodes/trust/protection.h"
 #include "tools/cli/cluster/status_options.h"
 #include "tools/cli/cluster/status_text.h"
 #include "tools/cli/commands.h"
@@ -39,6 +40,13 @@ Result<StatusPlan> read_status_plan(const Options& options) {
   return StatusPlan{std::move(*criteria), *timeout, *interval};
 }
 
+// A `headrace revoke` that has reached no node leaves its revocation only here.
+trust::SecurityReport revocations_of_machine(const Options& options) {
+  const auto protection = client_options(options, {}).and_then(runtime::protect_client);
+  if (!protection || !protection->revocations) return {};
+  return trust::SecurityReport::of(*protection->revocations);
+}
+
 // Connects if `connected` is empty, and empties it if the node does not answer.
 Result<status::Status> read_status(const Options& options, const StatusPlan& plan,
                                    std::optional<Client>& connected) {
@@ -55,7 +63,9 @@ Result<status::Status> read_status(const Options& options, const StatusPlan& pla
   }
   // A watch shows the outcome on a later screen.
   if (!options.has("watch")) status::await_syncs(target, *survey, plan.timeout);
-  return status::assess(*survey, plan.criteria);
+  auto criteria = plan.criteria;
+  criteria.revocations = revocations_of_machine(options);
+  return status::assess(*survey, criteria);
 }
 
 int print_status(const Options& options, const Result<status::Status>& all) {

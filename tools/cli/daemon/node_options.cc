@@ -52,8 +52,8 @@ void declare_node(Options& options) {
 
   auto network = options.group("Network");
   network("listen", text_value("ENDPOINT"),
-          "The address or interface to listen on. Default: tcp://127.0.0.1:7420, or a free port if "
-          "that is taken.");
+          "The address or interface to listen on. Default: tcp://127.0.0.1:7420. If that port is "
+          "taken, a daemon that is not secure takes a free port.");
   network("replica-listen", text_value("ENDPOINT"),
           "The address on which the node of a replica set listens while this daemon is the set's "
           "primary. Default: a free port on the same addresses as --listen.");

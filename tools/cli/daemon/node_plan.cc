@@ -13,6 +13,7 @@
 #include "tools/cli/log_options.h"
 #include "tools/cli/worker_options.h"
 #include "transport/endpoint.h"
+#include "transport/listening/local_users.h"
 
 namespace headrace::cli {
 
@@ -128,6 +129,16 @@ Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {
   auto node = plan.node;
   auto opened = runtime::open_node(node, internal);
   if (opened || !plan.any_port || opened.error().code != Code::kInUse) return opened;
+  const auto checked = runtime::make_setup(node, {});
+  // A node without a service only retires, and serves no client.
+  if (checked && internal.service.serve &&
+      trust::listens_securely(checked->protection.security.mode)) {
+    // Clients and workers look for the daemon at its usual port, and would find the other program.
+    if (!transport::listener_at({"127.0.0.1", checked->listen.port})) return opened;
+    return fail(
+        Code::kInUse,
+        opened.error().message + "; a secure daemon takes no other port unless --listen names one");
+  }
   // If this attempt fails in the same way, the data directory is in use, and not the port.
   auto endpoint = transport::Endpoint::parse(node.listen).value();
   endpoint.port = 0;

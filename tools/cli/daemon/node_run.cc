@@ -12,6 +12,7 @@
 #include "nodes/daemon/host_service.h"
 #include "nodes/daemon/http/monitor.h"
 #include "nodes/daemon/job_consumers.h"
+#include "nodes/runtime/setup.h"
 #include "tools/cli/daemon/daemon_signals.h"
 #include "tools/cli/daemon/database_options.h"
 #include "tools/cli/daemon/last_start.h"
@@ -40,6 +41,7 @@ void warn_at_start(const Options& options, const Node& node, const Log& log) {
                                                    "only with --node " +
                                                    node.endpoint() + " or $HEADRACE_NODE");
   }
+  if (options.has("allow-exec")) runtime::warn_of_unprotected_authority(node);
   if (options.has("insecure") && options.has("allow-exec")) {
     log(LogCode::warning("daemon.insecure_exec"),
         "with --insecure and --allow-exec, anyone who can reach this daemon over the network "
@@ -137,7 +139,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
     if (wish == DaemonSignals::Wish::kReadAgain) reload(false);
     reload_calls.answer(reload);
     daemon->try_again();
-    if (host.has_retired()) break;
+    if (host.has_retired() || !runtime::check_credential(*node)) break;
   }
   manager.stopping("Waiting for running jobs and actions");
   reload_calls.close();
@@ -146,14 +148,17 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   const bool relayed = plan.relays.stop(kDrain);
   consumers.drain(reloader.drain());
   // A second hand-over would compete with a retirement that is under way.
-  const bool hands_over = options.has("hand-over");
+  const auto credential = runtime::check_credential(*node);
+  const bool hands_over = options.has("hand-over") && credential;
   const bool retired = host.finish_retirement(hands_over ? kLongestDuration : kDrain);
   const bool stopped = stop_in_time(*daemon);  // its actions use the node
   const int handed = hands_over && !retired ? hand_over(*node, options, reloader.drain()) : kDone;
   watcher = {};
   const auto closed = node->close(kDrain);
   host.stop();
-  const int code = closed ? handed : failure(closed.error());
+  const int code = !credential ? failure(credential.error())
+                   : closed    ? handed
+                               : failure(closed.error());
   if (stopped && relayed && closed) return code;
   if (!relayed)
     log(LogCode::warning("daemon.relay_abandoned"),

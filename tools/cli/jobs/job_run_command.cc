@@ -174,6 +174,7 @@ Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSig
   if (!node) return node;
   if (follows) tell_followed_address(*node, *chosen);
   if (node->wait_ready(Millis{10'000})) return node;
+  if (const auto valid = runtime::check_credential(*node); !valid) return fail(valid.error());
   return fail(Code::kUnreachable,
               "the node at " + options.text("node") + " cannot reach this worker at " +
                   node->endpoint() +
@@ -231,12 +232,16 @@ int run_job_run(const Arguments& arguments) {
   std::cerr << "headrace: " + node->name() + " runs the jobs at " + options.text("topic") + '\n';
   auto watcher = manager.watch(*node);
   manager.ready(node->name() + " runs the jobs at " + options.text("topic"));
-  while (signals.next(Millis{60'000}) != DaemonSignals::Wish::kEnd) continue;
+  while (signals.next(Millis{1'000}) != DaemonSignals::Wish::kEnd &&
+         runtime::check_credential(*node))
+    continue;
   manager.stopping("Waiting for running jobs");
   signals.end_at_the_next([] {});
   consumers.drain(*drain);
   watcher = {};
+  const auto credential = runtime::check_credential(*node);
   const auto closed = node->close();
+  if (!credential) return failure(credential.error());
   return closed ? kDone : failure(closed.error());
 }
 

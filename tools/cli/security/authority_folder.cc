@@ -2,25 +2,19 @@
 
 #include <fcntl.h>
 
-#include <iostream>
+#include <array>
 #include <utility>
 
 #include "core/base/utf8.h"
 #include "headrace/limits/security.h"
 #include "nodes/threads/clock.h"
-#include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
 #include "tools/cli/security/new_credential.h"
 
 namespace headrace::cli {
 namespace {
 
-Result<runtime::PrivateFile> lock_folder(const std::filesystem::path& folder) {
-  auto lock = runtime::PrivateFile::open(folder, O_RDONLY | O_DIRECTORY);
-  if (!lock) return lock;
-  if (const auto locked = lock->lock(); !locked) return fail(locked.error());
-  return lock;
-}
+constexpr const char* kIssuedFile = "issued";
 
 Result<std::string> read_private_text(const std::filesystem::path& path, std::size_t most) {
   auto file = runtime::PrivateFile::open(path, O_RDONLY);
@@ -31,127 +25,99 @@ Result<std::string> read_private_text(const std::filesystem::path& path, std::si
   return runtime::ascii_of(*text);
 }
 
-// A second authority would split the cluster in two.
-Result<void> check_may_create_authority(const std::filesystem::path& folder) {
-  const auto place = printable(folder.native());
-  if (runtime::is_visible(folder / "issued")) {
-    return fail(Code::kForbidden, "the file " + place +
-                                      "/authority is missing; restore it from a backup, or move " +
-                                      place + " away to start a new cluster");
-  }
-  const std::string refusal =
-      "this machine has a credential but not its cluster's authority; run this command on the "
-      "machine that issued the credential, or start a new cluster after you ";
-  if (runtime::is_visible(folder / "credential"))
-    return fail(Code::kForbidden, refusal + "move " + place + "/credential away");
-  if (const auto named = runtime::find_credential(""); named && named->credential)
-    return fail(Code::kForbidden, refusal + "unset HEADRACE_CREDENTIAL");
-  return {};
+Result<void> delete_authority_file(const std::filesystem::path& path) {
+  std::error_code error;
+  std::filesystem::remove(path, error);
+  if (!error) return runtime::sync_folder(path.parent_path());
+  return fail(Code::kStore, "cannot delete " + printable(path.native()) + ": " + error.message());
+}
+
+Error no_authority() {
+  return {Code::kNotFound,
+          "this machine has no authority; run this command on the machine, and as the user, that "
+          "issued the credentials, or name the authority's folder with --authority"};
 }
 
 }  // namespace
 
-Result<std::filesystem::path> make_config_folder() {
-  auto folder = runtime::config_folder();
-  if (folder.empty())
-    return fail(Code::kNotFound, "this user has no home directory; set XDG_CONFIG_HOME");
-  if (const auto made = runtime::make_private_folder(folder); !made) {
-    return fail(made.error().code,
-                made.error().message + "; set XDG_CONFIG_HOME to a directory that you can write");
-  }
-  return folder;
+Result<AuthorityFile> read_authority_file(const std::filesystem::path& folder) {
+  const auto path = folder / trust::kAuthorityFile;
+  if (folder.empty() || !runtime::is_visible(path)) return fail(no_authority());
+  if (const auto hidden = runtime::check_private_folder(folder); !hidden)
+    return fail(hidden.error());
+  const auto text = read_private_text(path, limits::kCredentialFileBytes);
+  if (!text) return fail(text.error());
+  if (auto file = parse_authority(*text)) return std::move(*file);
+  return fail(Code::kStore, printable(path.native()) + " is damaged; restore it from a backup");
+}
+
+Result<runtime::PrivateFile> lock_folder(const std::filesystem::path& folder) {
+  if (const auto made = runtime::make_private_folder(folder); !made) return fail(made.error());
+  auto lock = runtime::PrivateFile::open(folder, O_RDONLY | O_DIRECTORY);
+  if (!lock) return lock;
+  if (const auto locked = lock->lock(); !locked) return fail(locked.error());
+  return lock;
 }
 
 AuthorityFolder::AuthorityFolder(std::filesystem::path folder, runtime::PrivateFile lock,
-                                 const trust::Key& seed)
+                                 AuthorityFile file)
     : folder_(std::move(folder)),
       lock_(std::move(lock)),
-      authority_(seed),
-      revocations_(authority_.public_key()) {}
+      file_(std::move(file)),
+      revocations_(file_.public_key) {}
 
-Result<AuthorityFolder> AuthorityFolder::open() {
-  const auto folder = runtime::config_folder();
-  if (folder.empty() || !runtime::is_visible(folder / "authority")) {
-    return fail(Code::kNotFound,
-                "this machine has no authority; run this command on the machine, and as the user, "
-                "that issued the credentials");
-  }
+Result<AuthorityFolder> AuthorityFolder::open(const std::filesystem::path& folder) {
+  if (folder.empty() || !runtime::is_visible(folder)) return fail(no_authority());
   auto lock = lock_folder(folder);
   if (!lock) return fail(lock.error());
-  return load(folder, std::move(*lock));
-}
-
-Result<AuthorityFolder> AuthorityFolder::open_or_create(const std::string& reserved) {
-  const auto folder = make_config_folder();
-  if (!folder) return fail(folder.error());
-  auto lock = lock_folder(*folder);
-  if (!lock) return fail(lock.error());
-  if (const auto path = *folder / "authority"; !runtime::is_visible(path)) {
-    if (const auto may = check_may_create_authority(*folder); !may) return fail(may.error());
-    const auto created = runtime::create_private_file(path, authority_text(random_key()));
-    if (!created) return fail(created.error());
-    std::cerr << "Created the authority of a new cluster in " << printable(path.native())
-              << ".\nKeep this file secret, and back up its directory.\n";
-  }
-  auto opened = load(*folder, std::move(*lock));
-  if (opened && !runtime::is_visible(*folder / "credential")) {
-    if (const auto own = opened->issue_default_credential(reserved); !own) return fail(own.error());
-  }
-  return opened;
-}
-
-Result<AuthorityFolder> AuthorityFolder::load(const std::filesystem::path& folder,
-                                              runtime::PrivateFile lock) {
-  const auto path = folder / "authority";
-  const auto text = read_private_text(path, limits::kCredentialFileBytes);
-  if (!text) return fail(text.error());
-  const auto seed = parse_authority(*text);
-  if (!seed)
-    return fail(Code::kStore, printable(path.native()) + " is damaged; restore it from a backup");
-  AuthorityFolder opened(folder, std::move(lock), *seed);
+  auto file = read_authority_file(folder);
+  if (!file) return fail(file.error());
+  AuthorityFolder opened(folder, std::move(*lock), std::move(*file));
   if (const auto read = opened.read_issued(); !read) return fail(read.error());
-  auto revocations = runtime::load_revocations({.authority = opened.public_key()}, {});
+  auto revocations = runtime::load_revocations(
+      {.authority = opened.public_key(), .second_authority = opened.file_.previous()}, folder);
   if (!revocations) return fail(revocations.error());
   opened.revocations_ = std::move(*revocations);
   return opened;
 }
 
 Result<void> AuthorityFolder::read_issued() {
-  const auto path = folder_ / "issued";
+  const auto path = folder_ / kIssuedFile;
   if (!runtime::is_visible(path)) return {};
   auto text = read_private_text(path, limits::kIssuedFileBytes);
   if (!text) return fail(text.error());
   issued_text_ = std::move(*text);
   if (!issued_text_.empty() && !issued_text_.ends_with('\n')) issued_text_ += '\n';
-  auto issued = parse_issued(issued_text_, public_key());
+  auto issued = parse_issued(issued_text_, file_);
   if (!issued) {
     return fail(Code::kStore, "line " + std::to_string(issued.error()) + " of " +
                                   printable(path.native()) +
                                   " is damaged or from another authority; restore the file from "
-                                  "a backup, or delete the line, whose credential you then "
-                                  "cannot revoke");
+                                  "a backup, or delete the line, whose credential you can then "
+                                  "revoke only by its file or its key");
   }
   issued_ = std::move(*issued);
   return {};
 }
 
-Result<void> AuthorityFolder::issue_default_credential(const std::string& reserved) {
-  const auto path = folder_ / "credential";
-  if (auto can = runtime::check_can_create(path); !can) return can;
-  auto name = machine_name();
-  for (int number = 2; name == reserved || !check_name_is_free(name); ++number)
-    name = machine_name() + "-" + std::to_string(number);
-  const auto credential = issue({.name = name});
-  if (!credential) return fail(credential.error());
-  if (auto written = write_credential(path, *credential); !written) return written;
-  std::cerr << "Created this machine's credential " << shown(name) << " in "
-            << printable(path.native()) << ".\n";
-  return {};
+Result<void> AuthorityFolder::check_is_current(const trust::Key& key) const {
+  if (key == public_key()) return {};
+  return fail(Code::kInUse, "the authority has been replaced meanwhile; repeat this command");
+}
+
+const trust::Certificate* AuthorityFolder::newest(
+    const std::string& name, const std::optional<trust::Key>& authority) const {
+  const trust::Certificate* found = nullptr;
+  for (const IssuedCertificate& one : issued_) {
+    if (one.certificate.name == name && one.authority == authority) found = &one.certificate;
+  }
+  return found;
 }
 
 Result<void> AuthorityFolder::check_name_is_free(const std::string& name) const {
-  for (const auto& [certificate, time] : issued_) {
-    if (certificate.name == name && !revocations_.contains(certificate.key)) {
+  for (const IssuedCertificate& one : issued_) {
+    if (one.certificate.name == name && one.authority == public_key() &&
+        !revocations_.contains(one.certificate.key)) {
       return fail(Code::kInUse, "a credential named " + shown(name) +
                                     " exists already; revoke that credential first, or choose "
                                     "another name");
@@ -160,17 +126,20 @@ Result<void> AuthorityFolder::check_name_is_free(const std::string& name) const 
   return {};
 }
 
-Result<Bytes> AuthorityFolder::certify(const trust::Certificate& certificate) {
+Result<Bytes> AuthorityFolder::certify(const trust::Authority& signer,
+                                       const trust::Certificate& certificate) {
+  if (const auto same = check_is_current(signer.public_key()); !same) return fail(same.error());
   if (const auto free = check_name_is_free(certificate.name); !free) return fail(free.error());
   for (const auto& earlier : issued_) {
     if (earlier.certificate.key == certificate.key)
       return fail(Code::kInUse, "the key has a certificate already; use a new key");
   }
-  auto signed_certificate = authority_.certify(certificate);
+  auto signed_certificate = signer.certify(certificate);
   if (!signed_certificate) return signed_certificate;
   const WallTime time = std::chrono::floor<std::chrono::seconds>(runtime::wall_now());
-  const auto path = folder_ / "issued";
-  auto text = issued_text_ + issued_line(time, *signed_certificate);
+  const auto path = folder_ / kIssuedFile;
+  auto line = issued_line(time, *signed_certificate);
+  auto text = issued_text_ + line;
   if (text.size() > limits::kIssuedFileBytes) {
     return fail(Code::kFull, printable(path.native()) + " has reached its limit of " +
                                  std::to_string(limits::kIssuedFileBytes) +
@@ -179,23 +148,77 @@ Result<Bytes> AuthorityFolder::certify(const trust::Certificate& certificate) {
   if (const auto saved = runtime::replace_private_file(path, text); !saved)
     return fail(saved.error());
   issued_text_ = std::move(text);
-  issued_.push_back({certificate, time});
+  issued_.push_back({certificate, time, public_key(), std::move(line)});
   return signed_certificate;
 }
 
-Result<trust::Credential> AuthorityFolder::issue(trust::Certificate certificate) {
+Result<trust::Credential> AuthorityFolder::issue(const trust::Authority& signer,
+                                                 trust::Certificate certificate) {
   const auto secret = random_key();
   certificate.key = trust::public_key_of(secret);
-  auto signed_certificate = certify(certificate);
+  auto signed_certificate = certify(signer, certificate);
   if (!signed_certificate) return fail(signed_certificate.error());
-  return trust::Credential{secret, std::move(*signed_certificate), std::move(certificate),
-                           public_key(), revocations_};
+  return trust::Credential{secret,
+                           std::move(*signed_certificate),
+                           std::move(certificate),
+                           public_key(),
+                           file_.previous(),
+                           revocations_};
 }
 
-Result<void> AuthorityFolder::revoke(const trust::Key& key) {
-  if (const auto added = revocations_.add(authority_.revoke(key)); !added)
-    return fail(added.error());
-  return runtime::save_revocations(revocations_, {});
+Result<void> AuthorityFolder::revoke(const trust::Authority& signer, const trust::Key& key) {
+  if (auto same = check_is_current(signer.public_key()); !same) return same;
+  if (const auto added = revocations_.add(signer.revoke(key)); !added) return fail(added.error());
+  return runtime::save_revocations(revocations_, folder_);
+}
+
+Result<void> AuthorityFolder::rewrite(AuthorityFile file) {
+  if (auto same = check_is_current(file.public_key); !same) return same;
+  file.replaces = file_.replaces;
+  file_ = std::move(file);
+  return runtime::replace_private_file(folder_ / trust::kAuthorityFile, authority_text(file_));
+}
+
+Result<void> AuthorityFolder::replace(const AuthorityFile& next, const AuthorityFile& old) {
+  if (auto same = check_is_current(old.public_key); !same) return same;
+  auto kept =
+      runtime::replace_private_file(folder_ / trust::kOldAuthorityFile, authority_text(old));
+  if (!kept) return kept;
+  return runtime::replace_private_file(folder_ / trust::kAuthorityFile, authority_text(next));
+}
+
+// In this order, the folder opens after a crash at any point, and the command can be repeated.
+Result<void> AuthorityFolder::forget_previous() {
+  std::erase_if(issued_,
+                [this](const IssuedCertificate& one) { return one.authority != public_key(); });
+  issued_text_.clear();
+  for (const IssuedCertificate& one : issued_) issued_text_ += one.line;
+  auto done = runtime::replace_private_file(folder_ / kIssuedFile, issued_text_);
+  if (done) done = delete_authority_file(folder_ / trust::kOldAuthorityFile);
+  file_.replaces.clear();
+  return done ? rewrite(file_) : done;
+}
+
+Result<void> AuthorityFolder::move_to(const std::filesystem::path& target) {
+  // The authority comes last, so that a folder with an authority is always complete.
+  constexpr std::array kFiles{kIssuedFile, trust::kOldAuthorityFile, trust::kAuthorityFile};
+  auto done = runtime::make_private_folder(target);
+  for (const char* name : kFiles) {
+    if (done) done = runtime::check_can_create(target / name);
+  }
+  if (!done) return done;
+  done = runtime::save_revocations(revocations_, target);
+  for (const char* name : kFiles) {
+    if (!done || !runtime::is_visible(folder_ / name)) continue;
+    const auto text = read_private_text(folder_ / name, limits::kIssuedFileBytes);
+    done = text ? runtime::create_private_file(target / name, *text) : fail(text.error());
+  }
+  if (done) done = open(target).map([](const AuthorityFolder&) {});
+  const auto& unwanted = done ? folder_ : target;
+  for (auto name = kFiles.rbegin(); name != kFiles.rend(); ++name) {
+    if (auto deleted = delete_authority_file(unwanted / *name); done && !deleted) return deleted;
+  }
+  return done;
 }
 
 }  // namespace headrace::cli

@@ -2,27 +2,43 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
+#include "nodes/trust/credential_files.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/security/authority_folder.h"
+#include "tools/cli/security/authority_options.h"
 #include "tools/cli/security/new_credential.h"
 
 namespace headrace::cli {
 namespace {
 
-Result<trust::Credential> issue_credential(const trust::Certificate& certificate) {
-  auto folder = AuthorityFolder::open_or_create(certificate.name);
+// `path` is empty for standard output.
+Result<trust::Credential> issue_credential(const Options& options, trust::Certificate certificate,
+                                           const std::filesystem::path& path) {
+  const bool replaces = !path.empty() && runtime::is_visible(path);
+  const auto replaced =
+      replaces ? runtime::find_credential(path.native()) : runtime::FoundCredential{};
+  if (!replaced) return fail(replaced.error());
+  if (!replaced->warning.empty()) print_warning(replaced->warning);
+  const auto signer = open_or_create_signer(options, certificate);
+  if (!signer) return fail(signer.error());
+  auto folder = AuthorityFolder::open(authority_folder_of(options));
   if (!folder) return fail(folder.error());
-  return folder->issue(certificate);
+  const auto* earlier = replaces ? &replaced->credential->certificate
+                                 : folder->newest(certificate.name, folder->file().previous());
+  if (earlier != nullptr) inherit_rights(options, *earlier, certificate);
+  auto credential = folder->issue(*signer, certificate);
+  if (credential) tell_needed_release(certificate, credential->second_authority.has_value());
+  return credential;
 }
 
 int keygen_to_file(const Options& options, const trust::Certificate& certificate,
                    const std::string& output) {
   const auto path = runtime::expand_path(output);
-  if (const auto can = runtime::check_can_create(path); !can)
+  if (const auto can = check_can_write_credential(path, options.has("replace")); !can)
     return failure({can.error().code, can.error().message + "; name another file with --output"});
-  const auto credential = issue_credential(certificate);
+  const auto credential = issue_credential(options, certificate, path);
   if (!credential) return failure(credential.error());
-  if (const auto written = write_credential(path, *credential); !written) {
+  if (const auto written = write_credential(path, *credential, options.has("replace")); !written) {
     return failure({written.error().code, written.error().message + "; revoke " +
                                               shown(certificate.name) +
                                               " before you use this name again"});
@@ -32,7 +48,7 @@ int keygen_to_file(const Options& options, const trust::Certificate& certificate
     json["path"] = printable(path.native());
     std::cout << line(json) << '\n';
   } else {
-    std::cout << "Wrote the credential " << certificate_summary(certificate) << " to "
+    std::cout << "Wrote the credential " << certificate_summary(credential->certificate) << " to "
               << printable(output) << ".\n"
               << "Keep the file secret. Use it with --credential or HEADRACE_CREDENTIAL.\n";
   }
@@ -49,7 +65,11 @@ int run_keygen(const Arguments& arguments) {
   options.positional("name");
   declare_rights(options);
   options.add()("output", text_value("FILE"),
-                "Write to FILE, which must not exist yet. - is standard output.");
+                "Write to FILE, which must not exist yet. - is standard output.")(
+      "replace",
+      "Replace the credential in the file, which stays valid. The new credential keeps its role, "
+      "its topics and its cluster, unless you give others.");
+  declare_authority(options, true);
   options.example("headrace keygen hall --role client --topic sensor");
   if (const auto code = options.parse(arguments)) return *code;
   const auto certificate = requested_certificate(options, options.text("name"));
@@ -58,7 +78,7 @@ int run_keygen(const Arguments& arguments) {
   if (output.empty()) return options.wrong("option --output: must not be empty");
   if (output != "-") return keygen_to_file(options, *certificate, output);
   if (options.json()) return options.wrong("--json cannot be combined with --output -");
-  const auto credential = issue_credential(*certificate);
+  const auto credential = issue_credential(options, *certificate, {});
   if (!credential) return failure(credential.error());
   std::cout << trust::credential_text(*credential) << '\n';
   return kDone;

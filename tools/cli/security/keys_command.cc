@@ -8,6 +8,7 @@
 #include "nodes/trust/revocation_file.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/security/authority_folder.h"
+#include "tools/cli/security/authority_options.h"
 #include "tools/cli/security/new_credential.h"
 #include "tools/cli/table.h"
 
@@ -19,14 +20,16 @@ struct ListedKey {
   trust::Key authority{};
   std::optional<WallTime> issued{};  // Only the authority's machine knows the time.
   bool revoked = false;
-  bool own = false;  // Programs of this user use this credential unless they name another.
+  bool own = false;          // Programs of this user use this credential unless they name another.
+  bool is_previous = false;  // The authority is being replaced, and this key is from the old one.
 };
 
 std::vector<ListedKey> issued_keys(const AuthorityFolder& folder) {
   std::vector<ListedKey> keys;
-  for (const auto& [certificate, time] : folder.issued()) {
-    keys.push_back(
-        {certificate, folder.public_key(), time, folder.revocations().contains(certificate.key)});
+  for (const IssuedCertificate& one : folder.issued()) {
+    keys.push_back({one.certificate, one.authority, one.time,
+                    folder.revocations().contains(one.certificate.key), false,
+                    one.authority != folder.public_key()});
   }
   return keys;
 }
@@ -47,7 +50,7 @@ Result<void> add_own_key(std::vector<ListedKey>& keys) {
   }
   const auto revocations = runtime::load_revocations(own, {});
   if (!revocations) return fail(revocations.error());
-  if (!keys.empty() && keys.front().authority != own.authority)
+  if (!keys.empty() && std::ranges::count(keys, own.authority, &ListedKey::authority) == 0)
     std::cerr << "warning: this machine's credential is from another authority\n";
   keys.push_back({own.certificate, own.authority, std::nullopt,
                   revocations->contains(own.certificate.key), true});
@@ -69,13 +72,23 @@ std::string keys_as_json(const std::vector<ListedKey>& keys) {
 
 std::string keys_as_table(const std::vector<ListedKey>& keys, bool wide) {
   if (keys.empty()) return "This machine has no credential. To get one, run \"headrace pair\".\n";
-  Table rows({{"NAME"}, {"ROLE"}, {"TOPICS", Fit::kShrink}, {"ISSUED", Fit::kDrop}, {"STATE"}});
+  const bool any_bound = std::ranges::any_of(
+      keys, [](const ListedKey& key) { return !key.certificate.cluster.empty(); });
+  std::vector<Column> columns{
+      {"NAME"}, {"ROLE"}, {"TOPICS", Fit::kShrink}, {"ISSUED", Fit::kDrop}, {"STATE"}};
+  if (any_bound) columns.insert(columns.begin() + 3, {"CLUSTER", Fit::kShrink});
+  Table rows(std::move(columns));
   for (const auto& key : keys) {
     const auto& certificate = key.certificate;
-    rows.add({certificate.name, std::string(trust::role_name(certificate.role)),
-              certificate.topics.empty() ? "all" : topic_list(certificate),
-              key.issued ? format_time(*key.issued) : "-",
-              std::string(key.revoked ? "revoked" : "valid") + (key.own ? " (this machine)" : "")});
+    std::vector row{certificate.name, std::string(trust::role_name(certificate.role)),
+                    certificate.topics.empty() ? "all" : topic_list(certificate),
+                    key.issued ? format_time(*key.issued) : "-",
+                    std::string(key.revoked ? "revoked" : "valid") +
+                        (key.is_previous ? ", previous authority" : "") +
+                        (key.own ? " (this machine)" : "")};
+    if (any_bound)
+      row.insert(row.begin() + 3, certificate.cluster.empty() ? "all" : certificate.cluster);
+    rows.add(std::move(row));
   }
   return rows.text(wide);
 }
@@ -87,13 +100,14 @@ int run_keys(const Arguments& arguments) {
                   "List the credentials that this machine's authority has issued, and show which "
                   "are revoked. On a machine without the authority, show only the machine's own "
                   "credential. The command prints no secret and contacts no node.");
+  declare_authority_folder(options);
   options.prints_table();
   options.example("headrace keys --json");
   if (const auto code = options.parse(arguments)) return *code;
   std::vector<ListedKey> keys;
-  if (const auto folder = AuthorityFolder::open()) {
+  if (const auto folder = AuthorityFolder::open(authority_folder_of(options))) {
     keys = issued_keys(*folder);
-  } else if (folder.error().code != Code::kNotFound) {
+  } else if (folder.error().code != Code::kNotFound || options.has("authority")) {
     return failure(folder.error());
   }
   const bool has_issued = !keys.empty();

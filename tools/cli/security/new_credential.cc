@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iostream>
 #include <utility>
 
 #include "core/base/text.h"
@@ -27,6 +28,9 @@ void declare_rights(Options& options) {
       "node.");
   add("topic", texts_value("TOPIC"),
       "Limit a client to TOPIC and the topics below it. May be repeated.");
+  add("cluster", text_value("NAME"),
+      "Bind the credential to this cluster. Every node and client of the cluster then needs "
+      "release 0.4. Default: the credential opens every cluster of the authority.");
 }
 
 Result<trust::Certificate> requested_certificate(const Options& options, std::string name) {
@@ -38,9 +42,20 @@ Result<trust::Certificate> requested_certificate(const Options& options, std::st
   }
   if (options.has("topic") && *role != trust::Role::kClient)
     return fail(Code::kInvalid, "option --topic needs --role client");
-  trust::Certificate certificate{{}, std::move(name), *role, options.all("topic")};
+  // An unset shell variable must not silently give a credential for all clusters.
+  if (options.has("cluster") && options.text("cluster").empty())
+    return fail(Code::kInvalid, "option --cluster: the name is empty");
+  trust::Certificate certificate{
+      {}, std::move(name), *role, options.all("topic"), options.text_or_empty("cluster")};
   if (const auto good = trust::check_certificate(certificate); !good) return fail(good.error());
   return certificate;
+}
+
+void inherit_rights(const Options& options, const trust::Certificate& earlier,
+                    trust::Certificate& wanted) {
+  if (!options.has("role")) wanted.role = earlier.role;
+  if (!options.has("topic") && wanted.role == earlier.role) wanted.topics = earlier.topics;
+  if (!options.has("cluster")) wanted.cluster = earlier.cluster;
 }
 
 trust::Key random_key() {
@@ -64,8 +79,25 @@ std::string machine_name() {
 }
 
 Result<void> write_credential(const std::filesystem::path& path,
-                              const trust::Credential& credential) {
-  return runtime::create_private_file(path, trust::credential_text(credential) + '\n');
+                              const trust::Credential& credential, bool replace) {
+  const auto text = trust::credential_text(credential) + '\n';
+  return replace ? runtime::replace_private_file(path, text)
+                 : runtime::create_private_file(path, text);
+}
+
+Result<void> check_can_write_credential(const std::filesystem::path& path, bool replace) {
+  std::error_code unknown;
+  if (!replace || !std::filesystem::is_regular_file(path, unknown))
+    return runtime::check_can_create(path);
+  // The new file is written beside the old one.
+  return runtime::check_can_create(std::filesystem::canonical(path, unknown) += ".replacement");
+}
+
+void tell_needed_release(const trust::Certificate& certificate, bool has_two_authorities) {
+  if (certificate.cluster.empty() && !has_two_authorities) return;
+  std::cerr << "This credential "
+            << (has_two_authorities ? "trusts two authorities" : "is bound to a cluster")
+            << ", so all nodes and clients need release 0.4 or later.\n";
 }
 
 std::string topic_list(const trust::Certificate& certificate) {
@@ -78,6 +110,7 @@ std::string topic_list(const trust::Certificate& certificate) {
 std::string certificate_summary(const trust::Certificate& certificate) {
   auto text = shown(certificate.name) + " (role " + std::string(trust::role_name(certificate.role));
   if (!certificate.topics.empty()) text += ", topics " + topic_list(certificate);
+  if (!certificate.cluster.empty()) text += "; cluster " + printable(certificate.cluster);
   return text + ")";
 }
 
@@ -85,6 +118,7 @@ Json certificate_json(const trust::Certificate& certificate) {
   return {{"name", certificate.name},
           {"role", std::string(trust::role_name(certificate.role))},
           {"topics", certificate.topics},
+          {"cluster", certificate.cluster.empty() ? Json(nullptr) : Json(certificate.cluster)},
           {"key", trust::to_base64(trust::bytes_of(certificate.key))}};
 }
 

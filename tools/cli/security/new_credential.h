@@ -10,10 +10,14 @@
 
 namespace headrace::cli {
 
-// Declares --role and --topic.
+// Declares --role, --topic and --cluster.
 void declare_rights(Options& options);
 // The certificate, without a key, that those options ask for. kInvalid.
 Result<trust::Certificate> requested_certificate(const Options& options, std::string name);
+
+// A credential that replaces `earlier` gets the same limits, unless the options give others.
+void inherit_rights(const Options& options, const trust::Certificate& earlier,
+                    trust::Certificate& wanted);
 
 trust::Key random_key();
 
@@ -22,15 +26,19 @@ bool is_machine_name(std::string_view name);
 // The host name, changed if necessary so that is_machine_name() accepts it.
 std::string machine_name();
 
-// Creates the file. kInUse: the file exists.
+// kInUse: the file exists, and `replace` is not set.
 Result<void> write_credential(const std::filesystem::path& path,
-                              const trust::Credential& credential);
+                              const trust::Credential& credential, bool replace);
+// Returns the error that write_credential() would return now.
+Result<void> check_can_write_credential(const std::filesystem::path& path, bool replace);
+// Says on standard error if programs of release 0.3 refuse such a credential.
+void tell_needed_release(const trust::Certificate& certificate, bool has_two_authorities);
 
-// For example: 'hall' (role client, topics sensor, door).
+// For example: 'hall' (role client, topics sensor, door; cluster staging).
 std::string certificate_summary(const trust::Certificate& certificate);
 // The topics, separated by commas.
 std::string topic_list(const trust::Certificate& certificate);
-// An object with the keys "name", "role", "topics" and "key".
+// An object with the keys "name", "role", "topics", "cluster" and "key".
 Json certificate_json(const trust::Certificate& certificate);
 
 }  // namespace headrace::cli

@@ -2,11 +2,13 @@
 #include <algorithm>
 #include <iostream>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "nodes/trust/credential_files.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/security/authority_folder.h"
+#include "tools/cli/security/authority_options.h"
 #include "tools/cli/security/new_credential.h"
 #include "tools/cli/security/pairing_listener.h"
 #include "tools/cli/security/pairing_newcomer.h"
@@ -54,9 +56,10 @@ void print_invitation(const Options& options, const PairingOffer& offer, std::ui
 }
 
 // Sets the key of `certificate`, and its name unless --name has fixed the name.
-Result<PairingMessage> grant_certificate(const Options& options, const PairingMessage& request,
+Result<PairingMessage> grant_certificate(const Options& options, const trust::Authority& signer,
+                                         const PairingMessage& request,
                                          trust::Certificate& certificate) {
-  auto folder = AuthorityFolder::open();
+  auto folder = AuthorityFolder::open(authority_folder_of(options));
   if (!folder) return fail(folder.error());
   certificate.key = request.key;
   if (!options.has("name")) {
@@ -71,10 +74,18 @@ Result<PairingMessage> grant_certificate(const Options& options, const PairingMe
                   free.error().message + " with --name on the new machine; the code stays valid");
     }
   }
-  auto signed_certificate = folder->certify(certificate);
+  const trust::Credential trusted{.authority = folder->public_key(),
+                                  .second_authority = folder->file().previous()};
+  if (const auto replaced = trusted.open(request.certificate)) {
+    inherit_rights(options, *replaced, certificate);
+  } else if (const auto* earlier = folder->newest(certificate.name, trusted.second_authority)) {
+    inherit_rights(options, *earlier, certificate);
+  }
+  auto signed_certificate = folder->certify(signer, certificate);
   if (!signed_certificate) return fail(signed_certificate.error());
-  return PairingMessage{PairingMessage::Kind::kGrant, folder->public_key(), "",
-                        std::move(*signed_certificate), folder->revocations().all()};
+  return PairingMessage{
+      PairingMessage::Kind::kGrant,   folder->public_key(),        "",
+      std::move(*signed_certificate), folder->revocations().all(), folder->file().previous()};
 }
 
 Result<PairingOffer> pairing_offer(const Options& options, std::uint64_t port) {
@@ -88,10 +99,15 @@ Result<PairingOffer> pairing_offer(const Options& options, std::uint64_t port) {
   return PairingOffer{*at, std::chrono::floor<std::chrono::seconds>(*timeout)};
 }
 
-Result<void> prepare_authority(const std::string& name) {
-  const auto folder = AuthorityFolder::open_or_create(name);
+Result<trust::Authority> prepare_authority(const Options& options, trust::Certificate wanted) {
+  wanted.name = options.text_or_empty("name");
+  auto signer = open_or_create_signer(options, wanted);
+  if (!signer) return signer;
+  const auto folder = AuthorityFolder::open(authority_folder_of(options));
   if (!folder) return fail(folder.error());
-  return folder->check_name_is_free(name);
+  if (const auto free = folder->check_name_is_free(wanted.name); !free) return fail(free.error());
+  tell_needed_release(wanted, folder->file().previous().has_value());
+  return signer;
 }
 
 int invite_machine(const Options& options, std::uint64_t port) {
@@ -100,8 +116,10 @@ int invite_machine(const Options& options, std::uint64_t port) {
   if (!certificate) return options.wrong(certificate.error().message);
   auto offer = pairing_offer(options, port);
   if (!offer) return options.wrong(offer.error().message);
-  if (const auto ready = prepare_authority(options.text_or_empty("name")); !ready)
-    return failure(ready.error());
+  if (options.has("replace"))
+    return options.wrong("give --replace on the machine that types the code");
+  const auto signer = prepare_authority(options, *certificate);
+  if (!signer) return failure(signer.error());
   const auto code = PairingCode::random();
   std::string from;
   offer->on_listening = [&](std::uint16_t bound) {
@@ -109,7 +127,7 @@ int invite_machine(const Options& options, std::uint64_t port) {
   };
   offer->grant = [&](const PairingMessage& request, const std::string& address) {
     from = address;
-    auto grant = grant_certificate(options, request, *certificate);
+    auto grant = grant_certificate(options, *signer, request, *certificate);
     if (!grant) std::cerr << "Refused " << from << ": " << grant.error().message << '\n';
     return grant;
   };
@@ -132,11 +150,11 @@ int invite_machine(const Options& options, std::uint64_t port) {
 }
 
 // A failure to store the credential would use up the code, so this check comes before the request.
-Result<std::filesystem::path> place_for_credential() {
+Result<std::filesystem::path> place_for_credential(bool replace) {
   const auto folder = make_config_folder();
   if (!folder) return fail(folder.error());
   auto path = *folder / "credential";
-  const auto can = runtime::check_can_create(path);
+  const auto can = check_can_write_credential(path, replace);
   if (can) return path;
   if (can.error().code != Code::kInUse) return fail(can.error());
   const bool has_authority = runtime::is_visible(*folder / "authority");
@@ -144,7 +162,7 @@ Result<std::filesystem::path> place_for_credential() {
               "this machine has a credential already, which \"headrace keys\" shows; to join "
               "with a new one, move " +
                   printable(has_authority ? folder->native() : path.native()) +
-                  " away and repeat this command; the code stays valid");
+                  " away and repeat this command, or add --replace; the code stays valid");
 }
 
 void print_joined(const Options& options, const trust::Certificate& certificate,
@@ -160,14 +178,17 @@ void print_joined(const Options& options, const trust::Certificate& certificate,
   }
   std::cout << "Paired as " << certificate_summary(certificate) << ". The credential is in "
             << printable(path.native()) << ".\n";
-  if (certificate.role == trust::Role::kNode)
-    std::cout << "Start a node with: headrace node --lan\n";
+  if (certificate.role != trust::Role::kNode) return;
+  std::cout << "Start a node with: headrace node --lan"
+            << (certificate.cluster.empty() ? "" : " --cluster " + shell_word(certificate.cluster))
+            << '\n';
 }
 
 int join_cluster(const Options& options, const std::vector<std::string>& words,
                  std::uint64_t port) {
   if (words.size() < 2) return options.wrong("give both HOST and CODE, or neither");
-  for (const std::string flag : {"role", "topic", "address", "timeout"}) {
+  for (const std::string flag : {"role", "topic", "cluster", "address", "timeout", "authority",
+                                 "protect", "passphrase-file"}) {
     if (options.given(flag))
       return options.wrong("give --" + flag + " on the machine that shows the code");
   }
@@ -183,11 +204,17 @@ int join_cluster(const Options& options, const std::vector<std::string>& words,
   const auto name = options.has("name") ? options.text("name") : machine_name();
   if (const auto good = trust::check_certificate({.name = name}); !good)
     return options.wrong(good.error().message);
-  const auto path = place_for_credential();
+  const auto path = place_for_credential(options.has("replace"));
   if (!path) return failure(path.error());
-  const auto credential = join_by_code(*code, *at, name, [&](const trust::Credential& granted) {
-    return write_credential(*path, granted);
-  });
+  const bool replaces = runtime::is_visible(*path);
+  const auto replaced =
+      replaces ? runtime::find_credential(path->native()) : runtime::FoundCredential{};
+  if (!replaced) return failure(replaced.error());
+  const auto earlier = replaces ? replaced->credential->signed_certificate : Bytes();
+  const auto credential =
+      join_by_code(*code, *at, name, earlier, [&](const trust::Credential& granted) {
+        return write_credential(*path, granted, options.has("replace"));
+      });
   if (!credential) return failure(credential.error());
   print_joined(options, credential->certificate, *path);
   return kDone;
@@ -203,7 +230,8 @@ int run_pair(const Arguments& arguments) {
       "the new machine, with the first machine as HOST and with that CODE. A code works "
       "once, for 10 minutes.\n\n"
       "The first use also creates the cluster's authority (its signing key) and this "
-      "machine's credential.");
+      "machine's credential. Jobs can read every file of their user, so pass --protect on a "
+      "machine that runs jobs.");
   options.rest("word");
   auto add = options.add();
   add("name", text_value("NAME"),
@@ -214,8 +242,12 @@ int run_pair(const Arguments& arguments) {
       "Listen only on this address of this machine. Default: all addresses.");
   add("timeout", text_value("DURATION")->default_value(format_duration(kCodeLifetime)),
       "Let the code expire after this time, at most 10m.");
+  add("replace",
+      "On the new machine, replace its credential, which stays valid. The new credential keeps the "
+      "role, the topics and the cluster, unless the machine that shows the code gives others.");
   declare_rights(options);
-  options.example("headrace pair");
+  declare_authority(options, true);
+  options.example("headrace pair --protect");
   options.example("headrace pair 10.0.0.5 K7QM-2XHD-9RTB-4WPA");
   if (const auto code = options.parse(arguments)) return *code;
   const auto port = options.number("port", 0, UINT16_MAX);

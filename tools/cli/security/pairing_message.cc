@@ -11,7 +11,7 @@ constexpr std::size_t kPairingFields = 5;
 constexpr std::size_t kPairingTextBytes = 8192;
 
 // The largest grant fits, with room for the heads of msgpack and CURVE.
-static_assert(limits::kCertificateBytes + limits::kRevocations * (trust::kRevocationBytes + 2) +
+static_assert(limits::kCertificateBytes + limits::kAllRevocations * (trust::kRevocationBytes + 2) +
                   256 <
               kPairingAnswerBytes);
 
@@ -20,24 +20,29 @@ static_assert(limits::kCertificateBytes + limits::kRevocations * (trust::kRevoca
 Bytes encode_pairing(const PairingMessage& message) {
   Bytes bytes;
   wire::Writer out(bytes);
-  out.array(kPairingFields).u64(static_cast<std::uint64_t>(message.kind));
+  out.array(kPairingFields + (message.second_authority ? 1 : 0))
+      .u64(static_cast<std::uint64_t>(message.kind));
   out.bin(trust::bytes_of(message.key)).text(message.text).bin(message.certificate);
   out.array(message.revocations.size());
   for (const auto& revocation : message.revocations) out.bin(revocation);
+  if (message.second_authority) out.bin(trust::bytes_of(*message.second_authority));
   return bytes;
 }
 
 std::optional<PairingMessage> decode_pairing(BytesView bytes) {
   wire::Reader in(bytes);
   // A later version may append fields.
-  if (in.array(bytes.size()) < kPairingFields) in.fail();
+  const auto fields = in.array(bytes.size());
+  if (fields < kPairingFields) in.fail();
   PairingMessage message;
   message.kind = static_cast<PairingMessage::Kind>(in.u64(UINT8_MAX));
   const auto key = trust::key_from(in.bin(sizeof(trust::Key)));
   message.text = in.text(kPairingTextBytes);
   message.certificate = in.bin(limits::kCertificateBytes);
-  message.revocations.resize(in.array(limits::kRevocations));
+  message.revocations.resize(in.array(limits::kAllRevocations));
   for (auto& revocation : message.revocations) revocation = in.bin(trust::kRevocationBytes);
+  if (fields > kPairingFields)
+    message.second_authority = trust::key_from(in.bin(sizeof(trust::Key)));
   if (!in.ok() || !key) return std::nullopt;
   message.key = *key;
   return message;

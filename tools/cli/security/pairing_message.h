@@ -16,13 +16,15 @@ struct PairingMessage {
   Kind kind = Kind::kRequest;
   trust::Key key{};     // The authority's key in a grant, and otherwise the newcomer's key.
   std::string text{};   // The proposed name in a request, or the reason of a refusal.
-  Bytes certificate{};  // This field and the next are empty except in a grant.
-  std::vector<Bytes> revocations{};
+  Bytes certificate{};  // The new one in a grant. In a request, the one to be replaced, if any.
+  std::vector<Bytes> revocations{};  // Only in a grant.
+  std::optional<trust::Key>
+      second_authority{};  // In a grant, while the authority is being replaced.
 };
 
 // The largest frames that the two sides accept. Frames of the CURVE handshake count too.
-inline constexpr std::int64_t kPairingRequestBytes = 1024;
-inline constexpr std::int64_t kPairingAnswerBytes = std::int64_t{64} << 10;
+inline constexpr std::int64_t kPairingRequestBytes = 5 << 10;
+inline constexpr std::int64_t kPairingAnswerBytes = std::int64_t{128} << 10;
 
 Bytes encode_pairing(const PairingMessage& message);
 std::optional<PairingMessage> decode_pairing(BytesView bytes);

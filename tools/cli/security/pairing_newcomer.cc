@@ -118,7 +118,8 @@ Result<trust::Credential> credential_from_answer(const trust::Key& secret, Bytes
   };
   if (!answer || answer->kind != PairingMessage::Kind::kGrant) return invalid();
   auto credential = trust::make_credential(secret, answer->certificate, answer->key);
-  if (!credential) return invalid();
+  if (!credential || answer->second_authority == answer->key) return invalid();
+  credential->set_second_authority(answer->second_authority);
   for (const auto& revocation : answer->revocations) {
     if (!credential->revocations.add(revocation)) return invalid();
   }
@@ -146,7 +147,7 @@ tl::unexpected<Error> pairing_failed(const transport::Endpoint& at, PairingLink:
 }
 
 Result<trust::Credential> ask_for_credential(const PairingCode& code, const transport::Endpoint& at,
-                                             const std::string& name,
+                                             const std::string& name, const Bytes& replaced,
                                              const StoreCredential& store) {
   const auto addresses = pairing_addresses(at);
   if (!addresses) return fail(addresses.error());
@@ -156,7 +157,8 @@ Result<trust::Credential> ask_for_credential(const PairingCode& code, const tran
   for (const auto& address : *addresses) {
     for (int attempt = 0; attempt < kPairingAttempts; ++attempt) {
       PairingLink link(code, address);
-      if (const auto answer = link.exchange({PairingMessage::Kind::kRequest, key, name})) {
+      if (const auto answer =
+              link.exchange({PairingMessage::Kind::kRequest, key, name, replaced})) {
         auto credential = credential_from_answer(secret, *answer);
         if (!credential) return credential;
         if (const auto stored = store(*credential); !stored) return fail(stored.error());
@@ -175,9 +177,10 @@ Result<trust::Credential> ask_for_credential(const PairingCode& code, const tran
 }  // namespace
 
 Result<trust::Credential> join_by_code(const PairingCode& code, const transport::Endpoint& at,
-                                       const std::string& name, const StoreCredential& store) {
+                                       const std::string& name, const Bytes& replaced,
+                                       const StoreCredential& store) {
   try {
-    return ask_for_credential(code, at, name, store);
+    return ask_for_credential(code, at, name, replaced, store);
   } catch (const zmq::error_t& error) {
     return fail(Code::kUnreachable, "cannot connect to " + at.text() + ": " + error.what());
   }

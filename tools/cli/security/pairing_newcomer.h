@@ -13,9 +13,11 @@ namespace headrace::cli {
 using StoreCredential = std::function<Result<void>(const trust::Credential&)>;
 
 // Makes a key, asks the listener at `at` to certify the key as `name`, calls `store`, and confirms.
+// `replaced` is the signed certificate whose limits the new one is to keep, or empty.
 // The secret key never leaves this process. Blocks. kUnreachable, kForbidden, kProtocol,
 // kOutcomeUnknown, or the error of `store`.
 Result<trust::Credential> join_by_code(const PairingCode& code, const transport::Endpoint& at,
-                                       const std::string& name, const StoreCredential& store);
+                                       const std::string& name, const Bytes& replaced,
+                                       const StoreCredential& store);
 
 }  // namespace headrace::cli

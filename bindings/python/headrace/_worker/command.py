@@ -119,7 +119,7 @@ def _run(
         folder=launcher.folder,
         path=[str(folder) for folder in sys.path],
         argv=sys.argv,
-        environment=_client_environment(options, app, endpoint),
+        environment=_client_environment(options, app, endpoint, child_keywords["migrate"]),
         node_keywords=child_keywords,
         threads=options.threads,
         async_jobs=options.async_jobs,
@@ -129,6 +129,7 @@ def _run(
     )
     with Signals(signal.SIGCHLD) as signals, node, service.watching(node):
         service.set_trouble("the worker has not started its processes yet")
+        node._warn_of_unprotected_authority()
         _create_queues(options, app, node)
         app.declare_tasks(node)
         prepare(node)
@@ -142,11 +143,14 @@ def _run(
                 on_ready=lambda: _announce(options, app, node, endpoint, service),
                 on_stop=service.stopping,
                 set_trouble=service.set_trouble,
+                check=node._check_credential,
             )
     _log.info("worker.stopped", "the worker has stopped")
 
 
-def _client_environment(options: Options, app: App, endpoint: str) -> dict[str, str]:
+def _client_environment(
+    options: Options, app: App, endpoint: str, migrates: bool
+) -> dict[str, str]:
     """Points the clients in a child, such as those of other apps and of forks, at the same node."""
     environment = {}
     if options.node is not None:
@@ -155,6 +159,8 @@ def _client_environment(options: Options, app: App, endpoint: str) -> dict[str, 
         environment["HEADRACE_NODE"] = endpoint
     if options.credential is not None:
         environment["HEADRACE_CREDENTIAL"] = os.path.abspath(options.credential)
+    if migrates:
+        environment["HEADRACE_MIGRATE"] = "1"
     return environment
 
 

@@ -57,14 +57,17 @@ class Supervisor:
         on_ready: Callable[[], None],
         on_stop: Callable[[], None],
         set_trouble: Callable[[str], None],
+        check: Callable[[], None],
     ) -> None:
         """Returns when all children have ended. Raises `WorkerError` if they cannot start.
 
         `set_trouble` regularly gets the reason why the worker runs no jobs, or an empty text.
+        `check` runs as often, and an exception from it kills the children.
         """
         was_stopping = False
         try:
             while True:
+                check()
                 self._handle_signals()
                 self._advance_children()
                 self._orphans.collect(child.pid for child in self._children)

@@ -202,7 +202,8 @@ class Node(Common, NodeEvents):
     async def run(self) -> None:
         """Waits for Ctrl-C, SIGTERM, `stop()` or `close()`.
 
-        A signal for which the program has installed a handler does not end the wait.
+        A signal for which the program has installed a handler does not end the wait. The method
+        raises `Forbidden` if the node has stopped because its credential has been revoked.
         """
         if self._closing is not None or not self._opened:
             raise Closed("cannot run the node, because it is not open")
@@ -211,7 +212,9 @@ class Node(Common, NodeEvents):
         try:
             if not self._stopped:
                 with released_by_signals(waiter):
-                    await waiter
+                    while not waiter.done():
+                        self._sync._check_credential()
+                        await asyncio.wait([waiter], timeout=1)
         finally:
             self._runs.discard(waiter)
 

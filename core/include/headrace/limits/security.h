@@ -9,8 +9,13 @@ namespace headrace::limits {
 inline constexpr std::size_t kCertificateBytes = 4'000;
 // The revocations of one authority. Every new credential carries all of them.
 inline constexpr std::size_t kRevocations = 512;
+// While the authority is being replaced, a program trusts the old one and the new one.
+inline constexpr std::size_t kAuthorities = 2;
+inline constexpr std::size_t kAllRevocations = kAuthorities * kRevocations;
+// A passphrase of the authority must resist guessing by someone who has copied the file.
+inline constexpr std::size_t kPassphraseLeastCharacters = 8;
 inline constexpr std::size_t kAllowedUsers = 64;  // The users that a private node admits.
-// The largest credential has 150 KB in UTF-16.
+// The largest credential has 300 KB in UTF-16.
 inline constexpr std::size_t kCredentialFileBytes = 1 << 20;
 inline constexpr std::size_t kRevokedFileBytes = 4 << 20;  // The full sets of 60 authorities.
 // The file of issued credentials holds about 80,000 credentials without topics.

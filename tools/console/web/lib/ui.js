@@ -103,7 +103,7 @@ const STATES = {
   warning: ["warning"], suspect: ["warning"], left: ["warning"],
   critical: ["critical"], dead: ["critical"], offline: ["critical"], silent: ["critical"],
   duplicate: ["critical"], failed: ["critical"], given_up: ["critical"], error: ["critical"],
-  expired: ["critical"],
+  expired: ["critical"], revoked: ["critical"],
   healthy: ["ok"], primary: ["ok"], backup: ["ok"],
   forming: ["active"], dissolving: ["active"], joining: ["active"], copying: ["active"],
   recovering: ["active"],
