@@ -40,7 +40,7 @@ class Row:
 
 
 MEMBER = """id name state endpoint incarnation tags endpoints advert_version since round_trip_us
-    clock_skew_ms security credential host version has_store draining"""
+    clock_skew_ms security credential host version has_store draining key revoked"""
 JOB = """id topic queue state level priority attempt max_attempts deliveries owner consumer added
     not_before started finished result error errors traceback params kept payload_bytes added_by
     by_client key unique title tags correlation_id expires progress log log_dropped probation
@@ -58,7 +58,8 @@ SUBSCRIPTION = "id topic sink aside where group overflow queue offered acted fai
 REGISTRATION = "number topic action settings values offered acted failed dropped error"
 STORED_EVENT = """id number destination state topic params headers payload payload_bytes time
     attempts error"""
-CREDENTIAL = "name role topics key"
+CREDENTIAL = "name role topics cluster key"
+AUTHORITY = "folder key protected previous"
 REPLICA_SET = "id name state primary survives term hosts warnings"
 
 ADD_JOB = "job add idle.frame frame:=7"
@@ -67,6 +68,7 @@ ADD_QUEUE = "queue set $new topics=$new"
 ADD_SCHEDULE = "schedule set $new 'daily 03:00' --job idle.report"
 ADD_DURABLE = "register add $new null durable=$new"
 ADD_SET = "replicas create main solo --node $replicated"
+NEW_AUTHORITY = "authority replace --authority $new"  # Leaves the default authority as it is.
 LISTEN = f"--listen {ANY_PORT}"
 
 # fmt: off
@@ -153,7 +155,14 @@ ROWS = [
         until="127.0.0.1"),
     Row("keygen", "$new", f"{CREDENTIAL} path"),
     Row("keys", "", f"{CREDENTIAL} authority issued revoked own"),
-    Row("revoke", "$new --node $secure", f"{CREDENTIAL} node", before="keygen $new"),
+    Row("revoke", "$new --node $secure", f"{CREDENTIAL} node members", before="keygen $new"),
+    Row("authority show", "--authority $new", AUTHORITY, before=NEW_AUTHORITY),
+    Row("authority protect", "--authority $new --remove", AUTHORITY, before=NEW_AUTHORITY),
+    Row("authority move", "$new.moved --authority $new", AUTHORITY, before=NEW_AUTHORITY),
+    Row("authority replace", "--authority $new", AUTHORITY),
+    Row("authority trust", "$authority --credential $new.cred", "name path authorities changed",
+        before="keygen $new"),
+    Row("authority finish", "--authority $new", AUTHORITY, before=NEW_AUTHORITY),
     Row("bench latency", "--count 5", "count p50_us p99_us p999_us"),
     Row("bench relay",
         "--count 5 --rounds 1 --singles 1 --idle 0.01 --writers 1 --write-seconds 0.01 --dir .",
@@ -178,7 +187,7 @@ ALL_ROWS += [
 ]
 # This needs a lost receiver. replicas/test_replica_routing.py checks its output.
 ALL_ROWS.append(Row("outbox forward", "billing@anvil billing@birch", ""))
-KEY_COMMANDS = {"pair", "keygen", "keys", "revoke"}
+KEY_COMMANDS = {"pair", "keygen", "keys", "revoke", "authority"}
 # These take --node, but a missing node is not an immediate error for them.
 PATIENT_COMMANDS = {"status", "store backup", "worker", "revoke"}
 
@@ -219,6 +228,7 @@ class Cluster:
         wait_for(lambda: json.loads(self.run("pub echo --json").stdout)["destinations"])
         self.values = {"birch": cleanup.enter_context(self.daemon("birch")).endpoint}
         self.run("keygen first")
+        self.values["authority"] = json.loads(self.run("authority show --json").stdout)["key"]
         secure = Daemon("--data", "secure", "--credential", "first.cred", cwd=folder)
         self.values["secure"] = cleanup.enter_context(secure).endpoint
         solo = Daemon("--name", "solo", "--data", "solo", cwd=folder)

@@ -6,7 +6,9 @@ import json
 import stat
 
 from credentials import environment
-from processes import closed_port, run
+from processes import Program, closed_port, run
+
+ON_LOOPBACK = ("--address", "127.0.0.1", "--port", "0")
 
 
 def inside(home, **variables):
@@ -29,3 +31,21 @@ def revoke_offline(home, name):
 def quotes_a_secret(output, *files):
     """The secret key is at the beginning of a credential and of an authority."""
     return any(file.read_text()[12:40] in output for file in files)
+
+
+class Invitation(Program):
+    """A `headrace pair` that waits for a new machine."""
+
+    def __init__(self, home, *arguments):
+        super().__init__("pair", "--json", *ON_LOOPBACK, *arguments, **inside(home))
+        with self.starting():
+            first = json.loads(self.line())
+        self.port, self.code = first["port"], first["code"]
+        self.place = f"{first['host']}:{self.port}"
+
+    def join(self, home, *arguments, code=0):
+        return run("pair", self.place, self.code, *arguments, code=code, **inside(home))
+
+    def outcome(self):
+        """Waits for the end, and returns the exit code and the rest of the output."""
+        return self.wait(), self.stdout.rest(), self.log()

@@ -10,7 +10,7 @@ from sandbox import LOOPBACK, lan, machine  # noqa: F401 - fixtures
     ("flags", "mode"),
     [
         ([], "plain"),
-        (["--insecure", "--migrate"], "plain+migrate"),
+        (["--insecure", "--migrate"], "secure+migrate"),
         (["--credential", "spare.cred", "--migrate"], "secure+migrate"),
         (["--credential", "spare.cred"], "secure"),
     ],
@@ -32,7 +32,7 @@ def test_a_worker_beside_a_lan_daemon_runs_the_jobs_of_another_machine(lan, flag
     here.pair()
     owner = there.daemon("owner", "--lan", *flags)
     here.daemon("beside", "--lan", *flags, "--join", owner.endpoint)
-    worker = here.worker("work")
+    worker = here.worker("work", *flags)  # A worker with a credential never inherits --insecure.
     there.runs_a_job("work")
     assert f"listens {manner} on all interfaces, at tcp://10.93.0.1:" in worker.log()
 
@@ -62,7 +62,10 @@ def test_a_plain_daemon_on_loopback_does_not_open_a_lan_worker_to_everybody(lan)
 def test_a_worker_that_its_daemon_could_not_reach_is_refused_with_the_reason(machine):
     machine.pair()
     named = "--credential", "spare.cred"
-    for name, of_daemon, of_worker in ("a", named, ["--insecure"]), ("b", [], named):
+    for name, of_daemon, of_worker in (
+        ("a", named, ["--insecure"]),
+        ("b", [], [*named, "--migrate"]),
+    ):
         node = "--node", machine.daemon(name, *LOOPBACK, *of_daemon).endpoint
         refusal = machine.run("job", "run", "work", *node, *of_worker, "--", "true", code=2).stderr
         assert f"leave out {of_worker[0]}" in refusal

@@ -23,15 +23,8 @@ def start(machine, *flags):
     return daemon, ("--node", daemon.endpoint)
 
 
-def admitted(machine, endpoint, user):
-    """Whether the user can make a call. A refusal must name the flag that would admit the user."""
-    done = machine.run("members", "--node", endpoint, user=user, code=None)
-    assert done.returncode == 0 or (done.returncode == 1 and "--allow-user" in done.stderr)
-    return done.returncode == 0
-
-
 def admitted_users(machine, endpoint):
-    return [user for user in (0, OWNER, GUEST, STRANGER) if admitted(machine, endpoint, user)]
+    return [user for user in (0, OWNER, GUEST, STRANGER) if machine.admits(endpoint, user)]
 
 
 @pytest.mark.parametrize(

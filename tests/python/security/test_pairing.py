@@ -10,29 +10,18 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from commands import complaint
 from credentials import config_folder, keygen
-from key_support import inside, listed, mode, quotes_a_secret, revoke_offline
+from key_support import (
+    ON_LOOPBACK,
+    Invitation,
+    inside,
+    listed,
+    mode,
+    quotes_a_secret,
+    revoke_offline,
+)
 from processes import DEADLINE, Daemon, Program, closed_port, run
 
-ON_LOOPBACK = ("--address", "127.0.0.1", "--port", "0")
 SOME_CODE = "K7QM-2XHD-9RTB-4WPA"
-
-
-class Invitation(Program):
-    """A `headrace pair` that waits for a new machine."""
-
-    def __init__(self, home, *arguments):
-        super().__init__("pair", "--json", *ON_LOOPBACK, *arguments, **inside(home))
-        with self.starting():
-            first = json.loads(self.line())
-        self.port, self.code = first["port"], first["code"]
-        self.place = f"{first['host']}:{self.port}"
-
-    def join(self, home, *arguments, code=0):
-        return run("pair", self.place, self.code, *arguments, code=code, **inside(home))
-
-    def outcome(self):
-        """Waits for the end, and returns the exit code and the rest of the output."""
-        return self.wait(), self.stdout.rest(), self.log()
 
 
 def newcomers(home):

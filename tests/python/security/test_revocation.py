@@ -1,82 +1,13 @@
-"""Revocations in a cluster of secure daemons on loopback.
+"""Revocations in a cluster of secure daemons on loopback."""
 
-Each program has a home of its own, so a revocation can reach a daemon only over the network.
-"""
-
-import contextlib
 import json
-import threading
-from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
-from credentials import environment, keygen
-from processes import DEADLINE, Daemon, Program, run
+from processes import DEADLINE, Program, run
+from secure_machines import Machines, machines  # noqa: F401 - a fixture
 from waiting import wait_for
 
-
-class Machines(contextlib.ExitStack):
-    """Machines with credentials of one authority. A machine has the name of its credential."""
-
-    def __init__(self, folder: Path) -> None:
-        super().__init__()
-        self.folder = folder
-        self.admin = folder / "admin"
-
-    def issue(self, *names: str, role: str = "node") -> None:
-        for name in names:
-            keygen(self.admin, name, role)
-
-    def env(self, name: str) -> dict[str, str]:
-        credential = self.admin / f"{name}.cred"
-        return environment(self.folder / name) | {"HEADRACE_CREDENTIAL": str(credential)}
-
-    def start(self, name: str, *seeds: Daemon) -> Daemon:
-        joins = [word for seed in seeds for word in ("--join", seed.endpoint)]
-        data = str(self.folder / name / "data")
-        return self.enter_context(
-            Daemon("--name", name, "--data", data, *joins, env=self.env(name))
-        )
-
-    def subscribe(self, name: str, topic: str, node: Daemon) -> Program:
-        client = Program("sub", topic, "--json", "--node", node.endpoint, env=self.env(name))
-        self.enter_context(client).stderr.line_with("subscribed")
-        return client
-
-    def command(self, node: Daemon, *arguments: str) -> str:
-        return run(*arguments, "--node", node.endpoint, env=environment(self.admin)).stdout
-
-    def members(self, node: Daemon, key: str = "state") -> dict[str, str]:
-        rows = json.loads(self.command(node, "members", "--json"))
-        return {row["name"]: row[key] for row in rows}
-
-    def wait_until_met(self, *nodes: Daemon) -> None:
-        def met(node: Daemon) -> bool:
-            return list(self.members(node, "security").values()) == ["secure"] * len(nodes)
-
-        wait_for(lambda: all(map(met, nodes)), DEADLINE)
-
-    def refuses(self, node: Daemon, name: str) -> bool:
-        """Whether the node refuses a new client with that credential as revoked."""
-        done = run("members", "--node", node.endpoint, env=self.env(name), code=None)
-        return done.returncode != 0 and "revoked" in done.stderr
-
-    @contextlib.contextmanager
-    def traffic(self, node: Daemon, topic: str) -> Iterator[None]:
-        """Publishes events through the node until the block ends."""
-        done = threading.Event()
-
-        def publish() -> None:
-            while not done.is_set():
-                self.command(node, "pub", topic)
-
-        thread = threading.Thread(target=publish)
-        thread.start()
-        try:
-            yield
-        finally:
-            done.set()
-            thread.join()
+# ruff: noqa: F811 - the tests take the imported fixture as an argument
 
 
 def read_until(client: Program, topic: str) -> None:
@@ -87,13 +18,6 @@ def read_until(client: Program, topic: str) -> None:
 def remaining_output(client: Program) -> str:
     client.stop()
     return client.stdout.rest()
-
-
-@pytest.fixture
-def machines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
-    # Error messages may quote paths, so the folder is not named after the test.
-    with Machines(tmp_path_factory.mktemp("machines")) as started:
-        yield started
 
 
 def test_members_show_their_credentials(machines: Machines) -> None:
@@ -146,6 +70,8 @@ def test_a_revoked_node_is_cut_off_from_all_members(machines: Machines) -> None:
     expected = {"a": "alive", "b": "alive", "stolen": "dead"}
     wait_for(lambda: machines.members(a) == machines.members(b) == expected, 2 * DEADLINE)
     assert "news.secret" not in remaining_output(behind_stolen)
+    assert machines.members(b, "revoked") == {"a": False, "b": False, "stolen": True}
+    assert "it has crashed" not in a.log()
 
 
 def test_a_repeated_revocation_is_saved_after_a_failed_attempt(machines: Machines) -> None:
@@ -153,7 +79,7 @@ def test_a_repeated_revocation_is_saved_after_a_failed_attempt(machines: Machine
     a = machines.start("a")
     file = Path(a.data) / "revoked"
     file.mkdir()
-    machines.command(a, "revoke", "stolen")
+    machines.command(a, "revoke", "stolen", code=1)
     a.stderr.wait_for_match("(?i)is a directory")
     file.rmdir()
     machines.command(a, "revoke", "stolen")
@@ -169,7 +95,7 @@ def test_a_node_that_was_offline_learns_and_keeps_a_revocation(machines: Machine
     assert not machines.refuses(away, "stolen")
     away.stop()
 
-    machines.command(a, "revoke", "stolen")
+    machines.command(a, "revoke", "stolen", code=1)  # The node `away` cannot confirm.
     a.kill()
     a = machines.start("a")
     assert machines.refuses(a, "stolen")

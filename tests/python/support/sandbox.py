@@ -42,12 +42,12 @@ class Machine:
         """Gives the user of the test a default credential."""
         credentials.keygen(self.home(), "spare")
 
-    def _options(self, user=None, env=None, open_files=None):
+    def _options(self, user=None, env=None, open_files=None, program=None):
         prefix = [*self.enter, *(as_user(user) if user else ())]
         if open_files:
             prefix += ["prlimit", f"--nofile={open_files}:{open_files}"]
         return {
-            "program": self.folder / "headrace",
+            "program": program or self.folder / "headrace",
             "prefix": prefix,
             "env": credentials.environment(self.home(user)) | (env or {}),
             "cwd": self.home(user),
@@ -84,18 +84,30 @@ class Machine:
         rows = json.loads(self.run("members", "--json", *arguments, **options).stdout)
         return {row["name"]: row for row in rows}
 
+    def admits(self, endpoint, user):
+        """Whether the user can make a call. A refusal must name the flag that admits a user."""
+        done = self.run("members", "--node", endpoint, user=user, code=None)
+        assert done.returncode == 0 or (done.returncode == 1 and "--allow-user" in done.stderr)
+        return done.returncode == 0
+
     def runs_a_job(self, topic, *arguments, **options):
         """Adds a job, and fails unless the job succeeds."""
         self.run("job", "add", topic, f"--wait={DEADLINE - 10}", *arguments, **options)
 
 
-@pytest.fixture
-def machine():
+@contextlib.contextmanager
+def this_machine():
     """This machine. Other users may be unable to read the build tree, so it has its own program."""
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as cleanup:
         os.chmod(folder, 0o755)
         os.chmod(shutil.copy(PROGRAM, folder), 0o755)
         yield Machine(Path(folder), cleanup)
+
+
+@pytest.fixture
+def machine():
+    with this_machine() as one:
+        yield one
 
 
 def new_namespace(cleanup):
@@ -109,8 +121,7 @@ def new_namespace(cleanup):
     return holder.pid
 
 
-@pytest.fixture
-def lan(machine):
+def two_machines(machine):
     """Two machines on a private network, 10.93.0.1 and 10.93.0.2, on which port 7420 is free."""
     first, second = (new_namespace(machine.cleanup) for _ in range(2))
     machines = [Machine(machine.folder, machine.cleanup, one) for one in (first, second)]
@@ -125,3 +136,8 @@ def lan(machine):
 
     wait_for(lambda: all(map(has_link, machines)))
     return machines
+
+
+@pytest.fixture
+def lan(machine):
+    return two_machines(machine)
