@@ -98,6 +98,12 @@ prove_security() {
   HEADRACE_ROUNDS=50 "$bin/test_unit_transport"
 }
 
+subject authority "The authority of a cluster under load is replaced nine times, with and without the old key"
+prove_authority() {
+  HEADRACE_ROUNDS=5 network_check authority lost_authority
+  HEADRACE_ROUNDS=2 network_check authority kept_authority
+}
+
 subject calendar "Cron expressions, compared with cronsim"
 prove_calendar() {
   build release calendar_driver

@@ -15,6 +15,7 @@ headrace_network_checks(netns.py partition one_way loss delay slow interface kil
 # Secure clusters.
 headrace_network_checks(joining.py pairing outsiders plain_listeners)
 headrace_network_checks(under_load.py revocation upgrade)
+headrace_network_checks(authority.py lost_authority)
 headrace_network_checks(tampering.py plain_recording secure_recording altered stalled)
 
 # A replica set on a network that fails.

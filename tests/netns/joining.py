@@ -99,8 +99,16 @@ def outsiders(site):
 
 def plain_listeners(site):
     """A program with a credential sends nothing to a plain listener on another machine."""
-    first, second, unpaired, *_ = site.machines
+    first, second, unpaired, mixed, _ = site.machines
     first.pair(second)
+
+    # A worker with a credential does not take --insecure from the daemon beside it.
+    first.pair(mixed)
+    mixed.daemon("--insecure", "--no-beacon")
+    work = "job", "run", "where"
+    assert "--insecure" in mixed.refused(*work, "--", "uname", "-n")
+    mixed.start("job-run", *work, "--insecure", "--", "uname", "-n")
+    assert result_of_job(mixed, "where") == f"{mixed.name}\n"
 
     unpaired.daemon("--insecure", "--no-beacon")
     add = "job", "add", f"{JOBS}.secret", "--node"

@@ -28,8 +28,13 @@ def say(text):
     print("  " + text, flush=True)
 
 
+def end(*programs):
+    for program in programs:
+        assert program.stop(timeout=PATIENCE) == 0, f"{program.name}: code {program.returncode}"
+
+
 class Resident(Actor):
-    """The program resident.py. `events` holds its output by kind."""
+    """The program resident.py or producer.py. `events` holds its output by kind."""
 
     def wait_log(self, code, word=""):
         def logged():
@@ -108,13 +113,22 @@ class Machine:
         script = HERE / "resident.py"
         return self.site.keep(Resident(name or self.name, *arguments, script=script, prefix=prefix))
 
-    def pair(self, newcomer):
-        """Types the two pairing commands, and returns the arguments of the second one."""
-        offer = self.start(f"pair-{newcomer.name}", "pair")
-        line = offer.stdout.line_with("headrace pair ")
+    def producer(self, endpoints, topic, **variables):
+        """Starts producer.py, which is a client of these endpoints."""
+        arguments = [*(f"--node={endpoint}" for endpoint in endpoints), f"--add={topic}"]
+        options = {"script": HERE / "producer.py", "prefix": self.prefix(**variables)}
+        return self.site.keep(Resident(f"{self.name}-client", *arguments, **options))
+
+    def pair(self, newcomer, offer=(), answer=()):
+        """Types the two pairing commands, and returns the arguments of the second one.
+
+        `offer` and `answer` hold further options for the first and for the second command.
+        """
+        waiting = self.start(f"pair-{newcomer.name}", "pair", *offer)
+        line = waiting.stdout.line_with("headrace pair ")
         arguments = ["pair", *line.rpartition("headrace pair ")[2].split()]
-        newcomer.run(*arguments)
-        assert offer.wait(PATIENCE) == 0, offer.log()
+        newcomer.run(*arguments, *(option for option in answer if option not in arguments))
+        assert waiting.wait(PATIENCE) == 0, waiting.log()
         return arguments
 
     def members(self):
@@ -138,6 +152,19 @@ class Machine:
         wait_for(complete, PATIENCE, difference, interval=0.1)
         return seen
 
+    def wait_troubles(self, *codes):
+        """Waits until `headrace status` reports exactly these troubles, and returns its report."""
+        status = {}
+
+        def reported():
+            done = self.attempt("status", "--json")
+            status.update(json.loads(done.stdout))
+            found = {trouble["code"] for trouble in status.get("troubles", ())}
+            return found == set(codes) and done.returncode == (1 if codes else 0)
+
+        wait_for(reported, PATIENCE, lambda: f"the troubles {codes}: {status}", interval=0.2)
+        return status
+
     def jobs(self):
         return jobs_at(LOCAL, f"{JOBS}.>", self.prefix())
 
@@ -152,7 +179,7 @@ class Site(Programs):
         self.machines = [Machine(self, number) for number in network.nodes]
 
     def residents(self):
-        """Every resident.py that has run, including those that have ended."""
+        """Every Resident that has run, including those that have ended."""
         return [program for program in self.all if isinstance(program, Resident)]
 
     def pair_all(self):

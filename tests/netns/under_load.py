@@ -4,10 +4,11 @@ HEADRACE_ROUNDS repeats a check. If HEADRACE_UPGRADE_FROM names the Python packa
 as in tools/test-released, the upgrade starts from nodes of that release.
 """
 
+import json
 import os
 import sys
 
-from machines import JOBS, PATIENCE, now, on_machines, say
+from machines import JOBS, PATIENCE, end, now, on_machines, say
 
 # isort: split
 from harness import main
@@ -15,11 +16,6 @@ from waiting import wait_for
 
 RELEASED = os.environ.get("HEADRACE_UPGRADE_FROM")
 SHARED = f"{JOBS}.shared"
-
-
-def end(*programs):
-    for program in programs:
-        assert program.stop(timeout=PATIENCE) == 0, f"{program.name}: code {program.returncode}"
 
 
 class Revocation:
@@ -52,6 +48,16 @@ class Revocation:
         what = f"{machine.name} refuses the revoked key"
         wait_for(lambda: self.is_refused_at(machine), PATIENCE, what, interval=0.2)
 
+    def check_confirmations(self, output, expected):
+        """`expected` has the state that `revoke --json` must report for each of these programs."""
+        states = {member["id"]: member["state"] for member in json.loads(output)["members"]}
+        assert {program: states.get(program.id) for program in expected} == expected, output
+
+    def wait_exit(self, revoked):
+        """A revoked program learns of its revocation from the member that refuses it."""
+        assert revoked.wait(PATIENCE) == 1, revoked.report()
+        assert "security.own_credential_revoked" in revoked.log(), revoked.report()
+
     def cut(self):
         """Revokes a worker while it runs a job, and while another node is offline."""
         daemon, absent = self.owner.daemon(), self.absent.daemon()
@@ -65,12 +71,18 @@ class Revocation:
 
         victim.tell("hold")
         held = victim.wait_event("held", PATIENCE)["job"]
-        self.owner.run("revoke", self.revoked.name)
+        # The command waits for the members, so the cut is earlier than the command's end.
+        revoke = self.owner.start("revoke", "revoke", self.revoked.name, "--json")
+        daemon.wait_for_log("security.revoked")
         cut = now()
         victim.tell("release")
         worker.wait_log("security.revoked")
         told = now()
         producer.wait_results([worker.name], cut)
+        self.wait_exit(victim)
+        assert revoke.wait(PATIENCE) == 1, revoke.report()
+        confirmed = dict.fromkeys((daemon, worker, producer), "confirmed")
+        self.check_confirmations(revoke.stdout.text(), confirmed | {absent: "offline"})
         self.owner.wait_members([daemon, worker, producer])
         for machine in (self.owner, self.honest):
             assert self.is_refused_at(machine), machine.name
@@ -78,6 +90,8 @@ class Revocation:
         absent = self.absent.daemon()
         self.wait_refused_at(self.absent)
         self.absent.wait_members([daemon, absent, worker, producer])
+        resent = self.owner.run("revoke", "--resend", "--json")
+        self.check_confirmations(resent, confirmed | {absent: "confirmed"})
         assert not [e for e in victim.events["received"] if e["at"] > told and e["sender"] == "m2"]
         return held, cut, (daemon, absent, worker, victim), producer
 
@@ -96,10 +110,18 @@ class Revocation:
             node.kill()
         self.restart_alone()
 
-        nodes = [self.owner.daemon(), self.absent.daemon(), self.worker(self.honest)]
+        # This worker starts first, because a running member would stop it before it is ready.
         returned = self.worker(self.revoked, **self.forgetful())
+        nodes = [self.owner.daemon(), self.absent.daemon(), self.worker(self.honest)]
         producer = self.adding.resident(self.seed, add=[SHARED])
+        self.wait_exit(returned)
         say(returned.wait_log("security.dial_refused", "revoked"))
+        for command in (
+            ("node", "--lan", "--join", self.owner.endpoint),
+            ("job", "run", SHARED, "--node", self.owner.endpoint, "--", "false"),
+        ):
+            done = self.revoked.attempt(*command, **self.forgetful())
+            assert done.returncode == 1 and "revoked" in done.stderr, done
         producer.wait_results([self.honest.name], now())
         self.owner.wait_members([*nodes, producer])
 
@@ -174,6 +196,9 @@ class Upgrade:
         for machine in self.site.machines:
             self.start(machine, START, RELEASED)
         self.wait_traffic()
+        if not RELEASED:  # Older nodes add notes of their own.
+            notes = self.owners[0].wait_troubles()["notes"]
+            assert [note["code"] for note in notes] == ["security.plain_network"], notes
         self.site.pair_all()
         for flags, mode in STEPS:
             # Owners and workers alternate, so that each kind meets both modes of the other kind.
@@ -182,6 +207,7 @@ class Upgrade:
                 self.start(machine, flags)
                 self.wait_traffic()
             self.wait_modes(mode)
+            self.owners[0].wait_troubles(*(["security.upgrade_unfinished"] if flags else []))
             say(f"all nodes are {mode}")
         self.site.check_jobs(self.owners)
         self.site.check_events()
