@@ -1,6 +1,7 @@
 """The render farm of the operator's guide: three paired hosts, each with a daemon and a worker.
 
-Each host has its own network, /etc and /var/lib, which is a small tmpfs. /mnt/backup is shared.
+Each host has its own network, ~/.config, /etc and /var/lib, which is a small tmpfs. /mnt/backup is
+shared.
 """
 
 import fcntl
@@ -83,6 +84,8 @@ class Farm:
                 self.reader.machines.cover(host, folder, self.folder / host / folder.strip("/"))
             self.run(host, "mkdir -p /etc/headrace/workers /var/lib/headrace /mnt/backup")
             self.run(host, "mount --bind ~/backup /mnt/backup")
+            self.run(host, "mkdir -p ~/.config $XDG_CONFIG_HOME")
+            self.run(host, "mount --bind $XDG_CONFIG_HOME ~/.config")
             own = common.replace("anvil", host) + (head if host == "anvil" else "")
             self.run(host, "cat > /etc/headrace/node.toml", own)
             worker = "TOPIC=render.frame\nCOMMAND=render-frame\nOPTIONS=--parallel 2\n"
@@ -94,7 +97,7 @@ class Farm:
 
     def pair(self, newcomer):
         terminal = self.reader.terminal("", "anvil")
-        terminal.start("headrace pair")
+        terminal.start("headrace pair --protect")
         line = rf"headrace pair \S+ {PAIRING_CODE}"
         self.run(newcomer, terminal.wait_until(lambda: re.search(line, terminal.unread), line)[0])
         assert terminal.finish() == 0, terminal.unread

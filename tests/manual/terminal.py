@@ -13,10 +13,19 @@ import output
 PATIENCE = float(os.environ.get("HEADRACE_MANUAL_PATIENCE", "120"))
 PS1 = "\n<<exit $?>>\n"
 PROMPT = re.compile(r"^<<exit (\d+)>>\n", re.MULTILINE)
+PASSPHRASE = "the reader's passphrase"
+PASSPHRASE_PROMPTS = (
+    b"New passphrase of the authority: ",
+    b"The same passphrase again: ",
+    b"Passphrase of the authority: ",
+)
 
 
 class Terminal:
-    """Runs a program that reads commands, and prints PS1 with the exit code after each."""
+    """Runs a program that reads commands, and prints PS1 with the exit code after each.
+
+    The terminal answers each prompt for the authority's passphrase, as soon as it reads the prompt.
+    """
 
     def __init__(self, prefix, program, environment):
         self.fd, inner = pty.openpty()
@@ -55,6 +64,8 @@ class Terminal:
             text = output.tidy(lines.decode(errors="replace"))
             self.unread += output.BACKGROUND_LOG.sub("", text)
             self.transcript += text
+            if self.unfinished_line in PASSPHRASE_PROMPTS:
+                self.type(PASSPHRASE + "\n")
         return True
 
     def wait_until(self, holds, wanted):

@@ -7,7 +7,7 @@ acknowledged job must have succeeded, except the jobs that the guide says are lo
 import json
 
 import pytest
-from farm import Farm
+from farm import HOSTS, Farm
 from guide import Guide
 from terminal import PATIENCE
 from waiting import wait_for
@@ -152,6 +152,7 @@ def gone_for_a_while(farm, guide):
 def restore(farm, guide):
     saved = start_work(farm)
     guide.follow("store backup")
+    guide.follow("/mnt/backup/authority")
     farm.finish()
     lost = start_work(farm, 9)
     wait_for_report(farm, 9)
@@ -183,6 +184,20 @@ def gone_for_good(farm, guide):
     farm.finish(lost)
 
 
+def stolen_machine(farm, guide):
+    def ask_from_anvil(host):
+        return farm.attempt("anvil", f"headrace members --node {HOSTS[host]}:7420")
+
+    farm.run("anvil", "rm ~/.config/headrace/authority ~/.config/headrace/issued")
+    assert ask_from_anvil("birch").returncode == 0
+    guide.follow("revoke anvil")
+    for host in ("birch", "cedar"):
+        refused = ask_from_anvil(host)
+        assert refused.returncode != 0 and "revoked" in refused.stderr, refused
+    farm.add("cedar", 3)
+    farm.finish()
+
+
 def retirement(farm, guide):
     for _ in range(3):
         farm.run("cedar", "headrace job add cleanup")
@@ -201,6 +216,7 @@ DAYS = [
     gone_for_a_while,
     restore,
     gone_for_good,
+    stolen_machine,
     retirement,
 ]
 

@@ -34,6 +34,16 @@ job ffffffffffffffffffffffffffffffff on ...1
 ^C
 interrupted
 ```
+```console
+$ headrace keygen hall --protect 2>/dev/null
+New passphrase of the authority:
+The same passphrase again:
+...
+$ headrace keygen yard
+Passphrase of the authority:
+Wrote the credential 'yard' ...
+...
+```
 ```python
 number = 6
 ```
@@ -49,6 +59,7 @@ WRONG = {
     "```console\n$ echo a\nb\n```": "but it printed",
     "```console\n$ seq 2\n1\n```": "but it printed",
     "```console\n$ false\n```": "exit code 1",
+    "```console\n$ headrace keygen hall --protect &>/dev/null\n```": "New passphrase",
     "<!-- fails -->\n```console\n$ true\n```": "no command failed",
     "<!-- terminal: 1 -->\n```console\n$ echo a\nb\n```": "but it printed",
     "<!-- terminal: 1 -->\n```console\n$ sleep 60\nready\n```": "waited in vain",
