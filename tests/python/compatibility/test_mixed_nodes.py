@@ -8,6 +8,7 @@ import urllib.request
 
 import headrace
 import pytest
+from other_build import Elsewhere
 from processes import Process, reserved_port
 from releases import RELEASES, TODAY, since
 from waiting import wait_for
@@ -16,31 +17,6 @@ pytestmark = [pytest.mark.long, pytest.mark.released]
 
 PATIENCE = 60
 APP = "import headrace\napp = headrace.App('shop')\n@app.task\ndef mail() -> None: ..."
-# Prints its endpoint, and then the value of each expression that it reads.
-NODE = """
-import sys, headrace
-node = headrace.Node(**eval(sys.argv[1]))
-node.wait_ready(30)
-print(repr(node.endpoint), flush=True)
-for line in sys.stdin:
-    print(repr(eval(line)), flush=True)
-"""
-
-
-class Elsewhere(Process):
-    """A node of any build, in a process of its own."""
-
-    def __init__(self, build, options):
-        super().__init__([sys.executable, "-c", NODE, repr(options)], env=build.environment)
-        with self.starting():
-            self.endpoint = eval(self.line())
-
-    def ask(self, expression):
-        self.tell(expression)
-        return eval(self.line())
-
-    def do(self, expression):
-        self.ask(f"({expression}) is None")
 
 
 @pytest.fixture
