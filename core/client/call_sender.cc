@@ -14,12 +14,17 @@ namespace {
 constexpr unsigned kMostSkippedRepeats = 30;
 
 // Empty if `answer` ends the wait.
-std::optional<Millis> pause_before_next_round(const Result<Answer>& answer) {
+std::optional<Millis> pause_before_next_round(const Result<Answer>& answer,
+                                              std::size_t open_calls) {
   if (answer) {
     return is_terminal(std::get<JobInfo>(*answer).state) ? std::nullopt : std::optional(Millis{0});
   }
-  // The node has not yet dropped the waits that were cancelled just before.
-  if (answer.error().code == Code::kFull) return call::kPauseAfterFailedRound;
+  // The node has not yet dropped the waits that were cancelled just before, or the credential has
+  // used up its share. The pause grows with the number of waits, so that they cannot flood the node.
+  constexpr std::size_t kRepeatsPerMillisecond = 4;
+  if (answer.error().code == Code::kFull)
+    return std::max<Millis>(call::kPauseAfterFailedRound,
+                            Millis(open_calls / kRepeatsPerMillisecond));
   return call::next_round(fail(answer.error()));
 }
 
@@ -160,7 +165,7 @@ void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Byt
   if (reply.code != 0) answer = fail(static_cast<Code>(reply.code), std::string(reply.message));
   if (call->request.in_rounds) {
     if (!answer) answer = decode_answer(now.wall, call->request.call, body);
-    if (const auto pause = pause_before_next_round(*answer)) {
+    if (const auto pause = pause_before_next_round(*answer, calls_.count())) {
       call->pauses = true;
       return calls_.set_due(reply.call, *call, now.mono + *pause);
     }

@@ -202,8 +202,9 @@ class ContentCheck final {
       if (auto good = check_contents(job.topic, job.params); !good) return good;
       // The IDs that a node makes count up, so the caller could take the ID of a future job.
       if (job.id && facts_.is_of_node && facts_.is_of_node(*job.id))
-        return refuse("give a job an id that begins like the id of a node");
-      if (job.id && is_of_schedule(*job.id)) return refuse("give a job the id of a schedule's run");
+        return refuse("give a job an id that begins like the id of a node; choose another id");
+      if (job.id && is_of_schedule(*job.id))
+        return refuse("give a job the id of a schedule's run; choose another id");
       if (!job.extras) continue;
       if (auto good = check_options(*job.extras, job.topic); !good) return good;
     }

@@ -207,7 +207,9 @@ std::vector<Ticket> PendingCalls::changing_or_waiting() const {
 
 void PendingCalls::wait_for(Ticket ticket, const JobId& job) {
   at(ticket).waits = job;
-  waiters_[job].push_back(ticket);
+  // The list is sorted, because one client can wait for one job many thousands of times.
+  auto& waiters = waiters_[job];
+  waiters.insert(std::ranges::upper_bound(waiters, ticket), ticket);
 }
 
 void PendingCalls::wait_no_longer(Ticket ticket) {
@@ -215,7 +217,8 @@ void PendingCalls::wait_no_longer(Ticket ticket) {
   if (!call.waits) return;
   const auto waiters = waiters_.find(*std::exchange(call.waits, {}));
   if (waiters == waiters_.end()) return;
-  std::erase(waiters->second, ticket);
+  const auto same = std::ranges::equal_range(waiters->second, ticket);
+  waiters->second.erase(same.begin(), same.end());
   if (waiters->second.empty()) waiters_.erase(waiters);
 }
 

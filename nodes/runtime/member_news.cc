@@ -25,13 +25,10 @@ std::optional<Note> member_note(const Member& member, const std::string& before,
     // A node that joins learns of old deaths, which are no news.
     if (before.empty() || (!is_live_state(before) && !restarted)) return std::nullopt;
     if (member.state == "left") return Note{LogCode::info("member.left"), who + " has left"};
-    if (!member.has_store) {
-      return Note{LogCode::info("member.lost"),
-                  who + " is dead: it has crashed, or cannot be reached; it stored nothing"};
-    }
-    return Note{LogCode::warning("member.dead"),
-                who + " is dead: it has crashed, or cannot be reached; `headrace status` shows " +
-                    "what waits for it"};
+    const auto lost = who + (member.revoked ? " is cut off, because its credential has been revoked"
+                                            : " is dead: it has crashed, or cannot be reached");
+    if (!member.has_store) return Note{LogCode::info("member.lost"), lost + "; it stored nothing"};
+    return Note{LogCode::warning("member.dead"), lost + "; `headrace status` shows what waits for it"};
   }
   if (before.empty()) return Note{LogCode::info("member.met"), "met " + who};
   if (restarted || !is_live_state(before))

@@ -56,11 +56,10 @@ Result<void> CertificateClient::check_plain_listener() const {
   std::string owner;
   if (other.kind == Kind::kUser) owner = "belongs to user " + std::to_string(other.user) + " and ";
   if (other.kind == Kind::kUnknown) owner = "belongs to a user whom the kernel does not name, and ";
-  return fail(refusal(
-      owner +
-      "listens in plain text, so it cannot prove that it is part of the cluster; "
-      "during an upgrade, pass --migrate (Python: migrate=True); otherwise, a client "
-      "that trusts the node can pass --insecure, and so can a worker that names no credential"));
+  return fail(refusal(owner +
+                      "listens in plain text, so it cannot prove that it is part of the cluster; "
+                      "to use it anyway, pass --insecure, or --migrate during an upgrade (Python: "
+                      "insecure=True, migrate=True); a worker with a named credential needs both"));
 }
 
 Result<void> CertificateClient::check_listener(const trust::Certificate& listener) const {

@@ -162,7 +162,7 @@ ROWS = [
     Row("authority replace", "--authority $new", AUTHORITY),
     Row("authority trust", "$authority --credential $new.cred", "name path authorities changed",
         before="keygen $new"),
-    Row("authority finish", "--authority $new", AUTHORITY, before=NEW_AUTHORITY),
+    Row("authority finish", "--authority $new --force", AUTHORITY, before=NEW_AUTHORITY),
     Row("bench latency", "--count 5", "count p50_us p99_us p999_us"),
     Row("bench relay",
         "--count 5 --rounds 1 --singles 1 --idle 0.01 --writers 1 --write-seconds 0.01 --dir .",

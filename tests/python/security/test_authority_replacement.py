@@ -151,6 +151,7 @@ def test_a_replacement_begins_once_and_can_be_given_up(tmp_path):
     assert authority(tmp_path, "finish") == before
     new = authority(tmp_path, "replace")
     assert "already" in complaint("authority", "replace", code=1, **inside(tmp_path))
+    assert "step 2" in complaint("authority", "finish", code=1, **inside(tmp_path))
     assert authority(tmp_path, "show") == new
     assert "valid, previous authority" in run("keys", **inside(tmp_path)).stdout
     (folder / "authority.old").replace(folder / "authority")

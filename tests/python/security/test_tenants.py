@@ -142,6 +142,7 @@ def test_the_tags_of_a_tenant_do_not_affect_other_waits(site, nodes):
         for done in wait("of-admin"), wait("of-shop"), wait("of-both", "--tenant", "shop"):
             assert done.returncode == 0, done.stderr
             assert "1 succeeded, 0 failed, 0 stopped, 0 unfinished" in done.stdout
+        assert "has not covered 1 unfinished job" in wait("of-admin").stderr
         unclear = wait("of-both")
         assert unclear.returncode != 0
         assert "--tenant NAME" in unclear.stderr

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "nodes/control/replica_survey.h"
@@ -111,10 +112,27 @@ Result<TagTenant> only_tenant_of(control::FanOut& nodes, const std::string& tag)
   const auto own = control::count_jobs(nodes, filter);
   if (!own) return fail(own.error());
   if (own->away.size() > all->away.size()) return TagTenant();  // An older owner knows no tenants.
-  if (own->count >= all->count) return TagTenant(filter.tenant);
+  filter.tenant.clear();
+  // The retention may have deleted jobs between the counts.
+  const auto again = control::count_jobs(nodes, filter);
+  if (!again) return fail(again.error());
+  filter.tenant = first->jobs.front().tenant;
+  if (own->count >= std::min(all->count, again->count)) return TagTenant(filter.tenant);
   return fail(Code::kInvalid, "the jobs with the tag " + shown(tag) +
                                   " belong to several credentials with topic limits, such as " +
                                   shown(filter.tenant) + "; choose one with --tenant NAME");
+}
+
+// The wait has not covered the jobs of other tenants, so its success says nothing about them.
+void warn_of_other_jobs(control::FanOut& nodes, const std::string& tag) {
+  const JobFilter unfinished{.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive},
+                             .tag = tag,
+                             .everywhere = true};
+  const auto others = control::count_jobs(nodes, unfinished);
+  if (!others || others->count == 0) return;
+  print_warning("this wait has not covered " + count_of(others->count, "unfinished job") +
+                " with the same tag; to wait for the jobs of a credential with topic limits, pass "
+                "--tenant NAME");
 }
 
 // Counts the jobs that a wait covers. The first jobs that are found decide whose jobs these are, so
@@ -207,6 +225,7 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
     has_jobs = has_jobs || last->total() > 0;
     if (last->complete()) {
       display.clear();
+      if (has_jobs && wait.tenant.empty()) warn_of_other_jobs(nodes, wait.tag);
       if (has_jobs) return report_tag(wait, *last);
       return failure({Code::kNotFound, "no job has the tag " + shown(wait.tag)});
     }

@@ -86,9 +86,9 @@ int run_authority_move(const Arguments& arguments) {
   const auto place = printable(target.native());
   return print_authority(options, target, folder->file(),
                          "Moved the authority to " + place +
-                             ". Back up that folder.\nFrom now on, give pair, keygen, keys and "
-                             "revoke the option --authority " +
-                             shell_word(place) + ".\n");
+                             ".\nBack up that folder. Give pair, keygen, keys and revoke this "
+                             "option:\n  --authority " +
+                             shell_word(place) + '\n');
 }
 
 }  // namespace

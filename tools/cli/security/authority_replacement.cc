@@ -101,15 +101,17 @@ void print_trust(const Options& options, const trust::Credential& credential,
 }  // namespace
 
 std::string replacement_steps(const AuthorityFile& file) {
-  const auto command = "headrace authority trust " + trust::authority_key_text(file.public_key);
+  const auto command =
+      "     headrace authority trust \\\n       " + trust::authority_key_text(file.public_key);
   return "All nodes and clients need release 0.4 or later. Finish each step for every\n"
          "credential, and restart its programs one at a time, before the next step.\n"
-         "1. Make each credential trust the new authority too:\n     " +
+         "1. Make each credential trust the new authority too:\n" +
          command +
          "\n2. Replace each credential, with one of:\n"
          "     headrace pair, and there: headrace pair HOST CODE --replace\n"
          "     headrace keygen NAME --output FILE --replace\n"
-         "3. End each credential's trust in the previous authority:\n     " +
+         "   For this machine's own credential, FILE is ~/.config/headrace/credential.\n"
+         "3. End each credential's trust in the previous authority:\n" +
          command + " --only\n4. On this machine:\n     headrace authority finish\n";
 }
 
@@ -192,6 +194,8 @@ int run_authority_finish(const Arguments& arguments) {
                   "trust only the current authority. Run this command after \"headrace status\" no "
                   "longer reports two authorities.");
   declare_authority_folder(options);
+  options.add()("force",
+                "Finish even if this machine's credential is from the previous authority.");
   options.example("headrace authority finish");
   if (const auto code = options.parse(arguments)) return *code;
   const auto path = authority_folder_of(options);
@@ -199,10 +203,19 @@ int run_authority_finish(const Arguments& arguments) {
   if (!folder) return failure(folder.error());
   if (!folder->file().previous())
     return print_authority(options, path, folder->file(), "The authority is not being replaced.\n");
+  const auto own = runtime::find_credential("");
+  if (!options.has("force") && own && own->credential &&
+      own->credential->authority == folder->file().previous()) {
+    return failure(
+        {Code::kInUse,
+         "this machine's credential is still from the previous authority, so step 2 is unfinished; "
+         "\"headrace authority show\" prints the steps, and --force finishes anyway"});
+  }
   if (const auto done = folder->forget_previous(); !done) return failure(done.error());
-  return print_authority(options, path, folder->file(),
-                         "Deleted the previous authority here. A running program trusts it until "
-                         "step 3 is done,\nwhich \"headrace status\" checks for the nodes.\n");
+  return print_authority(
+      options, path, folder->file(),
+      "Deleted the previous authority here. A running program trusts it until\nstep 3 is done, "
+      "which \"headrace status\" checks for the nodes.\n");
 }
 
 }  // namespace headrace::cli

@@ -147,10 +147,10 @@ int report_unconfirmed(const Error& error, const RecordedRevocation& recorded) {
   if (recorded.label.empty()) return code;
   std::cerr << "The revocation of " << recorded.label
             << " is recorded on this machine, but no node has confirmed it.\n"
-               "Running nodes may still accept the credential. They learn of the revocation\n"
-               "from a node that starts on this machine as this user, or with a credential\n"
-               "issued from now on. To tell them now, run \"headrace revoke --resend --node "
-               "ENDPOINT\".\n";
+               "Running nodes may still accept the credential. To tell them, run:\n"
+               "  headrace revoke --resend --node ENDPOINT\n"
+               "That node must not be the revoked one. While the authority is being replaced,\n"
+               "the node must also trust the new authority, which is step 1.\n";
   return code;
 }
 
