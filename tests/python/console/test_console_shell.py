@@ -227,7 +227,9 @@ def test_ages_follow_the_clock_of_the_cluster(ui, console):
 def test_the_credential_of_a_viewer_changes_nothing(ui, machine):
     viewer = keygen(machine.home(), "viewer", role="viewer")
     birch = machine.daemon("birch", *LOOPBACK)
-    console = ui.console(birch.endpoint, "--credential", viewer)
+    # A named credential accepts a plain node only with --insecure. Such a node checks no role,
+    # so the console must.
+    console = ui.console(birch.endpoint, "--credential", viewer, "--insecure")
     page = ui.open(console, "/host?name=birch")
     ui.is_read_only(page.get_by_role("button", name="Drain"))
     status = page.evaluate("""async () => {
