@@ -39,9 +39,9 @@ namespace headrace::daemon {
 struct DaemonOptions {
   std::filesystem::path logs;  // where files lie that clients name
   std::string sendmail = "/usr/sbin/sendmail";
-  bool allow_exec = false;                       // clients may name commands, and any file,
-                                                 // unless they belong to another local user
-  Log note;  // one line; any thread; must not wait
+  bool allow_exec = false;  // clients may name commands, and any file,
+                            // unless they belong to another local user
+  Log note;                 // one line; any thread; must not wait
 };
 
 // A [[register]] of the daemon's file.
@@ -107,7 +107,7 @@ class Daemon final {
   };
 
   void load(const Snapshot& store);
-  Result<Prepared> prepare(const Entry& entry, std::vector<KeyValue> settings,
+  Result<Prepared> prepare(const Entry& entry, const std::vector<KeyValue>& settings,
                            bool other_user = false) const;
   Result<void> begin(Entry& entry, Prepared prepared, Entry* before = nullptr);
   void warn_if_unattended(const std::string& durable) const;

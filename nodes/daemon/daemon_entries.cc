@@ -43,7 +43,7 @@ void Daemon::close(Entry& entry) {
 }
 
 // `settings` are the entry's settings, with their locations in the file if those are known.
-Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValue> settings,
+Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, const std::vector<KeyValue>& settings,
                                          bool other_user) const {
   auto topic = TopicPattern::parse(entry.text.topic);
   if (!topic) return fail(topic.error());

@@ -235,7 +235,7 @@ TEST_CASE("A client gives no job an option that reaches other jobs") {
 }
 
 TEST_CASE("A client with topics names only the queues of its topics") {
-  const auto queue = [](const char* name, std::vector<std::string> topics) {
+  const auto queue = [](const char* name, const std::vector<std::string>& topics) {
     job::QueueSpec spec;
     spec.name = name;
     for (const auto& topic : topics)

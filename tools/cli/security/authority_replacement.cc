@@ -40,7 +40,7 @@ Result<AuthorityFile> replace_lost_authority(const Options& options,
 
 // The old passphrase is not needed, so this also helps if it is forgotten.
 Result<AuthorityFile> replace_authority(const Options& options, const std::filesystem::path& path) {
-  const auto current = read_authority_file(path);
+  auto current = read_authority_file(path);
   if (!current && current.error().code == Code::kNotFound)
     return replace_lost_authority(options, path);
   if (!current) return current;
