@@ -143,11 +143,19 @@ def test_a_tail_that_waits_for_a_frozen_node_does_not_block_the_shutdown(tmp_pat
 
 def test_a_viewer_reads_all_nodes_of_a_secure_cluster(tmp_path: Path) -> None:
     viewer = str(keygen(tmp_path, "viewer", "viewer"))
+    secure = "--credential", str(keygen(tmp_path, "nodes"))
     env = environment(tmp_path)
     with (
-        Daemon("--data", str(tmp_path / "a"), env=env) as near,
+        Daemon("--data", str(tmp_path / "a"), *secure, env=env) as near,
         Daemon(
-            "--data", str(tmp_path / "b"), "--name", "far", "--join", near.endpoint, env=env
+            "--data",
+            str(tmp_path / "b"),
+            "--name",
+            "far",
+            "--join",
+            near.endpoint,
+            *secure,
+            env=env,
         ) as far,
         Program("job", "add", "idle", "--tag", "shot", "--node", far.endpoint, env=env) as adding,
         Server(near, "--credential", viewer, env=env) as server,

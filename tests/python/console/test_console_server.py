@@ -226,7 +226,8 @@ def test_a_read_only_console_changes_nothing(birch: Daemon) -> None:
 def test_the_role_of_the_credential_bounds_the_console(tmp_path: Path) -> None:
     viewer, client = (str(keygen(tmp_path, role, role)) for role in ["viewer", "client"])
     env = environment(tmp_path)
-    with Daemon("--data", str(tmp_path / "data"), "--name", "anvil", env=env) as secure:
+    options = "--name", "anvil", "--credential", str(keygen(tmp_path, "anvil"))
+    with Daemon("--data", str(tmp_path / "data"), *options, env=env) as secure:
         with Server(secure, "--credential", viewer, env=env) as server:
             assert server.answer("/api/session")["role"] == "viewer"
             assert_changes_nothing(server, "role viewer")
