@@ -422,11 +422,11 @@ EXPECTED = {
     ],
     "hello_with_queues_body": [[ONE, 1000, "one", "default", "d:2", True, True]],
     "hello_with_level_body": [[*GREETING_BEFORE_LEVEL, 4]],
-    "hello_of_future_body": [[*GREETING_BEFORE_LEVEL, 300, b"s", True, False, True, False, "x"]],
+    "hello_of_future_body": [[*GREETING_BEFORE_LEVEL, 300, b"s", True, False, True, False, 0, [], "x"]],
     "hello_with_set_body": [[*GREETING_BEFORE_LEVEL, 4, b"s", True, False, True, True]],
     "advert_hosts_body": [[*ADVERT_BEFORE_RELEASE, "", [False, ONE, True, TWO, "s", ["h"], {ONE: "h"}]]],
     "advert_level_body": [[*ADVERT_BEFORE_RELEASE, "0.4.0", NO_ROLE, 4]],
-    "advert_of_future_body": [[*ADVERT_BEFORE_RELEASE, "9.0.0", NO_ROLE, 300, "x"]],
+    "advert_of_future_body": [[*ADVERT_BEFORE_RELEASE, "9.0.0", NO_ROLE, 300, b"K" * 32, "x"]],
     "level_members_body": [
         [[ONE, "one", "alive", "c:1", 1000, {}, "d:2", 7, 0, None, None, b"plain", b"", b"0.4.0", False, False, 4]]
     ],
