@@ -102,9 +102,9 @@ void CallSender::split_joined_adds(MonoTime now) {
       const auto bytes = call::bytes_of(add.jobs[i]);
       Request request{
           call::single_add(add, i), joined.request.deadline, {}, std::move(joined.adders[i])};
-      calls_.open(
-          now, number + 1 + i,
-          {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked});
+      calls_.open(now, number + 1 + i,
+                  {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked,
+                   joined.left_at_other_node});
     }
   }
 }

@@ -6,6 +6,26 @@
 #include "headrace/limits/fields.h"
 
 namespace headrace::client {
+namespace {
+
+// Whether the owner may accept a later copy of a call that it has refused with `code`.
+bool may_pass_later(Code code) {
+  return code == Code::kFull || code == Code::kTimeout || code == Code::kUnreachable ||
+         code == Code::kClosed || code == Code::kNoStore || code == Code::kStore;
+}
+
+// A refusal covers only the copy of the call that went through the current node.
+Result<Answer> allow_for_other_copy(const OpenCall& call, Result<Answer> answer) {
+  if (answer || !call.left_at_other_node || !call::changes(call.request.call) ||
+      !may_pass_later(answer.error().code))
+    return answer;
+  return fail(call.error(true,
+                         "the client's previous node may still pass the call on, and its "
+                         "repeat was refused: " +
+                             answer.error().message));
+}
+
+}  // namespace
 
 Error OpenCall::error(bool online, const std::string& why) const {
   const call::Any& call = request.call;
@@ -28,11 +48,12 @@ Error OpenCall::error(bool online, const std::string& why) const {
 
 void Completion::deliver(WallTime now, Invoke invoke) {
   auto whole = answer ? std::move(*answer) : decode_answer(now, call.request.call, body);
-  if (call.adders.empty()) return invoke(call.request.done, std::move(whole));
+  if (call.adders.empty())
+    return invoke(call.request.done, allow_for_other_copy(call, std::move(whole)));
   const auto& jobs = std::get<call::AddJobs>(call.request.call).jobs;
   for (std::size_t i = 0; i < jobs.size(); ++i) {
-    auto single = call::single_answer(whole, i);
-    if (!whole && whole.error().code == Code::kOutcomeUnknown) {
+    auto single = allow_for_other_copy(call, call::single_answer(whole, i));
+    if (!single && single.error().code == Code::kOutcomeUnknown) {
       // The error of the joined call names the first job.
       std::string& message = single.error().message;
       const auto first = jobs.front().id->hex();

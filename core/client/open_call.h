@@ -36,7 +36,8 @@ struct OpenCall {
   bool sent = false;                       // The call may have reached a node.
   NodeId owner{};                          // The node's owner when the call was first sent.
   bool parked = false;  // The call was sent to an earlier node, and the current node is refused.
-  bool pauses = false;  // The call is between two rounds.
+  bool left_at_other_node = false;      // An earlier node may still pass its copy on to the owner.
+  bool pauses = false;                  // The call is between two rounds.
   unsigned skipped_repeats = 0;         // They were skipped while a large answer was arriving.
   unsigned breaks = 0;                  // How often the connection broke during the call.
   std::string wait_cause{};             // The last known reason why there is no answer yet.

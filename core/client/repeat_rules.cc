@@ -83,6 +83,7 @@ void change_node(CallTable& calls, const CurrentNode& node, const std::string& p
                  const Greeting& next, Completions& out) {
   if (next.id != node.greeting.id) {
     fail_for_other_owner(calls, node, previous, next, out);
+    for (auto& [number, call] : calls) call.left_at_other_node = call.sent;
   } else if (!next.owner.is_zero()) {
     // The node has restarted. It knows its own store, but not what an earlier owner has got.
     const auto went_elsewhere = [&](const OpenCall& call) {

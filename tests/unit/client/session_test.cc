@@ -123,6 +123,33 @@ TEST_CASE("An open add is repeated at the next node only if that node has the sa
   }
 }
 
+TEST_CASE("A refusal is no certain outcome if the previous node may still pass the add on") {
+  const bool moves = GENERATE(false, true);
+  const Code code = GENERATE(Code::kFull, Code::kInvalid);
+  Driver client;
+  client.move_to(0, node_with_owner(1, 9));
+  std::vector<Error> errors;
+  for (int i = 0; i < 2; ++i) {
+    Request add = add_request(kNever, true);
+    add.done = [&](Result<Answer> answer) { errors.push_back(answer.error()); };
+    client.begin(std::move(add));
+  }
+  client.session.tick(kStart, client.out);
+  if (moves) client.move_to(1, node_with_owner(2, 9));
+  const SentCall sent = client.adds().at(0);
+  Added added{{*sent.add.jobs.at(0).id, *sent.add.jobs.at(1).id}};
+  added.refused = {{0, {code, "no room"}}, {1, {code, "no room"}}};
+  client.session.on_frame({kStart}, answer_frame(sent.receiver, sent.number, added), client.out);
+  client.out.completions.at(0).deliver(
+      {}, [](const Request::Done& done, Result<Answer> answer) { done(std::move(answer)); });
+
+  REQUIRE(errors.size() == 2);
+  const bool is_open = moves && code == Code::kFull;
+  CHECK(errors[1].code == (is_open ? Code::kOutcomeUnknown : code));
+  CHECK_THAT(errors[1].message, Catch::Contains("no room"));
+  if (is_open) CHECK_THAT(errors[1].message, Catch::Contains(added.ids[1].hex()));
+}
+
 TEST_CASE("An add for a set waits at a single disk until that node leads to the set") {
   Driver client;
   client.move_to(0, set_host(1));
