@@ -220,7 +220,7 @@ TEST_CASE("A list with more revocations than the limit is malformed") {
   w.meet();
   Bytes message;
   encode(message, RevocationsMessage{
-                      1, std::vector<Bytes>(limits::kRevocations + 1, test::kSignedRevocation)});
+                      1, std::vector<Bytes>(limits::kAllRevocations + 1, test::kSignedRevocation)});
   w.frame(node, PeerWorld::framed(w.head(other, node), {message}));
   CHECK(node.peer->bad_frames() == 1);
   CHECK(revoked_at(node).empty());
