@@ -81,7 +81,8 @@ TEST_CASE("a callback can add a job while all calls that may be under way are") 
     added.change([&](int& state) { state = job ? 1 : 2; });
   }));
   must(node.publish("t"));
-  REQUIRE(added.wait([](int state) { return state != 0; }));
+  // A failed check must not end the test here, because each callback would then wait for `go`.
+  CHECK(added.wait([](int state) { return state != 0; }));
   CHECK(added.get() == 1);
   go.change([](bool& value) { value = true; });
 }

@@ -109,6 +109,9 @@ def test_the_oldest_connections_are_closed_at_the_limit(daemon: HttpDaemon) -> N
     wait_for(keeps_the_newest)
 
 
+# This test and the next one run without sanitizers. UBSan opens a pipe to check a virtual call, and
+# reports "invalid vptr" if the process has no descriptor left.
+@pytest.mark.ci
 def test_a_slow_connection_gives_up_the_last_descriptor(tmp_path: Path) -> None:
     with HttpDaemon(tmp_path) as daemon:
         wait_for(lambda: daemon.get("/readyz") == OK)
@@ -128,6 +131,7 @@ def test_a_slow_connection_gives_up_the_last_descriptor(tmp_path: Path) -> None:
         resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE, before)
 
 
+@pytest.mark.ci
 def test_the_server_pauses_while_it_has_no_descriptor(tmp_path: Path) -> None:
     with HttpDaemon(tmp_path) as daemon, ExitStack() as links:
         wait_for(lambda: daemon.get("/readyz") == OK)
