@@ -57,6 +57,9 @@ def test_revoke_takes_a_credential_that_the_list_of_names_lacks(machines, form):
     key = listed(machines.admin)[-1]["key"]
     issued.write_text(backup)
     assert "headrace keys" in revoke_offline(machines.admin, "late").stderr
+    if form == "key":
+        unchecked = machines.administer("revoke", "--node", a.endpoint, "--", key)
+        assert "a mistyped key would go unnoticed" in unchecked.stderr
     answer = revoke(machines, a, "--", "late.cred" if form == "file" else key)
     assert (answer["key"], answer["name"]) == (key, "late" if form == "file" else None)
     assert answer["members"] == [

@@ -129,7 +129,9 @@ void warn_of_other_jobs(control::FanOut& nodes, const std::string& tag) {
                              .tag = tag,
                              .everywhere = true};
   const auto others = control::count_jobs(nodes, unfinished);
-  if (!others || others->count == 0) return;
+  if (!others)
+    return print_warning("cannot look for other jobs with the same tag: " + others.error().message);
+  if (others->count == 0) return;
   print_warning("this wait has not covered " + count_of(others->count, "unfinished job") +
                 " with the same tag; to wait for the jobs of a credential with topic limits, pass "
                 "--tenant NAME");

@@ -75,6 +75,11 @@ Result<RecordedRevocation> record_revocation(const Options& options, const std::
   const auto label = newest.name.empty()
                          ? "the key " + trust::to_base64(trust::bytes_of(newest.key))
                          : shown(newest.name);
+  if (newest.name.empty()) {
+    print_warning(label +
+                  " is not in the list of issued credentials, so a mistyped key would go "
+                  "unnoticed; compare the key with \"headrace members --json\"");
+  }
   RecordedRevocation recorded{*certificates, label, newest.name == word};
   for (const auto& [key, revocation] : own_revocations(*folder)) recorded.all.push_back(revocation);
   return recorded;
