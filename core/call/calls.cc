@@ -112,11 +112,13 @@ bool adds(const Any& call) {
 }
 
 wire::Lane lane_of(const Any& call, BytesView message) {
-  if (adds(call) || std::holds_alternative<Publish>(call)) {
+  if (adds(call) || std::holds_alternative<Publish>(call) ||
+      std::holds_alternative<PutOutcomes>(call)) {
     return wire::Lane::kData;
   }
   const bool may_be_large = std::holds_alternative<ChangeSetting>(call) ||
-                            std::holds_alternative<FindIds>(call) || is_of_schedules(call);
+                            std::holds_alternative<FindIds>(call) ||
+                            std::holds_alternative<FindWaits>(call) || is_of_schedules(call);
   return may_be_large ? wire::lane_of(message) : wire::Lane::kControl;
 }
 

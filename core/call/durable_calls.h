@@ -10,6 +10,8 @@
 #include "core/call/durable_codec.h"
 #include "core/call/event_row.h"
 #include "core/call/fields.h"
+#include "core/call/workflow/calls.h"
+#include "core/call/workflow/item.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
@@ -29,6 +31,7 @@ struct Transact {  // Commits all items or none.
   Action action() const {
     return has_local_event(items) ? Action::kPublishLocal : Action::kTransact;
   }
+  const Need* needs() const { return has_workflow(items) ? &kNeedsWorkflows : nullptr; }
   void fields(auto& f) {
     f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
     f.later(follows, std::uint64_t{0}).later(announced, Bytes{});

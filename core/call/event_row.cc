@@ -1,6 +1,7 @@
 #include "core/call/event_row.h"
 
 #include "core/call/fields.h"
+#include "core/call/workflow/item.h"
 #include "headrace/endian.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/events.h"
@@ -108,17 +109,25 @@ Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId&
 
 Result<Items> read_items(BytesView bytes, std::size_t most) {
   Items items;
+  std::size_t count = 0;
   for (wire::Reader in(bytes); !in.at_end();) {
     const auto item = in.raw();
     const auto row = row_of_item(item);
     if (const auto event = EventRow::read(row)) {
       if (auto good = check_published(*event); !good) return fail(good.error());
       items.events.push_back(row);
+    } else if (is_workflow_item(item)) {
+      if (auto good = read_workflow(item, items.jobs); !good) return fail(good.error());
     } else if (!call::from_bytes(item, items.jobs.emplace_back())) {
       in.fail();
     }
-    if (!in.ok() || items.jobs.size() + items.events.size() > most)
+    if (!in.ok() || ++count > most)
       return fail(Code::kInvalid, "the list of jobs and events is malformed or too long");
+    if (items.jobs.size() > limits::kWorkflowJobs) {
+      return fail(Code::kInvalid, "one commit can store at most " +
+                                      std::to_string(limits::kWorkflowJobs) +
+                                      " jobs, including all jobs of its workflows");
+    }
   }
   if (auto good = check_new(items.jobs); !good) return fail(good.error());
   return items;

@@ -59,7 +59,8 @@ struct EventRow {
 };
 
 // The items that commit together, in a transaction or with a job's success. The encoding is a
-// sequence in which a job is a NewJob, and an event is its row in a msgpack bin.
+// sequence in which a job is a NewJob, and an event is its row in a msgpack bin. A workflow is one
+// item (workflow/item.h), which becomes several jobs.
 struct Items {
   std::vector<NewJob> jobs{};
   std::vector<BytesView> events{};

@@ -20,6 +20,13 @@ struct Row<JobProgress> {
   }
 };
 
+template <>
+struct Row<JobParts> {
+  static void fields(auto& f, JobParts& of) {
+    f.number(of.total).number(of.succeeded).number(of.unsuccessful);
+  }
+};
+
 namespace {
 
 constexpr std::size_t kFields = 18;
@@ -44,6 +51,7 @@ struct InfoContents {
     Bytes named;
     if constexpr (std::is_const_v<Info>) named = encode_options(job_options_sent_by_name(), of);
     f.later(named, Bytes{}).later(of.credential, Bytes{}).later(of.tenant, Bytes{});
+    f.later_if(of.workflow.has_value(), [&] { f.id(of.workflow).id(of.parent).maybe(of.parts); });
     if constexpr (!std::is_const_v<Info>) {
       if (!named.empty()) decode_options(named, of);
     }

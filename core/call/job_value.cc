@@ -29,6 +29,10 @@ Value field_value(const JobProgress& progress) {
           {"eta", progress.eta ? *progress.eta : Value()}};
 }
 
+Value field_value(const JobParts& parts) {
+  return {
+      {"total", parts.total}, {"succeeded", parts.succeeded}, {"unsuccessful", parts.unsuccessful}};
+}
 template <typename T>
 Value field_value(const std::optional<T>& value) {
   return value ? field_value(*value) : Value();
@@ -100,6 +104,9 @@ constexpr JobField kFieldsAfterOptions[] = {
     {"delivery_log_dropped", member_value<&JobInfo::delivery_log_dropped>},
     {"credential", member_value<&JobInfo::credential>},
     {"tenant", member_value<&JobInfo::tenant>},
+    {"workflow", member_value<&JobInfo::workflow>},
+    {"parent", member_value<&JobInfo::parent>},
+    {"parts", member_value<&JobInfo::parts>},
 };
 
 std::vector<JobField> collect_job_fields() {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/base/rare.h"
+#include "core/call/workflow/step.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
@@ -64,6 +65,7 @@ struct NewJob {
   Bytes payload{};
   Rare<JobExtras> extras{};
   bool fixed_priority = false, fixed_attempts = false;
+  Rare<WorkflowStep> step{};  // Not among fields(), so only the owner can set it.
 
   bool has_own_priority() const { return fixed_priority || priority != 4; }
   bool has_own_attempts() const { return fixed_attempts || max_attempts != 10; }

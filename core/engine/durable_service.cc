@@ -168,8 +168,7 @@ void DurableService::serve(Ticket ticket, call::ChangeOutbox& call) {
     return parts_.waiting.add(Awaits::kRecords, ticket, std::move(call));
   pending_calls_.set_deadline(ticket, kNever);
   const auto answer = [this, ticket](Turn& turn, const Result<std::uint64_t>& count) {
-    meta::set_format_version(turn.batch(Level::kDisk),
-                             meta::kFormatVersion);  // So that there is a sync to wait for.
+    meta::touch(turn.batch(Level::kDisk));
     router_.close_call(ticket, count.map(counted), turn.after(Level::kDisk));
   };
   // A second sweep would take further rows. The refusal also waits for the sync, so it cannot

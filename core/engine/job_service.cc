@@ -8,6 +8,16 @@
 #include "headrace/limits/node.h"
 
 namespace headrace {
+namespace {
+
+// Of the parents that fail because of a part, only the root raises an alarm.
+bool passes_failure_on(const job::Job& job) {
+  const PartsMode mode = job.wait->mode;
+  return job.state == JobState::kError && job.wait->unsuccessful > 0 && !job.link->key.is_zero() &&
+         (mode == PartsMode::kFail || mode == PartsMode::kTakeOver);
+}
+
+}  // namespace
 
 Result<void> JobService::open(const Snapshot& store, job::QueueTablePtr queues) {
   const PeerConfig& config = node_.config;
@@ -138,7 +148,7 @@ void JobService::publish_alarms() {
 
 // Waiting callers are answered as soon as the outcome has reached the job's durability level.
 void JobService::ended(const job::Job& job) {
-  if (is_failure(job.state)) raise_alarm(job);
+  if (is_failure(job.state) && !passes_failure_on(job)) raise_alarm(job);
   if (job.extras && parts_.scheduler && job.error != job::kGaveWay)
     parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
   for (const auto ticket : pending_calls_.take_waiters(job.id)) {

@@ -113,7 +113,7 @@ void JobTransfer::send_held_jobs(Turn& turn, const std::string& queue,
     if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
     Route& route = routes_.at(served_);
     if (!packing) return put_off(later, route, packing.error().message);
-    if (!route.open) return;
+    if (!route.open || holds_workflows_back(later, route, *packing)) return;
     if (!packing->jobs.empty()) return send(later, route, std::move(packing->jobs), {}, true);
     holds_.release(served_, route.aim.to, packing->listed);
     route.order = {};  // One of them may have changed during the read.
@@ -141,7 +141,7 @@ void JobTransfer::finish_move(Turn& turn, const std::string& queue, Route& route
 }
 
 void JobTransfer::packed(Turn& turn, Route& route, job::TransferSelection packing) {
-  if (!route.open) return;
+  if (!route.open || holds_workflows_back(turn, route, packing)) return;
   std::erase_if(packing.jobs, [&](const job::PackedJob& one) {
     return holds_.is_held(served_, route.aim.to, one.job->number);
   });
@@ -174,6 +174,19 @@ void JobTransfer::send(Turn& turn, Route& route, std::vector<job::PackedJob> job
   }
   route.open = false;
   reconsider();
+}
+
+// The whole route waits, so that no job overtakes a job of a workflow.
+bool JobTransfer::holds_workflows_back(const Now& now, Route& route,
+                                       const job::TransferSelection& packing) {
+  const auto in_workflow = [](const job::PackedJob& one) { return one.job->in_workflow(); };
+  if (std::ranges::none_of(packing.jobs, in_workflow) || where().takes_workflows(route.aim.to))
+    return false;
+  put_off(now, route,
+          "node " + where().name_of(route.aim.to) +
+              " runs a release before 0.4, which cannot take the jobs of a workflow: upgrade that "
+              "node");
+  return true;
 }
 
 void JobTransfer::put_off(const Now& now, Route& route, std::string why) {

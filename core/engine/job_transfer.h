@@ -66,6 +66,8 @@ class JobTransfer final : private outbox::Relay::Carrier {
   Result<Headway> move(const call::MoveQueue& call);
   Result<Headway> hand_over(Turn& turn, const call::HandOver& call);
   bool has_heir() const { return leaving_ && leaving_->begun; }
+  bool is_leaving() const { return leaving_.has_value(); }
+  NodeId leaves_to() const { return has_heir() ? leaving_->heir : NodeId{}; }
   // A hand-over is sending its last jobs, and new ones must wait for its end.
   bool holds_adds() const { return attempt_ && attempt_->holds_adds; }
 
@@ -179,6 +181,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   void packed(Turn& turn, Route& route, job::TransferSelection packing);
   void send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
             std::vector<job::TransferredKey> keys = {}, bool ahead = false);
+  bool holds_workflows_back(const Now& now, Route& route, const job::TransferSelection& packing);
   void put_off(const Now& now, Route& route, std::string why);
 
   // job_transfer_standing.cc

@@ -75,7 +75,7 @@ bool JobTransfer::may_pass_runs(const Now& now, Route& route) {
 
 void JobTransfer::aim_mover() {
   if (parts_.is_set) {
-    const NodeId to = has_heir() ? leaving_->heir : NodeId{};
+    const NodeId to = leaves_to();
     const bool takes_failures = !to.is_zero() && where().takes_whole_stores(to);
     return mover_.aim_at({.node = to, .takes_failures = takes_failures});
   }

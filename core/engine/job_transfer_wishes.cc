@@ -272,7 +272,11 @@ std::string JobTransfer::what_is_left() const {
            (queue.halted.empty() ? "" : ": " + queue.halted);
   }
   // For a moment after a queue is removed, its jobs are counted in none of the others.
-  return parts_.owner.counts().unfinished > 0 ? "jobs are being reassigned to other queues" : "";
+  if (parts_.owner.counts().unfinished > 0) return "jobs are being reassigned to other queues";
+  const bool has_outcomes = !parts_.owner.workflows().unclaimed_keys().empty();
+  return has_outcomes && !where().other_owners().empty()
+             ? "the outcomes of finished parts are being sent to a node of release 0.4 or later"
+             : "";
 }
 
 std::string JobTransfer::events_left(const Now& now) const {

@@ -135,11 +135,11 @@ std::vector<NodeId> PlacementTable::hosts_of(const NodeId& set) const {
   return hosts;
 }
 
-bool PlacementTable::takes_whole_stores(const NodeId& node) const {
-  const auto lacks_feature = [this](const NodeId& one) {
+bool PlacementTable::may_support(const NodeId& node, Feature feature) const {
+  const auto lacks_feature = [&](const NodeId& one) {
     const auto bytes = members_.advert(one);
     const auto advert = decode_advert(bytes);
-    return !bytes.empty() && advert && is_known_to_lack(advert->level(), Feature::kStoreMoves);
+    return !bytes.empty() && advert && is_known_to_lack(advert->level(), feature);
   };
   return !lacks_feature(node) && std::ranges::none_of(hosts_of(node), lacks_feature);
 }

@@ -67,6 +67,7 @@ Result<void> StoreEngine::open(const Snapshot& store) {
       .and_then([&] { return durables_.open(store); })
       .map([&] { jobs_.publish_alarms(); })
       .and_then([&] { return transfer_.open(store); })
+      .map([&] { workflows_.open(); })
       .and_then([&] { return schedules_.open(store); });
 }
 
@@ -92,7 +93,7 @@ bool StoreEngine::hold(Ticket ticket, call::Any& call) {
 
 template <typename Use>
 void StoreEngine::with_services(const Use& use) {
-  use(settings_, queues_, jobs_, durables_, transfer_, schedules_);
+  use(settings_, queues_, jobs_, durables_, transfer_, workflows_, schedules_);
 }
 
 void StoreEngine::serve(Ticket ticket, call::Any& call) {
@@ -239,6 +240,7 @@ void StoreEngine::end_turn(bool can_send) {
   if (!parts_.scheduler->holds_jobs()) parts_.job_transfer->plan(turn_);
   // Jobs are dispatched, and everything is written.
   parts_.writer->end_turn(*parts_.job_transfer, *parts_.scheduler);
+  workflows_.end_turn();
   if (parts_.job_transfer->end_first_hand_over(turn_)) node_.renew_advert();
   parts_.for_adds.end_turn(turn_);
   jobs_.end_turn();
@@ -250,15 +252,15 @@ MonoTime StoreEngine::next_timer(const Now& now) const {
       parts_.scheduler->holds_jobs() ? kNever : parts_.job_transfer->next_timer();
   return std::min({parts_.owner->next_timer(now),
                    std::max(std::min(parts_.relay->next_timer(), job_transfer), now.mono),
-                   generation_.next_timer(), schedules_.next_timer(now),
-                   parts_.settings.next_timer()});
+                   std::max(workflows_.next_timer(), now.mono), generation_.next_timer(),
+                   schedules_.next_timer(now), parts_.settings.next_timer()});
 }
 
 // --- Closing.
 
 bool StoreEngine::relayed() const {
   const bool will_route = !parts_.settings.freshness().overdue();
-  return parts_.relay->streams_idle() && parts_.job_transfer->idle() &&
+  return parts_.relay->streams_idle() && parts_.job_transfer->idle() && workflows_.is_idle() &&
          (parts_.relay->unrouted() == 0 || !will_route);
 }
 
@@ -279,6 +281,7 @@ void StoreEngine::metrics(MetricList& out) const {
             "The Unix time at which the last backup began, or 0 if there was none.");
   parts_.settings.metrics(out);
   parts_.owner->metrics(out);
+  workflows_.metrics(out);
   parts_.relay->metrics(out);
   parts_.scheduler->metrics(out);
 }

@@ -17,6 +17,7 @@
 #include "core/engine/schedule_service.h"
 #include "core/engine/setting_service.h"
 #include "core/engine/transfer_service.h"
+#include "core/engine/workflow/workflow_service.h"
 
 namespace headrace {
 
@@ -106,6 +107,7 @@ class StoreEngine final : public StorePort {
   BacklogService backlog_{parts_};
   DurableService durables_{parts_};
   TransferService transfer_{parts_};
+  WorkflowService workflows_{parts_};
   ScheduleService schedules_{parts_};
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/words.h"
 #include "core/store/meta.h"
 #include "headrace/limits/membership.h"
 

@@ -242,6 +242,7 @@ void JobOwner::invariants() const {
 
 void JobStorage::invariants() const {
   memory_jobs_.invariants();
+  workflows_.invariants();
   journal_.segments().history().invariants();
 }
 
@@ -390,13 +391,14 @@ void ReroutedJobs::invariants() const {
             (jobs.empty() || queues_.all()[queue].halted.empty()),
         "A queue has a limited number of rerouted jobs, and none while it is halted.");
     for (const auto& [number, job] : jobs) {
-      HEADRACE_INVARIANT(!job.tried.empty(), "A rerouted job was tried.");
+      HEADRACE_INVARIANT(job.needs.any(), "A rerouted job was tried, or reads its parts.");
     }
     if (jobs.empty() || reviews_due_.contains(queue)) continue;
     const Entry& first = jobs.begin()->second;
+    if (first.needs.reads_parts) continue;  // There may be no such worker.
     const auto will_be_asked = [&, number = queue](const auto& one) {
       const Window& window = one.second;
-      const bool may_try = first.refused < window.repaired_at || !has_tried(first.tried, window);
+      const bool may_try = first.needs.is_untried(window);
       return one.first.queue == number && (window.changed || (window.sought && may_try));
     };
     HEADRACE_INVARIANT(std::ranges::any_of(dispatcher_.all(), will_be_asked),
@@ -419,18 +421,21 @@ void WaitingJobs::invariants() const {
   for (const auto& [number, active] : active_.all()) {
     HEADRACE_INVARIANT(!timers_.is_set_aside(number), "A job that is set aside is not active.");
   }
-  std::uint64_t unfinished = 0;
+  std::uint64_t unfinished = 0, parents = 0;
   for (const Queue& queue : queues_.all()) {
     unfinished += queue.unfinished;
+    parents += queue.parents;
     if (rerouted_.of(queue) == nullptr) continue;
     for (const auto& [number, job] : *rerouted_.of(queue)) {
       HEADRACE_INVARIANT(!active_.contains(number) && !timers_.is_set_aside(number),
                          "A rerouted job is neither active nor set aside.");
     }
   }
+  HEADRACE_INVARIANT(parents == storage_.workflows().waiting_parents(),
+                     "The queues count the jobs that wait for their parts.");
   HEADRACE_INVARIANT(
-      unfinished == found,
-      "Each unfinished job is waiting, active, delayed, rerouted or being transferred.");
+      unfinished == found + parents,
+      "Each unfinished job is waiting, active, delayed, rerouted, a parent or being transferred.");
 }
 
 // No pause lasts for ever.

@@ -29,6 +29,7 @@ struct Terms {
   // If not 0, the consumer's report with this `sent` counts as answered (see JobSender).
   std::uint64_t granted = 0;
   std::uint64_t place = 0;  // If not 0, jobs with this number run one at a time (shared_places.h).
+  std::uint64_t parts = 0;  // The number of parts whose outcomes the handler can read.
 
   // Whether the run begins only when its first report has been answered.
   bool asks() const { return fenced || alone; }
@@ -52,7 +53,9 @@ struct Terms {
         .bin(last_error, limits::kErrorBytes)
         .one(notes)
         .later(home, std::uint64_t{0});
-    f.later(granted, std::uint64_t{0}).later(place, std::uint64_t{0});
+    f.later(granted, std::uint64_t{0})
+        .later(place, std::uint64_t{0})
+        .later(parts, std::uint64_t{0});
   }
 };
 

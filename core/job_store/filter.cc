@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/words.h"
+#include "headrace/workflow.h"
 
 namespace headrace::job {
 namespace {
@@ -23,6 +24,10 @@ Result<Filter> Filter::make(JobFilter given, const JobQuery& query) {
     filter.states_ |= state <= kLastJobState ? bit_of(state) : 0;
   if (!given.topic.empty()) filter.topics_ = *TopicPattern::parse(given.topic);
   filter.where_ = *Selector::parse(given.where);
+  if (given.tag.starts_with(kWorkflowTag)) {
+    if (const auto root = JobId::parse(given.tag.substr(kWorkflowTag.size())))
+      filter.workflow_ = *root;
+  }
   given.id_part = plain_name(given.id_part);
   filter.given_ = std::move(given);
   filter.query_ = query;
@@ -63,7 +68,8 @@ bool Filter::takes_contents(const Job& job, const ViewContext& from) const {
   if (!given_.queue.empty() && queue_of(job, from) != given_.queue) return false;
   if (!query_.queues.empty() && !query_.takes_queue(queue_of(job, from))) return false;
   if (!given_.key.empty() && job.extras->key != given_.key) return false;
-  if (!given_.tag.empty() && std::find(tags.begin(), tags.end(), given_.tag) == tags.end())
+  if (!given_.tag.empty() && std::find(tags.begin(), tags.end(), given_.tag) == tags.end() &&
+      !(job.in_workflow() && job.root() == workflow_))
     return false;
   const AdderNames& adder = *job.adder.names;
   if (!given_.credential.empty() && adder.credential != given_.credential) return false;

@@ -31,6 +31,7 @@ class Filter final {
   unsigned states_ = 0;  // One bit for each JobState.
   std::optional<TopicPattern> topics_;
   Selector where_;
+  std::optional<JobId> workflow_;  // The root that the tag names, if it is the tag of a workflow.
 };
 
 }  // namespace headrace::job

@@ -4,9 +4,17 @@
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
+#include "headrace/workflow.h"
 
 namespace headrace::job {
 namespace {
+
+void tell_workflow(JobInfo& info, const Job& job) {
+  info.workflow = job.root();
+  if (!job.link->key.is_zero())
+    info.parent = job.link->parent.is_zero() ? job.root() : job.link->parent;
+  if (job.wait) info.parts = {job.wait->parts, job.wait->succeeded, job.wait->unsuccessful};
+}
 
 void tell_extended(JobInfo& info, const Job& job, const ViewContext& from) {
   info.added_by = adder_of(job, from);
@@ -19,6 +27,7 @@ void tell_extended(JobInfo& info, const Job& job, const ViewContext& from) {
   info.stopping = job.extended->ends_as.has_value();
   info.retry_of = job.extras->retry_of;
   info.retried_as = job.extended->retried_as;
+  if (job.in_workflow()) tell_workflow(info, job);
   if (!job.extended->worker.empty())
     info.worker = display_name(job.extended->host, job.extended->worker);
 }
@@ -31,6 +40,9 @@ void tell_params(JobInfo& info, const Job& job) {
 void tell_texts(JobInfo& info, const Job& job) {
   if (job.params.size() <= limits::kListedParams) tell_params(info, job);
   if (job.extras) report_options(*job.extras, info);
+  // The tag is not stored. It stands first, because a schedule's tag must be the last one.
+  if (job.in_workflow() && info.tags.size() < limits::kJobTags)
+    info.tags.insert(info.tags.begin(), workflow_tag(job.root()));
   const Notes& notes = *job.notes;
   info.log = notes.log;
   info.log_dropped = notes.log_dropped;
@@ -125,7 +137,7 @@ JobInfo to_listed(const Job& job, const ViewContext& from, JobQuery::Detail deta
     info.deliveries = job.dispatch->deliveries;
     info.consumer = job.dispatch->consumer;
     info.started = job.dispatch->started;
-  } else if (info.state == JobState::kDelayed) {
+  } else if (info.state == JobState::kDelayed && job.before_due(from.wall, from.time)) {
     info.not_before = job.due;
   }
   return info;

@@ -22,10 +22,12 @@ class Journal final {
  public:
   explicit Journal(Retention retention) : segments_(retention) {}
 
-  // Callbacks for the store's contents: first all lanes, then the unfinished jobs by number.
+  // Callbacks for the store's contents: first all lanes, then the unfinished jobs and the finished
+  // parents by number.
   struct Found {
     std::function<void(LaneNumber, const LaneName&)> lane;
     std::function<void(const Standing&)> job;
+    std::function<void(const Standing&)> finished_parent = [](const Standing&) {};
   };
   // Call once, first. Jobs in damaged rows are logged and skipped. Fails with kStore.
   Result<void> open(Turn& turn, const Snapshot& snapshot, const NodeId& node, const Found& found);
@@ -59,6 +61,8 @@ class Journal final {
   // Call after the flush() that has written the end of the lane's last job.
   static void erase_lane(Turn& turn, LaneNumber lane);
 
+  // Raises the format of the store. Call this before a row of a workflow is written.
+  void use_workflow_format(Turn& turn);
   // Makes this turn have a commit, even if nothing changes.
   void touch() { touched_ = true; }
   // Marks a point at which a batch may end.
@@ -89,6 +93,7 @@ class Journal final {
   std::uint64_t whole_below_ = 0;  // At the opening, rows from this job number on had no standings.
   StoreClock::Reading written_;
   bool touched_ = false;
+  bool has_workflow_format_ = false;
 
   std::uint64_t first_ = 0;  // The first job in contents_.
   Bytes contents_;

@@ -25,6 +25,8 @@ enum Has : unsigned {
   kErrors = 64,
   kIdOnly = 128,
   kExtended = 256,
+  kWait = 512,
+  kLinked = 1024,
 };
 
 unsigned parts_of(const Standing& job) {
@@ -35,7 +37,8 @@ unsigned parts_of(const Standing& job) {
          bit(job.dispatch.has_value(), kDispatch) | bit(past, kPast) |
          bit(job.consumer.has_value(), kConsumer) | bit(is_terminal(job.state), kEnd) |
          bit(job.erred, kErrors) | bit(job.purged, kIdOnly) |
-         bit(static_cast<bool>(job.extended), kExtended);
+         bit(static_cast<bool>(job.extended), kExtended) | bit(static_cast<bool>(job.wait), kWait) |
+         bit(job.linked, kLinked);
 }
 
 }  // namespace
@@ -45,6 +48,7 @@ std::size_t Job::memory() const {
                error.size() + traceback.size();
   for (const auto& text : errors) bytes += sizeof(std::string) + text.size();
   if (adder.names) bytes += sizeof(AdderNames);
+  if (in_workflow()) bytes += sizeof(WorkflowLink) + sizeof(PartsWait);
   if (delivery_log) bytes += delivery_log->bytes();
   return bytes + (extras ? extras->bytes() : 0) + (notes ? notes->bytes() : 0);
 }
@@ -59,7 +63,15 @@ void Job::drop_bulk() {
 void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
   wire::Writer out(bytes);
   const auto has = parts_of(job);
-  out.u64(has).u64(job.lane).u64(job.row);
+  out.u64(has);
+  // Releases before 0.4 ignore unknown flags, and would run a parent at once. They expect a number
+  // here, so they refuse the job.
+  if (job.wait) {
+    call::Put::whole(bytes, const_cast<PartsWait&>(*job.wait));
+  } else if (job.linked) {
+    out.nil();
+  }
+  out.u64(job.lane).u64(job.row);
   if (job.due) out.time(*job.due);
   if (const auto& to = job.dispatch) {
     out.array(7).u64(to->token.life).u64(to->token.number).id(to->consumer);
@@ -92,6 +104,13 @@ bool decode_standing(BytesView body, Standing& job, BytesView& tail) {
   job.foreign_id = (has & kForeignId) != 0;
   job.erred = (has & kErrors) != 0;
   job.purged = (has & kIdOnly) != 0;
+  job.linked = (has & kLinked) != 0;
+  if ((has & kWait) != 0) {
+    call::Get::whole(in, job.wait.edit());
+    if (job.wait->parts == 0 || job.wait->key.is_zero()) in.fail();
+  } else if (job.linked && !in.try_nil()) {
+    in.fail();
+  }
   job.lane = in.u32();
   job.row = static_cast<std::uint8_t>(in.u64(UINT8_MAX));
   if ((has & kDue) != 0) job.due = in.time();
@@ -113,7 +132,7 @@ bool decode_standing(BytesView body, Standing& job, BytesView& tail) {
     job.payload_bytes = in.u64(limits::kJobPayloadBytes);
     job.result_bytes = in.u64(limits::kResultBytes);
     tail = in.bin(kResultInStanding);
-    if (!is_terminal(job.state)) in.fail();
+    if (!is_terminal(job.state) || job.waits()) in.fail();
   }
   if ((has & kExtended) != 0) call::Get::whole(in, job.extended.edit());
   return in.ok() && (!job.purged || tail.size() == sizeof(JobId));
@@ -125,10 +144,12 @@ void encode_contents(Bytes& bytes, const Job& job) {
   out.u64(job.priority).u64(static_cast<std::uint64_t>(job.level)).u64(job.max_attempts);
   out.time(job.added).bin(job.params).u64(job.payload_bytes);
   out.bin(job.payload_apart() ? BytesView{} : job.payload);
-  const bool other = !job.adder.node.is_zero() || job.adder.names;
+  const bool named = job.adder.names || job.link;
+  const bool other = !job.adder.node.is_zero() || named;
   if (other || job.adder.client) out.boolean(job.adder.client);
   if (other) out.id(job.adder.node);
-  if (job.adder.names) out.text(job.adder.names->credential).text(job.adder.names->tenant);
+  if (named) out.text(job.adder.names->credential).text(job.adder.names->tenant);
+  if (job.link) call::Put::whole(bytes, const_cast<WorkflowLink&>(*job.link));
 }
 
 bool decode_contents(BytesView body, Job& job) {
@@ -150,10 +171,10 @@ bool decode_contents(BytesView body, Job& job) {
   if (!in.at_end()) job.adder.client = in.boolean();
   if (!in.at_end()) job.adder.node = in.id<NodeId>();
   if (!in.at_end()) {
-    AdderNames& names = job.adder.names.edit();
-    names.credential = in.text(limits::kNameBytes);
-    names.tenant = in.text(limits::kNameBytes);
+    const auto credential = in.text(limits::kNameBytes);
+    job.adder = job.adder.with(credential, in.text(limits::kNameBytes));
   }
+  if (!in.at_end()) call::Get::whole(in, job.link.edit());
   return in.ok();
 }
 

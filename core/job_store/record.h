@@ -148,6 +148,7 @@ struct Standing {
   bool foreign_id = false;             // A caller made the ID, so keys::job_id has a row.
   bool erred = false;                  // The job has a row under keys::errors.
   bool purged = false;                 // Only the ID is left of the job.
+  bool linked = false;                 // The job's contents have a WorkflowLink.
   std::uint32_t attempts = 0;          // The failed attempts.
   std::uint32_t deliveries = 0;        // The deliveries before the current dispatch.
   std::optional<WallTime> due;         // The job waits until then.
@@ -160,6 +161,7 @@ struct Standing {
   std::uint64_t payload_bytes = 0;  // Stored in the standing only once the job has finished.
   std::uint64_t result_bytes = 0;
   Rare<ExtendedState> extended;
+  Rare<PartsWait> wait;  // Only for a parent in a workflow.
 
   bool payload_apart() const { return payload_bytes > kPayloadInRow; }
   bool result_apart() const { return result_bytes > kResultInStanding; }
@@ -171,11 +173,13 @@ struct Standing {
     return is_failure(state) && !extended->retried_as && !extended->removed;
   }
   // Whether a delay of this job lies between two runs, so that the job keeps its place in an order.
-  bool pauses() const { return attempts > 0 || extended->hand_backs > 0; }
-  // Whether the job is not due yet.
-  bool delayed(WallTime wall, StoreTime time) const {
+  bool pauses() const { return (attempts > 0 || extended->hand_backs > 0) && !waits(); }
+  bool waits() const { return wait && wait->waits; }  // For its parts.
+  bool in_workflow() const { return linked || wait; }
+  bool before_due(WallTime wall, StoreTime time) const {
     return due && (stamp != StoreTime{} ? stamp > time : *due > wall);
   }
+  bool delayed(WallTime wall, StoreTime time) const { return waits() || before_due(wall, time); }
 };
 
 struct Job : Standing {
@@ -197,8 +201,11 @@ struct Job : Standing {
   Rare<JobExtras> extras;
   Rare<Notes> notes;
   Rare<DeliveryLog> delivery_log;
+  Rare<WorkflowLink> link;
 
   LaneName lane_name() const { return {topic, priority, extras->queue, extras->key}; }
+  // The root of its workflow, if in_workflow(). A job that has returned a workflow may lack a link.
+  const JobId& root() const { return link ? link->root : id; }
   bool stored() const { return level != Level::kMemory; }
   // Whether encode_errors() has anything to write.
   bool has_errors() const {

@@ -52,8 +52,10 @@ void SegmentIndex::remove(const Standing& job) {
 }
 
 const RetentionCutoff& SegmentIndex::horizon(StoreTime now) {
-  history_.trim(now,
-                [this](std::uint64_t job, Kept kind) { --make_stale(segment_of(job)).kept[kind]; });
+  history_.trim(now, [this](std::uint64_t job, Kept kind) {
+    --make_stale(segment_of(job)).kept[kind];
+    if (kind == kFailed && expired_) expired_(job);
+  });
   return history_.horizon();
 }
 

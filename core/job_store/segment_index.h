@@ -20,6 +20,11 @@ class SegmentIndex final {
   explicit SegmentIndex(Retention retention) : history_(retention) {}
   void follow(QueueTablePtr queues) { history_.follow(std::move(queues)); }
 
+  // `expired` is called for each unsuccessful job whose retention is over.
+  void report_expired_to(std::function<void(std::uint64_t job)> expired) {
+    expired_ = std::move(expired);
+  }
+
   // Returns true if these are the segment's first rows.
   bool add_rows(std::uint64_t segment, std::size_t rows);
   // Counts a job that is new to the index, in its current state.
@@ -69,6 +74,7 @@ class SegmentIndex final {
   void folded(Turn& turn, std::uint64_t segment, const Result<CompactedRows>& result);
 
   History history_;
+  std::function<void(std::uint64_t job)> expired_;
   TombstoneTimes tombstones_;
   std::map<std::uint64_t, Summary> segments_;
   std::set<std::pair<StoreTime, std::uint64_t>> by_oldest_id_;

@@ -22,7 +22,8 @@ bool unpack_job(wire::Reader& in, Job& job, bool failed) {
     return false;
   if (const auto payload = part(); job.payload_apart()) job.payload = payload;
   const bool fits = (failed ? job.unhandled() && !job.purged : !is_terminal(job.state)) &&
-                    !job.dispatch && !job.extended->removed;
+                    !job.dispatch && !job.extended->removed &&
+                    job.linked == static_cast<bool>(job.link);
   return in.ok() && fits && job.payload.size() == job.payload_bytes && job.stamp >= StoreTime{} &&
          job.stamp <= 2 * kLongestDuration;
 }

@@ -29,11 +29,11 @@ class WriteWatch final {
     }
   }
 
-  // Writes a row that does not change. At Level::kOs, no read has to wait for the sync.
+  // Makes a commit that changes nothing. At Level::kOs, no read has to wait for the sync.
   void probe(MonoTime now, Turn& turn, Level level) {
     if (synced_at_ && now < *synced_at_ + kSyncIsFresh) return;
     if (level == Level::kDisk ? std::exchange(forced_, true) : waiting_since_.has_value()) return;
-    meta::set_format_version(turn.batch(level), meta::kFormatVersion);
+    meta::touch(turn.batch(level));
   }
 
   std::optional<MonoTime> waiting_since() const { return waiting_since_; }

@@ -48,6 +48,9 @@ Result<void> check_kind(Caller::Kind caller, call::Action action, const PeerConf
     case kHandOver:
       if (program) break;
       return fail(Code::kForbidden, "only the program that runs a node can start its hand-over");
+    case kExchangeOutcomes:
+      if (caller == Caller::Kind::kNode) break;
+      return fail(Code::kForbidden, "only owner nodes exchange the outcomes of parts");
   }
   return {};
 }
@@ -77,6 +80,7 @@ RoleRule rule_of(call::Action action) {
     case kDeclareSchedules: return {.deed = "change schedules"};
     case kRegisterDurable: return {.deed = "create durable registrations"};
     case kHandOver: return {.deed = "start a hand-over"};
+    case kExchangeOutcomes: return {.deed = "exchange the outcomes of parts"};
   }
   return {};
 }
@@ -118,10 +122,10 @@ bool is_own_queue(const CallerIdentity& identity, const job::QueueTable& table,
          });
 }
 
-// Python's tasks describe their arguments in `$corrections`. A subscriber that publishes an event
+// Python's tasks describe their arguments in `$corrections` and `$parts`. A subscriber that publishes an event
 // again must keep its `$hops`.
 bool is_reserved_parameter(std::string_view name) {
-  return name.starts_with('$') && name != "$corrections" && name != "$hops";
+  return name.starts_with('$') && name != "$corrections" && name != "$parts" && name != "$hops";
 }
 
 // Checks the contents of a call whose action the identity's role allows.

@@ -73,9 +73,11 @@ void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline) {
   begin({Caller::Kind::kProgram, number}, std::move(call), deadline);
 }
 
-void CallRouter::ask_own(call::Any call, std::function<void(const Answer&)> then) {
+void CallRouter::ask_own(call::Any call, std::function<void(const Answer&)> then,
+                         std::function<void(const Error&)> failed) {
   const auto ticket = pending_calls_.open({}, turn_.mono + kRemoteWait);
   pending_calls_.at(ticket).then = std::move(then);
+  pending_calls_.at(ticket).failed = std::move(failed);
   dispatch(ticket, call);
 }
 
@@ -240,8 +242,11 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
     answer = whole_add_answer(*added);
   changes_.end(ticket, answer, after);
   if (call->then) {
-    if (answer)
+    if (answer) {
       turn_.when(after, [then = call->then, told = std::move(*answer)](Turn&) { then(told); });
+    } else if (call->failed) {
+      turn_.when(after, [failed = call->failed, why = answer.error()](Turn&) { failed(why); });
+    }
     return;
   }
   const Caller& caller = call->caller;

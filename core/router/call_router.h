@@ -34,8 +34,9 @@ class CallRouter final {
   // --- Calls that arrive.
   // A call of the node's own program.
   void ask(CallNumber number, call::Any call, MonoTime deadline);
-  // A call that the node makes for itself. `then` is not called if the call fails.
-  void ask_own(call::Any call, std::function<void(const Answer&)> then);
+  // A call that the node makes for itself. Either `then` or `failed` is called, in a later turn.
+  void ask_own(call::Any call, std::function<void(const Answer&)> then,
+               std::function<void(const Error&)> failed = {});
   // Asks a member what it supports. `then` is not called if the member does not answer.
   void greet(const NodeId& member, std::function<void(const Greeting&)> then);
   // These two take a call, an answer or a piece of a payload. They return false if `kind` is none

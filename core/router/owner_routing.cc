@@ -73,7 +73,7 @@ OwnerRouting::Route OwnerRouting::route_of(const Caller& caller, const call::Any
 // has new jobs goes to the owner, so that no new job is acknowledged on this node's disk alone.
 bool OwnerRouting::has_stored_all(const std::vector<NewJob>& jobs) const {
   return !jobs.empty() && std::ranges::all_of(jobs, [this](const NewJob& job) {
-    return job.id && store_->has_added_lately(*job.id);
+    return job.step->distance > 0 || (job.id && store_->has_added_lately(*job.id));
   });
 }
 

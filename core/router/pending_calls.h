@@ -72,7 +72,8 @@ class PendingCalls final {
     bool repeated = false;      // The call was sent again, so an earlier copy may have been served.
     unsigned put_off = 0;       // The repeats that were postponed while a large answer arrived.
     std::string wait_cause{};   // The last cause of delay that the answering node has reported.
-    std::function<void(const Answer&)> then{};  // For a call that the node makes itself.
+    std::function<void(const Answer&)> then{};   // For a call that the node makes itself.
+    std::function<void(const Error&)> failed{};  // The same.
   };
 
   // Fails with kFull if this caller may not start this call.

@@ -29,12 +29,14 @@ enum class Space : char {
   kFired = 'T',       // name of a schedule
   kUnique = 'U',      // job number
   kView = 'V',        // view
+  kPartOutcome = 'W',  // wait key, index of the part
   kJobId = 'i',       // id
   kMeta = 'm',        // name
   kResult = 'o',      // job number, piece
   kPayload = 'p',     // job number, piece
   kQuarantine = 'q',  // the key of what could not be read
   kSetting = 's',     // name of a shared record
+  kPartResult = 'w',  // wait key, index of the part
   kRegistration = 'R',  // number; 0: the last one given
   kReplica = 'z',       // see core/replica/local_rows.h; no space may come after this one
 };

@@ -125,9 +125,9 @@ Result<void> LevelDbStore::check_format() {
     if (!now) return fail(now.error());
     const auto version = meta::format_version(**now);
     if (!version) return cannot_open(directory_, version.error().message);
-    if (version->value_or(0) > meta::kFormatVersion) {
+    if (version->value_or(0) > meta::kNewestFormat) {
       return cannot_open(directory_, "its format " + std::to_string(**version) + " is newer than " +
-                                         std::to_string(meta::kFormatVersion) +
+                                         std::to_string(meta::kNewestFormat) +
                                          ", the newest this program knows; use a newer Headrace");
     }
     format = version->value_or(format);

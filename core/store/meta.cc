@@ -73,6 +73,8 @@ void set_format_version(WriteBatch& batch, std::uint64_t version) {
   put_number(batch, kFormat, version);
 }
 
+void touch(WriteBatch& batch) { batch.erase(keys::meta("touch")); }
+
 Result<Incarnation> last_incarnation(const Snapshot& snapshot) {
   const auto number = get_number(snapshot, kIncarnation);
   if (!number) return fail(number.error());

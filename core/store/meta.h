@@ -17,9 +17,15 @@ namespace headrace::meta {
 
 // Of the whole layout on disk. Raised when an older program would misread a store.
 inline constexpr std::uint64_t kFormatVersion = 2;
+// A store gets this format with its first workflow, so that other stores still open in release 0.3.
+inline constexpr std::uint64_t kWorkflowFormat = 3;
+inline constexpr std::uint64_t kNewestFormat = kWorkflowFormat;
 
 Result<std::optional<std::uint64_t>> format_version(const Snapshot& snapshot);
 void set_format_version(WriteBatch& batch, std::uint64_t version);
+
+// Changes nothing, but makes the batch a commit for whose sync the caller can wait.
+void touch(WriteBatch& batch);
 
 // The incarnation of the last start; 0 before the first.
 Result<Incarnation> last_incarnation(const Snapshot& snapshot);

@@ -34,7 +34,7 @@ Result<void> keep_format(Store& copy, WriteBatch& batch) {
   const auto format =
       copy.snapshot().and_then([](const auto& rows) { return meta::format_version(*rows); });
   if (!format) return fail(format.error());
-  if (format->value_or(0) > meta::kFormatVersion) {
+  if (format->value_or(0) > meta::kNewestFormat) {
     return fail(Code::kStore, "the store has format " + std::to_string(**format) +
                                   ", which this program does not know; use a newer Headrace");
   }

@@ -105,6 +105,12 @@ Result<std::vector<Client::AddedJob>> Client::add_many(std::vector<JobSpec> spec
   return rows;
 }
 
+Result<Client::AddedJob> Client::add_workflow(Workflow workflow, Millis timeout) {
+  return Jobs(connection_).add_workflow(std::move(workflow), timeout).map([](const JobHandle& root) {
+    return AddedJob{root.id(), root.existed()};
+  });
+}
+
 JobControl Client::jobs() const { return JobControl(connection_); }
 Queues Client::queues() const { return Queues(connection_); }
 Schedules Client::schedules() const { return Schedules(connection_); }

@@ -8,6 +8,7 @@
 #include "core/base/utf8.h"
 #include "nodes/control/fan_out_calls.h"
 #include "nodes/control/owners.h"
+#include "nodes/control/workflow_changes.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace {
@@ -55,6 +56,13 @@ void merge_pages(std::map<std::uint64_t, std::deque<JobInfo>> pages, const JobFi
 
 How to_remove(const JobInfo& job) { return is_terminal(job.state) ? How::kErase : How::kDrop; }
 
+// `job` is the state before its stop. A job that was running may just have returned a workflow.
+Result<void> stop_rest_of_workflow(const Line& ask, JobInfo job) {
+  if (job.state == JobState::kActive && !job.parent) job = ask(call::GetJob{job.id}).value_or(job);
+  if (!control::is_root_with_open_parts(job)) return {};
+  return control::stop_workflows(ask, {*job.workflow});
+}
+
 // Asks anew where the job has ended or changed its owner meanwhile, or is about to.
 Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
                                const std::function<How(const JobInfo&)>& how) {
@@ -67,9 +75,15 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
       return fail(Code::kUnreachable,
                   "cannot change job " + id.hex() +
                       ": the node that reported it runs release 0.1; upgrade that node");
+    const bool retries = how(*job) == How::kRetry;
+    if (auto good = retries ? control::retry_parts(ask, {&*job}) : Result<void>{}; !good)
+      return fail(good.error());
     auto changed = ask(call::ChangeJobs{job->owner, how(*job), {job->number}});
-    if (!changed || changed->count > 0) return changed;
+    if (!changed) return changed;
     const bool refused = changed->refused > 0;
+    if (!retries && (changed->count > 0 || (!refused && is_terminal(job->state))))
+      return stop_rest_of_workflow(ask, *job).map([&] { return *changed; });
+    if (changed->count > 0) return changed;
     const bool passes =
         refused ? changed->why.code == Code::kUnreachable : !is_terminal(job->state);
     if (!passes || (!first && runtime::mono_now() >= deadline) || runtime::interrupted())
@@ -92,6 +106,13 @@ Result<Bytes> JobControl::payload(JobId id, Millis timeout) const {
   return fail(Code::kNotFound, "job " + id.hex() + " is " + std::string(to_string(job->state)) +
                                    ", and its payload has been deleted, or its owner node runs a "
                                    "release that cannot return payloads");
+}
+
+Result<PartReader> JobControl::part_reader(JobId id, Millis timeout) const {
+  const auto job = Line{target_, timeout}(call::GetJob{id});
+  if (!job) return fail(job.error());
+  if (!job->parts) return fail(Code::kInvalid, "job " + id.hex() + " has no parts");
+  return PartReader(target_, {job->owner, job->number, job->parts->total});
 }
 
 Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant) {

@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "core/queue/queue_spec.h"
 #include "headrace/limits/fields.h"
+#include "nodes/control/workflow_changes.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
@@ -162,6 +163,30 @@ Result<Uncovered> with_cluster_queues(FanOut& nodes, const OwnerSearch& search, 
   return uncovered;
 }
 
+// `roots` gets the workflows that the caller must stop afterwards.
+Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
+                         JobTally& tally, std::set<JobId>& roots) {
+  std::map<How, std::vector<std::uint64_t>> numbers;
+  std::vector<const JobInfo*> retried;
+  for (const auto& job : jobs) {
+    const auto how = choose(job);
+    if (!how) continue;
+    if (*how == How::kRetry) retried.push_back(&job);
+    if (*how != How::kRetry && is_root_with_open_parts(job)) roots.insert(*job.workflow);
+    numbers[*how].push_back(job.number);
+  }
+  if (auto good = retry_parts(ask, retried); !good) return good;
+  for (auto& [how, those] : numbers) {
+    const auto changed = ask(call::ChangeJobs{jobs.front().owner, how, std::move(those)});
+    if (!changed) return fail(changed.error());
+    tally.count += changed->count;
+    tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
+    tally.refused += changed->refused;
+    if (tally.why.empty()) tally.why = changed->why.message;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<void> ask_owners(FanOut& nodes, std::vector<OwnerInfo>& owners,
@@ -203,30 +228,22 @@ Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search) {
   return Uncovered{away_among(std::move(view->owners))};
 }
 
-Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choose choose,
+Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally) {
-  std::map<How, std::vector<std::uint64_t>> numbers;
-  for (const auto& job : jobs) {
-    if (const auto how = choose(job)) numbers[*how].push_back(job.number);
-  }
-  for (auto& [how, those] : numbers) {
-    const auto changed = ask(call::ChangeJobs{jobs.front().owner, how, std::move(those)});
-    if (!changed) return fail(changed.error());
-    tally.count += changed->count;
-    tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
-    tally.refused += changed->refused;
-    if (tally.why.empty()) tally.why = changed->why.message;
-  }
-  return {};
+  std::set<JobId> roots;
+  return change_jobs(ask, jobs, choose, tally, roots).and_then([&] {
+    return stop_workflows(ask, roots);
+  });
 }
 
-Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
+Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope) {
   filter.limit = limits::kChangedJobs;
   filter.newest = false;
   if (auto good = check_filter(filter); !good) return fail(good.error());
   if (!filter.after.empty())
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   JobTally tally;
+  std::set<JobId> roots;
   // The round only finds where the matching jobs of each owner begin. The jobs are read again just
   // before the change, because the round may have waited long for a silent owner.
   OwnerSearch search{filter, [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; }, {}};
@@ -239,7 +256,7 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
       if (!page) return fail(page.error());
       // Otherwise retried jobs that fail at once would keep the loop going.
       query.below = std::min(query.below, page->end);
-      if (auto changed = change_page(ask, page->jobs, choose, tally);
+      if (auto changed = change_jobs(ask, page->jobs, choose, tally, roots);
           !changed || page->jobs.size() < filter.limit)
         return changed;
     }
@@ -247,6 +264,9 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
   };
   FanOut nodes(ask.target, ask.timeout);
   auto uncovered = search_owners(nodes, search);
+  if (uncovered && scope == Scope::kWorkflows) {
+    if (auto stopped = stop_workflows(ask, roots); !stopped) uncovered = fail(stopped.error());
+  }
   if (!uncovered && tally.count == 0) return fail(uncovered.error());
   if (!uncovered)
     return fail(Code::kOutcomeUnknown, "failed after changing " + std::to_string(tally.count) +

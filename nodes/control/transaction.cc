@@ -3,6 +3,7 @@
 #include <sodium.h>
 
 #include "core/call/event_row.h"
+#include "headrace/jobs.h"
 #include "headrace/limits/durable.h"
 #include "headrace/outbox.h"
 
@@ -39,7 +40,39 @@ Result<Stored> publish_durable(CallTarget& target, const DurableEvent& event, Mi
       [&](call::Transact call) { return to_stored(target.ask(std::move(call), timeout), id); });
 }
 
+Result<WorkflowCall> to_call(Workflow workflow) {
+  WorkflowCall made{{.repeat = workflow.job.id.has_value()}};
+  if (!workflow.job.id) randombytes_buf(&workflow.job.id.emplace(), sizeof(JobId));
+  made.root = *workflow.job.id;
+  return append_workflow(made.call.items, std::move(workflow), WorkflowOrigin::kAdded)
+      .map([&](std::size_t) { return std::move(made); });
+}
+
+Result<JobHandle> to_root_handle(std::shared_ptr<CallTarget> target, const Result<Answer>& answer,
+                                 const JobId& root) {
+  if (answer) {
+    const auto& jobs = std::get<Committed>(*answer).jobs;
+    if (jobs.size() != 1)
+      return fail(Code::kProtocol, "the node's answer does not match the request");
+    return JobHandle(std::move(target), jobs.front(), Level::kDisk, jobs.front() != root);
+  }
+  if (answer.error().code != Code::kOutcomeUnknown) return fail(answer.error());
+  return fail(Code::kOutcomeUnknown,
+              "job " + root.hex() +
+                  " and its workflow may or may not have been stored; add the workflow again with "
+                  "that id, which creates no duplicate (" +
+                  answer.error().message + ")");
+}
+
 }  // namespace control
+
+Result<JobHandle> Jobs::add_workflow(Workflow workflow, Millis timeout) {
+  const auto target = lock_target();
+  if (!target) return fail(Code::kClosed, "the node is closed");
+  auto made = control::to_call(std::move(workflow));
+  if (!made) return fail(made.error());
+  return control::to_root_handle(target, target->ask(std::move(made->call), timeout), made->root);
+}
 
 Result<Transaction> Transaction::begin(std::weak_ptr<CallTarget> target) {
   thread_local std::weak_ptr<const void> open;
@@ -89,6 +122,16 @@ Result<JobId> Transaction::add(JobSpec spec) {
   return took(job.map([&](NewJob& good) { call::Put::whole(items_, good); })).map([&] {
     return id;
   });
+}
+
+Result<JobId> Transaction::add_workflow(Workflow workflow) {
+  if (const auto target = next_item(); !target) return fail(target.error());
+  const auto made = control::to_call(std::move(workflow));
+  const auto append = [&](const control::WorkflowCall& one) {
+    repeat_ |= one.call.repeat;
+    items_ += one.call.items;
+  };
+  return took(made.map(append)).map([&] { return made->root; });
 }
 
 Result<Committed> Transaction::commit(Millis timeout) {

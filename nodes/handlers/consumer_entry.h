@@ -28,12 +28,14 @@ struct ConsumerEntry {
   std::function<void(std::uint64_t era, job::RunId run)> has_notes{};  // tells the loop
   Log warn{};
   std::function<void(std::function<void()>)> call_back{};  // Runs user code on a worker.
+  std::weak_ptr<CallTarget> node{};
 };
 
 // One run. Made by the loop, used by the worker that runs it; `stopping` by both.
 struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::shared_ptr<const ConsumerEntry> consumer;  // until it has ended: the program may hold this for longer
   std::shared_ptr<const job::HeldJob> job;
+  std::weak_ptr<CallTarget> node{};  // Set only if the job has parts.
   std::uint64_t era = 0;
   job::RunId run = 0;
   std::atomic<bool> stopping{false};
@@ -64,6 +66,9 @@ struct JobEnded {
   JobEnd end;
   Nanos took{0};
 };
+
+// Adds the workflow of JobOutcome::continue_with() to the run's outputs. Returns the end that counts.
+JobEnd with_returned_workflow(RunningJobState& run, JobEnd end);
 
 // Calls the handler, and says what came of it: what it throws is a failed attempt. Nothing: later.
 std::optional<JobEnd> run_handler(RunningJobState& state);

@@ -6,6 +6,7 @@
 
 #include "core/base/words.h"
 #include "core/call/event_row.h"
+#include "core/call/workflow/item.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "nodes/threads/interrupt.h"
@@ -13,14 +14,19 @@
 namespace headrace::runtime {
 namespace {
 
-Result<JobId> append_job(Bytes& items, JobSpec spec) {
+Result<JobId> give_id(JobSpec& spec) {
   if (spec.id)
     return fail(Code::kInvalid,
                 "a job added by a running job takes no id, because it is added only once; use "
                 "`unique` to deduplicate it against other adds");
   JobId id;
   randombytes_buf(id.bytes.data(), id.bytes.size());
-  spec.id = id;
+  return *(spec.id = id);
+}
+
+Result<JobId> append_job(Bytes& items, JobSpec spec) {
+  auto id = give_id(spec);
+  if (!id) return id;
   const auto encoded = to_new_job(std::move(spec)).map(call::to_bytes<NewJob>);
   if (!encoded) return fail(encoded.error());
   items += *encoded;
@@ -119,6 +125,23 @@ Result<std::vector<JobId>> RunUpdates::add_many(std::vector<JobSpec> specs) {
     ids.push_back(*id);
   }
   return add_outputs(items, ids.size()).map([&] { return std::move(ids); });
+}
+
+Result<JobId> RunUpdates::add_workflow(Workflow workflow) {
+  auto id = give_id(workflow.job);
+  if (!id) return id;
+  Bytes item;
+  return append_workflow(item, std::move(workflow), WorkflowOrigin::kAdded)
+      .and_then([&](std::size_t jobs) { return add_workflow_item(item, jobs); })
+      .map([&] { return *id; });
+}
+
+Result<void> RunUpdates::add_workflow_item(BytesView item, std::size_t jobs) {
+  static_assert(Feature::kWorkflows == Feature::kLargeOutputs);
+  if (job_->takes_large_outputs) return add_outputs(item, jobs);
+  return fail(
+      Code::kUnreachable,
+      "the job's owner node runs a release before 0.4, which has no workflows; upgrade that node");
 }
 
 Result<EventId> RunUpdates::publish(const DurableEvent& event) {

@@ -12,6 +12,7 @@
 
 #include "core/job/consumer/job_intake.h"
 #include "headrace/jobs.h"
+#include "headrace/workflow.h"
 #include "nodes/handlers/deferred_run.h"
 #include "transport/system/mutex.h"
 
@@ -30,7 +31,10 @@ class RunUpdates final {
   ParamSet kept();
   Result<JobId> add(JobSpec spec);
   Result<std::vector<JobId>> add_many(std::vector<JobSpec> specs);
+  Result<JobId> add_workflow(Workflow workflow);
   Result<EventId> publish(const DurableEvent& event);
+  // `item` is an encoded workflow with this many jobs.
+  Result<void> add_workflow_item(BytesView item, std::size_t jobs);
 
   // For the loop. take_notes() also returns a serial number, and noted() confirms that number.
   std::pair<job::Notes, std::uint64_t> take_notes();

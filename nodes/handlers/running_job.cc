@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "core/call/workflow/item.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/node.h"
@@ -40,6 +41,14 @@ JobOutcome JobOutcome::ok(Value result) {
   auto bytes = encode(result, limits::kResultBytes);
   if (!bytes) return bad_result(bytes.error().message);
   end.result = std::move(*bytes);
+  return JobOutcome(std::move(end));
+}
+
+JobOutcome JobOutcome::continue_with(Workflow workflow) {
+  JobEnd end;
+  const auto jobs = append_workflow(end.outputs, std::move(workflow), WorkflowOrigin::kReturned);
+  if (!jobs) return bad_result(jobs.error().message);
+  end.returned_jobs = *jobs;
   return JobOutcome(std::move(end));
 }
 
@@ -116,6 +125,17 @@ Result<JobId> RunningJob::add(JobSpec spec) { return state_.open_updates().add(s
 Result<std::vector<JobId>> RunningJob::add_many(std::vector<JobSpec> specs) {
   return state_.open_updates().add_many(std::move(specs));
 }
+Result<JobId> RunningJob::add_workflow(Workflow workflow) {
+  return state_.open_updates().add_workflow(std::move(workflow));
+}
+
+PartReader RunningJob::part_reader() const {
+  const job::HeldJob& job = *state_.job;
+  return {state_.node, {job.from.node, job.number, job.terms->parts, true}};
+}
+
+Result<std::vector<JobPart>> RunningJob::parts(Millis timeout) const { return part_reader().all(timeout); }
+
 Result<EventId> RunningJob::publish(const DurableEvent& event) { return state_.open_updates().publish(event); }
 
 Result<void> RunningJob::keep(std::string name, Value value, Millis timeout) {
@@ -165,8 +185,16 @@ void RunningJobState::disown() {
   if (RunUpdates* open = updates.load()) open->disown();
 }
 
+JobEnd with_returned_workflow(RunningJobState& run, JobEnd end) {
+  const auto added = run.open_updates().add_workflow_item(end.outputs, end.returned_jobs);
+  if (added) return end;
+  if (added.error().code == Code::kFull) return JobOutcome::bad_result(added.error().message).end();
+  return unintended_end(JobEnd::Kind::kFail, "its workflow cannot be stored: " + added.error().message);
+}
+
 std::optional<JobEnd> run_handler(RunningJobState& state) {
   if (!state.start_check.passes(state.began)) return JobOutcome::hand_back().end();
+  if (state.job->terms->parts > 0) state.node = state.consumer->node;
   std::optional<JobEnd> end;
   try {
     const transport::ChildEndsHere forked;

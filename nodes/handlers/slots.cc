@@ -88,6 +88,7 @@ Slots::Run Slots::next(const Run& done, MonoTime now, bool& last) {
 
 void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) {
   if (run.wait_cancelled && end.kind == JobEnd::Kind::kFail) end = JobOutcome::hand_back().end();
+  if (end.returned_jobs > 0) end = with_returned_workflow(run, std::move(end));
   if (end.unintended && run.consumer->warn) {
     const char* fate = end.kind == JobEnd::Kind::kCancel ? " ends in ERROR: " : " failed: ";
     run.consumer->warn(LogCode::warning("job.attempt_failed"),

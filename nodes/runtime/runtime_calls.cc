@@ -213,7 +213,8 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
                           calls.push_back({[task = std::move(task)](const auto&) { task(); },
                                            Answer{}, 0, false});
                           done_.push(calls);
-                        }},
+                        },
+                        weak_from_this()},
       [this](const ConsumerEntry* ended) {
         part_with(std::shared_ptr<const ConsumerEntry>(ended));
       });

@@ -122,6 +122,11 @@ struct JobProgress {
   std::optional<WallTime> eta{};      // While the job runs: its expected end at the pace so far.
 };
 
+// The parts that a job of a workflow waits for, or has waited for. See headrace/workflow.h.
+struct JobParts {
+  std::uint64_t total = 0, succeeded = 0, unsuccessful = 0;
+};
+
 // How a delivery ended. The numbers are stored and sent, so add new outcomes only at the end.
 enum class DeliveryOutcome : std::uint8_t {
   kActive = 0,     // The worker still runs the job or has prefetched it.
@@ -197,7 +202,7 @@ struct JobInfo {
   bool stopping = false;  // The job was stopped or removed, and finishes when its handler returns.
   // Links made by JobControl::retry(): the job that this one copies, and the copy of this one.
   std::optional<JobId> retry_of{}, retried_as{};
-  std::string why{};  // Why a QUEUED job is waiting, or an ACTIVE job has not reached its worker.
+  std::string why{};  // Why a QUEUED job or a parent waits, or an ACTIVE job has not arrived.
   // Ties the job to the request that caused it. Empty if the option was not set.
   std::string correlation_id{};
   // The name of the node in `consumer`, as HOST/NAME for a worker that follows a daemon. The owner
@@ -215,6 +220,12 @@ struct JobInfo {
   // The credential with topic limits that added this job, or the job that this job follows or
   // retries. Empty for all other jobs.
   std::string tenant{};
+
+  // For a job of a workflow: the first IDs of the root and of the job's parent. Both stay the same
+  // when those jobs are retried. An error handler is the root of a workflow of its own.
+  std::optional<JobId> workflow{}, parent{};
+  // For a parent. A parent that waits is DELAYED. A job that has returned a workflow has one part.
+  std::optional<JobParts> parts{};
 };
 
 // Selects jobs. A job must match every field that you set.
@@ -293,6 +304,7 @@ struct JobEnd {
   Bytes outputs{};                    // The encoded jobs and events that the handler added.
   bool unintended = false;            // The handler did not choose this end, so the node warns.
   bool try_elsewhere = false;         // This end counts only if no other worker is left to try.
+  std::size_t returned_jobs = 0;      // If not 0, `outputs` is a workflow with this many jobs.
 };
 
 }  // namespace headrace

@@ -27,3 +27,4 @@
 #include "headrace/limits/shares.h"
 #include "headrace/limits/sockets.h"
 #include "headrace/limits/windows.h"
+#include "headrace/limits/workflows.h"

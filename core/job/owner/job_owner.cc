@@ -23,7 +23,8 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
                                queues_.restore(lane, name);
                                nameless |= name.topic.empty();
                              },
-                             [&](const Standing& job) { restore(turn, reader, job); }};
+                             [&](const Standing& job) { restore(turn, reader, job); },
+                             [&](const Standing& job) { workflows().on_found(job); }};
   if (auto opened = journal.open(turn, snapshot, config_.self, found); !opened) return opened;
   queues_.restored();
   if (nameless) {
@@ -34,6 +35,7 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   if (auto swept = journal.sweep(turn, snapshot, active_.leases().detached()); !swept) return swept;
   if (auto opened = storage_.unique_keys().open(snapshot); !opened) return opened;
 
+  if (auto opened = storage_.workflows().open(turn, snapshot); !opened) return opened;
   const StoreId& store = journal.numbers().store();
   // The chance in it is for copies of the files, which begin the same view once more.
   active_.set_token_life((store.high() & ~0ULL << 32) | random_.next() >> 32 | 1);
@@ -47,7 +49,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
   Lane* lane = queues_.find(job.lane);
   JobPtr whole;
   const bool lapsed = !job.dispatch && job.extended->lapsed.token != wire::Token{};
-  if (lane == nullptr || job.dispatch || lapsed) {
+  if (lane == nullptr || job.dispatch || lapsed || job.in_workflow()) {
     auto read = reader.job(job.number);
     // One that cannot be read must not stop the others.
     if (!read) {
@@ -61,6 +63,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     if (whole) Journal::put_lane(turn, lane->number, lane->name());
   }
   if (job.extended) waiting_.timers().watch_expiry(turn, job, true);
+  if (job.in_workflow()) whole ? workflows().on_added(*whole) : workflows().on_found(job);
   if (lapsed && whole) {
     whole->drop_bulk();
     active_.leases().remember_lapsed(whole);
@@ -72,7 +75,10 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     const auto place = job.extended->ahead ? place_ahead(job).place : job.number;
     const auto until = turn.mono + std::min<Millis>(kMetWithin, job.extended->lease);
     active_.add_detached(turn, whole, place, until).may_run = !job.extended->alone || job.extended->granted;
-  } else if (job.due && job.delayed(turn.wall, time(turn))) {
+  } else if (job.waits()) {
+    ++lane->unfinished;
+    Queues::add_parent(*lane);
+  } else if (job.before_due(turn.wall, time(turn))) {
     ++lane->unfinished;
     if (job.pauses()) ++lane->pausing;
     waiting_.timers().delay(turn, job, true);
@@ -130,6 +136,8 @@ void JobOwner::end_turn(Turn& turn) {
   active_.send_orders(turn);
   dispatcher_.end_turn(turn);
   completions_.end_turn(turn);
+  decider_.end_turn(turn);
+  if (workflows().is_erasing()) workflows().erase_some(turn);
   storage_.unique_keys().forget_old(turn);
   storage_.journal().end_turn(turn);
   queues_.forget_idle([&](const Lane& lane) {
@@ -149,8 +157,9 @@ void JobOwner::tick(Turn& turn) {
 }
 
 MonoTime JobOwner::next_timer(const Now& now) const {
-  if (statistics_.is_scanning() || waiting_.rerouted().is_review_due()) return now.mono;
-  return std::min({active_.next_timer(), health_.next_timer(), dispatcher_.next_timer(now.mono), storage_.next_timer(now),
+  if (statistics_.is_scanning() || waiting_.rerouted().is_review_due() || storage_.workflows().is_erasing())
+    return now.mono;
+  return std::min({decider_.next_timer(now), active_.next_timer(), health_.next_timer(), dispatcher_.next_timer(now.mono), storage_.next_timer(now),
                    waiting_.cache().next_timer(), queues_.next_timer(), waiting_.timers().next_timer(now)});
 }
 

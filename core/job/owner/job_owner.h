@@ -11,6 +11,7 @@
 
 #include "core/base/metric_list.h"
 #include "core/job/owner/lifecycle/job_changer.h"
+#include "core/job/owner/lifecycle/parent_decider.h"
 #include "core/job/owner/lifecycle/place_lender.h"
 #include "core/job/owner/transfer/job_exporter.h"
 #include "core/job/owner/transfer/job_importer.h"
@@ -54,6 +55,7 @@ class JobOwner final {
   const ConsumerNodes& consumer_nodes() const { return nodes_; }
   ConsumerMonitor& consumers() { return consumers_; }
   Completions& completions() { return completions_; }
+  WorkflowTable& workflows() { return storage_.workflows(); }
   RunReports& reports() { return reports_; }
   QueueInspector inspector() { return {queues_, dispatcher_, active_, waiting_.rerouted(), reachability_}; }
 
@@ -108,6 +110,7 @@ class JobOwner final {
   JobAdmission admission_{storage_, queues_, waiting_, notifier_, sender_};
   JobOutcomes outcomes_{random_, storage_, queues_, active_, waiting_, nodes_, notifier_, finisher_, requeuer_, admission_};
   JobChanger changer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_, requeuer_, admission_};
+  ParentDecider decider_{storage_, queues_, fetcher_, waiting_, finisher_};
   PlaceLender lender_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, nodes_, finisher_, sender_};
   HealthMonitor health_{storage_, queues_, dispatcher_, nodes_, requeuer_};
   RunReports reports_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, notifier_};

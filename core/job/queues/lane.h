@@ -87,6 +87,7 @@ struct Queue {
   std::string halted{};       // Why the queue starts no job at this owner.
   std::uint64_t version = 0;  // The version of its home record.
   std::uint64_t unfinished = 0, waiting = 0, running = 0;
+  std::uint64_t parents = 0;    // Unfinished jobs that wait for their parts.
   std::uint64_t borrowers = 0;  // Running jobs that use the place of a waiting run.
   std::uint64_t sharers = 0;    // Running jobs that are lined up in another job's place.
   bool departs = false;         // The queue is halted only so that its jobs can leave.
@@ -128,6 +129,8 @@ struct Queue {
   // The slots of the queue's `concurrency` that are in use.
   std::uint64_t places_taken() const { return running - borrowers - sharers + elsewhere.running; }
   std::uint64_t length() const { return unfinished - running; }
+  // What max_length limits. Waiting parents could otherwise keep their own parts out.
+  std::uint64_t limited_length() const { return length() - parents; }
 };
 
 inline std::uint64_t places_taken_in(const Group& group) {
@@ -155,6 +158,7 @@ struct LaneSet {
   JobFigures* figures = nullptr;
 
   std::uint64_t unfinished = 0, waiting = 0, running = 0, offered = 0;  // Sums over its lanes.
+  std::uint64_t parents = 0;
   SortedLanes<Rank> ready;   // The lanes that have a job to start.
   SortedLanes<Place> heads;  // The lanes in which jobs wait, by their first job.
   bool in_oldest = false;    // Its first head is listed in queue->oldest.

@@ -71,6 +71,9 @@ class Queues final {
   // With `last`, the job waits at that place, or at the front of a strict lane.
   void end_pause(Lane& lane, std::optional<Place> last = {});
   void finish(Lane& lane);
+  // These two count the admitted jobs that wait for their parts.
+  static void add_parent(Lane& lane) { ++lane.lane_set.parents, ++lane.queue->parents; }
+  static void remove_parent(Lane& lane) { --lane.lane_set.parents, --lane.queue->parents; }
   void forget_idle(const std::function<void(const Lane&)>& forgotten);
   std::uint64_t waiting() const { return waiting_; }
   static JobFigures& figures_of(Lane& lane);

@@ -174,6 +174,7 @@ void Queues::join_queue(LaneSet& lane_set, Queue& queue) {
   queue.unfinished += lane_set.unfinished;
   queue.waiting += lane_set.waiting;
   queue.running += lane_set.running;
+  queue.parents += lane_set.parents;
   lane_set.in_oldest = queue.spec.drop_oldest;
   if (const auto& first = lane_set.heads.first(); lane_set.in_oldest && first.lane != nullptr)
     queue.oldest.emplace(first.key, first.lane);
@@ -187,6 +188,7 @@ void Queues::leave_queue(LaneSet& lane_set) {
   queue.unfinished -= lane_set.unfinished;
   queue.waiting -= lane_set.waiting;
   queue.running -= lane_set.running;
+  queue.parents -= lane_set.parents;
   if (lane_set.in_oldest) queue.oldest.erase(lane_set.heads.first().key);
 }
 

@@ -107,7 +107,7 @@ ReadAhead::Fetched ReadAhead::fetch(const Snapshot& snapshot,
     if (std::exchange(segment, segment_of(number)) != segment_of(number)) ++segments;
     if (bytes >= limits::kReadBytes || segments > kSegmentsAtOnce) break;
     auto job = reader.job(number);
-    if (sees != Turn::Sees::kAll && job && (!*job || (*job)->dispatch)) continue;
+    if (sees != Turn::Sees::kAll && job && (!*job || (*job)->dispatch || (*job)->waits())) continue;
     if (job && (!*job || is_terminal((*job)->state))) {
       job = fail(Code::kStore,
                  "the store does not have job " + std::to_string(number) + " as waiting");

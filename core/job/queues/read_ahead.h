@@ -3,7 +3,7 @@
 //
 // One read of about limits::kReadBytes is in progress at a time. A waiting job can only end, and no
 // job starts before it is cached. So a read need not wait for commits. An early read finds no job,
-// or finds the job's previous dispatch, and leaves that job for a later read. One thread.
+// or finds the job's previous dispatch or wait, and leaves that job for a later read. One thread.
 #pragma once
 
 #include <deque>

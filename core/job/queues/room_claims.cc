@@ -21,7 +21,7 @@ bool RoomClaims::admit_transfer(MonoTime now, const Queue& queue, const NodeId& 
   auto& waiting = claims.waiting;
   const auto own = std::ranges::find(waiting, from, &Claim::from);
   const auto ahead = own == waiting.begin() ? 0 : waiting.front().jobs;
-  if (queue.length() + ahead + jobs > queue.spec.max_length) {
+  if (queue.limited_length() + ahead + jobs > queue.spec.max_length) {
     // g++ 12 miscompiles an assignment to the conditional itself: one branch gets no `until`.
     Claim& claim = own != waiting.end() ? *own : waiting.emplace_back();
     claim = {from, jobs, now + kClaimLasts};

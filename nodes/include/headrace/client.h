@@ -144,6 +144,8 @@ class Client {
   // Adds all jobs or none. They must fit into one message of 2 MiB, not counting up to eight
   // payloads that are larger than 256 KiB. Otherwise the call fails with kInvalid.
   Result<std::vector<AddedJob>> add_many(std::vector<JobSpec> specs, Millis timeout = Millis{30000});
+  // Like Jobs::add_workflow(). The entry describes the root.
+  Result<AddedJob> add_workflow(Workflow workflow, Millis timeout = Millis{30000});
   // The objects that these four functions return work for as long as the Client exists.
   JobControl jobs() const;
   Queues queues() const;

@@ -16,6 +16,7 @@
 #include <memory>
 
 #include "headrace/job.h"
+#include "headrace/part_reader.h"
 
 namespace headrace {
 
@@ -29,6 +30,10 @@ class JobControl {
   // succeeded.
   Result<Bytes> payload(JobId id, Millis timeout = Millis{30000}) const;
 
+  // Returns a reader for the outcomes that a parent in a workflow has so far. kInvalid: the job has
+  // no parts.
+  Result<PartReader> part_reader(JobId id, Millis timeout = Millis{30000}) const;
+
   // Returns one page of matching jobs, in the order in which they were added. For the next page,
   // copy JobPage::cursor to JobFilter::after. The pages of one search list no job twice, and miss
   // no job that matches for the whole time.
@@ -38,6 +43,7 @@ class JobControl {
 
   // Stops a job. A waiting job becomes STOPPED at once. A running job is asked to stop, and becomes
   // STOPPED when its handler returns. Returns false if the job had finished in another state.
+  // Stopping or removing the root of a workflow also stops the workflow's other jobs.
   Result<bool> stop(JobId id, Millis timeout = Millis{30000});
 
   // Deletes a finished job from the history. An unfinished job is stopped as by stop(), but becomes
@@ -46,7 +52,8 @@ class JobControl {
 
   // Adds a copy of a finished job and returns the copy's ID. A job is retried at most once, so a
   // second call returns the same ID. kInvalid: the job has not finished, its payload has been
-  // deleted, or another job holds its deduplication key.
+  // deleted, or another job holds its deduplication key. For a parent in a workflow, the
+  // unsuccessful jobs below it are retried first.
   Result<JobId> retry(JobId id, Millis timeout = Millis{30000});
 
   // These apply stop(), remove() or retry() to all matching jobs that exist when the call starts,

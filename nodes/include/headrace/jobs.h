@@ -54,6 +54,10 @@ class JobOutcome {
   // The job becomes SUCCEEDED. `result` may be as large as a payload (16 MiB). A result that is too
   // large or cannot be encoded turns the outcome into bad_result().
   static JobOutcome ok(Value result = {});
+  // The workflow is stored with the handler's other outputs, and shares their limits (see
+  // RunningJob::add()). The job then waits for the workflow and takes over the root's outcome,
+  // without running again. An invalid workflow makes the job ERROR.
+  static JobOutcome continue_with(Workflow workflow);
   // The job can never succeed. It becomes ERROR and is not retried.
   static JobOutcome cancel(std::string why, std::string traceback = {});
 
@@ -108,6 +112,11 @@ class RunningJob {
   std::string_view key() const;         // The ordering key. Empty if the job has none.
   std::string_view last_error() const;  // The error of the previous attempt.
 
+  // The outcomes of the job's parts, in the order of Workflow::parts. Empty if the job has none.
+  // Blocks while the outcomes are read from the owner node.
+  Result<std::vector<JobPart>> parts(Millis timeout = Millis{30000}) const;
+  PartReader part_reader() const;  // Reads the same outcomes in pages. Does not block.
+
   // True if the handler should return soon. Poll this in long handlers. It becomes true when:
   // - the job is stopped, has passed a time limit, or has been given to another worker;
   // - the job is ordered or under a concurrency limit, and its owner node is unreachable;
@@ -151,6 +160,8 @@ class RunningJob {
   // Like add() for each job, but adds none of the jobs if it fails.
   Result<std::vector<JobId>> add_many(std::vector<JobSpec> specs);
 
+  // Like add() for all jobs of a workflow, which this job does not wait for. Returns the root's ID.
+  Result<JobId> add_workflow(Workflow workflow);
   // Publishes a durable event atomically with this job's success. It shares the limits of add().
   // `event.id` and `event.local` must be unset.
   Result<EventId> publish(const DurableEvent& event);
@@ -260,6 +271,11 @@ class Jobs : public JobControl {
   // Like add(), but stores all jobs or none, in one commit. The limit is 100,000 jobs.
   Result<std::vector<JobHandle>> add_many(std::vector<JobSpec> specs,
                                           Millis timeout = Millis{30000});
+
+  // Like add(), but stores all jobs of the workflow or none, in one commit at Level::kDisk. Returns
+  // the root's handle. If the root's ID or deduplication key exists, nothing is stored.
+  // kUnreachable: the owner node runs a release before 0.4.
+  Result<JobHandle> add_workflow(Workflow workflow, Millis timeout = Millis{30000});
 
   // Returns a job's current state, from whichever owner node has the job. kNotFound: no owner has
   // it. kUnreachable: an offline owner may have it.

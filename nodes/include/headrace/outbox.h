@@ -11,6 +11,7 @@
 #include <memory>
 
 #include "headrace/durable.h"
+#include "headrace/workflow.h"
 
 namespace headrace {
 
@@ -36,6 +37,8 @@ class Transaction {
   // or 32 MiB (limits::kTransactionItems, kTransactionBytes).
   Result<EventId> publish(const DurableEvent& event);
   Result<JobId> add(JobSpec spec);
+  // A workflow is one item. Returns the root's ID, which also stands for it in Committed::jobs.
+  Result<JobId> add_workflow(Workflow workflow);
 
   // Ends the transaction and blocks until all items are on disk. You may call it again after an
   // error such as kOutcomeUnknown. No item is stored twice.

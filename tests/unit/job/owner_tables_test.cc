@@ -167,7 +167,7 @@ TEST_CASE_METHOD(TableParts, "ReroutedJobs holds a job until an untried worker h
   Lane& lane = queues.lane(job->lane);
   job->dispatch = {{}, broken.key.node, broken.life, broken.key.consumer};
   mark_tried(*job);
-  CHECK(rerouted.untried(lane, job->extended->tried) == std::vector{&busy});
+  CHECK(rerouted.untried(lane, {job->extended->tried}) == std::vector{&busy});
   REQUIRE(rerouted.choose_window(turn, lane, *job, broken) == nullptr);
   rerouted.add(*job, lane);
   rerouted.review();

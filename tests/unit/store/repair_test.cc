@@ -103,7 +103,7 @@ TEST_CASE("a repair puts rows with a wrong seal into quarantine, and refuses a n
   CHECK(get(*open_store(other.path() / "new"), "q" + key).value().ends_with("not a record"));
 
   WriteBatch batch;
-  meta::set_format_version(batch, meta::kFormatVersion + 1);
+  meta::set_format_version(batch, meta::kNewestFormat + 1);
   REQUIRE(open_store(directory.path())->write(batch, true));
   CHECK_FALSE(repaired(directory.path(), other.path() / "newer"));
   CHECK(files_in(other.path()) == std::set<std::string>{"new"});

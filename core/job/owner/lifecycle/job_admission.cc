@@ -204,7 +204,10 @@ void JobAdmission::answer(Turn& turn, Pending& add) {
 }
 
 Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
-  if (auto good = find_repeats(add).and_then([&] { return check_room(turn, add); }); !good)
+  if (auto good = check_workflows(add).and_then([&] { return find_repeats(add); }).and_then([&] {
+        return check_room(turn, add);
+      });
+      !good)
     return fail(good.error());
   if (add.extra_rows) {
     const auto rows = add.extra_rows(turn);
@@ -213,15 +216,24 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
   }
   Added added{.level = weakest_level(add.jobs)};  // A repeat reports the level that it asked for.
   added.ids.reserve(add.jobs.size());
-  for (auto& job : add.jobs) {
-    if (const auto refusal = add.refused.find(added.ids.size()); refusal != add.refused.end()) {
+  WorkflowLinker linker(storage_.numbers(), add.returned_to);
+  bool is_new =
+      false;  // The last job that is no part. The parts of a workflow exist with their root.
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    const NewJob& job = add.jobs[i];
+    if (job.step->distance > 0) {
+      if (is_new) create(turn, add, i, linker);
+      continue;
+    }
+    is_new = false;
+    if (const auto refusal = add.refused.find(i); refusal != add.refused.end()) {
       added.refused.push_back({refusal->first, std::move(refusal->second)});
       added.ids.push_back(job.id.value_or(JobId{}));
       continue;
     }
     // A repeat needs the commit too, because the first add may not be on disk yet.
     if (job.level != Level::kMemory) turn.batch(job.level);
-    if (add.known.contains(added.ids.size())) {
+    if (add.known.contains(i)) {
       added.ids.push_back(*job.id);
       ++added.repeats;
     } else if (const auto* holder = holder_of(turn, job, add)) {
@@ -229,10 +241,21 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
       added.ids.push_back(holder->id);
       added.level = std::max(added.level, holder->level);
     } else {
-      added.ids.push_back(create(turn, std::move(job), add.by));
+      is_new = true;
+      added.ids.push_back(create(turn, add, i, linker));
     }
   }
   return added;
+}
+
+Result<void> JobAdmission::check_workflows(const AddRequest& add) const {
+  if (std::ranges::none_of(add.jobs, [](const NewJob& job) { return static_cast<bool>(job.step); }))
+    return {};
+  const auto returned =
+      std::ranges::count_if(add.jobs, [](const NewJob& job) { return job.step->returned; });
+  if (returned != (add.returned_to ? 1 : 0))
+    return fail(Code::kInvalid, "only a handler can return a workflow, and only one");
+  return check_workflows_ ? check_workflows_() : Result<void>{};
 }
 
 // Finds the IDs that occur twice in the add, or that memory knows.
@@ -274,10 +297,21 @@ const UniqueKeys::Holder* JobAdmission::holder_of(const Now& now, const NewJob& 
   return holder->number == add.parent && holder->until == StoreTime::max() ? nullptr : holder;
 }
 
+bool JobAdmission::is_duplicate(const Now& now, const NewJob& job, const AddRequest& add,
+                                const Demand& demand) const {
+  return !job.extras->unique.empty() &&
+         (holder_of(now, job, add) != nullptr ||
+          demand.keys.contains(UniqueKeys::name_of(job.topic, job.extras->unique)));
+}
+
 Result<void> JobAdmission::check_room(const Now& now, AddRequest& add) {
   Demand demand;
+  bool is_new = false;  // As in admit().
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
-    if (add.known.contains(i) || add.refused.contains(i)) continue;
+    if (add.jobs[i].step->distance == 0)
+      is_new = !add.known.contains(i) && !add.refused.contains(i) &&
+               !is_duplicate(now, add.jobs[i], add, demand);
+    if (!is_new) continue;
     auto good = count_job(now, add.jobs[i], add, demand);
     if (!good) good = add.refuse(i, good.error());
     if (!good) return good;
@@ -293,11 +327,7 @@ Result<void> JobAdmission::count_job(const Now& now, NewJob& job, const AddReque
   const QueueTable& table = *queues_.table();
   apply_task(job, table);
   const JobExtras& extras = *job.extras;
-  std::string key;
-  if (!extras.unique.empty()) {
-    key = UniqueKeys::name_of(job.topic, extras.unique);
-    if (holder_of(now, job, add) != nullptr || demand.keys.contains(key)) return {};
-  }
+  auto key = extras.unique.empty() ? "" : UniqueKeys::name_of(job.topic, extras.unique);
   if (refusal_ && add.parent == 0) return fail(*refusal_);
   if (!extras.queue.empty() && table.find(extras.queue) == nullptr)
     return fail(no_such_queue(extras.queue));
@@ -314,10 +344,11 @@ Result<void> JobAdmission::count_job(const Now& now, NewJob& job, const AddReque
     const Queue& queue = queues_.of(spec);
     const auto earlier = demand.by_queue.contains(&spec) ? demand.by_queue[&spec] : 0;
     const auto reserved = claims_.reserved(now.mono, queue);
-    auto taken = add.joined ? takes_more(queue, queue.length() + earlier, 1, reserved)
-                            : takes_more(queue, queue.length(), earlier + 1, reserved);
-    if (!taken && add.parent == 0) return taken;
-    ++demand.by_queue[&spec];
+    auto taken = add.joined ? takes_more(queue, queue.limited_length() + earlier, 1, reserved)
+                            : takes_more(queue, queue.limited_length(), earlier + 1, reserved);
+    const bool takes_room = !job.step->wait;
+    if (!taken && add.parent == 0 && (takes_room || spec.draining)) return taken;
+    if (takes_room) ++demand.by_queue[&spec];
   }
   demand.memory_jobs = memory_jobs;
   demand.bytes = bytes;
@@ -328,16 +359,20 @@ Result<void> JobAdmission::count_job(const Now& now, NewJob& job, const AddReque
 
 bool JobAdmission::has_room_for(const Now& now, const TransferBatch& transfer) {
   const Queue& queue = queues_.of(*queues_.table()->find(transfer.label.queue));
-  return claims_.admit_transfer(now.mono, queue, transfer.label.from, transfer.jobs.size());
+  const auto jobs = std::ranges::count_if(transfer.jobs, [](const Job& job) { return !job.wait; });
+  return jobs == 0 || claims_.admit_transfer(now.mono, queue, transfer.label.from,
+                                             static_cast<std::uint64_t>(jobs));
 }
 
-JobId JobAdmission::create(Turn& turn, NewJob spec, const AddedBy& by) {
+JobId JobAdmission::create(Turn& turn, AddRequest& add, std::size_t index, WorkflowLinker& linker) {
+  NewJob& spec = add.jobs[index];
   Job job;
   job.number = storage_.numbers().take(turn, Numbering::kJobs);
   job.foreign_id = spec.id.has_value();
   const JobId id = job.id = spec.id.value_or(storage_.numbers().id_of(job.number));
   job.topic = std::move(spec.topic);
-  job.adder = by;
+  job.adder = add.by;
+  if (spec.step) linker.link(turn, index, *spec.step, job);
   job.level = spec.level;
   job.priority = spec.priority;
   job.max_attempts = spec.has_own_attempts() ? spec.max_attempts : 0;
@@ -365,8 +400,10 @@ void JobAdmission::insert(Turn& turn, Job&& job, Lane& lane) {
   if (!std::exchange(lane.stored, true)) Journal::put_lane(turn, lane.number, lane.name());
   if (lane.in) sender_.on_ordered_add();
   if (job.foreign_id) storage_.caller_ids().added(job.id);
+  if (job.in_workflow()) storage_.workflows().on_added(job);
   storage_.journal().add(turn, job);
-  if (!job.due && lane.queue->halted.empty() && waiting_.cache().worth_keeping(lane, job))
+  if (!job.due && !job.waits() && lane.queue->halted.empty() &&
+      waiting_.cache().worth_keeping(lane, job))
     waiting_.cache().keep(std::make_shared<Job>(std::move(job)));
 }
 

@@ -10,6 +10,7 @@
 
 #include "core/call/job_calls.h"
 #include "core/job/owner/lifecycle/job_sender.h"
+#include "core/job/owner/lifecycle/workflow_linker.h"
 #include "core/job/queues/room_claims.h"
 #include "core/job_store/transfer_batch.h"
 
@@ -32,6 +33,8 @@ struct AddRequest {
   std::set<std::size_t> known{};  // The indexes of the jobs that exist already.
   bool joined = false;            // Each job is accepted or refused by itself.
   std::map<std::size_t, Error> refused{};
+  std::optional<WorkflowLink>
+      returned_to{};  // For the workflow that the job `parent` has returned.
 
   // Fails unless the add is joined, in which case the other jobs go on.
   Result<void> refuse(std::size_t job, Error why);
@@ -58,12 +61,17 @@ class JobAdmission final {
   void add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
                   const Origin& from);
 
+  // The answer has no IDs for the jobs of a workflow other than its root.
   // Adds without lookups. The jobs share a batch with all rows up to the journal's next cut.
   Result<Added> admit(Turn& turn, AddRequest add);
   // Stores a numbered job that `lane` has admitted, and makes the job wait.
   void insert(Turn& turn, Job&& job, Lane& lane);
   // While a reason is set, new jobs are refused with it, for example because the disk is full.
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
+  // `check` may refuse each add that has a workflow.
+  void check_workflows_by(std::function<Result<void>()> check) {
+    check_workflows_ = std::move(check);
+  }
   // Whether the batch fits into its queue, which must exist. If not, room is reserved for it.
   bool has_room_for(const Now& now, const TransferBatch& transfer);
 
@@ -89,9 +97,12 @@ class JobAdmission final {
   Result<void> find_repeats(AddRequest& add) const;
   const UniqueKeys::Holder* holder_of(const Now& now, const NewJob& job,
                                       const AddRequest& add) const;
+  Result<void> check_workflows(const AddRequest& add) const;
+  bool is_duplicate(const Now& now, const NewJob& job, const AddRequest& add,
+                    const Demand& demand) const;
   Result<void> check_room(const Now& now, AddRequest& add);
   Result<void> count_job(const Now& now, NewJob& job, const AddRequest& add, Demand& demand);
-  JobId create(Turn& turn, NewJob spec, const AddedBy& by);
+  JobId create(Turn& turn, AddRequest& add, std::size_t index, WorkflowLinker& linker);
 
   JobStorage& storage_;
   Queues& queues_;
@@ -102,6 +113,7 @@ class JobAdmission final {
   std::unordered_map<std::uint64_t, std::list<std::shared_ptr<Pending>>> lines_;
   RoomClaims claims_;
   std::optional<Error> refusal_;
+  std::function<Result<void>()> check_workflows_;
 };
 
 }  // namespace headrace::job

@@ -20,6 +20,16 @@ NewJob retry_of(const Job& job) {
   return again;
 }
 
+// The copy of an unsuccessful job takes that job's place. An error handler runs only once.
+WorkflowStep step_of_retry(const Job& job) {
+  WorkflowStep step{*job.link};
+  step.link.root = job.root();
+  step.link.error_key = {};
+  ++step.link.copy;
+  if (job.wait) step.wait = PartsWait{job.wait->key, job.wait->parts, job.wait->mode, true};
+  return step;
+}
+
 }  // namespace
 
 void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy& by, Changed done) {
@@ -114,6 +124,7 @@ void JobChanger::stop_run(Turn& turn, ActiveJob& active, JobState state) {
 
 void JobChanger::erase(Turn& turn, const JobPtr& job) {
   if (!job->extras->unique.empty()) storage_.unique_keys().release(*job);
+  storage_.workflows().on_removed(job->number);
   job->stored() ? storage_.journal().remove(turn, *job) : storage_.memory_jobs().remove(*job);
   fetcher_.on_changed(job);
   notifier_.notify(turn, News::kRemoved, *job);
@@ -125,6 +136,10 @@ Result<void> JobChanger::retry(Turn& turn, const JobPtr& job, const AddedBy& by)
     return fail(Code::kInvalid, "cannot retry job " + job->id.hex() + ": " + why);
   };
   if (!is_terminal(job->state)) return refuse("it has not finished; wait for it, or stop it first");
+  const bool succeeded = job->state == JobState::kSucceeded;
+  if (succeeded && job->wait)
+    return refuse(
+        "the outcomes of its parts were deleted when it succeeded; add the workflow again");
   if (job->payload.size() < job->payload_bytes)
     return refuse(
         "its payload was deleted when the job finished; add a new job with the same payload");
@@ -133,6 +148,7 @@ Result<void> JobChanger::retry(Turn& turn, const JobPtr& job, const AddedBy& by)
   if (holder != nullptr && holder->id != job->id)
     return refuse("job " + holder->id.hex() + " now holds its unique key");
   std::vector<NewJob> again{retry_of(*job)};
+  if (job->in_workflow() && !succeeded) again.front().step.edit() = step_of_retry(*job);
   if (queues_.table()->find(job->extras->queue) == nullptr)
     again.front().extras.edit().queue.clear();
   if (auto valid = check_new(again); !valid) return valid;
@@ -141,6 +157,7 @@ Result<void> JobChanger::retry(Turn& turn, const JobPtr& job, const AddedBy& by)
   if (!added) return fail(added.error());
   job->stored() ? storage_.journal().segments().retried(*job) : storage_.memory_jobs().handle(*job);
   job->extended.edit().retried_as = added->ids.front();
+  if (job->in_workflow()) storage_.workflows().on_retried(turn, *job, added->ids.front());
   storage_.write(turn, *job);
   fetcher_.on_changed(job);
   return {};

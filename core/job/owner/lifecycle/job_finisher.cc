@@ -27,6 +27,8 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   job->finished = turn.wall;
   job->due.reset();
   job->dispatch.reset();
+  if (job->waits()) storage_.end_wait(*job);
+  if (job->in_workflow()) storage_.workflows().on_finished(turn, *job);
   if (job->extended) {
     job->extended.edit().ends_as.reset();
     waiting_.timers().cancel_expiry(*job);
@@ -34,7 +36,7 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   if (lane.queue->spec.name != kDefaultQueue) job->extended.edit().ended_in = lane.queue->spec.name;
   if (job->extras && !job->extras->unique.empty() && job->extras->unique_for == Millis{})
     storage_.unique_keys().release(*job);
-  count(turn, lane, state);
+  if (!job->extended->removed) count(turn, lane, state);
   if (const auto* node =
           is_failure(state) && job->consumer ? nodes_.find(*job->consumer) : nullptr) {
     job->extended.edit().worker = node->facts.name;

@@ -26,7 +26,7 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
     }
   }
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
-  if (is_terminal(job->state)) return;
+  if (is_terminal(job->state) || job->waits()) return;
   ++job->attempts;
   constexpr const char* kRefused = "a job or event that its handler added was refused: ";
   job->error =
@@ -42,7 +42,8 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
   retry(turn, job, done.retry_after);
 }
 
-// The job succeeds only together with the jobs and events that its handler has added.
+// The job succeeds only together with the jobs and events that its handler has added. If the
+// handler has returned a workflow, the job waits for that workflow instead.
 Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
   const auto result = done.result.substr(0, done.result.size() - done.outputs);
   if (done.outputs > 0) {
@@ -53,13 +54,44 @@ Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::Job
     AddRequest add{std::move(outputs->jobs), worker, job->number};
     if (!outputs->events.empty())
       add.extra_rows = [&](Turn& now) { return publish_(now, outputs->events); };
+    if (std::ranges::any_of(add.jobs, [](const NewJob& one) { return one.step->returned; })) {
+      const auto link = link_to(turn, *job);
+      if (!link) return fail(link.error());
+      add.returned_to = *link;
+    }
+    const auto returned_to = add.returned_to;
     if (auto added = admission_.admit(turn, std::move(add)); !added) return fail(added.error());
+    if (returned_to) {
+      await_workflow(turn, *job, returned_to->key);
+      return {};
+    }
   }
   job->result = result;
   job->result_bytes = result.size();
   job->traceback.clear();
   finisher_.finish(turn, job, JobState::kSucceeded);
   return {};
+}
+
+// The link that makes the root of a returned workflow the only part of `job`.
+Result<WorkflowLink> JobOutcomes::link_to(Turn& turn, const Job& job) {
+  if (!job.stored())
+    return fail(Code::kInvalid,
+                "a job of level memory is never stored, so it cannot return a workflow");
+  Numbering& numbers = storage_.numbers();
+  return WorkflowLink{.root = job.root(),
+                      .key = numbers.id_of(numbers.take(turn, Numbering::kJobs)),
+                      .parent = job.id == job.root() ? JobId{} : job.id};
+}
+
+// The job has started in time, so it no longer expires.
+void JobOutcomes::await_workflow(Turn& turn, Job& job, const JobId& key) {
+  waiting_.timers().cancel_expiry(job);
+  if (job.extended) job.extended.edit().expires.reset();
+  job.wait.edit() = {.key = key, .parts = 1, .mode = PartsMode::kTakeOver, .waits = true};
+  storage_.workflows().on_new_wait(job);
+  waiting_.add(turn, job, queues_.lane(job.lane));
+  storage_.write(turn, job);
 }
 
 // Finishes the job instead if it has no attempt left, or has expired.
@@ -115,7 +147,8 @@ bool JobOutcomes::has_other_worker(const Job& job, const Lane& lane) {
              (active_.waits().is_stalled(one.first) && !lenders.contains(one.first));
     });
   };
-  const auto windows = waiting_.rerouted().untried(lane, job.extended->tried);
+  const auto windows = waiting_.rerouted().untried(
+      lane, {.tried = job.extended->tried, .reads_parts = static_cast<bool>(job.wait)});
   return !std::ranges::all_of(windows, is_taken_by_other_waits);
 }
 

@@ -41,6 +41,8 @@ class JobOutcomes final {
 
  private:
   Result<void> succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+  Result<WorkflowLink> link_to(Turn& turn, const Job& job);
+  void await_workflow(Turn& turn, Job& job, const JobId& key);
   void retry(Turn& turn, const JobPtr& job, std::optional<Millis> after);
   bool reroute(Turn& turn, const JobPtr& job, BytesView error);
   bool has_other_worker(const Job& job, const Lane& lane);

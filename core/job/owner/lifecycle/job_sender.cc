@@ -31,7 +31,7 @@ bool is_quick_and_busy(const Window& window, MonoTime now) {
 
 // Whether the owner need not hear of the job's start, and any consumer may run the job.
 bool is_ordinary(const Job& job) {
-  return !job.extended->on_probation() && job.extended->tried.empty() &&
+  return !job.extended->on_probation() && !WorkerNeeds::any_of(job) &&
          job.extras->unique_until != UniqueUntil::kStarted;
 }
 
@@ -60,7 +60,7 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
     soft_time_limit = either(task->soft_time_limit, soft_time_limit);
   }
   const bool timed = time_limit + soft_time_limit != Millis{};
-  if (!job.extended && !job.extras && !job.notes && job.error.empty() && !timed &&
+  if (!job.extended && !job.extras && !job.notes && !job.wait && job.error.empty() && !timed &&
       queue.weight == 1 && !is_limited(lane) && !queue.cluster && place == 0) {
     return {};
   }
@@ -76,7 +76,8 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
               .notes = *job.notes,
               .home = lane.queue->version,
               .granted = granted,
-              .place = place};
+              .place = place,
+              .parts = job.wait->parts};
   if (const auto& expires = job.extended->expires)
     terms.start_within = std::chrono::ceil<Millis>(std::max(*expires, now + Micros{1}) - now);
   Bytes encoded;
@@ -139,7 +140,7 @@ Window* JobSender::assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& b
 bool JobSender::is_blocked(const Now& now, const Lane& lane, Window& best) {
   if (!rerouted_.is_full(*lane.queue)) return false;
   const JobPtr job = waiting_.cache().peek(lane.head.job);
-  return job && !job->extended->tried.empty() &&
+  return job && WorkerNeeds::any_of(*job) &&
          rerouted_.choose_window(now, lane, *job, best) == nullptr;
 }
 
@@ -148,8 +149,8 @@ Window* JobSender::choose_window(const Now& now, const Lane& lane, const Job& jo
   Window* at_adder = nullptr;
   if (lane.queue->spec.prefer_adder)
     at_adder = dispatcher_.idle_at(adder_of(job, storage_.viewpoint(now)), lane);
-  if (!job.extended->tried.empty()) return rerouted_.choose_window(now, lane, job, best);
-  return at_adder != nullptr ? at_adder : &best;
+  Window& preferred = at_adder != nullptr && job.extended->tried.empty() ? *at_adder : best;
+  return WorkerNeeds::any_of(job) ? rerouted_.choose_window(now, lane, job, preferred) : &preferred;
 }
 
 bool JobSender::add_to_place(Turn& turn, std::uint64_t id, const SharedPlaces::Place& place) {

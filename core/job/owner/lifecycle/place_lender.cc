@@ -148,7 +148,7 @@ void PlaceLender::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   if (waiting_.timers().is_set_aside(job->number) || !active_.has_room()) return;
   if (job->expired(turn.wall)) return finisher_.expire(turn, job);
   if (job->extras && finisher_.drop_if_key_lost(turn, job)) return;
-  Window* window = choose_window(lane, lenders, job->extended->tried);
+  Window* window = choose_window(lane, lenders, *job);
   window != nullptr ? start(turn, run, job, lenders, *window) : waits_.set_borrower(run, job);
 }
 
@@ -158,7 +158,7 @@ void PlaceLender::wait_for_place(std::uint64_t run, const JobPtr& job, const Len
   const Lane& lane = queues_.lane(job->lane);
   const bool is_stopped = lane.queue->spec.suspended || !lane.queue->halted.empty();
   if (is_stopped || !is_next_in_order(lane, job->number)) return;
-  choose_window(lane, lenders, job->extended->tried);
+  choose_window(lane, lenders, *job);
   waits_.set_lending_due();
   waits_.set_borrower(run, job);
 }
@@ -182,14 +182,15 @@ void PlaceLender::start(Turn& turn, std::uint64_t run, const JobPtr& job, const 
 
 // Null if no window has credit, or if the job would wait for a slot although a lent slot is free.
 // Then the windows that could take the job are asked for credit.
-Window* PlaceLender::choose_window(const Lane& lane, const Lenders& lenders,
-                                   const TriedWorkers& tried) {
-  const bool reroutes = !tried.empty() && !waiting_.rerouted().untried(lane, tried).empty();
+Window* PlaceLender::choose_window(const Lane& lane, const Lenders& lenders, const Job& job) {
+  const WorkerNeeds needs{.tried = job.extended->tried, .reads_parts = static_cast<bool>(job.wait)};
+  const bool reroutes = !needs.tried.empty() && !waiting_.rerouted().untried(lane, needs).empty();
   Window* best = nullptr;
   std::vector<Window*> without_credit;
   for (auto& [key, window] : dispatcher_.all()) {
     if (window.queue != lane.queue || !window.open() || window.share->most == 0 ||
-        !window.ready_set->topics.matches(lane.topic) || (reroutes && has_tried(tried, window))) {
+        !window.ready_set->topics.matches(lane.topic) ||
+        (reroutes && has_tried(needs.tried, window)) || !needs.is_able(window)) {
       continue;
     }
     const bool at_node = std::ranges::count(lenders, window.share, &Lenders::value_type::first) > 0;
@@ -240,9 +241,11 @@ JobFetcher::Fetched PlaceLender::while_waiting(std::uint64_t run, Found use) {
 
 void PlaceLender::found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job) {
   auto& wait = *waits_.find(run);
-  waits_.set_absent(run, job == nullptr);
+  // Any job may be a part of a waiting parent, just as any job may be needed at another owner.
+  const bool absent = job == nullptr || job->waits();
+  waits_.set_absent(run, absent);
   wait.awaited_queue = nullptr;
-  if (job == nullptr || is_terminal(job->state)) return;
+  if (absent || is_terminal(job->state)) return;
   const Lane& lane = queues_.lane(job->lane);
   const bool runs = active_.contains(job->number), delayed = waiting_.is_delayed(turn, *job);
   if (runs || (!lane.in && !delayed)) wait.awaited_queue = lane.queue;

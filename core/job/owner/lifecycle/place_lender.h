@@ -40,7 +40,7 @@ class PlaceLender final {
   void wait_for_place(std::uint64_t run, const JobPtr& job, const Lenders& lenders);
   void start(Turn& turn, std::uint64_t run, const JobPtr& job, const Lenders& lenders,
              Window& window);
-  Window* choose_window(const Lane& lane, const Lenders& lenders, const TriedWorkers& tried);
+  Window* choose_window(const Lane& lane, const Lenders& lenders, const Job& job);
 
   using Found = void (PlaceLender::*)(Turn& turn, std::uint64_t run, const JobPtr& job);
   // Notes the job as the run's borrower, or as its runner if the job is active. `job` may be null.

@@ -8,6 +8,15 @@ JobPtr JobStorage::find_memory_job(const JobId& id) const {
   return job && job->id == id ? job : nullptr;
 }
 
+void JobStorage::end_wait(Job& parent) {
+  PartsWait& wait = parent.wait.edit();
+  const OutcomeSet& outcomes = workflows_.find(wait.key)->outcomes;
+  wait.waits = false;
+  wait.succeeded = outcomes.succeeded();
+  wait.unsuccessful = outcomes.unsuccessful();
+  workflows_.on_wait_ended(parent.number);
+}
+
 void JobStorage::set_notes(const Now& now, Job& job, Notes notes) {
   notes.heard = now.wall;
   job.notes.edit() = std::move(notes);

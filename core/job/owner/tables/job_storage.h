@@ -4,6 +4,7 @@
 
 #include "core/job/owner/tables/caller_ids.h"
 #include "core/job/owner/tables/memory_jobs.h"
+#include "core/job/owner/tables/workflow_table.h"
 #include "core/job/queues/queues.h"
 #include "core/job_store/lookup.h"
 #include "core/job_store/unique_keys.h"
@@ -15,6 +16,8 @@ class JobStorage final {
   JobStorage(const NodeId& self, Retention retention, const Queues& queues)
       : self_(self), queues_(queues), journal_(retention) {
     journal_.segments().follow(queues.table());
+    journal_.segments().report_expired_to(
+        [this](std::uint64_t job) { workflows_.on_removed(job); });
   }
 
   Journal& journal() { return journal_; }
@@ -22,6 +25,8 @@ class JobStorage final {
   MemoryJobs& memory_jobs() { return memory_jobs_; }
   UniqueKeys& unique_keys() { return unique_keys_; }
   CallerIds& caller_ids() { return caller_ids_; }
+  WorkflowTable& workflows() { return workflows_; }
+  const WorkflowTable& workflows() const { return workflows_; }
   Numbering& numbers() { return journal_.numbers(); }
 
   const NodeId& self() const { return self_; }
@@ -46,7 +51,8 @@ class JobStorage final {
   void write(Turn& turn, const Job& job) {
     if (job.stored()) journal_.change(turn, job);
   }
-  // After each of the next three calls, the caller must write the job's state.
+  // After each of the next four calls, the caller must write the job's state.
+  void end_wait(Job& parent);  // For a parent that has left WaitingJobs.
   void set_notes(const Now& now, Job& job, Notes notes);
   // Logs the end of the current dispatch, or of the dispatch whose completion is being accepted.
   // The entry is stored with the next write of the job's errors (core/job_store/delivery_log.h).
@@ -66,6 +72,7 @@ class JobStorage final {
   MemoryJobs memory_jobs_;
   UniqueKeys unique_keys_{journal_};
   CallerIds caller_ids_;
+  WorkflowTable workflows_{journal_};
 };
 
 }  // namespace headrace::job

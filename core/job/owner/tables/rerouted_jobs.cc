@@ -31,29 +31,36 @@ void mark_tried(Job& job) {
     tried.push_back(id);
 }
 
-std::vector<Window*> ReroutedJobs::untried(const Lane& lane, const TriedWorkers& tried,
-                                           std::uint64_t refused) const {
+std::vector<Window*> ReroutedJobs::untried(const Lane& lane, const WorkerNeeds& needs) const {
   std::vector<Window*> found;
-  if (tried.size() >= limits::kTriedWorkers) return found;
+  if (needs.tried.size() >= limits::kTriedWorkers) return found;
   for (const Window* window : dispatcher_.windows_for(lane.lane_set)) {
-    if (window->in_service() && (refused < window->repaired_at || !has_tried(tried, *window)))
+    if (window->in_service() && needs.is_able(*window) && needs.is_untried(*window))
       found.push_back(dispatcher_.find(window->key));
   }
   return found;
 }
 
+std::optional<std::vector<Window*>> ReroutedJobs::suitable(const Lane& lane,
+                                                           const WorkerNeeds& needs) const {
+  if (auto windows = untried(lane, needs); !windows.empty()) return windows;
+  if (needs.reads_parts) return untried(lane, {.reads_parts = true});
+  return {};
+}
+
 Window* ReroutedJobs::choose_window(const Now& now, const Lane& lane, const Job& job,
                                     Window& best) {
-  const TriedWorkers& tried = job.extended->tried;
-  const auto windows = untried(lane, tried, job.answered.number);
-  if (windows.empty()) return &best;
+  const auto needs = WorkerNeeds::of(job);
+  if (needs.tried.empty() && needs.is_able(best)) return &best;
+  const auto windows = suitable(lane, needs);
+  if (!windows) return &best;
   // A recall for an idle worker that cannot run this job would bring the job back again and again.
   for (const Window* window : dispatcher_.windows_for(lane.lane_set)) {
-    if (has_tried(tried, *window))
+    if (has_tried(needs.tried, *window) || !needs.is_able(*window))
       dispatcher_.find(window->key)->no_recalls_until = now.mono + kNoRecallsFor;
   }
   Window* chosen = nullptr;
-  for (Window* window : windows) {
+  for (Window* window : *windows) {
     if (window->credit() > 0 && (chosen == nullptr || window->order < chosen->order))
       chosen = window;
   }
@@ -61,11 +68,12 @@ Window* ReroutedJobs::choose_window(const Now& now, const Lane& lane, const Job&
 }
 
 void ReroutedJobs::add(const Job& job, Lane& lane) {
-  const TriedWorkers& tried = job.extended->tried;
-  by_queue_[lane.queue->number][job.number] = {lane.number, lane.head, tried, job.answered.number};
+  const auto needs = WorkerNeeds::of(job);
+  by_queue_[lane.queue->number][job.number] = {lane.number, lane.head, needs};
   queues_.pause(lane);
   queues_.remove(lane, job.number);
-  for (Window* window : untried(lane, tried, job.answered.number)) dispatcher_.seek(*window, true);
+  for (Window* window : suitable(lane, needs).value_or(std::vector<Window*>{}))
+    dispatcher_.seek(*window, true);
 }
 
 bool ReroutedJobs::is_full(const Queue& queue) const {
@@ -130,19 +138,22 @@ void ReroutedJobs::review(QueueNumber queue) {
   const auto& jobs = by_queue_.at(queue);
   for (const auto& [number, job] : jobs) {
     const Lane& lane = queues_.lane(job.lane);
-    if (waiting != nullptr && waiting->tried == job.tried && waiting->refused <= job.refused &&
+    if (waiting != nullptr && waiting->needs.tried == job.needs.tried &&
+        waiting->needs.refused <= job.needs.refused &&
+        waiting->needs.reads_parts == job.needs.reads_parts &&
         &queues_.lane(waiting->lane).lane_set == &lane.lane_set) {
       continue;
     }
-    const auto windows = untried(lane, job.tried, job.refused);
-    const auto free = std::ranges::find_if(
-        windows, [&](const Window* window) { return window->credit() > promised[window]; });
-    if (free == windows.end() && !windows.empty()) {
-      sought.insert(windows.begin(), windows.end());
-      waiting = &job;
-      continue;
+    if (const auto windows = suitable(lane, job.needs)) {
+      const auto free = std::ranges::find_if(
+          *windows, [&](const Window* window) { return window->credit() > promised[window]; });
+      if (free == windows->end()) {
+        sought.insert(windows->begin(), windows->end());
+        waiting = &job;
+        continue;
+      }
+      ++promised[*free];
     }
-    if (free != windows.end()) ++promised[*free];
     ready.push_back(number);
   }
   for (const auto number : ready) return_to_lane(number);

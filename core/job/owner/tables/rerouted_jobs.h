@@ -7,6 +7,8 @@
 //
 // The end of a worker's pause lets the worker try those jobs again, because it may be repaired.
 // The worker stays on their lists, so that a job which runs nowhere still comes to an end.
+//
+// A parent in a workflow goes only to a worker that can read its parts, and waits while none runs.
 #pragma once
 
 #include "core/job/dispatch/dispatcher.h"
@@ -18,6 +20,24 @@ using TriedWorkers = std::vector<std::uint64_t>;  // As in ExtendedState::tried.
 bool has_tried(const TriedWorkers& tried, const Window& window);
 void mark_tried(Job& job);  // Lists the worker of the job's current dispatch.
 
+// What keeps a job from going to any worker.
+struct WorkerNeeds {
+  TriedWorkers tried{};
+  // The number in the token of the job's last run. A worker may have been repaired since then.
+  std::uint64_t refused = UINT64_MAX;
+  bool reads_parts = false;
+
+  static WorkerNeeds of(const Job& job) {
+    return {job.extended->tried, job.answered.number, static_cast<bool>(job.wait)};
+  }
+  static bool any_of(const Job& job) { return job.wait || !job.extended->tried.empty(); }
+  bool any() const { return reads_parts || !tried.empty(); }
+  bool is_able(const Window& window) const { return !reads_parts || window.takes_level; }
+  bool is_untried(const Window& window) const {
+    return refused < window.repaired_at || !has_tried(tried, window);
+  }
+};
+
 class ReroutedJobs final {
  public:
   ReroutedJobs(Queues& queues, Dispatcher& dispatcher) : queues_(queues), dispatcher_(dispatcher) {}
@@ -25,15 +45,14 @@ class ReroutedJobs final {
   struct Entry {
     LaneNumber lane = 0;
     Place place{};
-    TriedWorkers tried{};
-    std::uint64_t refused = 0;  // The number in the token of the job's last run.
+    WorkerNeeds needs{};
   };
   using Entries = std::map<std::uint64_t, Entry>;  // By job number.
 
-  // Includes the workers that may have been repaired after the run `refused`.
-  std::vector<Window*> untried(const Lane& lane, const TriedWorkers& tried,
-                               std::uint64_t refused = UINT64_MAX) const;
-  // The window for a job that some workers have tried. Null: the job must wait for a busy worker.
+  std::vector<Window*> untried(const Lane& lane, const WorkerNeeds& needs) const;
+  // The workers that the job must go to. Nothing if any worker will do.
+  std::optional<std::vector<Window*>> suitable(const Lane& lane, const WorkerNeeds& needs) const;
+  // The window for a job that has WorkerNeeds. Null: the job must wait for a busy worker.
   Window* choose_window(const Now& now, const Lane& lane, const Job& job, Window& best);
   // Takes the first job of the lane out of the lane, and asks the untried workers for credit.
   void add(const Job& job, Lane& lane);

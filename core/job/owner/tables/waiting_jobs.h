@@ -1,5 +1,6 @@
 // WaitingJobs: the unfinished jobs that are not active. Such a job is in its lane, in JobTimers, in
 // ReroutedJobs or in OutgoingJobs. An outgoing job is frozen, so it does not count as waiting.
+// A parent that waits for its parts is only counted here, and the WorkflowTable has it.
 #pragma once
 
 #include "core/job/owner/owner_options.h"
@@ -43,6 +44,7 @@ class WaitingJobs final {
 
   // Adds a job that `lane` has admitted.
   void add(const Now& now, const Job& job, Lane& lane) {
+    if (job.waits()) return Queues::add_parent(lane);
     if (job.due) return timers_.delay(now, job, job.stored());
     if (job.extended && job.extended->ahead) return queues_.push_ahead(lane, place_ahead(job));
     timers_.enqueue(now, job, lane);
@@ -56,6 +58,7 @@ class WaitingJobs final {
   }
   // Afterwards call Dispatcher::resume(), because a ready set may be waiting for this job's read.
   void remove(const Standing& job) {
+    if (job.waits()) return Queues::remove_parent(queues_.lane(job.lane));
     cache_.forget(job.number);
     rerouted_.return_to_lane(job.number);
     if (!timers_.cancel(job)) queues_.remove(queues_.lane(job.lane), job.number);

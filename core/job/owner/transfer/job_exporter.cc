@@ -189,6 +189,8 @@ void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const
     const bool left_lane = outgoing_.remove(job);
     left_lane ? waiting_.cache().forget(job.number) : waiting_.remove(job);
     waiting_.timers().cancel_expiry(job);
+    if (job.in_workflow()) storage_.workflows().on_moved_away(job);
+    job.wait = {};
     ExtendedState& extended = job.extended.edit();
     if (!job.extras->unique.empty()) storage_.unique_keys().release(job);
     extended.removed = extended.moved = true;
@@ -222,6 +224,7 @@ void JobExporter::settle_failures(Turn& turn, const std::vector<JobPtr>& sent,
   Journal& journal = storage_.journal();
   for (const JobPtr& job : sent) {
     if (!storage_.is_retained(turn, *job)) continue;
+    storage_.workflows().on_moved_away(*job);
     job->extended.edit().moved = true;
     job->extended.edit().travel = {taker};
     journal.remove(turn, *job);

@@ -15,7 +15,8 @@ bool is_same_job(const Job& arriving, const Job& here) {
 bool goes_ahead(const Job& job, const Lane& lane, const TransferBatch& transfer) {
   if (transfer.label.purpose != TransferLabel::Purpose::kMove && !transfer.label.ahead)
     return false;
-  if (job.due && !(job.pauses() && lane.strict())) return false;  // It will join the end.
+  if (job.waits() || (job.due && !(job.pauses() && lane.strict())))
+    return false;  // It joins the end.
   // An undone move also brings the jobs that were added at its target, and those were never ahead.
   if (transfer.undo_rank != 0 && !transfer.label.ahead) return !lane.in || job.extended->ahead;
   return lane.in != nullptr;
@@ -110,7 +111,7 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   if (job.adder.node.is_zero()) job.adder.node = label.from;
   if (job.adder.node == storage_.self()) job.adder.node = {};
   if (job.stamp != StoreTime{}) job.stamp += storage_.time(turn);
-  if (!job.delayed(turn.wall, storage_.time(turn))) job.due.reset();
+  if (!job.before_due(turn.wall, storage_.time(turn))) job.due.reset();
   if (job.notes) storage_.journal().put_notes(job);
   storage_.journal().segments().arrived(job.id);
   if (job.extended) job.extended.edit().travel = {};
@@ -119,6 +120,8 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
     job.result_bytes = 0;
     return add_finished(turn, job);
   }
+  // A parent waits again, until the outcomes of its parts have followed it.
+  if (job.wait) job.wait.edit() = {job.wait->key, job.wait->parts, job.wait->mode, true};
   if (!freed_key && !take_key(turn, job, held_at_home)) return;
   Lane& lane = queues_.admit(job.lane_name());
   const bool ahead = goes_ahead(job, lane, transfer);
@@ -132,6 +135,7 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
 void JobImporter::add_finished(Turn& turn, Job& job) {
   job.stamp = storage_.journal().segments().next_stamp(storage_.time(turn));
   storage_.caller_ids().added(job.id);
+  if (job.in_workflow()) storage_.workflows().on_added(job);
   storage_.journal().add(turn, job);
 }
 
@@ -159,6 +163,8 @@ bool JobImporter::take_key(Turn& turn, Job& job, bool held_at_home) {
   job.finished = turn.wall;
   job.due.reset();
   if (queue.name != kDefaultQueue) job.extended.edit().ended_in = queue.name;
+  if (job.wait) job.wait.edit().waits = false;
+  if (job.in_workflow()) storage_.workflows().on_finished(turn, job);
   add_finished(turn, job);
   finisher_.report(turn, job);
   return false;

@@ -27,7 +27,8 @@ std::vector<QueueWait> QueueInspector::waits(const Now& now) {
     const bool loops = hands_back && !first.one_is_long &&
                        (queue.running > 0 || queue.waiting == 0 ||
                         wait_for_consumers(queue).cause != WaitCause::kBusyWorkers);
-    if (queue.waiting == 0 && !loops) continue;
+    const bool lacks_reader = lacks_worker_for_parent(queue);
+    if (queue.waiting == 0 && !loops && !lacks_reader) continue;
     const bool is_paced = queue.spec.interval != Nanos{} && queues_.room(queue) == 0;
     if (queue.spec.suspended) {
       found.push_back({&queue, WaitCause::kSuspended});
@@ -36,6 +37,9 @@ std::vector<QueueWait> QueueInspector::waits(const Now& now) {
     } else if (loops) {
       found.push_back({&queue, WaitCause::kHandedBack,
                        "the last one was job " + queue.hand_back_loop.job.hex()});
+    } else if (lacks_reader) {
+      found.push_back({&queue, WaitCause::kNotStarting,
+                       "a job of a workflow needs a worker of release 0.4 or later"});
     } else if (deadlocked.contains(&queue)) {
       found.push_back({&queue, WaitCause::kDeadlock});
     } else if (is_at_concurrency(queue) || is_paced) {
@@ -46,6 +50,14 @@ std::vector<QueueWait> QueueInspector::waits(const Now& now) {
     found.back().running = first.count;
   }
   return found;
+}
+
+bool QueueInspector::lacks_worker_for_parent(const Queue& queue) {
+  const auto* jobs = rerouted_.of(queue);
+  if (jobs == nullptr || jobs->empty()) return false;
+  const auto& first = jobs->begin()->second;
+  return first.needs.reads_parts &&
+         rerouted_.suitable(queues_.lane(first.lane), first.needs)->empty();
 }
 
 QueueInspector::FirstRuns QueueInspector::first_runs(const Queue& queue, WallTime now) {

@@ -43,6 +43,7 @@ class QueueInspector final {
   };
 
   std::set<const Queue*> deadlocked_queues();
+  bool lacks_worker_for_parent(const Queue& queue);
   FirstRuns first_runs(const Queue& queue, WallTime now);
   QueueWait wait_for_consumers(const Queue& queue);
 

@@ -4,6 +4,7 @@
 
 #include "core/base/words.h"
 #include "core/job/limited.h"
+#include "core/job/owner/views/workflow_view.h"
 
 namespace headrace::job {
 namespace {
@@ -229,12 +230,14 @@ void QueueStatistics::explain(JobInfo& info, const Job& job) const {
     info.why = waiting_.outgoing().contains(job.number) ? kIsSent : why_waits(*lane);
   if (const auto* rerouted = rerouted_.find(job.number)) info.why = why_rerouted(*rerouted);
   if (info.state == JobState::kActive) info.why = reachability_.why_undelivered(job.number);
+  explain_parts(storage_.workflows(), info);
 }
 
 void QueueStatistics::explain(std::vector<JobInfo>& jobs) const {
   std::map<const Lane*, std::string> known;
   for (JobInfo& job : jobs) {
     if (job.state == JobState::kActive) job.why = reachability_.why_undelivered(job.number);
+    explain_parts(storage_.workflows(), job);
     if (job.state != JobState::kQueued) continue;
     if (const auto* rerouted = rerouted_.find(job.number)) {
       job.why = why_rerouted(*rerouted);
@@ -252,6 +255,8 @@ void QueueStatistics::explain(std::vector<JobInfo>& jobs) const {
 
 std::string QueueStatistics::why_waits(const Queue& queue, const QueueScan::Oldest& first) const {
   if (const auto* jobs = rerouted_.of(queue); jobs != nullptr && jobs->contains(first.place.job)) {
+    if (const auto& job = jobs->at(first.place.job); job.needs.tried.empty())
+      return why_rerouted(job);
     const bool one = jobs->size() == 1;
     return std::to_string(jobs->size()) + (one ? " job waits" : " jobs wait") +
            " for a busy worker, because other workers cannot run " + (one ? "it" : "them");
@@ -330,7 +335,12 @@ std::string QueueStatistics::why_busy(const Lane& lane) const {
 }
 
 std::string QueueStatistics::why_rerouted(const ReroutedJobs::Entry& job) const {
-  const auto windows = rerouted_.untried(queues_.lane(job.lane), job.tried, job.refused);
+  const auto windows = rerouted_.untried(queues_.lane(job.lane), job.needs);
+  if (job.needs.tried.empty()) {
+    return "the job reads the outcomes of its parts, so it waits for a worker of release 0.4 or "
+           "later" +
+           std::string(windows.empty() ? "; upgrade a worker" : "");
+  }
   std::string why = "a worker cannot run the job, so it waits for a worker that has not tried it";
   if (!windows.empty()) why += ", such as " + nodes_.worker_name(windows.front()->key.node);
   return why;

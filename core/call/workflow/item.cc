@@ -1,0 +1,149 @@
+#include "core/call/workflow/item.h"
+
+#include <utility>
+
+#include "core/base/utf8.h"
+#include "core/call/fields.h"
+#include "headrace/limits/durable.h"
+
+namespace headrace {
+namespace {
+
+constexpr char kMapOfOneEntry = '\x81';
+
+struct EncodedStep {
+  std::uint32_t distance = 0;  // See WorkflowStep::distance.
+  PartsMode mode = PartsMode::kFail;
+  NewJob job{};
+
+  void fields(auto& f) {
+    f.number(distance, limits::kWorkflowJobs);
+    f.number(mode, static_cast<std::uint64_t>(PartsMode::kOnError)).one(job);
+  }
+};
+
+tl::unexpected<Error> workflow_too_large(const std::string& limit) {
+  return fail(Code::kInvalid, "the workflow is too large: the limit is " + limit +
+                                  "; let some of its jobs return the rest as workflows");
+}
+
+Result<void> check_workflow_job(const NewJob& job, bool is_added_root) {
+  if (job.level == Level::kMemory)
+    return fail(Code::kInvalid,
+                "a job of level memory is never stored, so it cannot wait for "
+                "other jobs or be waited for");
+  if (is_added_root || (!job.id && job.extras->unique.empty())) return {};
+  return fail(Code::kInvalid,
+              "`id` and `unique` are allowed only for the last job of a workflow, and not in a "
+              "workflow that a job returns");
+}
+
+class WorkflowWriter final {
+ public:
+  explicit WorkflowWriter(WorkflowOrigin origin) : origin_(origin) {}
+
+  // `parent` is the position of the parent's job, and 0 for the root itself.
+  // NOLINTNEXTLINE(misc-no-recursion): the depth is limited.
+  Result<void> write(Workflow& workflow, std::size_t parent, std::size_t level) {
+    if (level > limits::kWorkflowLevels)
+      return workflow_too_large(std::to_string(limits::kWorkflowLevels) + " levels");
+    const auto position = jobs_;
+    const auto mode = workflow.on_failure == OnFailure::kRun ? PartsMode::kRun : PartsMode::kFail;
+    auto good = write_job(workflow.job, parent, mode);
+    if (good && workflow.on_error)
+      good = write_job(*workflow.on_error, position, PartsMode::kOnError);
+    for (Workflow& part : workflow.parts) {
+      if (good) good = write(part, position, level + 1);
+    }
+    return good;
+  }
+
+  std::size_t append_to(Bytes& items) const {
+    wire::Writer(items).map(1).u64(static_cast<std::uint64_t>(origin_)).array(jobs_).raw(steps_);
+    return jobs_;
+  }
+
+ private:
+  Result<void> write_job(JobSpec& spec, std::size_t parent, PartsMode mode) {
+    if (jobs_ == limits::kWorkflowJobs)
+      return workflow_too_large(std::to_string(limits::kWorkflowJobs) + " jobs");
+    topic_ = spec.topic;
+    auto job = to_new_job(std::move(spec));
+    const auto good = job.and_then([&](const NewJob& one) {
+      return check_workflow_job(one, jobs_ == 0 && origin_ == WorkflowOrigin::kAdded);
+    });
+    if (!good) {
+      return fail(good.error().code,
+                  "the job " + shown(topic_) + " of the workflow: " + good.error().message);
+    }
+    EncodedStep step{static_cast<std::uint32_t>(jobs_++ - parent), mode, std::move(*job)};
+    call::Put::whole(steps_, step);
+    if (steps_.size() + kHeadBytes <= limits::kTransactionBytes) return {};
+    return workflow_too_large(std::to_string(limits::kTransactionBytes >> 20) + " MiB");
+  }
+
+  static constexpr std::size_t kHeadBytes = 7;
+
+  const WorkflowOrigin origin_;
+  Bytes steps_;
+  std::size_t jobs_ = 0;
+  std::string topic_;
+};
+
+// Makes `step` the next part or the error handler of `parent`. Returns false if it cannot be that.
+bool attach_step(WorkflowStep& step, WorkflowStep& parent) {
+  if (parent.wait->mode == PartsMode::kOnError) return false;
+  if (step.wait->mode != PartsMode::kOnError) {
+    step.link.index = parent.wait->parts++;
+    return true;
+  }
+  step.wait->parts = 1;
+  return !std::exchange(parent.has_error_handler, true);
+}
+
+}  // namespace
+
+Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin) {
+  WorkflowWriter writer(origin);
+  return writer.write(workflow, 0, 1).map([&] { return writer.append_to(items); });
+}
+
+bool is_workflow_item(BytesView item) { return item.starts_with(kMapOfOneEntry); }
+
+bool has_workflow(BytesView items) {
+  for (wire::Reader in(items); in.ok() && !in.at_end(); in.skip()) {
+    if (is_workflow_item(in.rest())) return true;
+  }
+  return false;
+}
+
+Result<void> read_workflow(BytesView item, std::vector<NewJob>& jobs) {
+  wire::Reader in(item);
+  in.map(1);
+  const bool returned = in.u64(1) == static_cast<std::uint64_t>(WorkflowOrigin::kReturned);
+  const auto first = jobs.size(), count = in.array(limits::kWorkflowJobs);
+  if (count == 0) in.fail();
+  if (first == 0) jobs.reserve(count);
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    EncodedStep read;
+    call::Get::whole(in, read);
+    if (read.job.id == JobId{}) read.job.id.reset();
+    if (auto good = check_workflow_job(read.job, i == 0 && !returned); !good) return good;
+    WorkflowStep& step = read.job.step.edit();
+    step.wait = PartsWait{.mode = read.mode, .waits = true};
+    step.distance = read.distance;
+    step.returned = returned && i == 0;
+    const bool fits = i == 0 ? read.distance == 0 && read.mode != PartsMode::kOnError
+                             : read.distance > 0 && read.distance <= i &&
+                                   attach_step(step, jobs[first + i - read.distance].step.edit());
+    if (!fits || read.mode == PartsMode::kTakeOver) in.fail();
+    jobs.push_back(std::move(read.job));
+  }
+  if (!in.ok()) return fail(Code::kInvalid, "the workflow is malformed or has too many jobs");
+  for (auto i = first; i < jobs.size(); ++i) {
+    if (auto& wait = jobs[i].step.edit().wait; wait->parts == 0) wait.reset();
+  }
+  return {};
+}
+
+}  // namespace headrace

@@ -1,0 +1,139 @@
+#include "core/engine/workflow/outcome_courier.h"
+
+#include <algorithm>
+
+#include "core/call/fields.h"
+#include "core/job_store/outcome_rows.h"
+#include "core/store/meta.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kShortestCourierPause{10}, kLongestCourierPause{5'000};
+constexpr Millis kLookForOwners{1'000};
+
+}  // namespace
+
+MonoTime OutcomeCourier::due(const Exchange& exchange) const {
+  if (exchange.under_way) return kNever;
+  if (!exchange.last_key.is_zero()) return exchange.ended;
+  const bool has_news = exchange.news != table_.unclaimed_news();
+  return exchange.ended +
+         (has_news ? std::min(exchange.pause, kShortestCourierPause) : exchange.pause);
+}
+
+void OutcomeCourier::end_turn(const NodeId& successor) {
+  if (table_.unclaimed_keys().empty()) return void(next_timer_ = kNever);
+  const bool has_news = seen_news_ != table_.unclaimed_news();
+  seen_news_ = table_.unclaimed_news();
+  if (!has_news && turn_.mono < next_timer_ && next_timer_ != kNever) return;
+  next_timer_ = turn_.mono + kLookForOwners;
+  for (const NodeId& owner : owners_.list()) {
+    const Exchange& exchange = exchanges_[owner];
+    if (turn_.mono < due(exchange)) {
+      next_timer_ = std::min(next_timer_, due(exchange));
+    } else if (owners_.reach_of(owner) == OtherOwners::Reach::kOnline) {
+      begin(owner, owner == successor);
+    }
+  }
+}
+
+bool OutcomeCourier::is_idle() const {
+  if (table_.unclaimed_keys().empty()) return true;
+  return std::ranges::all_of(owners_.list(), [&](const NodeId& owner) {
+    const auto at = exchanges_.find(owner);
+    const bool asked_in_vain = at != exchanges_.end() && at->second.pause > Millis{} &&
+                               at->second.news == table_.unclaimed_news();
+    return asked_in_vain || owners_.reach_of(owner) != OtherOwners::Reach::kOnline;
+  });
+}
+
+void OutcomeCourier::begin(const NodeId& owner, bool takes_all) {
+  Exchange& exchange = exchanges_[owner];
+  if (exchange.last_key.is_zero()) exchange.news = table_.unclaimed_news();
+  const auto& unclaimed = table_.unclaimed_keys();
+  std::vector<JobId> keys;
+  auto at = unclaimed.upper_bound(exchange.last_key);
+  for (; at != unclaimed.end() && keys.size() < limits::kIdsInQuestion; ++at) keys.push_back(*at);
+  exchange.last_key = at != unclaimed.end() ? keys.back() : JobId{};
+  exchange.under_way = true;
+  if (takes_all || keys.empty()) return send(owner, choose(keys));
+  owners_.find_waits({owner, keys}, [this, owner, keys](const auto& holdings) {
+    std::vector<JobId> claimed;
+    for (std::size_t i = 0; holdings && i < keys.size(); ++i) {
+      if ((*holdings)[i].has_parent) claimed.push_back(keys[i]);
+    }
+    if (!holdings) exchanges_[owner].last_key = {};
+    send(owner, choose(claimed));
+  });
+}
+
+OutcomeCourier::Shipments OutcomeCourier::choose(const std::vector<JobId>& keys) const {
+  auto shipments = std::make_shared<std::vector<Shipment>>();
+  auto room = limits::kPartsInPage;
+  for (const JobId& key : keys) {
+    if (room == 0 || !table_.unclaimed_keys().contains(key)) continue;
+    const auto& entry = *table_.find(key);
+    Shipment& one =
+        shipments->emplace_back(Shipment{key, entry.arrival, entry.outcomes.list(0, room)});
+    for (const auto index : one.indexes) one.ranks.push_back(*entry.outcomes.rank_of(index));
+    room -= one.indexes.size();
+  }
+  return shipments;
+}
+
+// A power loss could undo an outcome that is not synced, and the part could then end differently.
+void OutcomeCourier::send(const NodeId& owner, const Shipments& shipments) {
+  if (shipments->empty()) return end(owner, false);
+  const auto put = [this, owner, shipments](Bytes rows) {
+    owners_.put_outcomes({owner, std::move(rows)}, [this, owner, shipments](bool stored) {
+      if (stored) erase(*shipments);
+      end(owner, stored);
+    });
+  };
+  turn_.read([this, owner, shipments, put](const Snapshot& snapshot) -> Continuation {
+    job::OutcomeReader reader(snapshot, limits::kPartPageBytes);
+    call::PutOutcomes::Rows rows;
+    Result<std::size_t> covered;
+    for (Shipment& one : *shipments) {
+      auto& outcomes = rows.by_key.emplace_back(KeyOutcomes{one.key}).outcomes;
+      if (covered) covered = reader.read(one.key, one.indexes, outcomes);
+      one.indexes.resize(covered.value_or(0));
+    }
+    const auto bytes = std::make_shared<Bytes>(call::to_bytes(std::move(rows)));
+    return [this, owner, put, bytes, good = covered.has_value(),
+            damage = reader.found_damage()](Turn&) {
+      if (damage || !good) turn_.found_damage();
+      if (!good) return end(owner, false);
+      meta::touch(turn_.batch(Level::kDisk));
+      turn_.when(turn_.after(Level::kDisk), [put, bytes](Turn&) { put(std::move(*bytes)); });
+    };
+  });
+}
+
+// If the parent or an outcome has arrived meanwhile, the other owner may be erasing its copies.
+void OutcomeCourier::erase(const std::vector<Shipment>& delivered) {
+  for (const Shipment& one : delivered) {
+    const auto* entry = table_.find(one.key);
+    if (entry == nullptr || entry->arrival != one.arrival) continue;
+    for (auto i = one.indexes.size(); i-- > 0;)
+      table_.erase_delivered(one.key, one.indexes[i], one.ranks[i]);
+  }
+}
+
+void OutcomeCourier::end(const NodeId& owner, bool delivered) {
+  Exchange& exchange = exchanges_[owner];
+  exchange.under_way = false;
+  exchange.ended = turn_.mono;
+  if (delivered) {
+    exchange.pause = {};
+    exchange.news = 0;  // The shipment may have been full.
+  } else if (exchange.last_key.is_zero()) {
+    const bool had_news = exchange.news != table_.unclaimed_news();
+    exchange.pause = std::clamp(had_news ? Millis{} : 2 * exchange.pause, kShortestCourierPause,
+                                kLongestCourierPause);
+  }
+  next_timer_ = turn_.mono;
+}
+
+}  // namespace headrace

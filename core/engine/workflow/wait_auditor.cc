@@ -1,0 +1,106 @@
+#include "core/engine/workflow/wait_auditor.h"
+
+#include <algorithm>
+
+#include "core/base/text.h"
+
+namespace headrace {
+
+void WaitAuditor::end_turn() {
+  if (asking_) return;
+  if (table_.unclaimed_keys().empty() && table_.incomplete_keys().empty()) {
+    suspicions_.clear();
+    next_round_ = kNever;
+    return;
+  }
+  next_round_ = std::min<MonoTime>(next_round_, turn_.mono + kRoundEvery);
+  if (turn_.mono < next_round_) return;
+  next_round_ = kNever;
+  asking_ = true;
+  const auto round = choose_keys();
+  const auto answered = [this, round](const auto& holdings) {
+    round->complete &= holdings.has_value();
+    for (std::size_t i = 0; holdings && i < holdings->size(); ++i) {
+      round->elsewhere[i].has_parent |= (*holdings)[i].has_parent;
+      round->elsewhere[i].parts += (*holdings)[i].parts;
+    }
+    end_call(*round);
+  };
+  for (const NodeId& owner : owners_.list()) {
+    const auto reach = owners_.reach_of(owner);
+    round->complete &= reach != OtherOwners::Reach::kOffline;
+    if (reach != OtherOwners::Reach::kOnline) continue;
+    ++round->unanswered;
+    owners_.find_waits({owner, round->keys}, answered);
+  }
+  end_call(*round);
+}
+
+// Successive rounds walk through the keys of both kinds.
+std::shared_ptr<WaitAuditor::Round> WaitAuditor::choose_keys() {
+  auto round = std::make_shared<Round>();
+  auto& keys = round->keys;
+  const auto& unclaimed = table_.unclaimed_keys();
+  const auto& incomplete = table_.incomplete_keys();
+  constexpr auto kMost = limits::kIdsInQuestion;
+  for (auto at = unclaimed.upper_bound(last_key_); at != unclaimed.end() && keys.size() < kMost;
+       ++at)
+    keys.push_back(*at);
+  for (auto at = incomplete.upper_bound(last_key_);
+       at != incomplete.end() && keys.size() < 2 * kMost; ++at)
+    keys.push_back(at->first);
+  std::ranges::sort(keys);
+  keys.resize(std::min(keys.size(), kMost));
+  last_key_ = keys.size() == kMost ? keys.back() : JobId{};
+  if (last_key_.is_zero()) {
+    std::erase_if(suspicions_, [&](const auto& one) {
+      return !unclaimed.contains(one.first) && !incomplete.contains(one.first);
+    });
+  }
+  for (const JobId& key : keys) round->versions.push_back(table_.find(key)->version);
+  round->elsewhere.resize(keys.size());
+  return round;
+}
+
+void WaitAuditor::end_call(Round& round) {
+  if (--round.unanswered > 0) return;
+  asking_ = false;
+  next_round_ = turn_.mono + kRoundEvery;
+  for (std::size_t i = 0; i < round.keys.size(); ++i) {
+    const auto* entry = table_.find(round.keys[i]);
+    if (round.complete && entry != nullptr && entry->version == round.versions[i]) {
+      judge(round.keys[i], round.elsewhere[i]);
+    } else {
+      suspicions_.erase(round.keys[i]);
+    }
+  }
+}
+
+void WaitAuditor::judge(const JobId& key, const call::FindWaits::Holding& elsewhere) {
+  const auto& entry = *table_.find(key);
+  const auto incomplete = table_.incomplete_keys().find(key);
+  const bool has_parent = incomplete != table_.incomplete_keys().end();
+  if (has_parent ? incomplete->second <= elsewhere.parts : elsewhere.has_parent) {
+    suspicions_.erase(key);
+    return table_.mark_stuck(key, 0);
+  }
+  Suspicion& suspicion = suspicions_[key];
+  if (suspicion.version != entry.version) suspicion = {entry.version, 0, turn_.mono};
+  if (++suspicion.rounds < kRoundsUntilStuck) return;
+  if (has_parent) {
+    const auto lost = incomplete->second - elsewhere.parts;
+    if (!table_.stuck_keys().contains(key)) {
+      turn_.note(LogCode::warning("workflow.stuck"),
+                 "job " + table_.find_parent(entry.parents.back())->id.hex() +
+                     " can never finish, because no owner has " + count_of(lost, "part") +
+                     " of it any more; stop its workflow, and add the workflow again");
+    }
+    table_.mark_stuck(key, lost);
+  } else if (turn_.mono - suspicion.since >= kDeniedFor &&
+             turn_.wall - entry.newest >= kUnclaimedKeptFor) {
+    erased_outcomes_ += entry.outcomes.size();
+    table_.erase_unclaimed(key);
+  }
+}
+
+}  // namespace headrace

@@ -1,0 +1,129 @@
+#include "core/engine/workflow/workflow_service.h"
+
+#include <algorithm>
+
+#include "core/job/owner/views/workflow_view.h"
+#include "core/store/meta.h"
+
+namespace headrace {
+
+void WorkflowService::open() {
+  OtherOwners& owners = *this;
+  courier_.emplace(turn_, table(), owners);
+  auditor_.emplace(turn_, table(), owners);
+  parts_.owner->admission().check_workflows_by([this] { return may_store_workflows(); });
+}
+
+// An older host could not read the jobs of a workflow if it became the primary.
+Result<void> WorkflowService::may_store_workflows() const {
+  if (!node_.config.is_replica_set || parts_.job_transfer->where().takes_workflows(node_.config.id))
+    return {};
+  return fail(Code::kUnreachable, "a host of the replica set " + node_.config.name +
+                                      " runs a release before 0.4, which has no workflows; "
+                                      "upgrade all of its hosts");
+}
+
+// A store that may be an outdated copy must neither erase outcomes nor judge its parents.
+bool WorkflowService::may_exchange() const {
+  const auto& conditions = parts_.relay->conditions();
+  return conditions.view && !conditions.held;
+}
+
+void WorkflowService::end_turn() {
+  if (!may_exchange()) return;
+  courier_->end_turn(parts_.job_transfer->leaves_to());
+  auditor_->end_turn();
+}
+
+MonoTime WorkflowService::next_timer() const {
+  return may_exchange() ? std::min(courier_->next_timer(), auditor_->next_timer()) : kNever;
+}
+
+void WorkflowService::metrics(MetricList& out) const {
+  out.gauge("headrace_workflow_parents_waiting", table().waiting_parents(),
+            "Jobs that this node owns and that wait for their parts.");
+  out.gauge("headrace_workflow_parents_stuck", table().stuck_keys().size(),
+            "Jobs that this node owns and that wait for parts which no owner has.");
+  out.gauge("headrace_workflow_outcomes_unclaimed", table().unclaimed_outcomes(),
+            "Outcomes of parts at this node whose parent is not here.");
+  out.counter("headrace_workflow_outcomes_erased_total", auditor_->erased_outcomes(),
+              "Outcomes that were erased because no owner had their parent.");
+}
+
+// --- Calls that arrive.
+
+void WorkflowService::serve(Ticket ticket, call::ReadParts& call) {
+  job::read_parts(turn_, table(), call, [this, ticket](Turn& later, Result<Bytes> page) {
+    router_.close_call(ticket, std::move(page), later.visible());
+  });
+}
+
+void WorkflowService::serve(Ticket ticket, call::FindWaits& call) {
+  call::FindWaits::Found found;
+  for (const JobId& key : call.keys) {
+    auto& holding = found.holdings.emplace_back();
+    const auto* entry = table().find(key);
+    if (entry == nullptr) continue;
+    holding.has_parent = !entry->parents.empty();
+    holding.parts = entry->unfinished_parts +
+                    (table().unclaimed_keys().contains(key) ? entry->outcomes.size() : 0);
+  }
+  router_.close_call(ticket, call::to_bytes(std::move(found)));
+}
+
+void WorkflowService::serve(Ticket ticket, call::PutOutcomes& call) {
+  call::PutOutcomes::Rows rows;
+  const auto good = call::from_bytes(call.rows, rows)
+                        ? check_outcomes(rows)
+                        : fail(Code::kProtocol, "the list of outcomes is malformed");
+  if (!good) return router_.close_call(ticket, fail(good.error()));
+  for (const KeyOutcomes& outcomes : rows.by_key) table().receive(turn_, outcomes);
+  // A repeat needs the sync too, because the first copy may not be on disk yet.
+  meta::touch(turn_.batch(Level::kDisk));
+  router_.close_call(ticket, Nothing{}, turn_.after(Level::kDisk));
+}
+
+Result<void> WorkflowService::check_outcomes(const call::PutOutcomes::Rows& rows) const {
+  if (parts_.relay->conditions().held)
+    return fail(Code::kUnreachable, "the node's data directory may be an outdated copy");
+  for (const KeyOutcomes& one : rows.by_key) {
+    const auto is_valid = [](const PartOutcome& outcome) {
+      return outcome.state == JobState::kSucceeded ||
+             (is_terminal(outcome.state) && outcome.body.size() <= limits::kErrorBytes);
+    };
+    if (one.key.is_zero() || !std::ranges::all_of(one.outcomes, is_valid))
+      return fail(Code::kProtocol, "the list of outcomes is malformed");
+    const auto* entry = table().find(one.key);
+    if (parts_.job_transfer->is_leaving() && (entry == nullptr || entry->parents.empty()))
+      return fail(Code::kUnreachable, "the node is leaving the cluster");
+  }
+  return may_store_workflows();
+}
+
+// --- Calls to other owners.
+
+OtherOwners::Reach WorkflowService::reach_of(const NodeId& owner) const {
+  if (!parts_.job_transfer->where().is_there(owner)) return Reach::kOffline;
+  const ProtocolLevel level = node_.level_of(owner);
+  if (supports(level, Feature::kWorkflows)) return Reach::kOnline;
+  return is_known_to_lack(level, Feature::kWorkflows) ? Reach::kTooOld : Reach::kOffline;
+}
+
+void WorkflowService::find_waits(call::FindWaits call, Found then) {
+  const auto answered = [then, count = call.keys.size()](const Answer& answer) {
+    call::FindWaits::Found found;
+    if (call::from_bytes(std::get<Bytes>(answer), found) && found.holdings.size() == count)
+      return then(std::move(found.holdings));
+    then(fail(Code::kProtocol, "the answer is malformed"));
+  };
+  router_.ask_own(std::move(call), answered,
+                  [then = std::move(then)](const Error& why) { then(fail(why)); });
+}
+
+void WorkflowService::put_outcomes(call::PutOutcomes call, Stored then) {
+  router_.ask_own(
+      std::move(call), [then](const Answer&) { then(true); },
+      [then](const Error&) { then(false); });
+}
+
+}  // namespace headrace

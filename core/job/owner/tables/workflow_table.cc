@@ -1,0 +1,269 @@
+#include "core/job/owner/tables/workflow_table.h"
+
+#include <algorithm>
+
+#include "core/base/invariant.h"
+#include "core/base/text.h"
+#include "core/job_store/outcome_rows.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr std::size_t kOutcomesErasedInTurn = 4'096;
+
+PartOutcome outcome_of(const Job& job) {
+  return {.index = job.link->index,
+          .copy = job.link->copy,
+          .id = job.id,
+          .state = job.state,
+          .finished = job.finished.value_or(WallTime{}),
+          .body = job.state == JobState::kSucceeded ? job.result : job.error};
+}
+
+// A parent that has failed keeps its outcomes, because its retry needs them.
+bool needs_outcomes(const Standing& job) {
+  if (!job.wait || !is_terminal(job.state)) return static_cast<bool>(job.wait);
+  return job.state != JobState::kSucceeded && !job.extended->removed && !job.extended->retried_as;
+}
+
+}  // namespace
+
+Result<void> WorkflowTable::open(Turn& turn, const Snapshot& snapshot) {
+  std::vector<JobId> keys;
+  const auto damaged_rows =
+      each_outcome(snapshot, [&](const JobId& key, const PartOutcome& outcome, bool has_second) {
+        if (keys.empty() || keys.back() != key) keys.push_back(key);
+        Entry& entry = entries_[key];
+        entry.outcomes.set(outcome.index, outcome.rank(), has_second);
+        entry.newest = std::max(entry.newest, outcome.finished);
+      });
+  if (!damaged_rows) return fail(damaged_rows.error());
+  for (const JobId& key : keys) changed(key);
+  if (*damaged_rows == 0) return {};
+  turn.found_damage();
+  turn.note(LogCode::warning("workflow.outcomes_damaged"),
+            "the store has " + count_of(*damaged_rows, "damaged outcome") +
+                " of parts, whose workflows cannot finish; `headrace status` will name them");
+  return {};
+}
+
+// --- Jobs.
+
+void WorkflowTable::on_found(const Standing& job) {
+  if (needs_outcomes(job)) add_parent(job, {});
+}
+
+void WorkflowTable::on_added(const Job& job) {
+  if (needs_outcomes(job)) add_parent(job, job.id);
+  if (is_terminal(job.state)) return;
+  for (const JobId& key : {job.link->key, job.link->error_key}) {
+    if (key.is_zero()) continue;
+    ++entries_[key].unfinished_parts;
+    changed(key);
+  }
+}
+
+void WorkflowTable::on_finished(Turn& turn, const Job& job) {
+  needs_outcomes(job) ? on_wait_ended(job.number) : remove_parent(job.number, true);
+  const WorkflowLink& link = *job.link;
+  if (!link.key.is_zero()) merge(turn, link.key, outcome_of(job));
+  if (!link.error_key.is_zero()) {
+    // An error handler has one part, and never sees a result.
+    const bool succeeded = job.state == JobState::kSucceeded;
+    merge(turn, link.error_key,
+          {.id = job.id,
+           .state = job.state,
+           .finished = job.finished.value_or(WallTime{}),
+           .body = succeeded ? Bytes{} : job.error});
+  }
+  leave_parts(link);
+}
+
+void WorkflowTable::on_retried(Turn& turn, const Job& job, const JobId& copy) {
+  remove_parent(job.number, false);
+  if (job.link->key.is_zero() || job.state == JobState::kSucceeded) return;
+  PartOutcome outcome = outcome_of(job);
+  ++outcome.copy;
+  outcome.retried_as = copy;
+  merge(turn, job.link->key, outcome);
+  changed(job.link->key);
+}
+
+void WorkflowTable::on_moved_away(const Job& job) {
+  remove_parent(job.number, false);
+  if (!is_terminal(job.state)) leave_parts(*job.link);
+}
+
+void WorkflowTable::on_new_wait(const Job& job) {
+  remove_parent(job.number, true);
+  add_parent(job, job.id);
+}
+
+void WorkflowTable::on_wait_ended(std::uint64_t number) {
+  const auto at = parents_.find(number);
+  if (at == parents_.end() || !std::exchange(at->second.waits, false)) return;
+  --waiting_parents_;
+  complete_.erase(number);
+  changed(at->second.key);
+}
+
+void WorkflowTable::add_parent(const Standing& job, const JobId& id) {
+  const PartsWait& wait = *job.wait;
+  parents_[job.number] = {id, wait.key, wait.parts, wait.mode, job.lane, wait.waits};
+  if (wait.waits) ++waiting_parents_;
+  Entry& entry = entries_[wait.key];
+  entry.parents.push_back(job.number);
+  entry.unwanted = false;
+  entry.arrival = ++last_version_;
+  changed(wait.key);
+}
+
+void WorkflowTable::remove_parent(std::uint64_t number, bool erases_outcomes) {
+  if (!parents_.contains(number)) return;
+  on_wait_ended(number);
+  const JobId key = parents_.extract(number).mapped().key;
+  Entry& entry = entries_.at(key);
+  std::erase(entry.parents, number);
+  entry.unwanted = erases_outcomes && entry.parents.empty();
+  changed(key);
+}
+
+// A part whose record was unreadable at the start has not been counted.
+void WorkflowTable::leave_parts(const WorkflowLink& link) {
+  for (const JobId& key : {link.key, link.error_key}) {
+    if (key.is_zero()) continue;
+    if (auto& count = entries_[key].unfinished_parts; count > 0) --count;
+    changed(key);
+  }
+}
+
+// --- Outcomes.
+
+void WorkflowTable::merge(Turn& turn, const JobId& key, const PartOutcome& outcome) {
+  Entry& entry = entries_[key];
+  if (entry.unwanted || entry.outcomes.rank_of(outcome.index) >= outcome.rank()) return;
+  journal_.use_workflow_format(turn);
+  entry.outcomes.set(outcome.index, outcome.rank(), put_outcome_rows(rows_, key, outcome));
+  entry.newest = std::max(entry.newest, outcome.finished);
+  journal_.attach(rows_);
+  rows_.clear();
+}
+
+void WorkflowTable::receive(Turn& turn, const KeyOutcomes& outcomes) {
+  for (const PartOutcome& outcome : outcomes.outcomes) {
+    const auto& parents = entries_[outcomes.key].parents;
+    if (parents.empty() || outcome.index < parents_.at(parents.front()).parts)
+      merge(turn, outcomes.key, outcome);
+  }
+  entries_[outcomes.key].arrival = ++last_version_;
+  changed(outcomes.key);
+}
+
+void WorkflowTable::erase_delivered(const JobId& key, std::uint32_t index,
+                                    const OutcomeSet::Rank& rank) {
+  const auto at = entries_.find(key);
+  if (at == entries_.end() || at->second.outcomes.rank_of(index) != rank) return;
+  erase_outcome(key, at->second, index);
+  changed(key);
+}
+
+void WorkflowTable::erase_unclaimed(const JobId& key) {
+  if (!unclaimed_.contains(key)) return;
+  entries_.at(key).unwanted = true;
+  changed(key);
+}
+
+void WorkflowTable::erase_some(Turn& turn) {
+  for (auto left = kOutcomesErasedInTurn; left > 0 && !unwanted_.empty();) {
+    const JobId key = *unwanted_.begin();
+    Entry& entry = entries_.at(key);
+    for (; left > 0 && !entry.outcomes.empty(); --left)
+      erase_outcome(key, entry, entry.outcomes.last());
+    changed(key);
+    journal_.cut(turn);
+  }
+}
+
+void WorkflowTable::erase_outcome(const JobId& key, Entry& entry, std::uint32_t index) {
+  erase_outcome_rows(rows_, key, index, entry.outcomes.erase(index));
+  journal_.attach(rows_);
+  rows_.clear();
+}
+
+void WorkflowTable::changed(const JobId& key) {
+  Entry& entry = entries_.at(key);
+  entry.version = ++last_version_;
+  const bool has_outcomes = !entry.outcomes.empty();
+  const auto list_if = [&](std::set<JobId>& keys, bool listed) {
+    listed ? void(keys.insert(key)) : void(keys.erase(key));
+  };
+  const bool is_unclaimed = has_outcomes && entry.parents.empty() && !entry.unwanted;
+  list_if(unclaimed_, is_unclaimed);
+  list_if(unwanted_, has_outcomes && entry.unwanted);
+  if (is_unclaimed) ++unclaimed_news_;
+  stuck_.erase(key);
+
+  std::uint32_t elsewhere = 0;
+  for (const auto number : entry.parents) {
+    const Parent& parent = parents_.at(number);
+    if (!parent.waits) continue;
+    const auto open = parent.parts - std::min(parent.parts, entry.outcomes.finished());
+    open == 0 ? void(complete_.insert(number)) : void(complete_.erase(number));
+    elsewhere = open - std::min(open, entry.unfinished_parts);
+  }
+  elsewhere > 0 ? void(incomplete_[key] = elsewhere) : void(incomplete_.erase(key));
+  // An unwanted entry stays for its unfinished parts, so that their outcomes are not stored.
+  if (!has_outcomes && entry.parents.empty() && entry.unfinished_parts == 0) entries_.erase(key);
+}
+
+// --- Queries.
+
+const WorkflowTable::Entry* WorkflowTable::find(const JobId& key) const {
+  const auto at = entries_.find(key);
+  return at != entries_.end() ? &at->second : nullptr;
+}
+
+const WorkflowTable::Parent* WorkflowTable::find_parent(std::uint64_t number) const {
+  const auto at = parents_.find(number);
+  return at != parents_.end() ? &at->second : nullptr;
+}
+
+bool WorkflowTable::is_complete(std::uint64_t number) const {
+  const Parent* parent = find_parent(number);
+  return parent != nullptr && parent->waits &&
+         entries_.at(parent->key).outcomes.finished() >= parent->parts;
+}
+
+void WorkflowTable::mark_stuck(const JobId& key, std::uint32_t lost_parts) {
+  lost_parts > 0 && incomplete_.contains(key) ? void(stuck_[key] = lost_parts)
+                                              : void(stuck_.erase(key));
+}
+
+std::uint64_t WorkflowTable::unclaimed_outcomes() const {
+  std::uint64_t count = 0;
+  for (const JobId& key : unclaimed_) count += entries_.at(key).outcomes.size();
+  return count;
+}
+
+void WorkflowTable::invariants() const {
+  std::size_t parents = 0, unclaimed = 0, unwanted = 0;
+  std::uint64_t waiting = 0;
+  for (const auto& [key, entry] : entries_) {
+    HEADRACE_INVARIANT(!entry.unwanted || entry.parents.empty(),
+                       "The outcomes of a parent are not erased while the owner has the parent.");
+    parents += entry.parents.size();
+    if (!entry.outcomes.empty() && entry.parents.empty()) ++(entry.unwanted ? unwanted : unclaimed);
+    for (const auto number : entry.parents) {
+      const Parent* parent = find_parent(number);
+      HEADRACE_INVARIANT(parent != nullptr && parent->key == key,
+                         "A wait key lists only its own parents.");
+      waiting += parent->waits ? 1 : 0;
+    }
+  }
+  HEADRACE_INVARIANT(parents == parents_.size() && waiting == waiting_parents_,
+                     "Each parent is listed at its wait key, and is counted while it waits.");
+  HEADRACE_INVARIANT(unclaimed == unclaimed_.size() && unwanted == unwanted_.size(),
+                     "Outcomes without a parent are either offered to other owners or erased.");
+}
+
+}  // namespace headrace::job
