@@ -1,0 +1,161 @@
+// The outcomes of parts between whole nodes: lost rows, lost parents, and crossing deliveries.
+#include "core/call/workflow/item.h"
+#include "core/engine/workflow/wait_auditor.h"
+#include "core/job_store/rows.h"
+#include "tests/unit/peer/peer_world.h"
+
+namespace headrace {
+namespace {
+
+class WorkflowWorld : public PeerWorld {
+ public:
+  Result<Answer> answer_to(TestPeer& at, call::Any question) {
+    const auto number = next_call();
+    at.peer->ask(now, number, std::move(question), kNever);
+    REQUIRE(until([&] { return at.answers.contains(number); }));
+    return at.answers.at(number);
+  }
+
+  JobId add_fan_in(TestPeer& at, std::size_t parts) {
+    Workflow workflow{{.topic = "merge"}, std::vector<Workflow>(parts, {{.topic = "part"}})};
+    call::Transact add;
+    REQUIRE(append_workflow(add.items, std::move(workflow), WorkflowOrigin::kAdded));
+    return std::get<Committed>(answer_to(at, std::move(add)).value()).jobs.at(0);
+  }
+
+  JobInfo info(TestPeer& at, const JobId& id) {
+    return std::get<JobInfo>(answer_to(at, call::GetJob{id}).value());
+  }
+
+  void finish_first_part(TestPeer& at) {
+    at.peer->add_consumer(now, {*TopicPattern::parse("part"), 1, {}});
+    REQUIRE(until([&] { return !at.started.empty(); }));
+    finish(at, 0);
+    settle();
+  }
+
+  // As if the owner `from` had sent the outcome of a part whose parent has this key.
+  void put_outcome(TestPeer& from, TestPeer& to, const JobId& key) {
+    const PartOutcome outcome{.id = JobId::from_halves(1, 1), .finished = now.wall};
+    call::Any put =
+        call::PutOutcomes{to.id(), call::to_bytes(call::PutOutcomes::Rows{{{key, {outcome}}}})};
+    Bytes message;
+    call::encode(message, 1'000'000 + next_call(), put, false, {});
+    frame(to, framed(head(from, to), {message}));
+  }
+};
+
+std::vector<Bytes> outcome_keys(TestPeer& at) {
+  std::vector<Bytes> found;
+  const auto rows = at.store.snapshot().value();
+  REQUIRE(
+      job::each_row(*rows, keys::space(keys::Space::kPartOutcome), [&](BytesView key, BytesView) {
+        found.emplace_back(key);
+        return Result<void>{};
+      }));
+  return found;
+}
+
+}  // namespace
+
+TEST_CASE("A parent whose part no owner has is called stuck, but only if all owners answer") {
+  WorkflowWorld w;
+  auto& owner = w.add(1, true);
+  auto& other = w.add(2, true);
+  w.meet();
+  const JobId root = w.add_fan_in(owner, 2);
+  w.finish_first_part(owner);
+  const auto is_stuck = [&] { return w.info(owner, root).why.find("never finish") != Bytes::npos; };
+  w.advance(5 * WaitAuditor::kRoundEvery);
+  CHECK_FALSE(is_stuck());
+
+  WriteBatch loss;
+  loss.erase(outcome_keys(owner).at(0));
+  REQUIRE(owner.store.write(loss, true));
+  other.cut = true;
+  REQUIRE(w.restart(owner));
+  w.advance(12 * WaitAuditor::kRoundEvery);
+  CHECK_FALSE(is_stuck());
+  other.cut = false;
+  CHECK(w.until(is_stuck));
+  CHECK(std::ranges::count_if(owner.notes, [](const std::string& note) {
+          return note.find("no owner has 1 part") != Bytes::npos;
+        }) == 1);
+}
+
+TEST_CASE("Outcomes whose parent no owner has are erased after a day") {
+  WorkflowWorld w;
+  auto& owner = w.add(1, true);
+  auto& other = w.add(2, true);
+  w.meet();
+  w.put_outcome(other, owner, JobId::from_halves(3, 4));
+  w.advance(WaitAuditor::kDeniedFor + 4 * WaitAuditor::kRoundEvery);
+  CHECK(outcome_keys(owner).size() == 1);
+  w.now.wall += WaitAuditor::kUnclaimedKeptFor;
+  CHECK(w.until([&] { return outcome_keys(owner).empty(); }));
+}
+
+TEST_CASE("A sender keeps its outcomes if the same key gets outcomes before the answer") {
+  WorkflowWorld w;
+  auto& home = w.add(1, true);
+  auto& sender = w.add(2, true);
+  w.meet();
+  const JobId key = w.add_fan_in(home, 2);  // The owner has generated the ID, so it is the key too.
+  const bool crosses = GENERATE(false, true);
+  home.disk_stands_still = true;
+  w.put_outcome(home, sender, key);
+  w.advance(Millis{100});
+  if (crosses) w.put_outcome(home, sender, key);
+  w.loses = [](BytesView message) { return kind_of(message) == call::FindWaits::kKind; };
+  home.disk_stands_still = false;
+  w.advance(Millis{100});
+  CHECK(w.info(home, key).parts->succeeded == 1);
+  CHECK(outcome_keys(sender).size() == (crosses ? 1U : 0U));
+}
+
+TEST_CASE("The outcomes of a failed parent are erased when the parent leaves the history") {
+  WorkflowWorld w;
+  auto& owner = w.add(1, true);
+  w.meet();
+  const JobId root = w.add_fan_in(owner, 2);
+  w.finish_first_part(owner);
+  const call::ChangeJobs stop{{}, call::ChangeJobs::How::kStop, {w.info(owner, root).number}};
+  REQUIRE(w.answer_to(owner, stop));
+  REQUIRE(w.restart(owner));
+  w.advance(Millis{1'000});
+  CHECK(outcome_keys(owner).size() == 1);
+  SECTION("The job is removed") {
+    REQUIRE(w.answer_to(owner, call::ChangeJobs{{}, call::ChangeJobs::How::kErase, stop.numbers}));
+  }
+  SECTION("The retention is over") {
+    w.now.wall += std::chrono::hours{24 * 365};
+    REQUIRE(w.restart(owner));
+  }
+  CHECK(w.until([&] { return outcome_keys(owner).empty(); }));
+}
+
+TEST_CASE("A workflow may have as many jobs as the limit, and no more") {
+  const auto encode_with = [](std::size_t parts) {
+    Bytes items;
+    Workflow workflow{{.topic = "m"}, std::vector<Workflow>(parts, {{.topic = "p"}})};
+    return append_workflow(items, std::move(workflow), WorkflowOrigin::kAdded)
+        .map([&](std::size_t) { return items; });
+  };
+  const Bytes full = encode_with(limits::kWorkflowJobs - 1).value();
+  CHECK(read_items(full, 2).value().jobs.size() == limits::kWorkflowJobs);
+  CHECK(read_items(full + encode_with(0).value(), 2).error().code == Code::kInvalid);
+  CHECK_THAT(encode_with(limits::kWorkflowJobs).error().message, Catch::Contains("120000 jobs"));
+}
+
+TEST_CASE("Only a handler can return a workflow, and only owners exchange outcomes") {
+  WorkflowWorld w;
+  auto& owner = w.add(1, true);
+  w.meet();
+  call::Transact add;
+  REQUIRE(append_workflow(add.items, {{.topic = "merge"}}, WorkflowOrigin::kReturned));
+  CHECK(w.answer_to(owner, add).error().code == Code::kInvalid);
+  CHECK(w.answer_to(owner, call::PutOutcomes{}).error().code == Code::kForbidden);
+  CHECK(w.answer_to(owner, call::FindWaits{}).error().code == Code::kForbidden);
+}
+
+}  // namespace headrace
