@@ -1,5 +1,8 @@
 #include "nodes/database/delivery.h"
 
+#include <algorithm>
+#include <set>
+
 #include "core/base/utf8.h"
 #include "nodes/threads/clock.h"
 
@@ -13,6 +16,31 @@ constexpr Millis kReportEvery{60'000};
 
 const DurableEvent* event_of(const Row& row) {
   return row.item ? std::get_if<DurableEvent>(&*row.item) : nullptr;
+}
+
+const Workflow* workflow_of(const Row& row) {
+  return row.item ? std::get_if<Workflow>(&*row.item) : nullptr;
+}
+
+// The row's job, or the root of its workflow.
+const JobSpec* job_of(const Row& row) {
+  if (const auto* workflow = workflow_of(row)) return &workflow->job;
+  return row.item ? std::get_if<JobSpec>(&*row.item) : nullptr;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth is limited.
+void collect_queues(const Workflow& workflow, std::set<std::string>& names) {
+  names.insert(workflow.job.queue);
+  if (workflow.on_error) names.insert(workflow.on_error->queue);
+  for (const Workflow& part : workflow.parts) collect_queues(part, names);
+}
+
+std::set<std::string> queues_named_by(const Row& row) {
+  std::set<std::string> names;
+  if (const auto* job = job_of(row)) names.insert(job->queue);
+  if (const auto* workflow = workflow_of(row)) collect_queues(*workflow, names);
+  names.erase("");
+  return names;
 }
 
 bool is_not_found(const Result<Committed>& done) {
@@ -37,10 +65,20 @@ bool Delivery::needs_destination(const Row& row) const {
 }
 
 Result<void> Delivery::deliver(std::span<const Row> rows, RowOutcomes& verdicts) {
+  while (!rows.empty()) {
+    const auto before = std::ranges::find_if(rows, workflow_of) - rows.begin();
+    const auto count = std::max<std::size_t>(static_cast<std::size_t>(before), 1);
+    if (auto done = deliver_together(rows.first(count), verdicts); !done) return done;
+    rows = rows.subspan(count);
+  }
+  return {};
+}
+
+Result<void> Delivery::deliver_together(std::span<const Row> rows, RowOutcomes& verdicts) {
   // A queue or a registration may be unknown only because the node has just started.
   auto done = store_patiently(rows, began_ + kToMeetOthers);
   if (is_not_found(done) && options_.create_queues && rows.size() == 1)
-    done = store_in_new_queue(rows[0], done.error());
+    done = store_in_new_queues(rows[0], done.error());
   if (is_not_found(done) && stop_.stop_requested()) return fail(done.error());
   if (done) {
     judge(rows, *done, verdicts);
@@ -51,8 +89,8 @@ Result<void> Delivery::deliver(std::span<const Row> rows, RowOutcomes& verdicts)
       code == Code::kInvalid || (code == Code::kNotFound && node_.wait_ready(Millis{0}));
   if (rows.size() > 1 && (rows_fault || code == Code::kFull)) {
     const auto half = rows.size() / 2;
-    return deliver(rows.first(half), verdicts).and_then([&] {
-      return deliver(rows.subspan(half), verdicts);
+    return deliver_together(rows.first(half), verdicts).and_then([&] {
+      return deliver_together(rows.subspan(half), verdicts);
     });
   }
   if (!rows_fault) return fail(done.error());
@@ -68,15 +106,18 @@ Result<void> Delivery::deliver(std::span<const Row> rows, RowOutcomes& verdicts)
   return {};
 }
 
-// Returns `refusal` if the row names no queue, or if the queue cannot be created at all.
-Result<Committed> Delivery::store_in_new_queue(const Row& row, const Error& refusal) {
-  const auto* job = row.item ? std::get_if<JobSpec>(&*row.item) : nullptr;
-  if (job == nullptr || job->queue.empty() || !node_.wait_ready(Millis{0})) return fail(refusal);
-  const auto created = node_.queues().declare(job->queue, {}, false, kLeastCommitTime);
-  if (created) return store_patiently({&row, 1}, runtime::mono_now() + kToMeetOthers);
-  const Code code = created.error().code;
-  const bool lasts = code == Code::kInvalid || code == Code::kFull || code == Code::kForbidden;
-  return fail(lasts ? refusal : created.error());
+// Returns `refusal` if the row names no queue, or if a queue cannot be created at all.
+Result<Committed> Delivery::store_in_new_queues(const Row& row, const Error& refusal) {
+  const auto names = queues_named_by(row);
+  if (names.empty() || !node_.wait_ready(Millis{0})) return fail(refusal);
+  for (const std::string& name : names) {
+    const auto created = node_.queues().declare(name, {}, false, kLeastCommitTime);
+    if (created) continue;
+    const Code code = created.error().code;
+    const bool lasts = code == Code::kInvalid || code == Code::kFull || code == Code::kForbidden;
+    return fail(lasts ? refusal : created.error());
+  }
+  return store_patiently({&row, 1}, runtime::mono_now() + kToMeetOthers);
 }
 
 // Tries again while a queue or a registration is unknown, because another node may know it.
@@ -99,6 +140,8 @@ Result<Committed> Delivery::store(std::span<const Row> rows) {
       static_cast<void>(all->publish(event));
     } else if (const auto* event = event_of(row)) {
       static_cast<void>(all->publish(*event));
+    } else if (const auto* workflow = workflow_of(row)) {
+      static_cast<void>(all->add_workflow(*workflow));
     } else if (row.item) {
       static_cast<void>(all->add(std::get<JobSpec>(*row.item)));
     }
@@ -130,7 +173,7 @@ void Delivery::judge(std::span<const Row> rows, const Committed& committed, RowO
         count(unwanted_, *event);
       }
       verdicts.sent.push_back(row.key);
-    } else if (const JobId id = committed.jobs.at(jobs++); id != std::get<JobSpec>(*row.item).id) {
+    } else if (const JobId id = committed.jobs.at(jobs++); id != job_of(row)->id) {
       verdicts.duplicates.push_back({row.key, id.hex()});
     } else {
       verdicts.sent.push_back(row.key);

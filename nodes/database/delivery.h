@@ -1,7 +1,8 @@
 // Delivery: passes rows to the node in order, and decides the outcome of each row.
 //
 // A batch is one transaction of the node, so that no row overtakes a refused row. A refused batch
-// is halved until the row at fault is found. One thread at a time; calls block.
+// is halved until the row at fault is found. A workflow is a transaction of its own, because it
+// may fill one. One thread at a time; calls block.
 #pragma once
 
 #include <span>
@@ -29,7 +30,8 @@ class Delivery final {
   };
 
   bool needs_destination(const Row& row) const;
-  Result<Committed> store_in_new_queue(const Row& row, const Error& refusal);
+  Result<void> deliver_together(std::span<const Row> rows, RowOutcomes& verdicts);
+  Result<Committed> store_in_new_queues(const Row& row, const Error& refusal);
   Result<Committed> store_patiently(std::span<const Row> rows, MonoTime until);
   Result<Committed> store(std::span<const Row> rows);
   void judge(std::span<const Row> rows, const Committed& committed, RowOutcomes& verdicts);

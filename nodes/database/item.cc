@@ -1,14 +1,17 @@
 #include "nodes/database/item.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
 #include "core/call/job_options.h"
 #include "core/call/new_job.h"
+#include "core/call/workflow/item.h"
 #include "headrace/limits/messages.h"
 #include "nodes/database/json_parse.h"
 #include "nodes/database/typed_json.h"
+#include "nodes/database/workflow_lines.h"
 
 namespace headrace::database {
 namespace {
@@ -94,12 +97,98 @@ Result<Item> make(Written& row) {
   return check(made).map([&] { return Item(std::move(made)); });
 }
 
+Result<void> read_line_payload(const Value& given, Bytes& payload) {
+  auto value = from_typed_json(given);
+  if (!value) return fail(value.error());
+  if (auto* text = value->get_if<std::string>()) {
+    payload = std::move(*text);
+  } else if (auto* blob = value->get_if<Blob>()) {
+    payload = std::move(blob->data);
+  } else {
+    return fail(Code::kInvalid, R"(give a string, or {"$bytes": BASE64})");
+  }
+  return {};
+}
+
+Result<void> read_line_params(const Value& given, bool typed, ParamSet& params) {
+  auto value = typed ? from_typed_json(given) : given;
+  if (!value) return fail(value.error());
+  auto* object = value->get_if<ParamSet>();
+  if (object == nullptr) return fail(Code::kInvalid, "give a JSON object");
+  params = std::move(*object);
+  return {};
+}
+
+Result<JobSpec> read_line_job(const ParamSet& object) {
+  if (!object.contains("topic")) return fail(Code::kInvalid, R"(the job has no "topic")");
+  const bool typed = object.get<bool>("typed").value_or(false);
+  JobSpec job;
+  const auto set = [&](const std::string& key, const Value& given) -> Result<void> {
+    if (given.is_nil() || (key == "typed" && given.as_bool())) return {};
+    if (key == "topic") return read(given, job.topic);
+    if (key == "params") return read_line_params(given, typed, job.params);
+    if (key == "payload") return read_line_payload(given, job.payload);
+    return set_row_option(job, key, given);
+  };
+  for (const auto& [key, given] : object) {
+    if (const auto good = set(key, given); !good)
+      return fail(Code::kInvalid, "key " + shown(key) + ": " + good.error().message);
+  }
+  return check(job).map([&] { return std::move(job); });
+}
+
+Result<Workflow> read_workflow_payload(std::string_view rest) {
+  WorkflowLines lines(read_line_job);
+  for (std::uint64_t number = 1; !rest.empty(); ++number) {
+    const auto line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+    if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
+    // The line, its "on_error" and a typed value each add a level to the parameters.
+    auto value = parse_json(line, limits::kValueDepth + 3);
+    auto* object = value ? value->get_if<ParamSet>() : nullptr;
+    if (object == nullptr) {
+      return fail(Code::kInvalid, "line " + std::to_string(number) + " is not a JSON object" +
+                                      (value ? "" : ": " + value.error().message));
+    }
+    if (const auto added = lines.add(number, std::move(*object)); !added)
+      return fail(added.error());
+  }
+  return std::move(lines).finish();
+}
+
+Result<Item> make_workflow(const Written& row) {
+  const auto id = about("id", parse_job_id(row.id));
+  if (!id) return fail(id.error());
+  if (to_object(row.params) != ParamSet{} || to_object(row.options) != ParamSet{}) {
+    return fail(Code::kInvalid,
+                "a workflow has no columns params and options: write them into the root's line");
+  }
+  const auto bytes = row.topic.size() + row.params.size() + row.options.size() + row.payload.size();
+  if (bytes > kMostRowBytes) return fail(row_too_large());
+  auto workflow = about("payload", read_workflow_payload(row.payload));
+  if (!workflow) return fail(workflow.error());
+  if (workflow->job.topic != row.topic) {
+    return fail(Code::kInvalid, "topic " + shown(row.topic) + ": give the root's topic, which is " +
+                                    shown(workflow->job.topic));
+  }
+  workflow->job.id = *id;
+  Bytes encoded;
+  return append_workflow(encoded, *workflow, WorkflowOrigin::kAdded).map([&](std::size_t) {
+    return Item(std::move(*workflow));
+  });
+}
+
 }  // namespace
+
+Error row_too_large() {
+  return {Code::kInvalid, "the row has more than " + std::to_string(kMostRowBytes) + " bytes"};
+}
 
 Result<Item> to_item(Written row) {
   if (row.kind == "event") return make<DurableEvent, EventId>(row);
   if (row.kind == "job") return make<JobSpec, JobId>(row);
-  return fail(Code::kInvalid, "kind " + shown(row.kind) + ": give event or job");
+  if (row.kind == "workflow") return make_workflow(row);
+  return fail(Code::kInvalid, "kind " + shown(row.kind) + ": give event, job or workflow");
 }
 
 }  // namespace headrace::database

@@ -2,16 +2,14 @@
 
 #include <algorithm>
 
-#include "headrace/limits/durable.h"
-#include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 #include "nodes/database/row_sql.h"
 
 namespace headrace::database {
 namespace {
 
-// JSON can take many times the bytes of the parameters that it stands for.
-constexpr std::size_t kMostRowBytes = limits::kDurableRowBytes + 16 * limits::kParamsBytes;
+// Each workflow waits for a sync of its own, and a batch must be stored well within the lease.
+constexpr std::size_t kWorkflowsInBatch = 64;
 
 // PostgreSQL: the oldest open transaction, except those known not to write to the table `?`. So a
 // long transaction on other tables blocks nothing. Locks are only read if a transaction is open.
@@ -32,7 +30,7 @@ const std::string kIsHeld =
     kOldestWriter + ")";
 
 // The cells that poll() selects. Those of contents() follow.
-enum Cell : std::uint8_t { kNumber, kHeld, kStamp, kSize, kContents };
+enum Cell : std::uint8_t { kNumber, kHeld, kStamp, kSize, kIsWorkflow, kContents };
 
 Result<Item> item_of(Cells& row, std::size_t first) {
   const auto cell = [&](std::size_t i) { return std::move(row[first + i]); };
@@ -88,26 +86,27 @@ Result<Reader::First> Reader::first() {
 Result<Batch> Reader::batch(std::size_t most) {
   const auto small = limits::kCommitBytes / most;
   const auto outline = std::string(", CAST(") + sql_stamp(connection_.dialect()) +
-                       " AS TEXT) AS stamp, CAST(" + row_size() + " AS TEXT)";
+                       " AS TEXT) AS stamp, CAST(" + row_size() +
+                       " AS TEXT), CASE WHEN kind = 'workflow' THEN 'workflow' END";
   auto found = poll(outline + contents(small), most);
   bool whole = found || found.error().code != Code::kInvalid;
   if (!whole) found = poll(outline, most);
   if (!found) return fail(found.error());
   Batch batch;
   std::vector<RowKey> keys;
-  std::size_t bytes = 0;
+  std::size_t bytes = 0, workflows = 0;
   for (Cells& row : *found) {
     const auto size = static_cast<std::size_t>(to_number(row[kSize]));
     batch.held = !row[kHeld].empty();
     if (batch.held || (bytes + size > limits::kCommitBytes && !keys.empty())) break;
+    if (!row[kIsWorkflow].empty() && ++workflows > kWorkflowsInBatch) break;
     bytes += size;
     whole &= size <= small;
     keys.push_back({to_number(row[kNumber]), std::move(row[kStamp])});
   }
   batch.more = !batch.held && (found->size() == most || keys.size() < found->size());
   if (bytes > kMostRowBytes) {
-    const auto why = "the row has more than " + std::to_string(kMostRowBytes) + " bytes";
-    batch.rows.push_back({keys.front(), fail(Code::kInvalid, why)});
+    batch.rows.push_back({keys.front(), fail(row_too_large())});
   } else if (whole) {
     batch.rows.reserve(keys.size());
     for (std::size_t i = 0; i < keys.size(); ++i)

@@ -44,6 +44,10 @@ struct Shop {
           std::to_string(n) + "}', " + std::to_string(transactions) + ")");
     }
   }
+  void add_workflow(const std::string& lines, const JobId& id) const {
+    sql("INSERT INTO headrace_outbox (kind, id, topic, payload) VALUES ('workflow', '" + id.hex() +
+        "', 'a', '" + lines + "')");
+  }
   Connect with(const Hook& hook) const {
     return [this, hook]() -> Result<std::unique_ptr<Database>> {
       return std::make_unique<Hooked>(source.connect().value(), hook);
@@ -113,6 +117,52 @@ TEST_CASE_METHOD(Shop, "A steady flow is marked about once a second, and in full
   }
   CHECK(marks <= 2 + (std::chrono::steady_clock::now() - began) / std::chrono::seconds{1});
   CHECK(sql("SELECT state FROM headrace_outbox").empty());
+}
+
+TEST_CASE_METHOD(Shop, "A workflow keeps its place among the rows, and is stored only once") {
+  const auto root = JobId::from_halves(1, 1);
+  const std::string lines = R"({"topic": "a", "params": {"n": 2}}
+                               {"topic": "a", "params": {"n": 3}, "parent": 1})";
+  add(1, 1);
+  add_workflow(lines, root);
+  add_workflow(R"({"topic": "a", "parent": 7})", JobId::from_halves(1, 2));
+  add(4, 4);
+  add_workflow(lines, root);
+  CHECK(relay_once(node, source.connect, {}, false) == 4U);
+  CHECK(jobs_at(node) == std::vector{1, 2, 3, 4});
+  CHECK(node.jobs().get(root).value().state == JobState::kDelayed);
+  CHECK(sql("SELECT state, error FROM headrace_outbox") ==
+        Rows{{"DEAD", R"(payload: line 1: "parent" names line 7, on which no job begins)"}});
+}
+
+TEST_CASE_METHOD(Shop, "A workflow whose unique key is held is a duplicate, and adds no part") {
+  const std::string lines = R"({"topic": "a", "params": {"n": 1}, "unique": "u"}
+                               {"topic": "a", "params": {"n": 2}, "parent": 1})";
+  add_workflow(lines, JobId::from_halves(1, 1));
+  add_workflow(lines, JobId::from_halves(1, 2));
+  CHECK(relay_once(node, source.connect, {}, false) == 2U);
+  CHECK(jobs_at(node) == std::vector{1, 2});
+  CHECK(sql("SELECT state, error FROM headrace_outbox") ==
+        Rows{{"DUPLICATE", JobId::from_halves(1, 1).hex()}});
+}
+
+TEST_CASE_METHOD(Shop, "A relay that creates queues creates all queues of a workflow") {
+  add_workflow(R"({"topic": "a", "params": {"n": 1}, "queue": "merge"}
+                  {"topic": "a", "params": {"n": 2}, "queue": "split", "parent": 1})",
+               JobId::from_halves(1, 1));
+  CHECK(relay_once(node, source.connect, {.create_queues = true}, false) == 1U);
+  CHECK(jobs_at(node) == std::vector{1, 2});
+}
+
+TEST_CASE_METHOD(Shop, "A batch ends after 64 workflows") {
+  const auto count = GENERATE(64U, 65U);
+  for (unsigned n = 1; n <= count; ++n) add_workflow(R"({"topic": "a"})", JobId::from_halves(1, n));
+  unsigned marks = 0;
+  const auto count_marks = [&](const std::string& statement) {
+    if (statement.starts_with("DELETE") && statement.find("PENDING") != std::string::npos) ++marks;
+  };
+  CHECK(relay_once(node, with(count_marks), {}, false) == count);
+  CHECK(marks == count - 63);
 }
 
 }  // namespace headrace::database
