@@ -145,6 +145,7 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::ReadHistory{}, "nva"},
       {call::ReadMetrics{}, "nva"},
       {call::ReadQueueMetrics{}, "nva"},
+      {call::ReadParts{}, "nva"},
       {call::ReadReport{}, "nva"},
       {call::ReadSettings{}, "nva"},
       {call::ViewOutbox{}, "nva"},
@@ -169,6 +170,8 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::PreviewReload{}, "na"},
       {call::Declare{}, ""},
       {call::HandOver{}, ""},
+      {call::FindWaits{}, ""},
+      {call::PutOutcomes{}, ""},
   };
   std::set<std::size_t> listed;
   for (const auto& row : table) {

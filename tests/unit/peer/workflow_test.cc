@@ -104,7 +104,7 @@ TEST_CASE("A sender keeps its outcomes if the same key gets outcomes before the 
   const bool crosses = GENERATE(false, true);
   home.disk_stands_still = true;
   w.put_outcome(home, sender, key);
-  w.advance(Millis{100});
+  REQUIRE(w.until([&] { return outcome_keys(home).size() == 1; }));
   if (crosses) w.put_outcome(home, sender, key);
   w.loses = [](BytesView message) { return kind_of(message) == call::FindWaits::kKind; };
   home.disk_stands_still = false;
