@@ -13,7 +13,8 @@ const std::map<std::string, Bytes>& vectors() {
     std::map<std::string, std::string> digits;
     std::stringstream file;
     file << std::ifstream(HEADRACE_GOLDEN "/messages.txt").rdbuf()
-         << std::ifstream(HEADRACE_GOLDEN "/calls.txt").rdbuf();
+         << std::ifstream(HEADRACE_GOLDEN "/calls.txt").rdbuf()
+         << std::ifstream(HEADRACE_GOLDEN "/workflows.txt").rdbuf();
     std::string line, name;
     while (std::getline(file, line)) {
       line = line.substr(0, line.find('#'));

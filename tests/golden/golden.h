@@ -13,7 +13,7 @@
 
 namespace headrace::wire {
 
-const Bytes& golden(const std::string& name);  // of messages.txt or calls.txt
+const Bytes& golden(const std::string& name);  // of messages.txt, calls.txt or workflows.txt
 
 template <typename Id>
 Id id_of(unsigned char byte, unsigned char last) {

@@ -38,6 +38,13 @@ CONFIG_ENTRY = b"\xc4\x10".join(
     [b"\2\1\x97", ONE + b"\xa1s\1\2", TWO + b"\x91\x94", TWO + b"\xa1h", REPLICA_A + b"\xc3\x91", ONE]
 )
 
+PART, WAIT_KEY, ERROR_KEY, OTHER_JOB = JOB[:15] + b"\x34", b"\x55" * 16, b"\x66" * 16, b"\x77" * 16
+SUCCESS = [0, 0, PART, 4, TIME, b"\x2a"]
+
+
+def step(distance: int, mode: int, topic: str, job: bytes = bytes(16)) -> list:
+    return [distance, mode, [job, topic, 4, None, 10, 0, b"", b"", 0]]
+
 
 def sealed(body: bytes) -> bytes:
     return b"\1" + zlib.crc32(b"\1" + body).to_bytes(4, "big") + body
@@ -102,7 +109,7 @@ def read_all(data: bytes) -> list:
 def vectors() -> dict[str, bytes]:
     found: dict[str, str] = {}
     name = ""
-    files = [ROOT / "tests/golden" / name for name in ("messages.txt", "calls.txt")]
+    files = [ROOT / "tests/golden" / name for name in ("messages.txt", "calls.txt", "workflows.txt")]
     for line in "".join(file.read_text() for file in files).splitlines():
         line = line.split("#")[0].strip()
         if line.startswith("["):
@@ -433,6 +440,35 @@ EXPECTED = {
     "advert_role_body": [
         [[], b"", 2, False, False, [], b"", b"", b"", ["", 0], "", [False, ONE, True, TWO, "s", ["h"]]]
     ],
+    "workflow_item_body": [{0: [step(0, 1, "r", JOB), step(1, 3, "e"), step(2, 0, "p"), step(1, 0, "q")]}],
+    "returned_workflow_item_body": [{1: [step(0, 0, "r")]}],
+    "call_read_parts": [[152, 5, ONE, 300, 2, True]],
+    "parts_page_body": [[4, 3, [SUCCESS, [2, 1, JOB, 7, TIME, b"nope", OTHER_JOB]]]],
+    "call_find_waits": [[153, 5, ONE, [WAIT_KEY]]],
+    "found_waits_body": [[[[True, 0], [False, 3]]]],
+    "call_put_outcomes": [[154, 5, ONE, b"x", 0]],
+    "put_outcomes_body": [[[[WAIT_KEY, [SUCCESS]]]]],
+    "job_terms_parts_body": [
+        [True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None], 0, 0, 0, 3]
+    ],
+    "workflow_jobs_body": [
+        [
+            [PART, "a.b", "q", 2, 0, 4, 0, 10, 0, ONE, None, TIME, [None, None, None]]
+            + [None, b"", [], None, 300]
+            + [[ONE, False, None, None, 0, "", "", "", [], None, None, b"", b"", b"", JOB, OTHER_JOB, [4, 2, 1]]]
+            + [[None, [], 0, PARAMS, False, 0, False, None, ""]]
+        ],
+        [301, 1, False],
+    ],
+    "part_standing_body": [1024, None, 7, 0],
+    "waiting_standing_body": [1536, [WAIT_KEY, 3, 1, True], 7, 0],
+    "released_standing_body": [1536, [WAIT_KEY, 3, 1, False, 2, 1], 7, 0],
+    "linked_contents_body": [
+        *[PART, "a.b", "", 4, 0, 0, 0, b"", 1, b"x", False, bytes(16), "", ""],
+        [JOB, WAIT_KEY, 2, 1, OTHER_JOB, ERROR_KEY],
+    ],
+    "outcome_row_body": [False, [2, 0, PART, 4, TIME, b"\x2a"]],
+    "large_outcome_row_body": [True, [2, 0, PART, 4, TIME, b""]],
     "beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "10.0.0.1", 7420]],
     "user_beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "127.0.0.1", 7420, 1000]],
 }
@@ -467,7 +503,7 @@ def test_each_vector_is_read_here() -> None:
 def kinds_of_the_code() -> dict[int, str]:
     text = (ROOT / "core/wire/kinds.h").read_text()
     kinds = {int(number): name for name, number in re.findall(r"^  k(\w+) = (\d+),", text, re.MULTILINE)}
-    calls = "".join(header.read_text() for header in ROOT.glob("core/call/*_calls.h"))
+    calls = "".join(header.read_text() for header in ROOT.glob("core/call/**/*calls.h"))
     named = re.findall(r"^struct (\w+) \{[^\n]*\n  static constexpr Kind kKind\{(\d+)\};", calls, re.MULTILINE)
     return kinds | {int(number): "Call" + name for name, number in named}
 
