@@ -210,6 +210,36 @@ void schedules(BytesView bytes) {
                  times->is_missed(pause.through, now));
 }
 
+// The owner relies on these rules when it links the jobs of a workflow.
+void check_items(BytesView bytes) {
+  const auto items = read_items(bytes, limits::kOutputJobs);
+  if (!items) return;
+  const std::vector<NewJob>& jobs = items->jobs;
+  std::vector<std::uint32_t> parts(jobs.size());
+  for (std::size_t i = 0; i < jobs.size(); ++i) {
+    const WorkflowStep& step = *jobs[i].step;
+    HEADRACE_CHECK(step.distance <= i && step.link.key.is_zero() && step.link.root.is_zero());
+    if (step.distance == 0) continue;
+    HEADRACE_CHECK(!jobs[i].id && !step.returned && jobs[i].level != Level::kMemory);
+    const std::size_t parent = i - step.distance;
+    if (step.wait && step.wait->mode == PartsMode::kOnError) {
+      HEADRACE_CHECK(jobs[parent].step->has_error_handler && ++parts[i] == 1);
+    } else {
+      HEADRACE_CHECK(step.link.index == parts[parent]++);
+    }
+  }
+  for (std::size_t i = 0; i < jobs.size(); ++i)
+    HEADRACE_CHECK(jobs[i].step->wait.value_or(PartsWait{}).parts == parts[i]);
+}
+
+template <typename T>
+void check_fields(BytesView bytes) {
+  T once, again;
+  if (!call::from_bytes(bytes, once)) return;
+  const Bytes same = call::to_bytes(once);
+  HEADRACE_CHECK(call::from_bytes(same, again) && call::to_bytes(again) == same);
+}
+
 // --- Calls and their answers.
 
 const call::Terms kTerms{limits::kResultBytes, WallTime{std::chrono::hours{24 * 365 * 50}}};
@@ -301,7 +331,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   schedules(input);
   job::Terms terms;
   call::from_bytes(input, terms);
-  static_cast<void>(read_items(input, limits::kOutputJobs));
+  check_items(input);
+  check_fields<call::ReadParts::Page>(input);
+  check_fields<call::FindWaits::Found>(input);
+  check_fields<call::PutOutcomes::Rows>(input);
   extras(input);
   value(input);
   events(input);

@@ -2,6 +2,7 @@
 #include "core/base/check.h"
 #include "core/job_store/fold.h"
 #include "core/job_store/info.h"
+#include "core/job_store/outcome_rows.h"
 #include "core/job_store/rows.h"
 #include "core/job_store/upgrade.h"
 #include "core/store/memory_store.h"
@@ -50,10 +51,33 @@ void try_rows(BytesView bytes) {
   }
 }
 
+// The bytes are the row of an outcome, and its large result. A row that is sound when the
+// store opens must also be sound when a parent reads it.
+void try_outcome_rows(BytesView bytes) {
+  const JobId key = JobId::from_halves(1, 2);
+  constexpr std::uint32_t kIndex = 2;
+  MemoryStore store;
+  WriteBatch batch;
+  for (const auto space : {keys::Space::kPartOutcome, keys::Space::kPartResult})
+    record::put(batch, keys::Key(space).raw(key.raw()).u32(kIndex), 1, bytes);
+  HEADRACE_CHECK(store.write(batch, true));
+  const auto snapshot = store.snapshot().value();
+  const auto damaged_rows = each_outcome(*snapshot, [](const JobId&, const PartOutcome&, bool) {});
+  OutcomeReader reader(*snapshot, limits::kPartPageBytes);
+  std::vector<PartOutcome> outcomes;
+  HEADRACE_CHECK(reader.read(key, {&kIndex, 1}, outcomes) == 1U && outcomes.size() == 1);
+  HEADRACE_CHECK(is_terminal(outcomes.front().state));
+  HEADRACE_CHECK(damaged_rows == 1U ||
+                 (!reader.found_damage() && outcomes.front().index == kIndex));
+}
+
 }  // namespace
 }  // namespace headrace::job
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  if (size > 0) headrace::job::try_rows({reinterpret_cast<const char*>(data), size});
+  if (size == 0) return 0;
+  const headrace::BytesView bytes(reinterpret_cast<const char*>(data), size);
+  headrace::job::try_rows(bytes);
+  headrace::job::try_outcome_rows(bytes);
   return 0;
 }
