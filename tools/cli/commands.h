@@ -19,6 +19,7 @@ int run_job(const Arguments& arguments);
 int run_job_add(const Arguments& arguments);
 int run_job_list(const Arguments& arguments);
 int run_job_show(const Arguments& arguments);
+int run_job_parts(const Arguments& arguments);
 int run_job_wait(const Arguments& arguments);
 int run_job_count(const Arguments& arguments);
 int run_job_stop(const Arguments& arguments);

@@ -45,7 +45,7 @@ JOB = """id topic queue state level priority attempt max_attempts deliveries own
     not_before started finished result error errors traceback params kept payload_bytes added_by
     by_client key unique title tags correlation_id expires progress log log_dropped probation
     crashes stopping retry_of retried_as why worker delivery_log delivery_log_dropped
-    credential tenant"""
+    credential tenant workflow parent parts"""
 TALLY = "count refused why away"
 FIGURES = """queued delayed active oldest succeeded failed cancelled failed_jobs stopped unhandled
     unconsumed oldest_unconsumed wait run away"""
@@ -101,6 +101,7 @@ ROWS = [
     Row("job list", "", JOB),
     Row("job show", "$failed", JOB),
     Row("job log", "$failed", "line text"),
+    Row("job parts", "$parent", "index id state result error finished retried_as", wide=True),
     Row("job wait", "$failed", JOB, codes=(1,), wide=True),
     Row("job count", "", TALLY),
     Row("job stop", "$out", "id", before=ADD_JOB),
@@ -235,6 +236,8 @@ class Cluster:
         self.values["replicated"] = cleanup.enter_context(solo).endpoint
         failed = self.run("job add render.frame scene=the-long-intro frame:=7 --wait", code=1)
         self.values["failed"] = failed.stdout.split()[0]
+        failed = self.run("job add render.frame --then idle.encode --wait", code=1)
+        self.values["parent"] = failed.stdout.split()[0]
         self.run("outbox pause billing")
         self.run("store backup backup --data anvil")
 
@@ -336,7 +339,7 @@ def test_an_error_is_json(cluster: Cluster, pages: dict[str, str], row: Row) -> 
     arguments, code, name = "--no-such-option", 2, "Invalid"
     if "\n  --node " in pages[row.command] and row.command not in PATIENT_COMMANDS:
         some_id = "1" * 32
-        values = {"new": "new", "out": some_id, "id": some_id, "failed": some_id}
+        values = {"new": "new", "out": some_id, "id": some_id, "failed": some_id, "parent": some_id}
         arguments = row.arguments.replace("--node $birch", "").replace("--node $replicated", "")
         arguments = Template(arguments).substitute(values)
         arguments, code, name = f"--node 127.0.0.1:{closed_port()} {arguments}", 1, "Unreachable"

@@ -13,6 +13,9 @@
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/jobs/job_lines.h"
 #include "tools/cli/jobs/job_options.h"
+#include "tools/cli/jobs/workflow_input.h"
+#include "tools/cli/jobs/workflow_progress.h"
+#include "tools/cli/jobs/workflow_summary.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -30,16 +33,18 @@ void declare_add_options(Options& options) {
   many("lines", text_value("FILE"),
        "Add one job for each line of JSON in FILE. The file - is standard input.");
   many("skip", number_value(), "Skip the first N jobs of --lines, to continue after an error.");
+  declare_workflow_options(options);
   options.group("Waiting")(
       "wait", text_value("[DURATION]"),
-      "Wait until the job has finished, and print its result. With --lines, wait for all jobs with "
-      "the first --tag. The exit code is 0 for success, 1 for any other outcome, and 3 if DURATION "
-      "passes first.");
+      "Wait until the job has finished, and print its result. For a workflow, wait for its last "
+      "job, with a progress bar. Otherwise with --lines, wait for all jobs with the first --tag. "
+      "The exit code is 0 for success, 1 for any other outcome, and 3 if DURATION passes first.");
   declare_job_flags(options, JobFlags::kAll);
   options.alias("at", "not-before");
   options.reaches_node();
   options.example("headrace job add image.resize file=a.png width:=640 --wait 10s");
   options.example("headrace job add render --lines frames.jsonl --tag intro --wait");
+  options.example("headrace job add render --lines frames.jsonl --then encode --wait");
 }
 
 // The value of --wait is optional. The next word is that value unless it is the topic, a parameter
@@ -69,6 +74,7 @@ Result<std::optional<Millis>> time_to_wait(const Options& options, const std::st
 }
 
 Result<void> check_lines_options(const Options& options) {
+  if (describes_workflow(options)) return {};
   if (!options.has("lines")) {
     return options.has("skip") ? fail(Code::kInvalid, "--skip needs --lines") : Result<void>{};
   }
@@ -120,19 +126,22 @@ class SaysWhenEnded final {
   struct sigaction before_ {};
 };
 
-Result<JobInfo> wait_for(Client& client, const JobId& id, const std::optional<Millis>& time) {
+// `jobs` is the size of the job's workflow, if it is known.
+Result<JobInfo> wait_for(Client& client, const JobId& id, const std::optional<Millis>& time,
+                         std::uint64_t jobs) {
   const SaysWhenEnded interrupted(SIGINT), terminated(SIGTERM);
+  const WorkflowProgress progress(client, id, jobs);
   constexpr Millis kQuiet{2000};  // then it is told why nothing happens
   if (time && *time <= 2 * kQuiet) return client.wait(id, time);
   if (auto soon = client.wait(id, kQuiet)) return soon;
-  if (const auto job = client.get(id); job && !job->why.empty())
+  if (const auto job = client.get(id); job && !job->why.empty() && !job->parts)
     std::cerr << "headrace: waiting: " << printable(job->why) << '\n';
   return client.wait(id, time ? std::optional(*time - kQuiet) : time);
 }
 
 int wait_for(Client& client, const Options& options, const JobId& id,
-             const std::optional<Millis>& time) {
-  const auto job = wait_for(client, id, time);
+             const std::optional<Millis>& time, std::uint64_t jobs = 0) {
+  const auto job = wait_for(client, id, time, jobs);
   if (!job) {
     std::cout << stored_line << std::flush;
     failure(job.error());
@@ -145,9 +154,43 @@ int wait_for(Client& client, const Options& options, const JobId& id,
     std::cout << id.hex() << ' ' << to_string(job->state);
     if (succeeded && job->result) std::cout << ' ' << line(to_json(*job->result));
     if (!succeeded) std::cout << ' ' << printable(job->error);
-    std::cout << '\n';
+    std::cout << '\n' << std::flush;
+    if (!succeeded && is_workflow_root(*job)) {
+      print_hint(job->retried_as ? "the workflow was retried; to wait for it, pass the ID " + job->retried_as->hex()
+                                 : "`headrace job retry " + id.hex() + "` repeats only the jobs that did not succeed");
+    }
   }
   return succeeded ? kDone : kFailure;
+}
+
+// `told` has the keys for --json besides the ID.
+int tell_added(Client& client, const Options& options, const Client::AddedJob& added, const Json& told,
+               const std::optional<Millis>& time) {
+  if (added.existed)
+    std::cerr << "headrace: no job was added, because the job shown already holds this unique key\n";
+  Json all{{"id", added.id.hex()}};
+  all.update(told);
+  stored_line = options.json() ? line(all) : added.id.hex();
+  stored_line += '\n';
+  if (options.has("wait"))
+    return wait_for(client, options, added.id, time, added.existed ? 0 : told.value("jobs", 0U));
+  std::cout << stored_line;
+  return kDone;
+}
+
+int add_as_workflow(const Options& options, const JobSpec& job, const std::optional<Millis>& time) {
+  auto given = read_workflow_options(options, job);
+  if (!given) return options.wrong(given.error().message);
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  auto built = build_workflow(std::move(*given));
+  if (!built) return failure({built.error().code, built.error().message + "; no job was added"});
+  const bool unique = !built->workflow.job.unique.empty();
+  const auto added = client->add_workflow(std::move(built->workflow));
+  if (!added) return failure(added.error());
+  Json told{{"level", to_string(Level::kDisk)}, {"jobs", built->jobs}};
+  if (unique) told["existed"] = added->existed;
+  return tell_added(*client, options, *added, told, time);
 }
 
 }  // namespace
@@ -162,7 +205,10 @@ int run_job_add(const Arguments& arguments) {
       "  {\"frame\": 1}\n"
       "  {\"topic\": \"render\", \"params\": {\"frame\": 2}, \"priority\": 9}\n"
       "The command's options apply to every line. The command stops at the first bad line. The jobs "
-      "before that line stay added, and the error says how to continue.");
+      "before that line stay added, and the error says how to continue.\n\n"
+      "With --then, --on-error or --workflow, the jobs form a workflow, which is added whole or not at "
+      "all. The command prints the ID of the last job, the root. The options --id, --unique and "
+      "--expires apply to the root. All other options and the parameters apply to every job.");
   declare_add_options(options);
   if (const auto code = options.parse(joined_wait(arguments))) return *code;
   auto words = options.all("word");
@@ -171,7 +217,7 @@ int run_job_add(const Arguments& arguments) {
     topic = words.front();
     words.erase(words.begin());
   }
-  if (!topic && !options.has("lines")) return options.wrong("TOPIC is missing");
+  if (!topic && !options.has("lines") && !options.has("workflow")) return options.wrong("TOPIC is missing");
   if (const auto good = check_lines_options(options); !good)
     return options.wrong(good.error().message);
   auto spec = read_job(options, topic, param_arguments(options, words));
@@ -183,6 +229,7 @@ int run_job_add(const Arguments& arguments) {
     if (!payload) return failure(payload.error());
     spec->payload = std::move(*payload);
   }
+  if (describes_workflow(options)) return add_as_workflow(options, *spec, *time);
   if (options.has("lines")) return add_from_lines(options, std::move(*spec), *time);
 
   const auto level = spec->level;
@@ -191,22 +238,16 @@ int run_job_add(const Arguments& arguments) {
   const bool unique = !spec->unique.empty();
   const auto added = client->add_many({std::move(*spec)});
   if (!added) return ended(options, added.error());
-  const auto [id, existed] = added->front();
-  Json told{{"id", id.hex()}, {"level", to_string(level)}};
-  if (unique) told["existed"] = existed;
-  if (existed)
-    std::cerr << "headrace: no job was added, because the job shown already holds this unique key\n";
-  stored_line = options.json() ? line(told) : id.hex();
-  stored_line += '\n';
-  if (options.has("wait")) return wait_for(*client, options, id, *time);
-  std::cout << stored_line;
-  return kDone;
+  Json told{{"level", to_string(level)}};
+  if (unique) told["existed"] = added->front().existed;
+  return tell_added(*client, options, added->front(), told, *time);
 }
 
 int run_job_wait(const Arguments& arguments) {
   Options options("job wait", "ID | --tag TAG [OPTION...]",
                   "Wait until a job has finished, and print its result. With --tag, wait for all "
-                  "jobs with that tag on all owner nodes, and show a progress bar in a terminal.\n\n"
+                  "jobs with that tag on all owner nodes. For a tag or a workflow, a terminal shows "
+                  "a progress bar.\n\n"
                   "The exit code is 0 if every job succeeded, 1 for any other outcome, and 3 if the "
                   "timeout passes first. A job that was retried counts with its copy's outcome "
                   "under --tag.");

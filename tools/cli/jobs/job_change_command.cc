@@ -1,9 +1,11 @@
 // `headrace job count|stop|remove|retry`, for one job or for all jobs that match a filter.
 #include <iostream>
 
+#include "nodes/control/workflow_changes.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/jobs/job_report.h"
+#include "tools/cli/jobs/workflow_summary.h"
 #include "tools/cli/json.h"
 
 namespace headrace::cli {
@@ -11,7 +13,7 @@ namespace {
 
 struct JobChange {
   std::string verb, done, summary;
-  Result<JobId> (*one)(JobControl& jobs, JobId id);  // Returns the ID to print.
+  Result<JobId> (*one)(Client& client, JobId id);  // Returns the ID to print.
   Result<JobTally> (JobControl::*all)(const JobFilter&, Millis);
   std::vector<JobState> usual_states{};
   std::vector<std::string> examples{};
@@ -19,13 +21,12 @@ struct JobChange {
   bool retries() const { return all == &JobControl::retry_all; }
 };
 
-int change_by_id(const Options& options, const Client& client, const JobChange& change) {
-  auto jobs = client.jobs();
+int change_by_id(const Options& options, Client& client, const JobChange& change) {
   auto nodes = job_fan_out(client);
   int code = kDone;
   for (const auto& text : options.all("id")) {
     const auto id =
-        resolve_id(nodes, text).and_then([&](JobId found) { return change.one(jobs, found); });
+        resolve_id(nodes, text).and_then([&](JobId found) { return change.one(client, found); });
     if (id) std::cout << (options.json() ? line({{"id", id->hex()}}) : id->hex()) << '\n';
     if (!id) code = ended(options, id.error());
   }
@@ -94,11 +95,42 @@ int run_change(const Arguments& arguments, const JobChange& change) {
   return change_by_filter(options, *client, change, std::move(*filter));
 }
 
-Result<JobId> stop_one(JobControl& jobs, JobId id) {
-  const auto stopped = jobs.stop(id);
-  if (stopped && *stopped) return id;
-  return stopped ? fail(Code::kJobFailed, "job " + id.hex() + " had already finished")
-                 : fail(stopped.error());
+// Follows the retries of a job to its latest copy.
+Result<JobInfo> latest_copy_of(Client& client, const JobId& id) {
+  auto job = client.get(id);
+  while (job && job->retried_as) job = client.get(*job->retried_as);
+  return job;
+}
+
+Result<JobId> stop_one(Client& client, JobId id) {
+  const auto stopped = client.jobs().stop(id);
+  if (!stopped) return fail(stopped.error());
+  const auto job = client.get(id);
+  // The first root's ID names the workflow, so users also pass it after a retry.
+  if (job && is_workflow_root(*job) && job->retried_as) {
+    if (const auto copy = latest_copy_of(client, id); copy && !is_terminal(copy->state)) {
+      return fail(Code::kJobFailed, "job " + id.hex() +
+                                        " had already finished, and its workflow was retried; to "
+                                        "stop the workflow, pass the ID " +
+                                        copy->id.hex());
+    }
+  }
+  // A root that has expired leaves its parts running, and the stop has ended those.
+  if (*stopped || (job && control::is_root_with_open_parts(*job))) return id;
+  return fail(Code::kJobFailed, "job " + id.hex() + " had already finished");
+}
+
+Result<JobId> retry_one(Client& client, JobId id) {
+  auto copy = client.jobs().retry(id);
+  const auto job = copy.and_then([&](const JobId& made) { return client.get(made); });
+  if (!job || !job->parent || !job->workflow) return copy;
+  const auto parent = latest_copy_of(client, *job->parent);
+  if (!parent || !is_terminal(parent->state) || parent->state == JobState::kSucceeded) return copy;
+  if (const auto root = latest_copy_of(client, *job->workflow); root && is_terminal(root->state)) {
+    print_hint("the job's parent has already finished; `headrace job retry " + root->id.hex() +
+               "` continues the workflow");
+  }
+  return copy;
 }
 
 }  // namespace
@@ -109,7 +141,8 @@ int run_job_stop(const Arguments& arguments) {
       {"stop",
        "stopped",
        "Stop jobs. A waiting job becomes STOPPED at once. A running job is asked to stop, and "
-       "becomes STOPPED when its handler returns.\n\n"
+       "becomes STOPPED when its handler returns. Stopping the root of a workflow stops all "
+       "unfinished jobs of the workflow, on all owner nodes.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        stop_one,
        &JobControl::stop_all,
@@ -118,15 +151,16 @@ int run_job_stop(const Arguments& arguments) {
 }
 
 int run_job_remove(const Arguments& arguments) {
-  const auto one = [](JobControl& jobs, JobId id) -> Result<JobId> {
-    return jobs.remove(id).map([&] { return id; });
+  const auto one = [](Client& client, JobId id) -> Result<JobId> {
+    return client.jobs().remove(id).map([&] { return id; });
   };
   return run_change(
       arguments,
       {"remove",
        "removed",
        "Remove jobs. A finished job is deleted permanently, with its result. An unfinished job is "
-       "stopped and becomes DROPPED.\n\n"
+       "stopped and becomes DROPPED. Removing the root of a workflow also stops the workflow's "
+       "other jobs, which stay in the history.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        one,
        &JobControl::remove_all,
@@ -135,7 +169,6 @@ int run_job_remove(const Arguments& arguments) {
 }
 
 int run_job_retry(const Arguments& arguments) {
-  const auto one = [](JobControl& jobs, JobId id) { return jobs.retry(id); };
   return run_change(
       arguments,
       {"retry",
@@ -143,10 +176,12 @@ int run_job_retry(const Arguments& arguments) {
        "Add a copy of each finished job, and print the IDs of the copies. "
        "A job is copied only once. With options instead of IDs, the command "
        "prints a count, and adds the IDs in a terminal or with --json.\n\n"
+       "To continue a workflow, retry its root. This also retries the workflow's other jobs that "
+       "did not succeed, and repeats no successful job.\n\n"
        "Without --failed or --state, the options select GIVEN_UP jobs. "
        "--all is the same as --failed. The options cover the jobs that "
        "this node owns and the jobs of all cluster queues.",
-       one,
+       retry_one,
        &JobControl::retry_all,
        {JobState::kGivenUp},
        {"headrace job retry 3fa1c07e", "headrace job retry --failed --worker cedar --everywhere"}});

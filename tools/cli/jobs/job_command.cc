@@ -5,10 +5,11 @@ namespace headrace::cli {
 
 int run_job(const Arguments& arguments) {
   return dispatch("job", "Add, inspect and run durable jobs.",
-{{"add", "add one job, or many from JSON lines", run_job_add},
+{{"add", "add one job, many jobs or a workflow", run_job_add},
 {"list", "list jobs", run_job_list},
 {"show", "show one job", run_job_show},
 {"log", "print or follow the log of a job", run_job_log, {"logs"}},
+{"parts", "print the outcomes of a job's parts in a workflow", run_job_parts},
 {"wait", "wait for a job, or for all jobs with a tag", run_job_wait},
 {"count", "count jobs", run_job_count},
 {"stop", "stop waiting or running jobs", run_job_stop, {"cancel"}},

@@ -13,11 +13,9 @@
 #include <span>
 
 #include "core/base/utf8.h"
-#include "core/base/words.h"
-#include "core/call/job_options.h"
 #include "tools/cli/command.h"
+#include "tools/cli/jobs/job_of_line.h"
 #include "tools/cli/jobs/job_report.h"
-#include "tools/cli/jobs/json_records.h"
 #include "tools/cli/json.h"
 
 namespace headrace::cli {
@@ -49,58 +47,6 @@ class DeferredSignal final {
   struct sigaction before_ {};
 };
 
-Result<void> set_line_params(JobSpec& job, const Value& value) {
-  const auto* params = value.get_if<ParamSet>();
-  if (params == nullptr) return fail(Code::kInvalid, "give a JSON object");
-  for (const auto& [name, member] : *params) job.params.set(name, member);
-  return {};
-}
-
-Result<void> set_line_key(JobSpec& job, const std::string& key, const Value& value) {
-  const auto name = plain_name(key);
-  if (name == "params") return set_line_params(job, value);
-  if (name == "topic" || name == "payload") {
-    const auto* text = value.get_if<std::string>();
-    if (text == nullptr) return fail(Code::kInvalid, "give a string");
-    (name == "topic" ? job.topic : job.payload) = *text;
-    return {};
-  }
-  if (find_job_option_by_key(key) != nullptr) return set_option(job, key, value);
-  std::vector<std::string> known{"topic", "params", "payload"};
-  for (const auto& option : job_options()) known.emplace_back(option.name);
-  const auto guess = did_you_mean(name, known);
-  return fail(Code::kInvalid, "a job has no such option" +
-                                  (guess.empty() ? R"(; put parameters into "params")" : guess));
-}
-
-// The parser counts lines from the start of the object, so its position would mislead.
-Error line_syntax_error(std::string_view text, std::string cause) {
-  if (!is_utf8(text)) return {Code::kInvalid, "the text is not UTF-8; save the file as UTF-8"};
-  if (const auto dash = cause.find(" - "); dash != std::string::npos) cause.erase(0, dash + 3);
-  return {Code::kInvalid, "invalid JSON: " + printable(fit_text(cause, 200))};
-}
-
-Result<JobSpec> job_of_line(const JsonRecord& record, JobSpec job) {
-  if (!record.fault.empty()) return fail(Code::kInvalid, record.fault);
-  const auto value = parse_json(record.text, limits::kValueDepth + 1);
-  if (!value) return fail(line_syntax_error(record.text, value.error().message));
-  const auto& object = *value->get_if<ParamSet>();
-  if (!job.topic.empty() && !object.contains("params")) {
-    if (!object.contains("topic")) return set_line_params(job, *value).map([&] { return job; });
-    return fail(Code::kInvalid, R"("topic" could be a parameter or the job's topic; put the )"
-                                R"(parameters into "params", or leave TOPIC out of the command)");
-  }
-  if (job.topic.empty() && !object.contains("topic")) {
-    return fail(Code::kInvalid, R"(the job has no "topic"; add one, or give TOPIC in the command)");
-  }
-  for (const auto& [key, member] : object) {
-    if (const auto set = member.is_nil() ? Result<void>{} : set_line_key(job, key, member); !set) {
-      return fail(Code::kInvalid, "key " + shown(key) + ": " + set.error().message);
-    }
-  }
-  return job;
-}
-
 // Collects jobs into batches, and keeps count of the jobs that the node has stored.
 class LineAdder final {
  public:
@@ -113,7 +59,8 @@ class LineAdder final {
     }
     auto job = job_of_line(record, lines_.defaults);
     if (!job)
-      return flush().and_then([&]() -> Result<void> { return at(record.line, job.error()); });
+      return flush().and_then(
+          [&]() -> Result<void> { return error_at_line(record.line, job.error()); });
     batch_bytes_ += record.text.size() + job->payload.size();
     batch_.push_back({record.line, std::move(*job)});
     const bool full = batch_.size() == kLinesBatchJobs || batch_bytes_ >= kLinesBatchBytes;
@@ -154,10 +101,6 @@ class LineAdder final {
     JobSpec spec;
   };
 
-  static tl::unexpected<Error> at(std::uint64_t line, const Error& error) {
-    return fail(error.code, "line " + std::to_string(line) + ": " + error.message);
-  }
-
   // The node refuses a batch as a whole. Halving the batch finds the job that is the cause.
   Result<void> add(std::span<const LineJob> batch) {
     std::vector<JobSpec> specs;
@@ -172,7 +115,7 @@ class LineAdder final {
     if (code == Code::kOutcomeUnknown) unknown_ = batch.size();
     const bool refused = code == Code::kInvalid || code == Code::kNotFound || code == Code::kFull ||
                          code == Code::kForbidden;
-    if (!refused || batch.size() == 1) return at(batch.front().line, added.error());
+    if (!refused || batch.size() == 1) return error_at_line(batch.front().line, added.error());
     const auto half = batch.size() / 2;
     return add(batch.first(half)).and_then([&] { return add(batch.subspan(half)); });
   }
@@ -198,40 +141,65 @@ tl::unexpected<Error> unreadable_lines(const std::string& file) {
   return fail(Code::kInvalid, "cannot read " + shown(file) + ": " + cause);
 }
 
-Result<void> stream_lines(int input, const std::string& file, LineAdder& adder) {
-  const DeferredSignal interrupted(SIGINT), terminated(SIGTERM);
+// `on_poll` runs before each read, and learns whether the input has been silent for a while.
+Result<void> stream_records(int input, const std::string& file, const TakeRecord& take,
+                            const std::function<Result<void>(bool idle)>& on_poll) {
   JsonRecords records;
   std::string chunk(std::size_t{1} << 16, '\0');
   for (bool ended = false; !ended;) {
-    if (signal_during_lines != 0) return fail(Code::kClosed, "interrupted");
     pollfd readable{.fd = input, .events = POLLIN, .revents = 0};
-    if (::poll(&readable, 1, kLinesIdleMillis) <= 0) {
-      if (auto added = adder.flush(); !added) return added;
-      continue;
-    }
+    const bool idle = ::poll(&readable, 1, kLinesIdleMillis) <= 0;
+    if (auto good = on_poll ? on_poll(idle) : Result<void>{}; !good) return good;
+    if (idle) continue;
     const auto got = ::read(input, chunk.data(), chunk.size());
     if (got < 0) return unreadable_lines(file);
     ended = got == 0;
     ended ? records.finish() : records.feed({chunk.data(), static_cast<std::size_t>(got)});
     while (const auto record = records.next()) {
-      if (auto taken = adder.take(*record); !taken) return taken;
+      if (auto taken = take(*record); !taken) return taken;
     }
   }
-  return adder.flush();
+  return {};
+}
+
+// Calls `use` with the file's descriptor.
+Result<void> with_input(const std::string& file, const std::function<Result<void>(int)>& use) {
+  if (file == "-") return use(STDIN_FILENO);
+  const int input = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
+  if (input < 0) return unreadable_lines(file);
+  auto done = use(input);
+  ::close(input);
+  return done;
+}
+
+Result<void> stream_lines(int input, const std::string& file, LineAdder& adder) {
+  const DeferredSignal interrupted(SIGINT), terminated(SIGTERM);
+  const auto take = [&](const JsonRecord& record) { return adder.take(record); };
+  const auto on_poll = [&](bool idle) {
+    auto added = idle ? adder.flush() : Result<void>{};
+    return added && signal_during_lines != 0 ? fail(Code::kClosed, "interrupted") : added;
+  };
+  auto done = stream_records(input, file, take, on_poll).and_then([&] { return adder.flush(); });
+  if (!done) done.error().message += "; " + adder.state();
+  return done;
 }
 
 }  // namespace
 
+tl::unexpected<Error> error_at_line(std::uint64_t line, const Error& error) {
+  return fail(error.code, "line " + std::to_string(line) + ": " + error.message);
+}
+
+Result<void> read_records(const std::string& file, const TakeRecord& take) {
+  return with_input(file, [&](int input) { return stream_records(input, file, take, {}); });
+}
+
 Result<std::uint64_t> add_job_lines(Client& client, const JobLines& lines) {
-  const bool standard = lines.file == "-";
-  const int input = standard ? STDIN_FILENO : ::open(lines.file.c_str(), O_RDONLY | O_CLOEXEC);
-  if (input < 0) return unreadable_lines(lines.file);
   // A reader of the IDs that ends early, such as `head`, must not cut the work short.
   std::signal(SIGPIPE, SIG_IGN);
   LineAdder adder(client, lines);
-  auto done = stream_lines(input, lines.file, adder);
-  if (!standard) ::close(input);
-  if (!done) done.error().message += "; " + adder.state();
+  const auto done =
+      with_input(lines.file, [&](int input) { return stream_lines(input, lines.file, adder); });
   if (done && !lines.json) std::cerr << "headrace: " << adder.summary() << '\n';
   if (signal_during_lines != 0) {
     if (!done) failure(done.error());

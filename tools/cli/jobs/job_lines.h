@@ -2,11 +2,18 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "headrace/client.h"
+#include "tools/cli/jobs/json_records.h"
 
 namespace headrace::cli {
+
+using TakeRecord = std::function<Result<void>(const JsonRecord& record)>;
+// Passes each record of a file to `take`, until `take` fails. The file "-" is standard input.
+Result<void> read_records(const std::string& file, const TakeRecord& take);
+tl::unexpected<Error> error_at_line(std::uint64_t line, const Error& error);
 
 struct JobLines {
   std::string file;        // "-" is standard input.

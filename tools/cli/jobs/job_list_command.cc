@@ -136,7 +136,9 @@ int run_job_list(const Arguments& arguments) {
                   "List the jobs that this node owns and the jobs of all cluster queues.\n\n"
                   "In a terminal, unfinished jobs come first, and the newest job is at the top. In a "
                   "pipe and with --json, the oldest job is at the top. Other commands accept the "
-                  "short IDs that a terminal shows.");
+                  "short IDs that a terminal shows.\n\n"
+                  "If a job belongs to a workflow, PARTS counts its finished parts and all its parts. "
+                  "To list the jobs of one workflow, pass --tag workflow:ROOT with the root's full ID.");
   declare_filter(options);
   auto add = options.group("Order and pages");
   add("limit", number_value(100),

@@ -40,6 +40,20 @@ std::string short_job_error(const std::string& error) {
   return error.starts_with(kReturned) ? "exit " + error.substr(kReturned.size()) : error;
 }
 
+// The cells of the columns PARTS, WORKFLOW and PARENT.
+std::vector<std::string> workflow_cells(const JobInfo& job, bool wide, bool several_owners) {
+  const auto id_cell = [&](const std::optional<JobId>& id) {
+    if (!id) return std::string("-");
+    return wide ? id->hex() : short_job_id(*id, several_owners);
+  };
+  std::string finished = "-";
+  if (const auto& parts = job.parts) {
+    finished =
+        std::to_string(parts->succeeded + parts->unsuccessful) + '/' + std::to_string(parts->total);
+  }
+  return {finished, id_cell(job.workflow), id_cell(job.parent)};
+}
+
 }  // namespace
 
 JobNodeNames::JobNodeNames(const std::vector<Member>& members) {
@@ -76,27 +90,41 @@ std::string job_table(const std::vector<JobInfo>& jobs, const JobNodeNames& name
   const bool errors = std::ranges::any_of(jobs, [](const auto& job) { return !job.error.empty(); });
   // In a list of failed jobs, the worker and the error matter more than the age and the topic.
   const bool failures = errors && std::ranges::all_of(jobs, is_failure, &JobInfo::state);
-  Table rows({{"ID"},
-              {"STATE"},
-              {"PRIORITY", Fit::kWide},
-              {"ATTEMPT", Fit::kDrop},
-              {wide ? "ADDED" : "AGE", failures ? Fit::kDrop : Fit::kKeep},
-              {"TOPIC", failures ? Fit::kDrop : Fit::kShrink},
-              {"WORKER", failures ? Fit::kShrink : Fit::kDrop},
-              {"QUEUE", Fit::kDrop},
-              {"DETAILS", Fit::kShrink},
-              {"ERROR", errors ? Fit::kShrink : Fit::kWide}});
+  std::vector<Column> columns({{"ID"},
+                               {"STATE"},
+                               {"PRIORITY", Fit::kWide},
+                               {"ATTEMPT", Fit::kDrop},
+                               {wide ? "ADDED" : "AGE", failures ? Fit::kDrop : Fit::kKeep},
+                               {"TOPIC", failures ? Fit::kDrop : Fit::kShrink},
+                               {"WORKER", failures ? Fit::kShrink : Fit::kDrop},
+                               {"QUEUE", Fit::kDrop},
+                               {"DETAILS", Fit::kShrink},
+                               {"ERROR", errors ? Fit::kShrink : Fit::kWide}});
+  // The columns for workflows stand before DETAILS and ERROR, whose cells contain spaces.
+  const bool workflows =
+      std::ranges::any_of(jobs, [](const auto& job) { return job.workflow.has_value(); });
+  if (workflows) {
+    columns.insert(columns.end() - 2, {{"PARTS", failures ? Fit::kDrop : Fit::kKeep},
+                                       {"WORKFLOW", Fit::kDrop},
+                                       {"PARENT", Fit::kDrop}});
+  }
+  Table rows(std::move(columns));
   for (std::size_t i = 0; i < jobs.size(); ++i) {
     const JobInfo& job = jobs[i];
     const auto worker = names.worker_of(job);
     const auto details = job_details(job, jobs[(i + 1) % jobs.size()]);
-    rows.add({wide ? job.id.hex() : short_job_id(job.id, several_owners),
-              std::string(to_string(job.state)), std::to_string(job.priority),
-              std::to_string(runs_of(job)),
-              wide ? format_rfc3339(job.added) : format_age(std::max(now - job.added, Micros{0})),
-              cell(job.topic), worker.empty() ? "-" : cell(worker), cell(job.queue),
-              details.empty() ? "-" : details,
-              cell(wide ? job.error : short_job_error(job.error))});
+    std::vector<std::string> cells(
+        {wide ? job.id.hex() : short_job_id(job.id, several_owners),
+         std::string(to_string(job.state)), std::to_string(job.priority),
+         std::to_string(runs_of(job)),
+         wide ? format_rfc3339(job.added) : format_age(std::max(now - job.added, Micros{0})),
+         cell(job.topic), worker.empty() ? "-" : cell(worker), cell(job.queue),
+         details.empty() ? "-" : details, cell(wide ? job.error : short_job_error(job.error))});
+    if (workflows) {
+      const auto more = workflow_cells(job, wide, several_owners);
+      cells.insert(cells.end() - 2, more.begin(), more.end());
+    }
+    rows.add(std::move(cells));
   }
   return rows.text(wide);
 }

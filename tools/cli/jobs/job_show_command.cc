@@ -7,6 +7,7 @@
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/jobs/job_report.h"
 #include "tools/cli/jobs/job_timeline.h"
+#include "tools/cli/jobs/workflow_summary.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/safe_output.h"
@@ -56,13 +57,21 @@ std::string block(const JobInfo& job, const JobNodeNames& names) {
   if (job.added_by) row("by", (job.by_client ? "a client of " : "") + cell(names.of(*job.added_by)));
   text("credential", job.credential);
   text("tenant", job.tenant);
+  if (job.workflow) row("workflow", job.workflow->hex());
+  if (job.parent) row("parent", job.parent->hex());
+  if (const auto& parts = job.parts) {
+    row("parts", std::to_string(parts->total) + ": " + std::to_string(parts->succeeded) + " succeeded, " +
+                     std::to_string(parts->unsuccessful) + " did not succeed, " +
+                     std::to_string(unfinished_parts(*parts)) + " unfinished" +
+                     (is_terminal(job.state) && unfinished_parts(*parts) > 0 ? " when this job ended" : ""));
+  }
   if (job.retry_of) row("retry of", job.retry_of->hex());
   if (job.retried_as) row("retried as", job.retried_as->hex());
   time("expires", job.expires);
   time("not before", job.not_before);
   time("started", job.started);
   time("finished", job.finished);
-  if (const auto& at = job.progress) {
+  if (const auto& at = job.progress; at && !waits_for_parts(job)) {
     row("progress", std::to_string(at->done) + (at->total > 0 ? " of " + std::to_string(at->total) : ""));
     time("eta", at->eta);
   }
@@ -78,12 +87,24 @@ std::string block(const JobInfo& job, const JobNodeNames& names) {
   return table(rows);
 }
 
+// Empty unless the job is the root of a workflow. The job itself is shown even if the search fails.
+std::optional<WorkflowSummary> summary_for(const Client& client, const JobInfo& job,
+                                           const JobNodeNames& names) {
+  if (!is_workflow_root(job)) return {};
+  auto nodes = job_fan_out(client);
+  auto summary = summarize_workflow(nodes, job, names);
+  if (summary) return std::move(*summary);
+  print_warning("cannot list the jobs of the workflow: " + summary.error().message);
+  return {};
+}
+
 }  // namespace
 
 int run_job_show(const Arguments& arguments) {
   Options options("job show", "ID [OPTION...]",
                   "Show everything about one job, on whichever node it is, with a timeline of its "
-                  "deliveries. The first or last four or more "
+                  "deliveries. For the root of a workflow, also count the workflow's jobs by topic and "
+                  "state, and say why its oldest unfinished part waits. The first or last four or more "
                   "digits of the ID are enough, if no other job shares them.");
   options.positional("id");
   options.add()("payload", "Print only the job's payload. A terminal gets escapes in place of control characters.");
@@ -103,13 +124,21 @@ int run_job_show(const Arguments& arguments) {
   }
   const auto job = client->get(*id);
   if (!job) return ended(options, job.error());
+  const JobNodeNames names(options.json() && !is_workflow_root(*job)
+                               ? std::vector<Member>()
+                               : client->members().value_or(std::vector<Member>()));
+  const auto summary = summary_for(*client, *job, names);
   if (options.json()) {
-    std::cout << line(to_json(*job)) << '\n';
+    auto json = to_json(*job);
+    if (summary) json["workflow_summary"] = workflow_summary_json(*summary);
+    std::cout << line(json) << '\n';
   } else {
-    const JobNodeNames names(client->members().value_or(std::vector<Member>()));
     std::cout << block(*job, names);
+    if (const auto text = summary ? workflow_summary_text(*summary, *job) : ""; !text.empty())
+      std::cout << '\n' << text;
     if (const auto timeline = job_timeline(*job, names); !timeline.empty()) std::cout << '\n' << timeline;
     if (!job->traceback.empty()) std::cout << '\n' << paragraph(job->traceback);
+    if (summary) tell_away(summary->away);
   }
   return kDone;
 }

@@ -1,7 +1,5 @@
 #include "tools/cli/jobs/tag_wait.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <iostream>
 #include <thread>
@@ -13,6 +11,7 @@
 #include "nodes/control/replica_survey.h"
 #include "tools/cli/command.h"
 #include "tools/cli/jobs/job_filter.h"
+#include "tools/cli/jobs/progress_bar.h"
 #include "tools/cli/json.h"
 #include "tools/cli/table.h"
 
@@ -20,49 +19,6 @@ namespace headrace::cli {
 namespace {
 
 using TagClock = std::chrono::steady_clock;
-
-// The progress bar and the messages on standard error.
-class TagDisplay final {
- public:
-  explicit TagDisplay(std::string tag) : tag_(std::move(tag)) {}
-
-  void show(const TagCounts& counts) {
-    if (!terminal_ || counts.total() == 0) return;
-    constexpr std::uint64_t kBarWidth = 16;
-    const auto now = TagClock::now();
-    if (began_ == TagClock::time_point{}) began_ = now, finished_at_start_ = counts.finished();
-    const auto filled = kBarWidth * counts.finished() / counts.total();
-    auto text = shortened(cell(tag_), 16) + " [" + std::string(filled, '#') +
-                std::string(kBarWidth - filled, '-') + "] " + std::to_string(counts.finished()) +
-                " of " + std::to_string(counts.total());
-    if (counts.active > 0) text += ", " + std::to_string(counts.active) + " active";
-    if (counts.failed > 0) text += ", " + std::to_string(counts.failed) + " failed";
-    if (counts.finished() > finished_at_start_ && counts.unfinished() > 0) {
-      const auto pace = static_cast<double>(counts.unfinished()) /
-                        static_cast<double>(counts.finished() - finished_at_start_);
-      text += ", about " + format_age(std::chrono::ceil<Micros>((now - began_) * pace));
-    }
-    std::cerr << '\r' << shortened(text, terminal_width() - 1) << "\x1b[K" << std::flush;
-  }
-
-  // Says why nothing happens, unless the last message said the same.
-  void note(const std::string& why) {
-    if (why.empty() || std::exchange(noted_, why) == why) return;
-    clear();
-    std::cerr << "headrace: waiting: " << printable(why) << '\n';
-  }
-
-  void clear() const {
-    if (terminal_) std::cerr << "\r\x1b[K" << std::flush;
-  }
-
- private:
-  const std::string tag_;
-  const bool terminal_ = ::isatty(STDERR_FILENO) != 0;
-  TagClock::time_point began_{};
-  std::uint64_t finished_at_start_ = 0;
-  std::string noted_;
-};
 
 int report_tag(const TagWait& wait, const TagCounts& counts) {
   if (wait.json) {
@@ -206,10 +162,10 @@ std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const 
 }
 
 int wait_for_tag(const Client& client, const TagWait& wait) {
-  constexpr Millis kShortestPause{200}, kLongestPause{5000}, kQuiet{2000};
+  constexpr Millis kQuiet{2000};
   const auto began = TagClock::now();
   const auto deadline = began + wait.timeout.value_or(kLongestDuration);
-  TagDisplay display(wait.tag);
+  ProgressBar display(wait.tag);
   TagCounter counter(wait);
   std::optional<TagCounts> last;
   for (bool has_jobs = wait.has_jobs;;) {
@@ -238,10 +194,7 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
     }
     if (now >= deadline) break;
     display.show(*last);
-    // A count reads all retained jobs, so slow counts are repeated less often.
-    const auto pause =
-        std::clamp(std::chrono::ceil<Millis>(4 * (now - asked)), kShortestPause, kLongestPause);
-    std::this_thread::sleep_until(std::min(now + pause, deadline));
+    std::this_thread::sleep_until(std::min(now + pause_after_count(now - asked), deadline));
   }
   display.clear();
   report_tag(wait, *last);

@@ -39,6 +39,9 @@ inline constexpr std::size_t kConsoleFailureGroups = 100;
 inline constexpr std::size_t kConsoleGroupNames = 10;
 // The newest succeeded jobs of a tag, whose pace gives the remaining time.
 inline constexpr std::size_t kConsoleTagSample = 100;
+// The topics with a row of their own in the table of a workflow, which `headrace job show` prints
+// too. Each job may have another topic, so the further topics share one row.
+inline constexpr std::size_t kWorkflowSummaryTopics = 50;
 
 // The most stored durable events in one answer. Each comes with all its parameters.
 inline constexpr std::size_t kConsoleOutboxRows = 100;
