@@ -7,6 +7,7 @@
 #include "headrace/limits/console.h"
 #include "tools/cli/events/selector_hints.h"
 #include "tools/cli/jobs/job_filter.h"
+#include "tools/cli/jobs/workflow_summary.h"
 
 namespace headrace::console {
 namespace {
@@ -60,6 +61,13 @@ Result<Json> show_one_job(const Request& request) {
   return Json{{"job", cli::to_json(job)}, {"names", std::move(named)}};
 }
 
+Result<Json> show_workflow_of_job(const Request& request) {
+  const auto job =
+      request.client().get(requested_job_id(request).value(), request.timeout()).value();
+  control::FanOut nodes(request.target(), kLongCallTimeout);
+  return cli::summarize_workflow(nodes, job, member_names(request)).map(cli::workflow_summary_json);
+}
+
 Result<Json> retry_one_job(const Request& request) {
   const auto id = requested_job_id(request).value();
   return Json{{"id", request.client().jobs().retry(id, kLongCallTimeout).value().hex()}};
@@ -105,6 +113,7 @@ void add_job_routes(Routes& routes) {
   filter.insert(filter.end(), {"limit", "oldest", "after"});
   routes.scan("/api/jobs", filter, search_jobs);
   routes.get("/api/job", {"id"}, show_one_job);
+  routes.scan("/api/workflow", {"id"}, show_workflow_of_job);
   routes.post("/api/job/retry", {"id"}, retry_one_job);
   routes.post("/api/job/stop", {"id"}, stop_one_job);
   routes.post("/api/job/remove", {"id"}, remove_one_job);

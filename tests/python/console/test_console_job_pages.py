@@ -13,6 +13,7 @@ from urllib.parse import quote
 import headrace
 import pytest
 from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
+from commands import ask
 from consoles import PATIENCE
 from waiting import wait_for
 
@@ -87,6 +88,32 @@ def test_a_failed_job_is_retried_and_succeeds(ui: Ui, node: headrace.Node) -> No
     button(page, "Remove").click()
     ui.confirm(page, "Remove 1 job")
     ui.shows_as_text(page, "1 job", "Retried")
+
+
+def test_a_workflow_is_shown_stopped_and_retried(ui: Ui, node: headrace.Node) -> None:
+    root = ask(node, "job add render --lines - --then encode", input="{}\n{}\n")["id"]
+    page = ui.open(ui.console(node.endpoint), "/jobs")
+    ui.shows_as_text(page, "Waiting for its parts", "0 of 2")
+    page.get_by_role("link", name="encode", exact=True).click()
+    ui.shows_as_text(page, "Waiting for its parts", "2 unfinished", "node consumes render")
+    ui.expect(page.locator("main")).not_to_contain_text("Due")
+    counts = page.get_by_role("table", name="Jobs of the workflow")
+    ui.expect(counts.locator("th")).to_have_text(["Topic", "Queued", "Delayed"])
+    ui.expect(counts.get_by_role("row", name="render").locator("td")).to_have_text(
+        ["render", "2", "0"]
+    )
+
+    page.get_by_role("link", name="render", exact=True).first.click()  # The oldest part.
+    ui.expect(page.get_by_role("link", name=f"…{root[-10:]}")).to_have_count(2)
+    page.get_by_role("link", name=f"…{root[-10:]}").last.click()
+    button(page, "Stop workflow").click()
+    ui.confirm(page, "Stop the workflow")
+    ui.expect(counts.locator("th")).to_have_text(["Topic", "Stopped"])
+    node.consume("render", lambda job: None)
+    node.consume("encode", lambda job: "movie.mp4")
+    button(page, "Retry workflow").click()
+    ui.shows_as_text(page, '"movie.mp4"', "2 succeeded")
+    ui.expect(button(page, "Retry workflow")).to_be_disabled()
 
 
 def test_a_group_changes_only_the_jobs_that_the_dialog_counted(ui: Ui, node: headrace.Node) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import headrace
 import pytest
+from commands import ask
 from consoles import PATIENCE, Server, await_report
 from processes import Daemon
 from waiting import wait_for
@@ -56,6 +57,22 @@ def test_a_search_filters_counts_and_continues(farm: Farm) -> None:
     assert first["names"][oldest["owner"]] == "anvil"
     assert [job["id"] for job in farm.get("jobs", id=oldest["id"][-12:])["jobs"]] == [oldest["id"]]
     assert "needs quotes" in farm.get("jobs", where="scene = intro", limit=200)["hints"][0]
+
+
+def test_a_workflow_is_summarized_as_by_job_show_and_stopped_whole(farm: Farm) -> None:
+    words = "job add idle.part --lines - --then idle.root"
+    root = ask(farm.node, words, input="{}\n{}\n")["id"]
+    summary = farm.get("workflow", id=root)
+    shown = ask(farm.node, "job show", root)["workflow_summary"]
+    assert {key: summary[key] for key in shown} == shown
+    assert {"topic": "idle.part", "states": {"QUEUED": 2}} in summary["topics"]
+    assert "no node consumes idle.part" in summary["why"]
+    farm.post("job/stop", id=root)
+    stopped = farm.get("workflow", id=summary["oldest"]["id"])
+    assert {"topic": "idle.part", "states": {"STOPPED": 2}} in stopped["topics"]
+    assert (stopped["oldest"], stopped["why"]) == (None, None)
+    status, message = farm.refusal(f"/api/workflow?id={farm.node.jobs.add('idle.plain').id}")
+    assert status == 400 and "not in a workflow" in message
 
 
 @pytest.mark.parametrize(

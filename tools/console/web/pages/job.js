@@ -10,8 +10,10 @@ import {
   badge, card, columns, empty, facts, loaded, notice, pageHeader, row, stateBadge, timeline, toneOf,
 } from "../lib/ui.js";
 import {
-  hasFailed, isFinished, jobProgress, removeButton, retryButton, stopButton, workerOf,
+  hasFailed, isFinished, isWorkflowRoot, jobProgress, removeButton, retryButton, stopButton,
+  waitsForParts, workerOf,
 } from "./job_parts.js";
+import { partCounts, workflowCard } from "./job_workflow.js";
 
 /** @typedef {import("./job_parts.js").Job} Job */
 /** @typedef {Record<string, string>} Names */
@@ -88,7 +90,9 @@ function history(job, names) {
   }
   const unrecorded = !last && job.deliveries > job.delivery_log_dropped;
   steps.push(...(unrecorded ? unrecordedSteps(job, names) : deliverySteps(job, names)));
-  if (job.state === "DELAYED") {
+  if (waitsForParts(job)) {
+    steps.push({ time: "now", shape: "waiting", title: "Waiting for its parts" });
+  } else if (job.state === "DELAYED") {
     const title = ["Due ", relativeTime(job.not_before)];
     steps.push({ time: exactTime(job.not_before), shape: "waiting", title });
   } else if (job.state === "QUEUED") {
@@ -112,6 +116,10 @@ function details(job, names) {
     ["ID", [code(job.id), copyButton(job.id, "the job ID")]],
     ["Topic", link(job.topic, "/jobs", { topic: job.topic })],
     ["Queue", link(job.queue, "/queue", { name: job.queue })],
+    ["Workflow", job.workflow && job.workflow !== job.id &&
+      link(`…${job.workflow.slice(-10)}`, "/job", { id: job.workflow })],
+    ["Parent", job.parent && link(`…${job.parent.slice(-10)}`, "/job", { id: job.parent })],
+    ["Parts", partCounts(job)],
     ["Tags", tags.length > 0 && row(tags)],
     ["Owner node", link(owner, "/host", { name: owner })],
     ["Worker", job.consumer && text(workerOf(job, names))],
@@ -138,15 +146,21 @@ function valuesCard(title, values) {
 function logCard(job) {
   const note = job.log_dropped > 0 && `without ${plural(job.log_dropped, "earlier line")}`;
   const eta = job.progress?.eta && muted("ends ", relativeTime(job.progress.eta));
-  return card({ title: "Log", note, actions: job.progress && [jobProgress(job), eta] },
+  const actions = job.progress && !waitsForParts(job) && [jobProgress(job), eta];
+  return card({ title: "Log", note, actions },
     job.log.length > 0
       ? block(job.log.join("\n"), { label: "Log", follow: true })
       : empty("No log lines", "The lines that the job's handler logs appear here."));
 }
 
-/** @param {{job: Job, names: Names}} answer */
-function content({ job, names }) {
+/**
+ * @param {{job: Job, names: Names}} answer
+ * @param {import("../lib/poll.js").Poll<any>} [workflow]
+ */
+function content({ job, names }, workflow) {
   const actions = !isFinished(job) ? stopButton(job) : [
+    // The parts of a root that has expired keep running.
+    isWorkflowRoot(job) && !job.retried_as && workflow?.data?.oldest && stopButton(job),
     !job.retried_as && retryButton(job, (id) => go("/job", { id })),
     removeButton(job, () => go(hasFailed(job) ? "/failures" : "/jobs")),
   ];
@@ -160,6 +174,7 @@ function content({ job, names }) {
     job.why && notice("info", "The job is waiting: ", sentence(job.why)),
     job.probation && notice("warning",
       "The job has lost its worker twice and may be the cause, so it now runs in isolation."),
+    workflow && workflowCard(job, workflow),
     columns(
       h("div.stack", null,
         card({ title: "Timeline" }, history(job, names)),
@@ -179,10 +194,15 @@ export default function job(page) {
   const id = page.param("id");
   // A finished job rarely changes, and its result can be large.
   const every = (/** @type {any} */ answer) => (answer && isFinished(answer.job) ? 10 : 1);
-  const found = page.poll("/api/job", { id }, { every });
+  /** @type {import("../lib/poll.js").Poll<any> | undefined} */
+  let workflow;
+  const onData = (/** @type {{job: Job}} */ answer) => {
+    if (isWorkflowRoot(answer.job)) workflow ??= page.poll("/api/workflow", { id });
+  };
+  const found = page.poll("/api/job", { id }, { every, onData });
   const search = h("a.button", { href: href("/jobs", { id }) }, "Search for this ID");
   return () => [
     !found.data && pageHeader({ title: "Job", parent: PARENT, actions: found.error && search }),
-    loaded(found, content),
+    loaded(found, (answer) => content(answer, workflow)),
   ];
 }

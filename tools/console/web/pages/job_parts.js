@@ -24,6 +24,7 @@ import { meter, notice } from "../lib/ui.js";
  *   tags: string[], errors: string[], log: string[], delivery_log: Delivery[],
  *   params: Record<string, unknown> | null,
  *   progress: {done: number, total: number, eta: string | null} | null,
+ *   parts: {total: number, succeeded: number, unsuccessful: number} | null,
  * } & Record<string, any>} Job
  */
 
@@ -35,6 +36,25 @@ export function isFinished(job) {
 /** @param {Job} job */
 export function hasFailed(job) {
   return ["GIVEN_UP", "ERROR", "EXPIRED"].includes(job.state);
+}
+
+/** @param {Job} job */
+export function isWorkflowRoot(job) {
+  return Boolean(job.workflow && !job.parent && job.parts);
+}
+
+/** @param {Job} job */
+export function unfinishedParts({ parts }) {
+  return parts ? Math.max(parts.total - parts.succeeded - parts.unsuccessful, 0) : 0;
+}
+
+/**
+ * A parent that waits for its parts is DELAYED, and usually has no due time.
+ * @param {Job} job
+ */
+export function waitsForParts(job) {
+  return job.state === "DELAYED" && job.parts !== null &&
+    (unfinishedParts(job) > 0 || !job.not_before);
 }
 
 /**
@@ -97,20 +117,44 @@ export function retryButton(job, then) {
   const run = async () => {
     const { id } = await post("/api/job/retry", { id: job.id });
     then?.(id);
-    return ["The job was retried as ", link("a new job", "/job", { id }), "."];
+    return ["The job was retried as ", link("a new job", "/job", { id }),
+      job.parts ? ", after the jobs below it that did not succeed." : "."];
   };
-  return actionButton({ label: "Retry", subject: job.id, run });
+  const disabled = job.parts && job.state === "SUCCEEDED"
+    ? "The results of the job's parts were deleted when it succeeded."
+    : "";
+  const label = isWorkflowRoot(job) ? "Retry workflow" : "Retry";
+  return actionButton({ label, subject: job.id, disabled, run });
+}
+
+/** @param {Job} root */
+function stopWorkflowButton(root) {
+  return actionButton({
+    label: "Stop workflow", subject: root.id, kind: "danger",
+    confirm: {
+      title: "Stop the whole workflow?", label: "Stop the workflow", danger: true,
+      body: h("p", null, "All unfinished jobs of the workflow ", named(root), " are stopped. ",
+        "A running job stops when its handler returns. A retry of the workflow repeats only the ",
+        "jobs that did not succeed."),
+    },
+    run: async () => {
+      await post("/api/job/stop", { id: root.id });
+      return "The workflow's unfinished jobs were asked to stop.";
+    },
+  });
 }
 
 /** @param {Job} job */
 export function stopButton(job) {
+  if (isWorkflowRoot(job) && unfinishedParts(job) > 0) return stopWorkflowButton(job);
   return actionButton({
     label: "Stop", subject: job.id, kind: "danger",
     disabled: job.stopping ? "The job has already been asked to stop." : "",
     confirm: {
       title: "Stop 1 job?", label: "Stop 1 job", danger: true,
       body: h("p", null, "The job ", named(job), " will not run again unless you retry it. ",
-        "A running job stops when its handler returns."),
+        "A running job stops when its handler returns.",
+        job.parent && " The job's parent counts it as a part that did not succeed."),
     },
     run: async () => {
       const { stopped } = await post("/api/job/stop", { id: job.id });
@@ -128,7 +172,8 @@ export function removeButton(job, then) {
     label: "Remove", subject: job.id, kind: "danger",
     confirm: {
       title: "Remove 1 job?", label: "Remove 1 job", danger: true,
-      body: h("p", null, "The job ", named(job), " is deleted permanently, with its log."),
+      body: h("p", null, "The job ", named(job), " is deleted permanently, with its log.",
+        isWorkflowRoot(job) && " Its workflow is stopped, and can no longer be retried."),
     },
     run: async () => {
       await post("/api/job/remove", { id: job.id });

@@ -4,7 +4,7 @@ import { table } from "../lib/table.js";
 import { clipped, link, muted, relativeTime, text } from "../lib/text.js";
 import { badge, stateBadge } from "../lib/ui.js";
 import {
-  hasFailed, isFinished, jobCell, jobProgress, retryButton, stopButton, workerOf,
+  hasFailed, isFinished, jobCell, jobProgress, retryButton, stopButton, waitsForParts, workerOf,
 } from "./job_parts.js";
 
 /** @typedef {import("./job_parts.js").Job} Job */
@@ -15,6 +15,7 @@ function latestNews(job) {
     const line = job.log[job.log.length - 1];
     return [jobProgress(job), line && muted(clipped(line))];
   }
+  if (waitsForParts(job)) return [jobProgress(job), muted("Waiting for its parts")];
   if (job.state === "DELAYED" && !job.error) return muted("Due ", relativeTime(job.not_before));
   if (job.state === "SUCCEEDED") return muted("Finished ", relativeTime(job.finished));
   return job.error ? clipped(job.error) : job.why && muted(clipped(job.why));
