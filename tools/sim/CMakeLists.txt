@@ -7,7 +7,8 @@ target_link_libraries(headrace_sim_trace PUBLIC headrace_core_base PRIVATE headr
 add_subdirectory(members)
 add_subdirectory(replicas)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc checks/*.cc clients/*.cc machine/*.cc replica_set/*.cc workloads/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc checks/*.cc clients/*.cc machine/*.cc replica_set/*.cc workflows/*.cc
+     workloads/*.cc)
 list(FILTER sources EXCLUDE REGEX "/(main|trace)\\.cc$")
 add_library(headrace_sim_core STATIC ${sources})
 headrace_groups(headrace_sim_core)

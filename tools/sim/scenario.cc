@@ -450,15 +450,16 @@ Scenario schedules_apart() {
   return s;
 }
 
-std::vector<Scenario> and_replica_sets(std::vector<Scenario> all) {
+std::vector<Scenario> and_other_families(std::vector<Scenario> all) {
   for (const Scenario& one : replica_set_scenarios()) all.push_back(one);
+  for (const Scenario& one : workflow_scenarios(all)) all.push_back(one);
   return all;
 }
 
 }  // namespace
 
 const std::vector<Scenario>& scenarios() {
-  static const std::vector<Scenario> all = and_replica_sets({
+  static const std::vector<Scenario> all = and_other_families({
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),

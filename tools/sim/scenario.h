@@ -56,6 +56,8 @@ struct Scenario {
   };
   std::optional<Crash> crash_at;
 
+  unsigned workflows = 0;  // See workflow_programs.h.
+
   // A replica set, which begins with this many hosts. See replica_set.h.
   unsigned least_hosts = 0, most_hosts = 0;
   unsigned lost_replicas = 0, member_changes = 0, promotions = 0;
@@ -77,6 +79,7 @@ struct Scenario {
 };
 
 std::vector<Scenario> replica_set_scenarios();
+std::vector<Scenario> workflow_scenarios(const std::vector<Scenario>& others);
 const std::vector<Scenario>& scenarios();
 const Scenario* find_scenario(std::string_view name);
 

@@ -4,9 +4,11 @@
 
 #include "core/job/owner/job_owner.h"
 #include "headrace/limits/fields.h"
+#include "tools/sim/checks/store_format.h"
 #include "tools/sim/clients/client_programs.h"
 #include "tools/sim/workloads/durable_programs.h"
 #include "tools/sim/replica_set/replica_set.h"
+#include "tools/sim/workflows/workflow_programs.h"
 #include "tools/sim/workloads/schedule_programs.h"
 
 namespace headrace::sim {
@@ -68,6 +70,7 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
   if (scenario_.clients > 0) {
     clients_ = std::make_unique<ClientPrograms>(around, scenario_, machines_, [this] { return plan_job(); });
   }
+  if (scenario_.workflows > 0) workflows_ = std::make_unique<WorkflowPrograms>(around, scenario_, machines_);
   if (scenario_.publishes == 0) return;
   durable_ = std::make_unique<DurablePrograms>(around, scenario_, machines_, [this] { return plan_job(); });
 }
@@ -97,6 +100,8 @@ MachinePlan World::plan_machine(MachineNumber number) {
     plan.jobs.early_dispatch = false;                       // by which an order may begin anew after a crash
   }
   if (scenario_.has_set()) plan_for_set(plan);
+  // Older releases can run parts, but they can neither store a workflow nor run a parent.
+  if (scenario_.workflows > 0) plan.is_current = plan.has_store || number + 1 == scenario_.nodes;
   if (plan.is_set || (plan.has_store && !scenario_.owners_consume)) return plan;
   // The last machine takes everything, so that no job is left without a consumer.
   static constexpr const char* kTopics[] = {"work.>", "work.*", "work.a", "work.b.c", "*"};
@@ -157,6 +162,7 @@ Report World::run() {
   plan_inherited();
   durable_ ? durable_->plan() : plan_adds();
   if (clients_) clients_->plan();
+  if (workflows_) workflows_->plan();
   plan_changes();
   plan_operations();
   plan_faults();
@@ -173,6 +179,7 @@ Report World::run() {
   if (clients_) clients_->settle();
   if (durable_) durable_->drain();
   if (schedules_) schedules_->stop();
+  if (workflows_ && !workflows_->settle()) return report();
   settle();
   if (schedules_) schedules_->finish();
   if (durable_) durable_->drain();  // what the last jobs have published
@@ -182,6 +189,7 @@ Report World::run() {
   if (durable_) durable_->finish();
   if (set_) set_->finish();
   if (clients_) clients_->finish();
+  if (workflows_) workflows_->finish();
   return report();
 }
 
@@ -313,6 +321,7 @@ void World::finish() {
   }
   if (lookups_to_repeat_ > 0) ledger_.broken(Check::kAnswers, "a store fails each look at a job");
   ledger_.final_rows();
+  for (const auto& one : machines_) check_store_format(ledger_, *one, scenario_.workflows > 0);
 }
 
 Report World::report() const {
@@ -332,6 +341,7 @@ Report World::report() const {
   figures.durable = durable_ ? durable_->seen() : schedules_ ? schedules_->seen() : ledger_.travelled();
   if (set_) figures.durable.insert(set_->seen().begin(), set_->seen().end());
   if (clients_) figures.durable.insert(clients_->seen().begin(), clients_->seen().end());
+  if (workflows_) figures.durable.insert(workflows_->seen().begin(), workflows_->seen().end());
   figures.stalls = standstills_->seen();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();

@@ -18,6 +18,7 @@ class ClientPrograms;
 class DurablePrograms;
 class ReplicaSet;
 class SchedulePrograms;
+class WorkflowPrograms;
 
 struct Figures {
   std::uint64_t events = 0, turns = 0, frames = 0, frames_lost = 0;
@@ -130,6 +131,7 @@ class World final {
   std::unique_ptr<SchedulePrograms> schedules_;  // likewise
   std::unique_ptr<ReplicaSet> set_;              // likewise
   std::unique_ptr<ClientPrograms> clients_;      // likewise
+  std::unique_ptr<WorkflowPrograms> workflows_;  // likewise
   std::unique_ptr<StallFaults> standstills_;
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;

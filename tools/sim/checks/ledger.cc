@@ -57,7 +57,13 @@ const char* name_of(Check check) {
                                                               "stalls are reported, and only stalls",
                                                               "a client's acknowledged adds are kept",
                                                               "a client's adds are stored once",
-                                                              "a client's adds keep their order"};
+                                                              "a client's adds keep their order",
+                                                              "no parent starts early",
+                                                              "parents see the recorded outcomes",
+                                                              "every workflow finishes",
+                                                              "no parent is reported as stuck",
+                                                              "no outcome is left behind",
+                                                              "only workflows raise the store's format"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -248,6 +254,7 @@ void Ledger::holds(MachineNumber machine, std::uint64_t occupancy, std::uint64_t
 void Ledger::row_put(MachineNumber machine, const Shadow::Row* before, const Shadow::Row& now) {
   if (before == nullptr || !is_terminal(before->state) || before->body == now.body) return;
   if (now.moved && !before->moved && now.state == before->state && is_failure(now.state)) return;
+  if (now.retried && !before->retried && now.state == before->state) return;
   broken(Check::kOneOutcome, "machine " + std::to_string(machine) + ": " + now.id.hex() + " was " +
                                  std::string(to_string(before->state)) +
                                  " and is written again as " + std::string(to_string(now.state)));

@@ -61,8 +61,14 @@ enum class Check : unsigned {
   kClientKept,     // these three: see client_ledger.h
   kClientOnce,
   kClientOrder,
+  kParentsWait,  // For these three, see workflow_ledger.h.
+  kPartsSeen,
+  kWorkflowsFinish,
+  kNotStuck,        // No parent is reported as stuck, because no simulated owner loses its disk.
+  kOutcomesErased,  // See outcome_ledger.h.
+  kStoreFormat,     // See store_format.h.
 };
-inline constexpr std::size_t kChecks = 41;
+inline constexpr std::size_t kChecks = 47;
 const char* name_of(Check check);
 
 class Ledger final {

@@ -25,6 +25,7 @@ class Shadow final {
     std::uint64_t serial = 0;  // of the row that has its standing
     Bytes body;
     bool moved = false;  // to another owner
+    bool retried = false;
   };
   struct Image {
     std::unordered_map<std::uint64_t, Row> jobs;            // by number

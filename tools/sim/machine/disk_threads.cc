@@ -3,11 +3,24 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/store/meta.h"
+
 namespace headrace::sim {
 namespace {
 
 constexpr std::chrono::seconds kSyncWithin{1};
 constexpr Nanos kRead{Micros{80}};
+
+WriteBatch without_erased_outcomes(const WriteBatch& batch) {
+  WriteBatch rest;
+  batch.each([&](BytesView key, BytesView value) { rest.put(key, value); },
+             [&](BytesView key) {
+               if (!keys::in_space(key, keys::Space::kPartOutcome) &&
+                   !keys::in_space(key, keys::Space::kPartResult))
+                 rest.erase(key);
+             });
+  return rest;
+}
 
 }  // namespace
 
@@ -16,6 +29,11 @@ void DiskThreads::submit(Commit commit) {
   if (world_.plant == Plant::kCommitsTooSoon) {
     context_.input([n = commit.number](Peer& peer, const Now& at) { peer.on_commit(at, n, n); });
   }
+  if (world_.plant == Plant::kKeepsOutcomes) commit.batch = without_erased_outcomes(commit.batch);
+  if (world_.plant == Plant::kRaisesFormat)
+    meta::set_format_version(commit.batch, meta::kWorkflowFormat);
+  if (world_.plant == Plant::kLowersFormat)
+    meta::set_format_version(commit.batch, meta::kFormatVersion);
   // A replica set would give up a sound replica.
   if (commit.damage) {
     world_.ledger.broken(Check::kWhole, context_.name + " finds damage in a sound store");

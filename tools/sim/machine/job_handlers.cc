@@ -61,7 +61,11 @@ void JobHandlers::begin_run(const StartJob& action) {
     return;
   }
   const Nanos time{world_.random.between(1, 2 * tracked.plan.run_time.count())};
-  context_.after(time, [this, run = action.run] { end_run(run); });
+  const auto work = [this, time, run = action.run] {
+    context_.after(time, [this, run] { end_run(run); });
+  };
+  if (context_.program == nullptr) return work();
+  context_.program->prepare_run(context_.plan.number, *action.job, work);
 }
 
 void JobHandlers::act(const StopJob& action) {
@@ -113,6 +117,7 @@ void JobHandlers::end_run(job::RunId number) {
                  ? JobEnd{JobEnd::Kind::kHandBack, {}, {}, {}}
                  : end_of(*run.job, run.stopping);
   if (context_.program != nullptr) {
+    context_.program->adjust_end(*run.job, end);
     end.outputs = context_.program->outputs(*run.job, end.kind == JobEnd::Kind::kOk);
   }
   if (end.error == Ledger::kCannotRun) {

@@ -118,7 +118,7 @@ void Machine::begin_process() {
   config.seeds = plan_.seeds;
   config.owner = plan_.owner;
   // Some nodes count as release 0.2, which gets no joined adds.
-  if (id_.low() % 4 == 0 && !plan_.is_current) config.advertised_level = 2;
+  if (counts_as_older_release()) config.advertised_level = 2;
   config.has_store = store_ != nullptr;
   config.jobs = plan_.jobs;
   config.parallel = plan_.parallel;

@@ -82,6 +82,13 @@ enum class Plant : std::uint8_t {
   kPresumesStored,    // a client reports an add with an unknown outcome as stored
   kTrustsAnyOwner,    // a client that moves takes its next node's owner for the previous one
   kUnchainsAdds,      // a client's adds do not name the adds that they follow
+  kIgnoresFailedParts,    // Every parent runs, whatever has become of its parts.
+  kSwapsParts,            // The parts of a parent are added in the opposite order.
+  kForgetsErrorHandlers,  // Workflows are added without their error handlers.
+  kMisdirectsOutcomes,    // Outcomes reach another owner under a wrong wait key.
+  kKeepsOutcomes,         // The disk does not erase outcomes.
+  kRaisesFormat,          // Each commit writes the format of a store with workflows.
+  kLowersFormat,          // Each commit writes the format of a store without workflows.
 };
 
 // Ways in which work stands still although all processes run: see stall_faults.h.
@@ -231,6 +238,7 @@ class Machine final {
   const MachinePlan& plan() const { return plan_; }
   NodeId id() const { return id_; }
   Incarnation incarnation() const { return incarnation_; }
+  bool counts_as_older_release() const { return id_.low() % 4 == 0 && !plan_.is_current; }
   const Shadow& shadow() const { return shadow_; }
   const Peer* peer() const;
   Now now() const;  // by this machine's clocks

@@ -141,6 +141,7 @@ void Machine::act(IncarnationNeeded& action) {
 void Machine::act(Note& action) {
   if (std::string_view(action.code.name()) == "job.worker_paused") world_.ledger.worker_paused(action.text);
   if (std::string_view(action.code.name()) == "job.worker_resumed") world_.ledger.worker_resumed();
+  if (std::string_view(action.code.name()) == "workflow.stuck") world_.ledger.broken(Check::kNotStuck, action.text);
   if (world_.trace.written()) {
     world_.trace.detail(world_.events.now(), named() + " notes: " + action.text);
   }

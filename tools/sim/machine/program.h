@@ -5,6 +5,8 @@
 // schedule an event in the EventQueue.
 #pragma once
 
+#include <functional>
+
 #include "core/job/consumer/job_intake.h"
 #include "core/turn/turn.h"
 #include "tools/sim/network.h"
@@ -25,6 +27,12 @@ class Program {
   virtual void handle(MachineNumber at, const HandleRows& rows) = 0;
   virtual void removed(MachineNumber at, const std::string& name) = 0;
   virtual void begins(const job::HeldJob&) {}
+  // The handler's time begins with the call of `run`, which must come from the same process.
+  virtual void prepare_run(MachineNumber, const job::HeldJob&, const std::function<void()>& run) {
+    run();
+  }
+  // May change how a run ends. It is called before outputs().
+  virtual void adjust_end(const job::HeldJob&, JobEnd&) {}
   // Returns the encoded events and jobs that a finishing run has published and added.
   virtual Bytes outputs(const job::HeldJob& job, bool succeeds) = 0;
 };

@@ -31,7 +31,7 @@ struct JobPlan {
   bool runs_nowhere = false;  // no worker has its program
   bool notes = false;
   bool hangs = false;  // its first run ends only when it is told to stop, or the faults are over
-  bool repeats = false;  // stands for all jobs of a schedule
+  bool repeats = false;  // stands for all jobs of a schedule, or for all copies of a workflow's job
 
   // So many of its first runs hand it back of their own accord.
   unsigned hand_backs() const { return tag % 13 == 5 && !repeats ? 2 : 0; }

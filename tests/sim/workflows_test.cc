@@ -1,0 +1,57 @@
+// Workflows in whole clusters: the scenarios reach each feature, and each check can fail.
+#include <catch2/catch.hpp>
+
+#include "tests/sim/caught.h"
+#include "tools/sim/world.h"
+
+namespace headrace::sim {
+namespace {
+
+TEST_CASE("simulated workflows fail, are stopped and retried, and span several owners") {
+  for (const std::string_view name : {"workflows", "workflows-homes", "workflows-replicas"}) {
+    std::map<std::string, std::uint64_t> seen;
+    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+      const auto report = World(*find_scenario(name), seed, Plant::kNone, nullptr).run();
+      for (const auto& [what, count] : report.figures.durable) seen[what] += count;
+    }
+    INFO(name);
+    for (const char* what :
+         {"workflows succeeded", "workflows failed", "workflows succeeded after a retry",
+          "workflows returned", "results read", "failures read", "parents failed by a part",
+          "parents stopped", "parts stopped", "parents retried", "parts retried",
+          "error handlers kept", "error handlers discarded"}) {
+      INFO(what);
+      CHECK(seen[what] > 0);
+    }
+    CHECK((seen["shipments of outcomes"] > 0) == (name != "workflows"));
+  }
+}
+
+TEST_CASE("a parent that runs although a part has failed is caught") {
+  CHECK(caught("workflows", Plant::kIgnoresFailedParts, Check::kParentsWait));
+}
+
+TEST_CASE("a parent that reads its parts in another order is caught") {
+  CHECK(caught("workflows", Plant::kSwapsParts, Check::kPartsSeen));
+}
+
+TEST_CASE("an error handler that does not run after a failure is caught") {
+  CHECK(caught("workflows", Plant::kForgetsErrorHandlers, Check::kWorkflowsFinish));
+}
+
+TEST_CASE("outcomes that miss their parent are caught, and the parent's owner reports them") {
+  CHECK(caught("workflows-homes", Plant::kMisdirectsOutcomes, Check::kWorkflowsFinish));
+  CHECK(caught("workflows-homes", Plant::kMisdirectsOutcomes, Check::kNotStuck));
+}
+
+TEST_CASE("outcomes that outlive their parent are caught") {
+  CHECK(caught("workflows", Plant::kKeepsOutcomes, Check::kOutcomesErased));
+}
+
+TEST_CASE("a store whose format does not say whether it has had a workflow is caught") {
+  CHECK(caught("steady", Plant::kRaisesFormat, Check::kStoreFormat));
+  CHECK(caught("workflows", Plant::kLowersFormat, Check::kStoreFormat));
+}
+
+}  // namespace
+}  // namespace headrace::sim

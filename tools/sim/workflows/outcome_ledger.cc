@@ -1,0 +1,80 @@
+#include "tools/sim/workflows/outcome_ledger.h"
+
+#include "core/base/check.h"
+#include "core/job_store/outcome_rows.h"
+#include "core/job_store/rows.h"
+#include "core/job_store/segment.h"
+
+namespace headrace::sim {
+namespace {
+
+std::uint64_t count_large_results(const Snapshot& rows) {
+  std::uint64_t count = 0;
+  const auto cursor = rows.cursor();
+  cursor->seek(keys::space(keys::Space::kPartResult));
+  for (; cursor->valid() && keys::in_space(cursor->key(), keys::Space::kPartResult); cursor->next())
+    ++count;
+  return count;
+}
+
+}  // namespace
+
+void OutcomeLedger::submitted(MachineNumber at, const WriteBatch& batch) {
+  const auto put = [&](BytesView key, BytesView value) {
+    if (keys::in_space(key, keys::Space::kPartOutcome))
+      places_[JobId::from_raw(key.substr(1, sizeof(JobId)))].insert(at);
+    if (!keys::parse_standings(key)) return;
+    auto in = job::body_of(value);
+    in.boolean();
+    job::each_entry(in, [&](unsigned, BytesView entry) {
+      job::Standing job;
+      BytesView tail;
+      if (job::decode_standing(entry, job, tail) && job.wait) places_[job.wait->key].insert(at);
+    });
+  };
+  batch.each(put, [](BytesView) {});
+}
+
+std::map<JobId, MachineNumber> OutcomeLedger::failed_parents() const {
+  std::map<JobId, MachineNumber> parents;
+  for (const auto& machine : machines_) {
+    if (has_retired(*machine)) continue;
+    for (const auto& [number, row] : machine->shadow().written().jobs) {
+      job::Standing job;
+      BytesView tail;
+      HEADRACE_CHECK(job::decode_standing(row.body, job, tail));
+      if (job.wait && job.state != JobState::kSucceeded && !job.extended->removed && !row.retried)
+        parents[job.wait->key] = machine->plan().number;
+    }
+  }
+  return parents;
+}
+
+OutcomeLedger::Leftovers OutcomeLedger::find_leftovers() const {
+  Leftovers found;
+  const auto parents = failed_parents();
+  for (const auto& machine : machines_) {
+    const auto rows = machine->snapshot();
+    if (!rows || has_retired(*machine)) continue;
+    const MachineNumber here = machine->plan().number;
+    const auto keeps = "m" + std::to_string(here) + " keeps ";
+    std::uint64_t large_results = 0;
+    const auto judge = [&](const JobId& key, const PartOutcome& outcome, bool has_second_row) {
+      large_results += has_second_row ? 1 : 0;
+      const auto what = keeps + "the outcome of " + outcome.id.hex();
+      if (const auto parent = parents.find(key); parent != parents.end()) {
+        if (parent->second != here) found.faults.push_back(what + " from its parent");
+      } else if (places_.at(key).size() > 1 || outcome.copy > 0) {
+        ++found.unclaimed;  // It may be a duplicate, or come from a retry after the parent's end.
+      } else {
+        found.faults.push_back(what + " after the end of its parent");
+      }
+    };
+    HEADRACE_CHECK(job::each_outcome(*rows, judge) == 0U);
+    if (count_large_results(*rows) != large_results)
+      found.faults.push_back(keeps + "another number of large results than its outcomes need");
+  }
+  return found;
+}
+
+}  // namespace headrace::sim

@@ -1,0 +1,171 @@
+#include "tools/sim/workflows/workflow_ledger.h"
+
+#include <algorithm>
+
+namespace headrace::sim {
+namespace {
+
+std::string job_name(Tag tag) { return "job " + std::to_string(tag); }
+
+bool has_returned_workflow(const StoredCopy& copy) {
+  return copy.standing.wait->mode == PartsMode::kTakeOver;
+}
+
+// Whether a part with these copies allows a parent of this mode to run.
+bool releases_parent(const std::vector<StoredCopy>& part, PartsMode mode) {
+  if (mode == PartsMode::kFail) return std::ranges::any_of(part, &StoredCopy::has_succeeded);
+  if (mode == PartsMode::kOnError) return std::ranges::any_of(part, &StoredCopy::has_failed);
+  return std::ranges::any_of(part, &StoredCopy::has_finished);
+}
+
+}  // namespace
+
+// --- Runs.
+
+void WorkflowLedger::run_begins(const Machine& worker, const job::HeldJob& held) {
+  const WorkflowJob& job = plans_.at(tag_of(held.params));
+  for (const Tag part : job.parts) {
+    if (!releases_parent(copies(part), job.mode))
+      ledger_.broken(Check::kParentsWait, job_name(job.tag) + " starts despite " + job_name(part));
+  }
+  if (held.terms->parts != job.parts.size()) {
+    ledger_.broken(Check::kPartsSeen, job_name(job.tag) + " arrives with " +
+                                          std::to_string(held.terms->parts) + " parts");
+  }
+  if (!job.parts.empty() && worker.counts_as_older_release())
+    ledger_.broken(Check::kPartsSeen, job_name(job.tag) + " runs where it cannot read its parts");
+}
+
+void WorkflowLedger::parts_read(const job::HeldJob& held,
+                                const std::vector<PartOutcome>& outcomes) {
+  const WorkflowJob& job = plans_.at(tag_of(held.params));
+  for (std::size_t i = 0; i < job.parts.size(); ++i) {
+    const PartOutcome& outcome = outcomes.at(i);
+    const bool succeeded = outcome.state == JobState::kSucceeded;
+    auto wrong = outcome.index == i ? difference(job.parts[i], outcome) : "another index";
+    if (job.mode == PartsMode::kFail && !succeeded) wrong = "a failure";
+    ++seen_[succeeded ? "results read" : "failures read"];
+    if (wrong.empty()) continue;
+    ledger_.broken(Check::kPartsSeen,
+                   job_name(job.tag) + " reads " + wrong + " for " + job_name(job.parts[i]));
+  }
+}
+
+void WorkflowLedger::parts_missing(const job::HeldJob& held) {
+  runs_without_parts_[held.token] = tag_of(held.params);
+}
+
+// Empty if the outcome is that of one of the part's copies.
+std::string WorkflowLedger::difference(Tag part, const PartOutcome& outcome) const {
+  const auto stored = copies(part);
+  const auto copy = std::ranges::find_if(stored, [&](const StoredCopy& one) {
+    return one.id == outcome.id && one.has_finished() && one.standing.state == outcome.state;
+  });
+  if (copy == stored.end()) return "an ID or a state that no owner has recorded";
+  if (copy->has_succeeded()) return outcome.body == recorded_result(part) ? "" : "another result";
+  if (outcome.body.empty()) return "no error";
+  const auto end = ends_.find(copy->standing.answered);
+  const bool by_handler = outcome.state == JobState::kError && end != ends_.end() &&
+                          end->second.kind == JobEnd::Kind::kCancel;
+  return by_handler && outcome.body != end->second.error ? "another error" : "";
+}
+
+// Empty if no copy of the job has succeeded.
+Bytes WorkflowLedger::recorded_result(Tag tag) const {
+  const auto stored = copies(tag);
+  const auto copy = std::ranges::find_if(stored, &StoredCopy::has_succeeded);
+  if (copy == stored.end()) return {};
+  if (has_returned_workflow(*copy)) return recorded_result(plans_.at(tag).returned);
+  const auto end = ends_.find(copy->standing.answered);
+  return end != ends_.end() ? end->second.result : Bytes{};
+}
+
+// --- At the end.
+
+bool WorkflowLedger::has_unfinished_jobs() const {
+  return std::ranges::any_of(ledger_.shadows(), [&](const Shadow* shadow) {
+    const Shadow::Image& image = shadow->written();
+    return std::ranges::any_of(image.jobs, [&](const auto& row) {
+      return !is_terminal(row.second.state) && plans_.find(image.tags.at(row.first)) != nullptr;
+    });
+  });
+}
+
+bool WorkflowLedger::has_failed_copy(Tag tag) const {
+  return std::ranges::any_of(copies(tag), &StoredCopy::has_failed);
+}
+
+void WorkflowLedger::check_workflow(Tag root, bool must_exist) {
+  const bool exists = !copies(root).empty();
+  if (must_exist && !exists)
+    ledger_.broken(Check::kNothingLost, "the workflow of " + job_name(root) + " is gone");
+  for (const Tag tag : plans_.members(root)) {
+    const WorkflowJob& job = plans_.at(tag);
+    if (exists && job.mode == PartsMode::kOnError) {
+      check_error_handler(job);
+    } else if (copies(tag).empty() == exists) {
+      ledger_.broken(Check::kAllOrNone, "only one of " + job_name(tag) + " and its root is stored");
+    } else if (exists) {
+      check_job(job);
+    }
+  }
+}
+
+void WorkflowLedger::check_job(const WorkflowJob& job) {
+  const auto stored = copies(job.tag);
+  if (std::ranges::count_if(stored, &StoredCopy::is_newest) != 1)
+    ledger_.broken(Check::kOneOutcome, job_name(job.tag) + " does not have one newest copy");
+  for (const StoredCopy& copy : stored) check_fate(job, copy);
+  if (job.returned == 0) return;
+  const bool has_returned = std::ranges::any_of(stored, has_returned_workflow);
+  if (!has_returned && !copies(job.returned).empty())
+    ledger_.broken(Check::kAllOrNone, job_name(job.tag) + " does not wait for its workflow");
+  seen_["workflows returned"] += has_returned ? 1 : 0;
+  check_workflow(job.returned, has_returned);
+}
+
+void WorkflowLedger::check_fate(const WorkflowJob& job, const StoredCopy& copy) {
+  const job::Standing& standing = copy.standing;
+  const auto fate = job_name(job.tag) + " is " + std::string(to_string(standing.state));
+  if (!copy.has_finished()) return ledger_.broken(Check::kWorkflowsFinish, fate + " in the end");
+  if (copy.has_succeeded()) {
+    const Bytes result = recorded_result(job.tag);
+    if (result.empty() || result.size() != standing.result_bytes ||
+        (!standing.result_apart() && result != copy.small_result))
+      ledger_.broken(Check::kPartsSeen, fate + " with a result that is not its own");
+    return;
+  }
+  const auto end = ends_.find(standing.answered);
+  const bool by_handler = end != ends_.end() && end->second.kind == JobEnd::Kind::kCancel;
+  if (standing.state != JobState::kError || by_handler) return;
+  ++seen_["parents failed by a part"];
+  const auto has_failed = [this](Tag part) { return has_failed_copy(part); };
+  const bool has_cause =
+      has_returned_workflow(copy)
+          ? has_failed(job.returned)
+          : job.mode == PartsMode::kFail && std::ranges::any_of(job.parts, has_failed);
+  if (!has_cause) ledger_.broken(Check::kWorkflowsFinish, fate + " without a cause");
+}
+
+// A job's first copy has failed if any copy has, because only unsuccessful copies are retried.
+void WorkflowLedger::check_error_handler(const WorkflowJob& handler) {
+  if (std::ranges::any_of(copies(handler.tag), &StoredCopy::is_newest)) {
+    ++seen_["error handlers kept"];
+    return check_job(handler);
+  }
+  ++seen_["error handlers discarded"];
+  if (has_failed_copy(handler.parts.front()))
+    ledger_.broken(Check::kWorkflowsFinish, "the error handler " + job_name(handler.tag) +
+                                                " is gone, although its job has failed");
+}
+
+void WorkflowLedger::check_missing_parts() {
+  for (const auto& [token, tag] : runs_without_parts_) {
+    for (const Shadow* shadow : ledger_.shadows()) {
+      if (shadow->synced().answered.contains(token))
+        ledger_.broken(Check::kPartsSeen, job_name(tag) + " has lost an attempt to missing parts");
+    }
+  }
+}
+
+}  // namespace headrace::sim

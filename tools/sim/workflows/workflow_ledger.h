@@ -1,0 +1,54 @@
+// WorkflowLedger: the checks of a workflow's jobs. It compares what handlers see with the disks.
+//
+// kParentsWait: a job starts only after its parts have finished, in a way that its mode allows.
+// kPartsSeen: a parent reads the recorded outcome of each part, in the order of the parts.
+// kWorkflowsFinish: every stored job finishes, and fails for its parts only if a part has failed.
+//
+// Each run returns a result of its own, so the token in a job's record tells which result counts.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tools/sim/workflows/stored_copies.h"
+#include "tools/sim/workflows/workflow_plans.h"
+
+namespace headrace::sim {
+
+using Counts = std::map<std::string, std::uint64_t>;
+
+class WorkflowLedger final {
+ public:
+  // The arguments must outlive the ledger.
+  WorkflowLedger(Ledger& ledger, const WorkflowPlans& plans, Counts& seen)
+      : ledger_(ledger), plans_(plans), seen_(seen) {}
+
+  void run_begins(const Machine& worker, const job::HeldJob& held);
+  void parts_read(const job::HeldJob& held, const std::vector<PartOutcome>& outcomes);
+  // The run fails because its owner lacks some outcomes, which may happen only to an outdated run.
+  void parts_missing(const job::HeldJob& held);
+  void run_ends(const job::HeldJob& held, const JobEnd& end) { ends_[held.token] = end; }
+
+  bool has_unfinished_jobs() const;
+  // Call once for each workflow, at the end.
+  void check_workflow(Tag root, bool must_exist);
+  void check_missing_parts();
+
+ private:
+  std::vector<StoredCopy> copies(Tag tag) const { return stored_copies(ledger_, tag); }
+  bool has_failed_copy(Tag tag) const;
+  Bytes recorded_result(Tag tag) const;
+  std::string difference(Tag part, const PartOutcome& outcome) const;
+  void check_job(const WorkflowJob& job);
+  void check_fate(const WorkflowJob& job, const StoredCopy& copy);
+  void check_error_handler(const WorkflowJob& handler);
+
+  Ledger& ledger_;
+  const WorkflowPlans& plans_;
+  Counts& seen_;
+  std::map<wire::Token, JobEnd> ends_;
+  std::map<wire::Token, Tag> runs_without_parts_;
+};
+
+}  // namespace headrace::sim
