@@ -80,7 +80,8 @@ void WaitAuditor::judge(const JobId& key, const call::FindWaits::Holding& elsewh
   const auto& entry = *table_.find(key);
   const auto incomplete = table_.incomplete_keys().find(key);
   const bool has_parent = incomplete != table_.incomplete_keys().end();
-  if (has_parent ? incomplete->second <= elsewhere.parts : elsewhere.has_parent) {
+  // During a move, two owners have the parent, and neither counts its outcomes for the other.
+  if (elsewhere.has_parent || (has_parent && incomplete->second <= elsewhere.parts)) {
     suspicions_.erase(key);
     return table_.mark_stuck(key, 0);
   }

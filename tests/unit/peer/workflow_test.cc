@@ -1,6 +1,7 @@
 // The outcomes of parts between whole nodes: lost rows, lost parents, and crossing deliveries.
 #include "core/call/workflow/item.h"
 #include "core/engine/workflow/wait_auditor.h"
+#include "core/job/owner/job_owner.h"
 #include "core/job_store/rows.h"
 #include "tests/unit/peer/peer_world.h"
 
@@ -81,6 +82,31 @@ TEST_CASE("A parent whose part no owner has is called stuck, but only if all own
   CHECK(std::ranges::count_if(owner.notes, [](const std::string& note) {
           return note.find("no owner has 1 part") != Bytes::npos;
         }) == 1);
+}
+
+TEST_CASE("A parent is not called stuck while its previous owner still has it") {
+  WorkflowWorld w;
+  auto& source = w.add(1, true);
+  auto& target = w.add(2, true);
+  w.meet();
+  const ParamSet options{{"scope", "cluster"}, {"topics", "merge"}};
+  REQUIRE(w.answer_to(source, call::ChangeQueue{{}, {}, "merges", options}));
+  const JobId root = w.add_fan_in(source, 2);
+  w.finish_first_part(source);
+  const auto has_parent = [](TestPeer& at) { return at.peer->owner()->counts().unfinished > 0; };
+  // The source keeps the parent and the outcome, because it does not hear that the parent arrived.
+  w.loses = [&](BytesView message) {
+    return kind_of(message) == wire::Kind::kStreamAck && has_parent(target);
+  };
+  REQUIRE(w.answer_to(source, call::MoveQueue{{}, "merges", target.id()}));
+  REQUIRE(w.until([&] { return has_parent(target); }));
+  w.advance(5 * WaitAuditor::kRoundEvery);
+  CHECK(outcome_keys(source).size() == 1);
+  CHECK(std::ranges::none_of(target.notes, [](const std::string& note) {
+    return note.find("never finish") != Bytes::npos;
+  }));
+  w.loses = [](BytesView) { return false; };
+  CHECK(w.until([&] { return w.info(target, root).parts->succeeded == 1; }));
 }
 
 TEST_CASE("Outcomes whose parent no owner has are erased after a day") {
