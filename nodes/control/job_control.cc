@@ -112,7 +112,8 @@ Result<PartReader> JobControl::part_reader(JobId id, Millis timeout) const {
   const auto job = Line{target_, timeout}(call::GetJob{id});
   if (!job) return fail(job.error());
   if (!job->parts) return fail(Code::kInvalid, "job " + id.hex() + " has no parts");
-  return PartReader(target_, {job->owner, job->number, job->parts->total});
+  return PartReader(target_,
+                    {job->owner, job->number, job->parts->total, job->state == JobState::kActive});
 }
 
 Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant) {

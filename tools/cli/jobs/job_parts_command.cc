@@ -1,7 +1,6 @@
 // `headrace job parts`: prints the outcomes that a parent in a workflow has of its parts.
 #include <iostream>
 
-#include "nodes/client/connection.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/safe_output.h"
@@ -64,13 +63,11 @@ int run_job_parts(const Arguments& arguments) {
                                          "copy " +
                                          copy->hex()});
   }
-  // The command of a job that runs must get all outcomes or an error.
-  const bool complete = job->state == JobState::kActive;
-  const PartReader reader(client::connection_of(*client),
-                          {job->owner, job->number, job->parts->total, complete});
+  const auto reader = client->jobs().part_reader(job->id);
+  if (!reader) return failure(reader.error());
   const auto print = options.has("results") ? print_part_result : print_part_as_json;
   for (std::optional<std::size_t> from = 0; from && std::cout;) {
-    const auto page = reader.page(*from);
+    const auto page = reader->page(*from);
     if (!page) return failure(page.error());
     for (const JobPart& part : page->parts) print(part);
     from = page->next;

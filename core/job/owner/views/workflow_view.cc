@@ -12,6 +12,7 @@ std::string what_parent_awaits(const WorkflowTable::Parent& parent, std::uint32_
   if (open == 0) return "all of its parts have finished, and it goes on when its queue runs here";
   if (parent.mode == PartsMode::kOnError) return "it runs only if another job does not succeed";
   if (parent.mode == PartsMode::kTakeOver) return "it waits for the workflow that it has returned";
+  if (parent.parts == 1) return "it waits for its part";
   return "it waits for " + std::to_string(open) + " of " + count_of(parent.parts, "part");
 }
 
