@@ -9,6 +9,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/events/event.h"
 #include "bindings/python/jobs/running_job.h"
+#include "bindings/python/jobs/workflows.h"
 #include "core/wire/job.h"
 #include "nodes/events/already_reported.h"
 
@@ -93,11 +94,22 @@ JobOutcome failed_now(const RunningJob& job) {
   }
 }
 
+JobOutcome continued(const py::object& workflow) {
+  try {
+    return JobOutcome::continue_with(to_workflow(workflow));
+  } catch (py::error_already_set& error) {
+    return JobOutcome::bad_result(why_of(error.value()));
+  } catch (const py::type_error& error) {
+    return JobOutcome::bad_result(error.what());
+  }
+}
+
 JobOutcome succeeded(const py::object& result) {
   try {
     return JobOutcome::ok(to_value(result, "result"));
   } catch (py::error_already_set& error) {
-    return JobOutcome::bad_result(why_of(error.value()));
+    // The test for a workflow comes last, so that other results do not pay for it.
+    return is_workflow(result) ? continued(result) : JobOutcome::bad_result(why_of(error.value()));
   }
 }
 

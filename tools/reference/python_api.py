@@ -112,4 +112,4 @@ def read_package() -> dict[str, Definition]:
     """
     django = "django/_backend.py", "django/_declarations.py"
     nested = "_sql/sources.py", "_tasks/app.py", "_tasks/handle.py", "_values/registry.py"
-    return read_modules("*.py", "*.pyi", *nested, "testing/*.py", *django)
+    return read_modules("*.py", "*.pyi", *nested, "_tasks/workflow.py", "testing/*.py", *django)

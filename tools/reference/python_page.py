@@ -24,6 +24,7 @@ FIRST_LINE = (
 # The sections of each subject, in order. A method that is named here is left out of its class.
 SUBJECTS = {
     "Tasks": """App TaskOptions Task AsyncTask TaskHandle TaskInfo current_job register_type""",
+    "Workflows": "Workflow gather Gathered WorkflowSpec PartReader JobPart JobParts",
     "Testing": "AppTester QueuedJob",
     "Django": "Backend task_options",
     "Node": "Node Member Metric",
@@ -40,8 +41,9 @@ SUBJECTS = {
         ScheduleCounts ScheduleOutcome Firing Declarer""",
     "Durable events": """Durable Stored Node.transaction Transaction EventOptions Committed Outbox
         OutboxInfo DestinationInfo OutboxRow""",
-    "Database outbox": """schema create publish add lookup first_time purge acreate apublish aadd
-        alookup afirst_time apurge JobStatus Node.relay Relay TABLE outbox_tables""",
+    "Database outbox": """schema create publish add add_workflow lookup first_time purge acreate
+        apublish aadd aadd_workflow alookup afirst_time apurge JobStatus Node.relay Relay TABLE
+        outbox_tables""",
     "Settings": "Settings",
     "Replica sets": "Replicas ReplicaSetInfo ReplicaInfo",
     "asyncio": """aio.Node aio.NodeOptions aio.connect aio.Client aio.Subscription aio.Registration
@@ -61,9 +63,9 @@ MODULES = {
 # The remaining names that signatures mention. They share one table at the end of the page.
 ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made CatchUp
     Overlap StopReason Source Engine Calls _Array _JobHook _WorkerHook _TaskDecorator _Decorated
-    _OnEvent _OnJob _Evaluates"""
+    _OnEvent _OnJob _Evaluates OnFailure _Async _Takes _HasBind"""
 # The classes that users construct. The page leaves out all other constructors.
-CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"
+CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext WorkflowSpec"
 
 API = read_package()
 AIO = read_modules("aio/*.py")

@@ -3,6 +3,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs/jobs.h"
+#include "bindings/python/jobs/workflows.h"
 #include "bindings/python/refusals.h"
 
 namespace headrace::python {
@@ -30,6 +31,10 @@ std::string publish_item(ItemsObject& self, py::handle topic, py::handle params,
 std::string add_item(ItemsObject& self, py::handle topic, py::handle params, py::handle payload,
                      const py::dict& options) {
   return take(self.items.add(to_spec(topic, params, payload, options))).hex();
+}
+
+std::string add_workflow_to_items(ItemsObject& self, py::handle spec) {
+  return take(self.items.add_workflow(to_workflow(spec))).hex();
 }
 
 py::tuple commit_items(ItemsObject& self, py::handle timeout) {
@@ -164,6 +169,7 @@ void bind_durable(py::module_& module) {
   py::class_<ItemsObject>(module, "_Items")
       .def("publish", publish_item)
       .def("add", add_item)
+      .def("add_workflow", add_workflow_to_items)
       .def("commit", commit_items);
   const auto one = py::arg("destination");
   const auto any = py::arg("destination") = py::none();

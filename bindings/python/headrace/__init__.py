@@ -84,11 +84,13 @@ if TYPE_CHECKING:
     from ._evaluator import Evaluator
     from ._job_context import current_job
     from ._outcome import Cancel, GiveUp, HandBack, Retry
+    from ._parts import JobPart, PartReader
     from ._replica_info import ReplicaInfo, ReplicaSetInfo
     from ._reports import (
         JobDelivery,
         JobFigures,
         JobList,
+        JobParts,
         Metric,
         OwnerInfo,
         Progress,
@@ -106,8 +108,10 @@ if TYPE_CHECKING:
     from ._task_options import TaskOptions
     from ._tasks.app import App, AsyncTask, Task
     from ._tasks.handle import TaskHandle
+    from ._tasks.workflow import Gathered, Workflow, gather
     from ._types import JobFilter, JobOptions, JobSpec, JobState
     from ._values import register_type
+    from ._workflow_spec import WorkflowSpec
 
 _LAZY = {
     "_connect": "connect",
@@ -115,9 +119,10 @@ _LAZY = {
     "_evaluator": "Evaluator",
     "_job_context": "current_job",
     "_outcome": "Cancel GiveUp HandBack Retry",
+    "_parts": "JobPart PartReader",
     "_replica_info": "ReplicaInfo ReplicaSetInfo",
     "_reports": (
-        "JobDelivery JobFigures JobList Metric OwnerInfo Progress QueueConsumer "
+        "JobDelivery JobFigures JobList JobParts Metric OwnerInfo Progress QueueConsumer "
         "QueueInfo QueuePart QueueReport Tally Timing"
     ),
     "_schedule_info": "Declarer Firing ScheduleCounts ScheduleInfo ScheduleOutcome",
@@ -127,8 +132,10 @@ _LAZY = {
     "_task_options": "TaskOptions",
     "_tasks.app": "App AsyncTask Task",
     "_tasks.handle": "TaskHandle",
+    "_tasks.workflow": "Gathered Workflow gather",
     "_types": "JobFilter JobOptions JobSpec JobState",
     "_values": "register_type",
+    "_workflow_spec": "WorkflowSpec",
 }
 _SUBMODULES = ("aio", "outbox", "testing")
 
@@ -167,6 +174,7 @@ __all__ = [
     "Firing",
     "Forbidden",
     "Full",
+    "Gathered",
     "GiveUp",
     "HandBack",
     "InUse",
@@ -180,6 +188,8 @@ __all__ = [
     "JobInfo",
     "JobList",
     "JobOptions",
+    "JobPart",
+    "JobParts",
     "JobSpec",
     "JobState",
     "Jobs",
@@ -194,6 +204,7 @@ __all__ = [
     "OutboxRow",
     "OutcomeUnknown",
     "OwnerInfo",
+    "PartReader",
     "Progress",
     "Protocol",
     "Published",
@@ -231,8 +242,11 @@ __all__ = [
     "Timing",
     "Transaction",
     "Unreachable",
+    "Workflow",
+    "WorkflowSpec",
     "__version__",
     "connect",
     "current_job",
+    "gather",
     "register_type",
 ]

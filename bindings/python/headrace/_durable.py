@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict
 
 from ._headrace import Closed, Invalid
 from ._types import JobOptions, Params, Payload, Seconds
+from ._workflow_spec import WorkflowSpec
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -252,6 +253,10 @@ class Transaction:
         If another job holds the `unique` key, `commit()` returns that job's ID instead.
         """
         return self._take(self._items.add, topic, params, payload, options)
+
+    def add_workflow(self, workflow: WorkflowSpec) -> str:
+        """Adds a workflow to the transaction, and returns the ID of its root."""
+        return self._take(self._items.add_workflow, workflow)
 
     @property
     def jobs(self) -> Self:

@@ -6,9 +6,12 @@ import os
 import sys
 from collections.abc import Mapping
 from contextvars import ContextVar
-from typing import Any, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 
 from ._headrace import NotFound, RunningJob
+
+if TYPE_CHECKING:
+    from ._values import Signature
 
 T = TypeVar("T")
 
@@ -24,6 +27,7 @@ class AppOfJob(Protocol):
 
     @property
     def tasks(self) -> Mapping[str, _Task]: ...
+    def _signature_of(self, topic: str) -> Signature | None: ...
 
 
 running: ContextVar[tuple[RunningJob, AppOfJob] | None] = ContextVar("headrace_job", default=None)

@@ -9,6 +9,7 @@ from typing_extensions import Unpack
 
 from ._durable import EventOptions
 from ._errors import Error
+from ._parts import PartReader
 from ._records import JobInfo
 from ._reports import JobList, OwnerInfo, QueueInfo, QueueReport, Tally
 from ._types import (
@@ -23,6 +24,7 @@ from ._types import (
     Seconds,
     StopReason,
 )
+from ._workflow_spec import WorkflowSpec
 
 class RunningJob:
     """One attempt at a job, passed to its handler.
@@ -138,6 +140,18 @@ class RunningJob:
         If another job holds the `unique` key at that time, no job gets this ID.
         """
 
+    def add_workflow(self, workflow: WorkflowSpec) -> str:
+        """Adds a workflow only if this job succeeds, and returns the root's ID.
+
+        This job does not wait for the workflow. To wait, return the workflow from the handler.
+        """
+
+    def parts(self, timeout: Seconds = 30.0) -> PartReader:
+        """Returns the outcomes of all parts that this job has waited for, in their order.
+
+        The call does not wait. The loop over its result does, up to `timeout` for each page.
+        """
+
     def _add_many(self, jobs: list[JobSpec]) -> list[str]: ...
     def __buffer__(self, flags: int, /) -> memoryview: ...
 
@@ -235,6 +249,16 @@ class Jobs:
         Through a client, the jobs must fit into 2 MiB, apart from eight payloads above 256 KiB.
         """
 
+    def add_workflow(self, workflow: WorkflowSpec, timeout: Seconds = 30.0) -> JobHandle:
+        """Adds all jobs of a workflow in one commit, and returns the root's handle.
+
+        If a job has the root's `id` or holds its `unique` key, nothing is stored. The errors are
+        those of `add()`. An owner node that runs 0.3 or older causes `Unreachable`.
+        """
+
+    def _add_workflow_later(
+        self, workflow: WorkflowSpec, timeout: Seconds = 30.0
+    ) -> Future[JobHandle] | None: ...
     def _add_later(
         self,
         topic: str,
@@ -264,6 +288,13 @@ class Jobs:
     def payload(self, id: str, timeout: Seconds = 30.0) -> bytes:
         """Returns a job's payload, or raises `NotFound` if it was deleted on success."""
 
+    def parts(self, id: str, timeout: Seconds = 30.0) -> PartReader:
+        """Returns the outcomes of the parts of a job that have finished so far.
+
+        Raises `Invalid` if the job has no parts. Once the job has succeeded or has been retried,
+        the outcomes are deleted, and reading them raises `NotFound`.
+        """
+
     def find(
         self,
         state: JobState | Iterable[JobState] | None = None,
@@ -292,7 +323,7 @@ class Jobs:
 
         A waiting job becomes `STOPPED` at once. A running job has `stopping` set, and becomes
         `STOPPED` when its handler returns. With an ID, returns `False` if the job had already
-        finished in another state.
+        finished in another state. Stopping the root of a workflow stops the whole workflow.
         """
 
     @overload
@@ -316,6 +347,7 @@ class Jobs:
 
         A job can be retried once. A filter without `state` matches `GIVEN_UP` jobs (dead letters).
         With an ID, raises `Invalid` if the job has not finished or its payload was deleted.
+        For a parent in a workflow, the unsuccessful jobs below it are retried too.
         """
 
     @overload

@@ -3,7 +3,7 @@
 from datetime import datetime
 from typing import Any, final
 
-from ._reports import JobDelivery, Progress
+from ._reports import JobDelivery, JobParts, Progress
 from ._types import JobState, Level, MemberState, Overflow, Payload
 
 @final
@@ -175,7 +175,7 @@ class JobInfo:
 
     @property
     def why(self) -> str | None:
-        """The reason that the job is still `QUEUED`, or has not reached its worker."""
+        """Why the job is still `QUEUED`, waits for its parts, or has not reached its worker."""
 
     @property
     def correlation_id(self) -> str | None:
@@ -201,12 +201,24 @@ class JobInfo:
     def tenant(self) -> str | None:
         """The topic-limited credential that added this job, or the job it follows or retries."""
 
+    @property
+    def workflow(self) -> str | None:
+        """The ID of the root of the job's workflow. It stays the same after a retry."""
+
+    @property
+    def parent(self) -> str | None:
+        """The first ID of the job that waits for this job."""
+
+    @property
+    def parts(self) -> JobParts | None:
+        """The counts of the parts that the job waits for, or has waited for."""
+
     def to_dict(self) -> dict[str, Any]:
         """Returns all attributes as a dict, in the form of `headrace job show --json`.
 
         Unlike the attributes, `progress` is a dict whose `total` is 0 if unknown, and an empty
         `error`, an empty `traceback` and unlimited `max_attempts` are `None`. Each entry of
-        `delivery_log` is a dict. Times remain `datetime` objects.
+        `delivery_log` is a dict, and so is `parts`. Times remain `datetime` objects.
         """
 
 class Member:

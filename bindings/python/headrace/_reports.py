@@ -36,6 +36,18 @@ class Progress:
 
 
 @dataclass(frozen=True)
+class JobParts:
+    """The counts of a parent's parts, from `JobInfo.parts`."""
+
+    total: int
+    """The number of all parts. A job that has returned a workflow has one."""
+    succeeded: int
+    """The number of parts that have succeeded."""
+    unsuccessful: int
+    """The number of parts that have finished in another state."""
+
+
+@dataclass(frozen=True)
 class JobDelivery:
     """One delivery of a job to a worker, from `JobInfo.delivery_log`."""
 

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from . import _headrace
+from ._headrace import Invalid
 from ._types import CatchUp, Level, Overlap, Seconds, _CommonJobOptions
 
 if TYPE_CHECKING:
@@ -65,6 +66,14 @@ def check_jitter(options: Mapping[str, Any]) -> None:
     """Raises Invalid at the task's definition, instead of later when a worker starts."""
     if options.get("jitter") is not None:
         _native._to_seconds(options["jitter"], "jitter")
+
+
+def check_db_or_now(db: object, now: bool) -> None:
+    if now and db is not None:
+        raise Invalid(
+            "db= enqueues when the transaction commits, and now=True enqueues at once; "
+            "pass only one of them"
+        )
 
 
 def with_tag(options: Mapping[str, Any], tag: str) -> dict[str, Any]:

@@ -34,6 +34,8 @@ StopReason = Literal["closing", "soft_time_limit", "stopped", "lost", "time_limi
 """Why a handler should stop, explained in docs/reference/jobs.md."""
 MemberState = Literal["alive", "suspect", "dead", "left", "duplicate"]
 """The state of a member, explained in docs/operations/network.md."""
+OnFailure = Literal["fail", "run"]
+"""What a parent in a workflow does if one of its parts has not succeeded."""
 Overflow = Literal["newest", "oldest", "latest"]
 """What the full buffer of a registration drops. See `Node.register()`."""
 CatchUp = Literal["none", "one", "all"]

@@ -28,7 +28,9 @@ from ._relay import TABLE, Relay
 from ._sql import steps
 from ._sql.connections import run, run_async
 from ._sql.row import Row, make_row
+from ._sql.workflow_row import make_workflow_row
 from ._types import JobOptions, JobState, Level, Params, Payload, Seconds
+from ._workflow_spec import WorkflowSpec
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -38,8 +40,10 @@ __all__ = [
     "JobStatus",
     "Relay",
     "aadd",
+    "aadd_workflow",
     "acreate",
     "add",
+    "add_workflow",
     "afirst_time",
     "alookup",
     "apublish",
@@ -126,6 +130,14 @@ def add(
     return run(connection, partial(steps.insert, table, row))
 
 
+def add_workflow(connection: Any, workflow: WorkflowSpec, *, table: str = TABLE) -> str:
+    """Adds a workflow if the connection's transaction commits, and returns the ID of its root.
+
+    The whole workflow is one row. A relay of release 0.3 or older marks that row as `DEAD`.
+    """
+    return run(connection, partial(steps.insert, table, make_workflow_row(workflow)))
+
+
 def first_time(connection: Any, id: str, consumer: str = "", *, table: str = TABLE) -> bool:
     """Records an event or job ID, and returns `False` if `consumer` has recorded it before.
 
@@ -190,6 +202,11 @@ async def aadd(
     """The async form of `add()`."""
     row = make_row("job", topic, params, payload, options)
     return await run_async(connection, partial(steps.insert, table, row))
+
+
+async def aadd_workflow(connection: Any, workflow: WorkflowSpec, *, table: str = TABLE) -> str:
+    """The async form of `add_workflow()`."""
+    return await run_async(connection, partial(steps.insert, table, make_workflow_row(workflow)))
 
 
 async def afirst_time(connection: Any, id: str, consumer: str = "", *, table: str = TABLE) -> bool:

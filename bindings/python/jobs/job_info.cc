@@ -70,6 +70,11 @@ py::object progress_of(const JobInfo& job) {
   return reports().attr("Progress")(at.done, at.total > 0 ? py::cast(at.total) : py::none(), time_or_none(at.eta));
 }
 
+py::object part_counts_of(const JobInfo& job) {
+  if (!job.parts) return py::none();
+  return reports().attr("JobParts")(job.parts->total, job.parts->succeeded, job.parts->unsuccessful);
+}
+
 py::object deliveries_of(const JobInfo& job) {
   const auto text_or_none = [](const std::string& text) { return text.empty() ? py::object(py::none()) : py::object(from_text(text)); };
   py::list deliveries;
@@ -91,6 +96,7 @@ Getter special_getter(std::string_view name) {
   // A result may be large, so it is not copied into a Value first.
   if (name == "result") return [](const JobInfo& job) -> py::object { return job.result ? from_value(*job.result) : py::none(); };
   if (name == "delivery_log") return deliveries_of;
+  if (name == "parts") return part_counts_of;
   return name == "progress" ? progress_of : nullptr;
 }
 

@@ -114,17 +114,21 @@ JobSpec to_spec(py::handle topic, py::handle params, py::handle payload, const p
   return spec;
 }
 
+JobSpec to_spec(py::handle item) {
+  if (!is_mapping(item))
+    raise_invalid(std::string("expected a dict of arguments for add(), found ") +
+                  Py_TYPE(item.ptr())->tp_name);
+  JobSpec spec;
+  if (const auto unknown = set_options(spec, py::reinterpret_borrow<py::object>(item)))
+    raise_invalid("add() has no argument '" + *unknown + "'; " +
+                  keyword_hint(*unknown, job_keywords()));
+  if (spec.topic.empty()) raise_invalid("it has no topic");
+  return spec;
+}
+
 JobSpec to_spec(py::handle item, std::size_t index) {
   try {
-    if (!is_mapping(item))
-      raise_invalid(std::string("expected a dict of arguments for add(), found ") +
-                    Py_TYPE(item.ptr())->tp_name);
-    JobSpec spec;
-    if (const auto unknown = set_options(spec, py::reinterpret_borrow<py::object>(item)))
-      raise_invalid("add() has no argument '" + *unknown + "'; " +
-                    keyword_hint(*unknown, job_keywords()));
-    if (spec.topic.empty()) raise_invalid("it has no topic");
-    return spec;
+    return to_spec(item);
   } catch (py::error_already_set& error) {
     raise_invalid("job " + std::to_string(index + 1) +
                   " of the list: " + std::string(py::str(error.value())));

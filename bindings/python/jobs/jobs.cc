@@ -6,6 +6,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/futures.h"
+#include "bindings/python/jobs/workflows.h"
 #include "core/call/job_options.h"
 #include "nodes/control/try_calls.h"
 
@@ -107,6 +108,7 @@ void bind_jobs(py::module_& module) {
   py::class_<JobsObject> jobs(module, "Jobs");
   bind_job_options(module);
   bind_job_control(jobs);
+  bind_workflows(module, jobs);
   jobs.def("add", add, py::arg("topic"), py::arg("params") = py::none(),
            py::arg("payload") = nothing, py::kw_only(), py::arg("timeout") = 30.0)
       .def("submit", submit, py::arg("topic"), py::arg("params") = py::none(),

@@ -29,7 +29,8 @@ py::object to_result(const JobInfo& ended);  // raises JobFailed
 JobId to_job_id(py::handle object);
 std::vector<std::string> one_or_many(py::handle texts, const char* what);
 JobSpec to_spec(py::handle topic, py::handle params, py::handle payload, const py::dict& options);
-JobSpec to_spec(py::handle item, std::size_t index);  // one of add_many: a dict of what add() takes
+JobSpec to_spec(py::handle item);  // A dict of the arguments of add().
+JobSpec to_spec(py::handle item, std::size_t index);  // The same, for a job of add_many().
 
 void bind_job_control(py::class_<JobsObject>& jobs);
 py::module_ reports();  // headrace/_reports.py

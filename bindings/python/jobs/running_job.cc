@@ -7,6 +7,7 @@
 #include "bindings/python/events/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs/jobs.h"
+#include "bindings/python/jobs/workflows.h"
 #include "nodes/threads/clock.h"
 
 namespace headrace::python {
@@ -132,6 +133,16 @@ py::list add_outputs(Run& run, const py::list& jobs) {
   return ids;
 }
 
+std::string add_output_workflow(Run& run, const py::object& spec) {
+  auto workflow = to_workflow(spec);
+  run.has_outputs = true;
+  return take(live_of(run).add_workflow(std::move(workflow))).hex();
+}
+
+py::object parts_of_run(const Run& run, const py::object& timeout) {
+  return to_part_reader(live_of(run).part_reader(), timeout);
+}
+
 std::string publish_output(Run& run, const py::object& topic, const py::object& params, const py::object& payload,
                            const py::kwargs& options) {
   const auto event = to_durable(topic, params, payload, options);
@@ -217,6 +228,8 @@ void bind_running_job(py::module_& module) {
       .def("log", add_to_log, py::arg("line"))
       .def("keep", keep_value, py::arg("name"), py::arg("value"), py::arg("timeout") = 5.0)
       .def("add", add_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes())
+      .def("add_workflow", add_output_workflow, py::arg("workflow"))
+      .def("parts", parts_of_run, py::arg("timeout") = 30.0)
       .def("_add_many", add_outputs, py::arg("jobs"))
       .def("publish", publish_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes())
       .def("__repr__", repr);

@@ -206,7 +206,7 @@ def test_waiting_for_a_follow_up_job_raises_and_names_the_remedy(app, node):
 
     with working(app, node):
         for task in parent, aparent:
-            with pytest.raises(headrace.JobFailed, match=r"using\(now=True\)"):
+            with pytest.raises(headrace.JobFailed, match="return a workflow"):
                 task.enqueue().result(30)
 
 

@@ -158,7 +158,7 @@ def test_waiting_for_a_result_runs_the_job(app, headrace_app, function):
 
     assert (parent.enqueue(True).result(), aparent.enqueue(True).result()) == (2, 4)
     for task in parent, aparent:
-        with pytest.raises(headrace.JobFailed, match=r"using\(now=True\)"):
+        with pytest.raises(headrace.JobFailed, match="return a workflow"):
             task.enqueue(False).result()
 
 

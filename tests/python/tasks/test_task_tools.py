@@ -12,12 +12,12 @@ import pytest
 
 TYPED = """\
 from decimal import Decimal
-from typing import Any, Iterator
+from typing import Any, AsyncIterable, Iterable, Iterator
 
 from typing_extensions import assert_type
 
 import headrace
-from headrace import TaskHandle
+from headrace import JobFailed, TaskHandle, Workflow, gather
 
 app = headrace.App("shop")
 
@@ -55,6 +55,71 @@ async def use(anything: Any) -> None:
     await count.aenqueue(None, True)  # wrong
     total.enqueue(1).result().upper()  # wrong
     app.task(max_retries=3)  # wrong
+
+@app.task
+def add(values: list[Decimal], extra: int = 0) -> Decimal:
+    return sum(values, Decimal(extra))
+
+@app.task
+def mail(amount: Decimal, *, to: str) -> str:
+    return to
+
+@app.task
+def show(value: object) -> str:
+    return str(value)
+
+@app.task
+def paged(values: Iterable[Decimal]) -> int:
+    return 1
+
+@app.task
+async def apaged(values: AsyncIterable[Decimal]) -> bytes:
+    return b""
+
+@app.task
+def tolerant(values: list[Decimal | JobFailed]) -> bool:
+    return True
+
+@app.task
+def alarm(failure: JobFailed, to: str) -> None: ...
+
+@app.task
+def split(n: int) -> Workflow[Decimal]:
+    return gather(total.bind(order) for order in range(n)).then(add)
+
+@app.task(max_attempts=2)
+async def maybe_split(n: int, extra: Any = None) -> Workflow[Decimal]:
+    if n > 9:
+        return count.bind()  # wrong
+    return split.bind(n) if n else total.bind(0)
+
+async def use_workflows() -> None:
+    parts = gather(total.bind(order) for order in range(3))
+    some = gather([total.bind(1)], on_failure="run")
+    assert_type(count.bind(deep=True), Workflow[int])
+    assert_type(parts.then(add, 1).then(mail, to="me").enqueue(), TaskHandle[str])
+    assert_type(await parts.then(paged).using(priority=1).aenqueue(), TaskHandle[int])
+    assert_type(parts.then(apaged), Workflow[bytes])
+    assert_type(parts.then(add).then(show), Workflow[str])
+    assert_type(parts.then(count.bind()).then(total), Workflow[Decimal])
+    assert_type(some.then(tolerant).on_error(alarm, "me"), Workflow[bool])
+    assert_type(gather(split.bind(1), maybe_split.bind(1)).then(add), Workflow[Decimal])
+    assert_type(split.enqueue(1), TaskHandle[Decimal])
+    assert_type(maybe_split.enqueue(1), TaskHandle[Decimal])
+    total.bind("1")  # wrong
+    parts.enqueue()  # wrong
+    parts.then(mail, to="me")  # wrong
+    parts.then(add, "1")  # wrong
+    parts.then(add).then(mail)  # wrong
+    parts.then(add).then(mail, to=1)  # wrong
+    parts.then(add).then(add)  # wrong
+    some.then(add)  # wrong
+    some.then(paged)  # wrong
+    some.then(apaged)  # wrong
+    gather([count.bind()]).then(add)  # wrong
+    gather([total])  # wrong
+    count.bind().then(mail, to="me")  # wrong
+    count.bind().on_error(total)  # wrong
 """
 
 

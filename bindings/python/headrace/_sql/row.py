@@ -34,9 +34,7 @@ def make_row(
     given = {name: value for name, value in options.items() if value is not None}
     if "typed" in given:
         raise Invalid("option 'typed' is reserved: the outbox sets it automatically; remove it")
-    id = given.pop("id") if "id" in given else os.urandom(16).hex()
-    if isinstance(id, UUID):
-        id = id.hex
+    id = row_id(given.pop("id", None))
     if str(given.pop("level", "disk")).strip().lower() not in ("disk", "os"):
         raise Invalid('level: expected "disk" or "os"; an outbox stores everything at level disk')
     if kind == "job":
@@ -46,21 +44,27 @@ def make_row(
     try:
         params_json = json.dumps(params, allow_nan=False) if params else None
     except (TypeError, ValueError):
-        params_json, given["typed"] = json.dumps(_typed(params)), True
+        params_json, given["typed"] = json.dumps(to_typed(params)), True
     try:
-        options_json = json.dumps(given, allow_nan=False, default=_option) if given else None
+        options_json = json.dumps(given, allow_nan=False, default=option_to_json) if given else None
     except (TypeError, ValueError) as error:
         raise Invalid(f"options {', '.join(given)}: {error}") from None
     _native._check_row(id, kind, topic, params_json, options_json, payload)
     return Row(id, kind, topic, params_json, options_json, bytes(cast(Any, payload)) or None)
 
 
-def _typed(value: object) -> object:
+def row_id(given: str | UUID | None) -> str:
+    if given is None:
+        return os.urandom(16).hex()
+    return given.hex if isinstance(given, UUID) else given
+
+
+def to_typed(value: object) -> object:
     """Encodes the values that JSON lacks, in the form that nodes/database/typed_json.h reads."""
     if isinstance(value, dict):
-        return {"$" * key.startswith("$") + key: _typed(one) for key, one in value.items()}
+        return {"$" * key.startswith("$") + key: to_typed(one) for key, one in value.items()}
     if isinstance(value, list | tuple):
-        return [_typed(one) for one in value]
+        return [to_typed(one) for one in value]
     if isinstance(value, bytes | bytearray | memoryview):
         return {"$bytes": base64.b64encode(value).decode()}
     if isinstance(value, Ext):
@@ -78,7 +82,7 @@ def _rfc3339(time: datetime) -> str:
     return datetime.isoformat(time.astimezone(timezone.utc) if odd else time)
 
 
-def _option(value: object) -> object:
+def option_to_json(value: object) -> object:
     if isinstance(value, datetime):
         return _rfc3339(value)
     raise TypeError(f"a value of type {type(value).__name__} is not valid for any option")

@@ -70,7 +70,8 @@ def find_job(table: str, id: str, _: Target) -> Steps[tuple[str, str] | None]:
     forms = plain_id(id), str(uuid.UUID(id))
     rows = yield Statement(
         f"SELECT state, error FROM {_native._table(table, '')} "
-        "WHERE state IN ('PENDING', 'DEAD', 'DUPLICATE') AND kind = 'job' AND id IN (?, ?, ?, ?)",
+        "WHERE state IN ('PENDING', 'DEAD', 'DUPLICATE') AND kind IN ('job', 'workflow') "
+        "AND id IN (?, ?, ?, ?)",
         (*forms, *map(str.upper, forms)),
         selects=True,
     )

@@ -30,6 +30,7 @@ from .._task_options import (
     TASK_KEYWORDS,
     USING_KEYWORDS,
     TaskOptions,
+    check_db_or_now,
     check_keywords,
     merge_job_options,
     options_to_send,
@@ -42,6 +43,7 @@ from .hooks import Hook
 from .jobs import JobRef, StoredJob
 from .routes import DirectRoute, FollowUpRoute, Route
 from .runner import TaskRunner
+from .workflow import Step, Workflow, bind
 
 if TYPE_CHECKING:
     from uuid import UUID
@@ -58,6 +60,9 @@ _JobHook = TypeVar("_JobHook", bound=Callable[[RunningJob], object])
 _WorkerHook = TypeVar("_WorkerHook", bound=Callable[[], object])
 """A hook around each worker process, which the decorator returns unchanged."""
 
+_Async = Callable[P, Coroutine[Any, Any, R]]
+"""An `async def` function with the parameters `P` and the result `R`."""
+
 Calls = Iterable[tuple[Any, ...] | Mapping[str, Any]]
 """The arguments of several jobs: a tuple of positional or a dict of keyword arguments for each."""
 
@@ -67,6 +72,7 @@ _native: Any = _headrace
 class Interceptor(Protocol):
     """Replaces the node and the outbox table of every app during a test."""
 
+    def include(self, app: App) -> None: ...
     def route(self, app: App, db: object, parent: RunningJob | None) -> Route: ...
     def find(self, id: str) -> JobRef: ...
     def node(self) -> Node: ...
@@ -141,11 +147,7 @@ class Task(Generic[P, R_co]):
             copy._db = db
         if now is not None:
             copy._now = now
-        if copy._now and copy._db is not None:
-            raise Invalid(
-                "db= enqueues when the transaction commits, and now=True enqueues at once; "
-                "pass only one of them"
-            )
+        check_db_or_now(copy._db, copy._now)
         return copy
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
@@ -210,6 +212,13 @@ class Task(Generic[P, R_co]):
             raise
         return [TaskHandle(job, self._signature) for job in jobs]
 
+    def bind(self, /, *args: P.args, **kwargs: P.kwargs) -> Workflow[R_co]:
+        """Returns a `Workflow` of one call with these arguments, and enqueues nothing.
+
+        Raises the errors of `enqueue()` for wrong arguments. See docs/guides/workflows.md.
+        """
+        return bind(self._step(), args, kwargs)
+
     def run_job(self, job: RunningJob) -> Any:
         """Runs a job of a task that is not async, and returns the result in its stored form.
 
@@ -225,6 +234,18 @@ class Task(Generic[P, R_co]):
         """
         call = self._runner.acall_in_hooks if self.app._job_hooks else self._runner.acall
         return await call(self.function, job)
+
+    def _step(self) -> Step:
+        if self._db is not None or self._now:
+            raise Invalid(
+                f"{self.topic}: all jobs of a workflow commit together; pass db= or now= to "
+                "using() of the whole workflow, just before enqueue()"
+            )
+        if App._interceptor is not None:  # The workflow's last task may belong to another app.
+            App._interceptor.include(self.app)
+        signature, declared = self._signature, self._declared_options
+        encode = signature.encode_arguments
+        return Step(self.topic, self.options, declared, encode, self.app._route, signature)
 
     def _encode_calls(self, calls: Calls) -> list[Params]:
         encode = self._signature.encode_arguments
@@ -262,7 +283,11 @@ class _TaskDecorator(Protocol):
     """A decorator that makes a function a `Task`."""
 
     @overload
-    def __call__(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> AsyncTask[P, R]: ...
+    def __call__(self, function: _Async[P, Workflow[R]], /) -> AsyncTask[P, R]: ...
+    @overload
+    def __call__(self, function: _Async[P, R], /) -> AsyncTask[P, R]: ...
+    @overload
+    def __call__(self, function: Callable[P, Workflow[R]], /) -> Task[P, R]: ...
     @overload
     def __call__(self, function: Callable[P, R], /) -> Task[P, R]: ...
 
@@ -346,8 +371,16 @@ class App:
 
     @overload
     def task(
-        self, function: Callable[P, Coroutine[Any, Any, R]], /, **options: Unpack[TaskOptions]
+        self, function: _Async[P, Workflow[R]], /, **options: Unpack[TaskOptions]
     ) -> AsyncTask[P, R]: ...
+    @overload
+    def task(
+        self, function: _Async[P, R], /, **options: Unpack[TaskOptions]
+    ) -> AsyncTask[P, R]: ...
+    @overload
+    def task(
+        self, function: Callable[P, Workflow[R]], /, **options: Unpack[TaskOptions]
+    ) -> Task[P, R]: ...
     @overload
     def task(self, function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P, R]: ...
     @overload
@@ -355,7 +388,8 @@ class App:
     def task(self, function: Any = None, /, **options: Any) -> Any:
         """Makes a function a `Task`, as `@app.task` or as `@app.task(...)` with `TaskOptions`.
 
-        The annotations of the function decide how its arguments and its result are stored.
+        The annotations of the function decide how its arguments and its result are stored. If the
+        function returns a `Workflow`, the job waits for that workflow and takes over its outcome.
         """
         check_keywords("task", options, TASK_KEYWORDS)
         if function is None:

@@ -12,12 +12,23 @@ _ADVICE = {
         "delay_on_commit apply_async_on_commit": "call task.using(db=session).enqueue(...)",
         "apply run": "call the task itself, as in task(...)",
         "map starmap chunks": "call task.enqueue_many(...)",
-        "s si signature subtask": "to chain tasks, call enqueue() at the end of the earlier task",
+        "s si signature subtask": "call task.bind(...), and chain tasks with its then()",
         "retry": "raise headrace.Retry(after=...) in the task",
         "request": "call headrace.current_job() in the task",
         "update_state": "call headrace.current_job().progress(done, of) in the task",
         "name": "use task.topic",
         "AsyncResult": "call app.job(id)",
+    },
+    "Workflow": {
+        "delay apply_async": "call workflow.enqueue()",
+        "set": "call workflow.using(**options)",
+        "link": "call workflow.then(task)",
+        "link_error": "call workflow.on_error(task)",
+    },
+    "Gathered": {
+        "enqueue aenqueue using on_error delay apply_async": (
+            "first call then(task), to name the task that waits for the parts"
+        ),
     },
     "App": {
         "send_task": "call app.client.jobs.add(topic, params)",

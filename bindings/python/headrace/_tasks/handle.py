@@ -26,7 +26,7 @@ class TaskHandle(Generic[R_co]):
     """
 
     def __init__(
-        self, job: JobRef, signature: Signature | Callable[[str], Signature | None]
+        self, job: JobRef, signature: Signature | Callable[[str], Signature | None] | None
     ) -> None:
         self._job = job
         # If the job's task is not known yet, this is a function that looks up the job's topic.
@@ -56,7 +56,8 @@ class TaskHandle(Generic[R_co]):
     def result(self, timeout: Seconds | None = None) -> R_co:
         """Waits for the job to finish, and returns the result as the type that the task declares.
 
-        A task that calls this lends its concurrency slot while it waits.
+        Do not wait in a task, because a deploy or a crash repeats the task. Return a `Workflow`
+        instead. A task that does wait lends its concurrency slot meanwhile.
 
         Raises:
             JobFailed: The job did not succeed.

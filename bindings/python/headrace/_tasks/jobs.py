@@ -105,5 +105,6 @@ class FollowUpJob:
         if self._in_parent():
             raise Invalid(
                 f"cannot wait for job {self.id}, because it is stored only when the running job "
-                "succeeds; to wait for a job in a task, enqueue it with using(now=True)"
+                "succeeds; to use its result, return a workflow from the task, as in "
+                "`return task.bind(...).then(next_task)`"
             )

@@ -12,8 +12,10 @@ from .._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachabl
 from .._sql import steps
 from .._sql.connections import _is_async, run, run_async
 from .._sql.row import Row, make_row
+from .._sql.workflow_row import make_workflow_row
 from .._task_info import TaskInfo
 from .._types import Params, Seconds
+from .._workflow_spec import WorkflowSpec
 from .jobs import ClientSource, JobRef, StoredJob
 from .routes import Options, Route
 
@@ -83,6 +85,19 @@ class OutboxRoute(Route):
         with _explaining_missing(self._table):
             ids = [await run_async(self._db, insert) for insert in inserts]
         return [OutboxJob(self._source, self._table, id, self._db) for id in ids]
+
+    def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
+        check_db(self._db, False, "enqueue")
+        with _explaining_missing(self._table):
+            id = run(self._db, partial(steps.insert, self._table, make_workflow_row(workflow)))
+        return OutboxJob(self._source, self._table, id, self._db)
+
+    async def aadd_workflow(self, workflow: WorkflowSpec) -> JobRef:
+        check_db(self._db, True, "enqueue")
+        insert = partial(steps.insert, self._table, make_workflow_row(workflow))
+        with _explaining_missing(self._table):
+            id = await run_async(self._db, insert)
+        return OutboxJob(self._source, self._table, id, self._db)
 
     def _inserts(self, topic: str, calls: list[Params], options: Options) -> list[Any]:
         """Checks all rows before the first one is written."""

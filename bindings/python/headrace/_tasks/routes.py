@@ -5,13 +5,21 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, Protocol
 
 from .._headrace import Closed, Full, Invalid, RunningJob
 from .._types import Params
+from .._workflow_spec import WorkflowSpec
 from .jobs import ClientSource, FollowUpJob, JobRef, StoredJob
 
 Options = Mapping[str, Any]
+
+
+class WorkflowRoute(Protocol):
+    """Adds a workflow, and returns its root."""
+
+    def add_workflow(self, workflow: WorkflowSpec) -> JobRef: ...
+    async def aadd_workflow(self, workflow: WorkflowSpec) -> JobRef: ...
 
 
 class Route(ABC):
@@ -28,6 +36,12 @@ class Route(ABC):
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         return [await self.aadd(topic, params, options) for params in calls]
+
+    @abstractmethod
+    def add_workflow(self, workflow: WorkflowSpec) -> JobRef: ...
+
+    async def aadd_workflow(self, workflow: WorkflowSpec) -> JobRef:
+        return self.add_workflow(workflow)
 
 
 class DirectRoute(Route):
@@ -59,6 +73,17 @@ class DirectRoute(Route):
         with _explaining_size(calls):
             handles = await in_order(client, client.jobs._add_many_later, specs)
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
+
+    def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
+        handle = self._source.client.jobs.add_workflow(workflow)
+        return StoredJob(self._source, handle.id, handle)
+
+    async def aadd_workflow(self, workflow: WorkflowSpec) -> JobRef:
+        from ..aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
+
+        client = self._source.client
+        handle = await in_order(client, client.jobs._add_workflow_later, workflow)
+        return StoredJob(self._source, handle.id, handle)
 
 
 @contextmanager
@@ -103,6 +128,13 @@ class FollowUpRoute(Route):
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         return self.add_many(topic, calls, options)
+
+    def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
+        try:
+            id = self._parent.add_workflow(workflow)
+        except (Closed, Full) as error:
+            raise _with_remedy(error, workflow.job["topic"]) from None
+        return FollowUpJob(self._find(id), self._parent)
 
 
 def _with_remedy(error: Closed | Full, topic: str) -> Closed | Full:

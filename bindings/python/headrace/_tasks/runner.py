@@ -4,14 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AsyncExitStack, ExitStack
+from functools import partial
 from types import CoroutineType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from .._headrace import Invalid, RunningJob
 from .._job_context import AppOfJob, has_failed, running
 from .._outcome import Cancel, CannotRun
 from .._values import Signature
+from .._values.passing import PARTS
+from .._workflow_spec import WorkflowSpec
 from .hooks import Hook
+from .workflow import Gathered, Workflow
+
+if TYPE_CHECKING:
+    from .results import Results
 
 
 class TaskRunner:
@@ -30,11 +37,15 @@ class TaskRunner:
         self._hooks = hooks  # The app may append hooks later.
 
     def call(self, function: Callable[..., Any], job: RunningJob) -> Any:
-        args, kwargs = self._begin(job)
+        params = job.params
+        passed = (self._results(job).argument(),) if PARTS in params else ()
+        args, kwargs = self._begin(job, params, passed)
         return self._encode(job, function(*args, **kwargs))
 
     async def acall(self, function: Callable[..., Any], job: RunningJob) -> Any:
-        args, kwargs = self._begin(job)
+        params = job.params
+        passed = (await self._results(job).aargument(),) if PARTS in params else ()
+        args, kwargs = self._begin(job, params, passed)
         return self._encode(job, await function(*args, **kwargs))
 
     def call_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
@@ -54,18 +65,32 @@ class TaskRunner:
                 stack.push(_note_failure)
             return await self.acall(function, job)
 
-    def _begin(self, job: RunningJob) -> tuple[Sequence[Any], Mapping[str, Any]]:
-        """Returns the arguments. If they do not fit, a worker with other code may accept them."""
+    def _results(self, job: RunningJob) -> Results:
+        from .results import Results  # noqa: PLC0415 - the converters are slow to import
+
+        return Results(job, self._signature, self._app._signature_of, partial(self._refusal, job))
+
+    def _begin(
+        self, job: RunningJob, params: Mapping[str, Any], passed: tuple[Any, ...]
+    ) -> tuple[Sequence[Any], Mapping[str, Any]]:
+        """Returns the arguments. `passed` has the first argument, if the job's parts supply it."""
         running.set((job, self._app))
         try:
-            return self._signature.decode_arguments(job.params)
+            return self._signature.decode_arguments(params, passed)
         except Invalid as error:
-            effect = "goes to another worker, or fails without a retry if none is left"
-            self._warn(job, effect, str(error))
-            raise CannotRun(str(error)) from error.__cause__
+            raise self._refusal(job, str(error)) from error.__cause__
+
+    def _refusal(self, job: RunningJob, why: str) -> CannotRun:
+        """If the arguments do not fit, a worker with other code may accept them."""
+        self._warn(job, "goes to another worker, or fails without a retry if none is left", why)
+        return CannotRun(why)
 
     def _encode(self, job: RunningJob, result: object) -> Any:
         try:
+            if isinstance(result, Workflow):
+                return result._nested_spec("the returned workflow")
+            if type(result) is WorkflowSpec:
+                return result
             return self._signature.encode_result(result)
         except Invalid as error:
             why = str(error)
@@ -76,6 +101,8 @@ class TaskRunner:
                     "missing `await`, or define the function and the wrappers of its decorators "
                     "with `async def`"
                 )
+            elif isinstance(result, Gathered):
+                why = f"{self._signature.name}() returned gather(...) without calling its then()"
             self._warn(job, "fails without a retry", why)
             raise Cancel(why) from error.__cause__
 

@@ -15,9 +15,10 @@ from enum import Enum
 from typing import Any, ForwardRef, NamedTuple, TypeVar, get_args, get_origin
 
 from .._annotations import annotations_of, signature_of
-from .._headrace import Ext
+from .._headrace import Ext, JobFailed
+from .._tasks.workflow import Workflow
 from . import scalars
-from .containers import UNTYPED, Entries, FixedTuple, Items
+from .containers import UNTYPED, Entries, Failure, FixedTuple, Items, Paged
 from .converter import Converter, Unsupported, real_class
 from .corrections import without_corrections
 from .numpy_values import numpy_converter
@@ -26,6 +27,7 @@ from .registry import registered
 from .unions import Deferred, Nullable, OneOf
 
 _NONE = scalars.Exact(type(None))
+_FAILURE = Failure()
 _SCALARS: dict[type, Converter] = {
     object: UNTYPED,
     type(None): _NONE,
@@ -42,6 +44,7 @@ _SCALARS: dict[type, Converter] = {
     real_class(datetime): scalars.DateTime(),
     timedelta: scalars.TimeDelta(),
     Ext: scalars.Exact(Ext),
+    JobFailed: _FAILURE,
 }
 # For each annotation: the classes that a caller may pass, and the class that the task receives.
 _COLLECTIONS: dict[type, tuple[tuple[type, ...], type]] = {
@@ -55,8 +58,8 @@ _COLLECTIONS: dict[type, tuple[tuple[type, ...], type]] = {
     abc.Sequence: ((abc.Sequence,), list),
     abc.MutableSequence: ((abc.Sequence,), list),
     abc.Collection: ((abc.Collection,), list),
-    abc.Iterable: ((abc.Iterable,), list),
 }
+_PAGED = (abc.Iterable, abc.AsyncIterable)
 _MAPPINGS: dict[type, type] = {
     dict: dict,
     abc.Mapping: dict,
@@ -120,6 +123,8 @@ class Compiler:
             return scalars.Choice(arguments)
         if form == "Union" or origin is types.UnionType:
             return self._union(arguments, scope)
+        if origin is Workflow and self._for_result:
+            return self.compile(_result_of(annotation), scope)
         if type(origin).__name__ == "TypeAliasType":
             return self._type_alias(origin, arguments, scope)
         if not isinstance(origin, type):
@@ -162,8 +167,15 @@ class Compiler:
         return UNTYPED if variable.__bound__ is None else self.compile(variable.__bound__, scope)
 
     def _union(self, annotations: tuple[Any, ...], scope: Scope) -> Converter:
+        if self._for_result and (results := tuple(map(_result_of, annotations))) != annotations:
+            # Union removes duplicates, so that `Workflow[int] | int` is stored like `int`.
+            union: Any = typing.Union
+            return self.compile(union[results], scope)
         members = [self.compile(annotation, scope) for annotation in annotations]
+        members = [member for member in members if member is not _FAILURE]
         others = [member for member in members if member is not _NONE]
+        if not others:
+            return _NONE if members else _FAILURE
         converter = others[0] if len(others) == 1 else OneOf(others, self._bare)
         return converter if len(others) == len(members) else nullable(converter)
 
@@ -175,7 +187,7 @@ class Compiler:
             return _SCALARS[cls]
         if issubclass(cls, Enum):
             return scalars.Enumeration(cls)
-        if cls not in _COLLECTIONS and cls not in _MAPPINGS and not _is_record(cls):
+        if cls not in (*_COLLECTIONS, *_PAGED, *_MAPPINGS) and not _is_record(cls):
             return _standard_class(cls) or self._pydantic_class(cls)
 
         inner = tuple(self.compile(each, scope) for each in arguments if each is not ...)
@@ -185,6 +197,8 @@ class Compiler:
         first, second, *_ = *inner, UNTYPED, UNTYPED
         if cls in _COLLECTIONS:
             self._known[key] = Items(cls.__name__, *_COLLECTIONS[cls], first)
+        elif cls in _PAGED:
+            self._known[key] = Paged(first, is_async=cls is abc.AsyncIterable)
         elif cls in _MAPPINGS:
             self._known[key] = Entries(cls.__name__, _MAPPINGS[cls], first, second)
         else:
@@ -252,6 +266,13 @@ class Compiler:
             if "<locals>" in definition.__qualname__:
                 local_names = {**self._local_names, **local_names}
         return Scope(vars(module) if module else {}, local_names, {})
+
+
+def _result_of(annotation: Any) -> Any:
+    """Returns R for `Workflow[R]`, and any other annotation unchanged."""
+    if (get_origin(annotation) or annotation) is not Workflow:
+        return annotation
+    return (get_args(annotation) or (Any,))[0]
 
 
 def _special_form(origin: object) -> str | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
@@ -64,16 +64,16 @@ class Items(Converter):
         self.name = f"{name}[{item.name}]"
         self.cls = cls
         self._accepted = accepted
-        self._item = item
+        self.item = item
         self.stays_hashable = cls in (tuple, frozenset) and item.stays_hashable
         self._is_set = cls in (set, frozenset)
 
     def encode(self, value: Any) -> Any:
         if not isinstance(value, self._accepted) or isinstance(value, str | bytes | Mapping):
             raise self.wrong_type(value)
-        plain = _each(self._item.encode, value)
+        plain = _each(self.item.encode, value)
         if self._is_set:
-            _check_hashable(self._item, plain)
+            _check_hashable(self.item, plain)
         if isinstance(value, set | frozenset):
             # Equal sets must give equal parameters, or repeating an add with its ID would fail.
             try:
@@ -85,11 +85,40 @@ class Items(Converter):
     def decode(self, plain: Any) -> Any:
         if type(plain) is not list:
             raise self.wrong_type(plain, "list")
-        items = _each(self._item.decode, plain)
+        items = _each(self.item.decode, plain)
         try:
             return items if self.cls is list else self.cls(items)
         except TypeError as error:  # An item of a set is not hashable.
             raise self.rejected(error) from None
+
+
+class Paged(Items):
+    """An `Iterable` or an `AsyncIterable`, through which a parent reads its results in pages."""
+
+    def __init__(self, item: Converter, is_async: bool) -> None:
+        name, cls = ("AsyncIterable", _AsyncItems) if is_async else ("Iterable", list)
+        super().__init__(name, (Iterable,), cls, item)
+        self.is_async = is_async
+
+
+class _AsyncItems(list[Any]):
+    """The argument for an `AsyncIterable`, if the caller has passed the items themselves."""
+
+    async def __aiter__(self) -> AsyncIterator[Any]:
+        for item in self:
+            yield item
+
+
+class Failure(Converter):
+    """`JobFailed`, which only a workflow can pass. A union leaves this member out."""
+
+    name = "JobFailed"
+
+    def encode(self, value: Any) -> Any:
+        raise Mismatch('only on_error() and gather(on_failure="run") can pass a JobFailed')
+
+    def decode(self, plain: Any) -> Any:
+        raise self.wrong_type(plain)
 
 
 class FixedTuple(Converter):

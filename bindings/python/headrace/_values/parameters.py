@@ -13,6 +13,7 @@ from .containers import UNTYPED, Items
 from .converter import Converter, Mismatch, Unsupported
 from .corrections import KEY, move_from_parameter, move_to_parameter
 from .decorators import Supplied, supplied_arguments
+from .passing import PARTS
 
 _BY_POSITION = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
 _BY_NAME = (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
@@ -90,8 +91,23 @@ class Parameters:
         first = self._signature.parameters[self._positions[0]]
         return first.default is first.empty and isinstance(self._converters[first.name], _Unusable)
 
-    def encode(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
+    def first_converter(self) -> Converter:
+        """Returns the converter of the parameter that a workflow supplies, or raises Mismatch."""
+        if not self._positions:
+            raise Mismatch("the function has no positional parameter for the results of its parts")
+        return self._converters[self._positions[0]]
+
+    def encode(
+        self, args: Sequence[Any], kwargs: Mapping[str, Any], after_first: bool = False
+    ) -> dict[str, Any]:
         """Raises TypeError if the arguments do not bind, and Mismatch for a wrong value."""
+        if after_first:
+            if not self._positions:
+                raise TypeError(
+                    "has no positional parameter for the value that the workflow passes; to pass "
+                    "nothing, use task.bind(...) in the place of the task"
+                )
+            args = (None, *args)
         arguments = dict(zip(self._positions, args, strict=False))
         if len(args) > len(self._positions):
             if self._more_positions is None:
@@ -107,6 +123,8 @@ class Parameters:
             arguments[name] = value
         if not arguments.keys() >= self._required:
             raise TypeError(f"is missing the argument {self._missing(arguments)}")
+        if after_first:
+            del arguments[self._positions[0]]
 
         for name, value in arguments.items():
             converter = self._converters.get(name) or self._more_keywords or UNTYPED
@@ -136,12 +154,18 @@ class Parameters:
                     mismatch.inside(name)
                     raise
         if not arguments.keys() >= self._required:
-            raise Mismatch(f"the job lacks the parameter {self._missing(arguments)}")
+            given = {**arguments, **dict.fromkeys(self._positions[:1] if PARTS in params else ())}
+            if missing := self._missing(given):
+                raise Mismatch(f"the job lacks the parameter {missing}")
         return arguments
 
-    def decode(self, params: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
-        """Returns the positional and the keyword arguments."""
+    def decode(
+        self, params: Mapping[str, Any], passed: tuple[Any, ...] = ()
+    ) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """Returns the positional and the keyword arguments. `passed` may hold the first one."""
         arguments = self.decode_by_name(params)
+        if passed:
+            arguments[self._positions[0]] = passed[0]
         if self._takes_all_by_name:
             return (), arguments
         parameters = self._signature.parameters

@@ -53,20 +53,27 @@ class Signature:
 
         return required_names(self.function)
 
-    def encode_arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
-        """Returns the parameters of a job. Raises TypeError if the arguments do not bind."""
+    def encode_arguments(
+        self, args: Sequence[Any], kwargs: Mapping[str, Any], after_first: bool = False
+    ) -> dict[str, Any]:
+        """Returns the parameters of a job. Raises TypeError if the arguments do not bind.
+
+        With `after_first`, a workflow passes the first argument, and `args` follow that argument.
+        """
         parameters = self._parameters or self.resolve()
         try:
-            return parameters.encode(args, kwargs)
+            return parameters.encode(args, kwargs, after_first)
         except TypeError as error:
             raise TypeError(f"{self.name}() {error}{parameters.assumption}") from None
         except (Mismatch, RecursionError) as error:
             raise Invalid(f"{self._invalid(error, '')}{parameters.assumption}") from error.__cause__
 
-    def decode_arguments(self, params: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    def decode_arguments(
+        self, params: Mapping[str, Any], passed: tuple[Any, ...] = ()
+    ) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """Returns the positional and the keyword arguments for the parameters of a job."""
         try:
-            return (self._parameters or self.resolve()).decode(params)
+            return (self._parameters or self.resolve()).decode(params, passed)
         except Mismatch as error:
             raise self._invalid(error, "") from error.__cause__
 

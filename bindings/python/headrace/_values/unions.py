@@ -17,17 +17,17 @@ class Nullable(Converter):
     def __init__(self, other: Converter) -> None:
         self.name = f"{other.name} | None"
         self.stays_hashable = other.stays_hashable
-        self._other = other
+        self.other = other
 
     def encode(self, value: Any) -> Any:
         if value is None:
             return None
-        if (plain := self._other.encode(value)) is None:
+        if (plain := self.other.encode(value)) is None:
             raise Mismatch(f"{value!r:.80} is stored as None, so it would arrive as None")
         return plain
 
     def decode(self, plain: Any) -> Any:
-        return None if plain is None else self._other.decode(plain)
+        return None if plain is None else self.other.decode(plain)
 
 
 class OneOf(Converter):

@@ -11,6 +11,7 @@ from .._headrace import Invalid, JobInfo, NotFound, Unreachable
 from .._job_context import job_of_async_task
 from .._reports import Tally
 from .._types import JobFilter, JobOptions, JobSpec, Level, Params, Payload, Seconds, StopReason
+from .._workflow_spec import WorkflowSpec
 from ._attempt import Attempt
 from ._calls import Deadline, blocking, forwarded, pooled, without_thread
 from ._order import in_order
@@ -89,6 +90,8 @@ class RunningJob:
     log = forwarded(_headrace.RunningJob.log)
     publish = forwarded(_headrace.RunningJob.publish)
     add = forwarded(_headrace.RunningJob.add)
+    add_workflow = forwarded(_headrace.RunningJob.add_workflow)
+    parts = forwarded(_headrace.RunningJob.parts)
 
     async def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
         """Saves a checkpoint like `headrace.RunningJob.keep()`."""
@@ -100,7 +103,7 @@ class _JobInTest(RunningJob):
 
     def __init__(self, job: _headrace.RunningJob) -> None:
         self._sync = job
-        for name in "json", "progress", "log", "publish", "add":
+        for name in "json", "progress", "log", "publish", "add", "add_workflow", "parts":
             setattr(self, name, getattr(job, name))
 
     async def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
@@ -190,6 +193,11 @@ class Jobs:
         added = await in_order(self._host, self._sync._add_many_later, list(jobs), timeout=timeout)
         return [JobHandle(one) for one in added]
 
+    async def add_workflow(self, workflow: WorkflowSpec, timeout: Seconds = 30.0) -> JobHandle:
+        """Adds a workflow like `headrace.Jobs.add_workflow()`."""
+        later = self._sync._add_workflow_later
+        return JobHandle(await in_order(self._host, later, workflow, timeout=timeout))
+
     async def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
         """Fetches a job's current state like `headrace.Jobs.get()`."""
         return await without_thread(self._sync._get_later, self._sync.get, id, timeout)
@@ -206,6 +214,7 @@ class Jobs:
                     raise
 
     payload = pooled(_headrace.Jobs.payload)
+    parts = pooled(_headrace.Jobs.parts)
     find = pooled(_headrace.Jobs.find)
     count = pooled(_headrace.Jobs.count)
 

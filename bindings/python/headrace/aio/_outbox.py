@@ -37,7 +37,7 @@ class Outbox:
 
 
 class Transaction:
-    """A `headrace.Transaction` for `async with`. `publish()` and `add()` are not awaited."""
+    """A `headrace.Transaction` for `async with`. Only `commit()` is awaited."""
 
     def __init__(self, sync: _durable.Transaction) -> None:
         self._sync = sync
@@ -63,6 +63,7 @@ class Transaction:
 
     publish = forwarded(_durable.Transaction.publish)
     add = forwarded(_durable.Transaction.add)
+    add_workflow = forwarded(_durable.Transaction.add_workflow)
     commit = pooled(_durable.Transaction.commit)
 
 

@@ -33,7 +33,7 @@ from ._framework import BaseTaskBackend, exceptions, signals
 # A row that waits is a second try, and says more than the row that failed.
 _FIND_ROW = f"""
     SELECT state, error, topic, params FROM {outbox.TABLE}
-    WHERE state IN ('PENDING', 'DEAD', 'DUPLICATE') AND kind = 'job' AND id = %s
+    WHERE state IN ('PENDING', 'DEAD', 'DUPLICATE') AND kind IN ('job', 'workflow') AND id = %s
     ORDER BY state <> 'PENDING'
 """
 
@@ -74,13 +74,17 @@ class Backend(BaseTaskBackend):
         attempts = {"max_attempts": self.options.get("MAX_ATTEMPTS") or 1}
         return attempts | given | _calls.job_options(task)
 
+    def _enqueue_options(self, task: Any) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Returns the options that the task declares, and the options of a job of this copy."""
+        declared = self.task_options(declaration(task.module_path) or task)
+        return declared, without_schedule(self.task_options(task))
+
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
         """Writes the job in the current transaction, if there is one, and returns its result."""
         self.validate_task(task)
         call = {"args": args, "kwargs": kwargs}
         result = _calls.new_result(task, self.alias, uuid.uuid4().hex, call, _now())
-        declared = self.task_options(declaration(task.module_path) or task)
-        options = options_to_send(declared, without_schedule(self.task_options(task)))
+        options = options_to_send(*self._enqueue_options(task))
         outbox.add(
             connections[self.database],
             self.topic(task),

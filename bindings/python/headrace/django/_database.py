@@ -161,7 +161,8 @@ def retry_dead_rows(alias: str, prefix: str) -> None:
         with database.cursor() as cursor:
             cursor.execute(
                 f"UPDATE {outbox.TABLE} SET state = 'PENDING' "
-                "WHERE state = 'DEAD' AND kind = 'job' AND substr(topic, 1, %s) = %s",
+                "WHERE state = 'DEAD' AND kind IN ('job', 'workflow') "
+                "AND substr(topic, 1, %s) = %s",
                 [len(prefix), prefix],
             )
     except db.DatabaseError as error:

@@ -22,7 +22,9 @@ from .._task_options import (
     check_keywords,
     merge_job_options,
 )
+from .._tasks.workflow import Step, Workflow, bind
 from ._framework import base
+from ._workflows import step_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -48,6 +50,13 @@ class BackendTask(base.Task):
         copy = super().using(**changes)
         object.__setattr__(copy, "own_options", self.own_options or {})
         return copy
+
+    def bind(self, /, *args: Any, **kwargs: Any) -> Workflow[Any]:
+        """Returns a `Workflow` of one call with these arguments, like `headrace.Task.bind()`."""
+        return bind(self._step(), args, kwargs)
+
+    def _step(self) -> Step:
+        return step_of(self)
 
 
 def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Decorated]:

@@ -23,6 +23,7 @@ from .._failure import ends_job, is_interrupted_wait
 from .._headrace import Error, Invalid, JobFailed, JobInfo, Node
 from .._job_context import current_job
 from .._outcome import Cancel, CannotRun, HandBack, deciding
+from .._tasks.workflow import Workflow
 from .._worker.outcomes import Run, RunWatcher
 from . import _calls, _results
 from ._backend import Backend
@@ -33,12 +34,13 @@ _native: Any = _headrace
 
 # The stored form of a result has less than twice the size of its JSON, and may have 16 MiB.
 _SURELY_FITS = 8 * 2**20
+_NOTHING_PASSED = object()
 
 
 class _Attempt:
     """One attempt at the job of a task. All methods except the constructor may block."""
 
-    def __init__(self, backend: Backend, task: Any, watcher: RunWatcher) -> None:
+    def __init__(self, backend: Backend, task: Any, watcher: RunWatcher, passed: object) -> None:
         self._backend = backend
         self._watcher = watcher
         self._job = job = current_job()
@@ -50,7 +52,8 @@ class _Attempt:
         self._result = _calls.new_result(task, backend.alias, job.id, job.params, job.added)
         _results.apply_attempt(self._result, job, self._worker, self._started)
         context = [base.TaskContext(task_result=self._result)] if task.takes_context else []
-        self.args = [*context, *self._result.args]
+        first = [] if passed is _NOTHING_PASSED else [passed]
+        self.args = [*context, *first, *self._result.args]
         self.kwargs = self._result.kwargs
 
     def start(self) -> None:
@@ -58,6 +61,8 @@ class _Attempt:
 
     def to_json(self, returned: object) -> Any:
         """Returns the task's result as JSON values. Raises `Cancel` if no node can store them."""
+        if isinstance(returned, Workflow):
+            return returned
         text = json.dumps(base.normalize_json(returned))
         value, self._is_large = json.loads(text), len(text) > _SURELY_FITS
         try:
@@ -74,6 +79,8 @@ class _Attempt:
                 raise JobFailed("it ran longer than its time limit")
             except JobFailed as error:
                 self.fail(error)
+        elif isinstance(value, Workflow):  # The job now waits, and no worker sees it finish.
+            self._finish(Status.READY)
         elif job._has_outputs or self._is_large or reason in ("stopped", "lost"):
             # The job may still fail.
             run = Run(job.id, job.topic, job.deliveries, self._worker)
@@ -199,9 +206,9 @@ def define(backend: Backend, task: Any, watcher: RunWatcher) -> None:
     )
 
 
-def _runner(task: Any, begin: Callable[[], _Attempt]) -> Callable[..., Any]:
-    def run(**params: Any) -> Any:
-        attempt = begin()
+def _runner(task: Any, begin: Callable[[object], _Attempt]) -> Callable[..., Any]:
+    def run(_passed: Any = _NOTHING_PASSED, /, **params: Any) -> Any:
+        attempt = begin(_passed)
         attempt.start()
         try:
             value = attempt.to_json(task.func(*attempt.args, **attempt.kwargs))
@@ -214,9 +221,9 @@ def _runner(task: Any, begin: Callable[[], _Attempt]) -> Callable[..., Any]:
     return run
 
 
-def _async_runner(task: Any, begin: Callable[[], _Attempt]) -> Callable[..., Any]:
-    async def run(**params: Any) -> Any:
-        attempt = begin()
+def _async_runner(task: Any, begin: Callable[[object], _Attempt]) -> Callable[..., Any]:
+    async def run(_passed: Any = _NOTHING_PASSED, /, **params: Any) -> Any:
+        attempt = begin(_passed)
         await sync_to_async(attempt.start)()
         try:
             value = attempt.to_json(await task.func(*attempt.args, **attempt.kwargs))

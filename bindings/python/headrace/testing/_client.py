@@ -7,7 +7,7 @@ from copy import copy
 from typing import Any
 
 from .._headrace import Invalid, Node, NotFound
-from .._reports import JobList
+from .._reports import JobList, JobParts
 from .._tasks.jobs import JobRef
 from .._types import Seconds
 from ._job import QueuedJob, as_stored
@@ -60,6 +60,13 @@ class CollectedJobs:
     def payload(self, id: str, timeout: Seconds = 30.0) -> Any:
         return b"" if self._collected(id) else self._real.payload(id, timeout)
 
+    def parts(self, id: str, timeout: Seconds = 30.0) -> Any:
+        if (job := self._collected(id)) is None:
+            return self._real.parts(id, timeout)
+        if job._wait is None:
+            raise Invalid(f"job {job.id} has no parts")
+        return job._part_reader()
+
     def find(
         self,
         state: Any = None,
@@ -108,14 +115,20 @@ class CollectedJobs:
             if job._finished is None or job._retried_as is not None:
                 why = "has not finished" if job._finished is None else "has been retried"
                 raise Invalid(f"cannot retry job {job.id}, because it {why}")
+            if _is_successful_parent(job):
+                raise Invalid(
+                    f"cannot retry job {job.id}, because it is a parent and has succeeded"
+                )
             return self._handle(self._store.retry(job))
         outcome = self._real.retry(id, timeout=timeout, **filter)
         if id is not None:
             return outcome
         jobs = self._matching(filter | {"state": filter.get("state") or "GIVEN_UP"})
-        jobs = [job for job in jobs if job._finished is not None and job._retried_as is None]
-        tally = _plus(outcome, len(jobs))
-        tally.ids = [*outcome.ids, *(self._store.retry(job).id for job in jobs)]
+        jobs = [job for job in jobs if job._finished is not None and not _is_successful_parent(job)]
+        # The retry of a parent also retries parts that come later in the list.
+        ids = [self._store.retry(job).id for job in jobs if job._retried_as is None]
+        tally = _plus(outcome, len(ids))
+        tally.ids = [*outcome.ids, *ids]
         return tally
 
     def _collected(self, id: object) -> QueuedJob | None:
@@ -145,6 +158,9 @@ class CollectedJobs:
         if not (jobs := self._store.all()):
             return []
         fixed = {name: filter.get(name) for name in ("topic", "where", "key", "tag")}
+        if (tag := fixed["tag"] or "").startswith("workflow:"):  # No job stores this tag.
+            jobs = [job for job in jobs if job._workflow == tag.removeprefix("workflow:")]
+            fixed["tag"] = None
         copies, cursor = self._copy(jobs), None
         ids: set[str] = set()
         while True:
@@ -170,6 +186,18 @@ def _matches(job: QueuedJob, filter: dict[str, Any]) -> bool:
         "tenant": lambda _: False,
     }
     return all(test(filter[name]) for name, test in tests.items() if filter.get(name) is not None)
+
+
+def _is_successful_parent(job: QueuedJob) -> bool:
+    return job._wait is not None and job.state == "SUCCEEDED"
+
+
+def _count_parts(job: QueuedJob) -> JobParts | None:
+    if job._wait is None:
+        return None
+    states = [part.state for part in job._wait.parts if part._finished]
+    succeeded = states.count("SUCCEEDED")
+    return JobParts(len(job._wait.parts), succeeded, len(states) - succeeded)
 
 
 def _plus(tally: Any, count: int) -> Any:
@@ -198,6 +226,9 @@ class _Info:
             "kept": as_stored(job.kept),
             "stopping": job._stop_as is not None and job.state == "ACTIVE",
             "retried_as": job._retried_as,
+            "workflow": job._workflow,
+            "parent": job._parent and job._parent.id,
+            "parts": _count_parts(job),
         }
 
     def __getattr__(self, name: str) -> Any:
@@ -206,6 +237,7 @@ class _Info:
     def to_dict(self) -> dict[str, Any]:
         progress = self.progress and vars(self.progress) | {"total": self.progress.total or 0}
         changed = self._current | {"error": self.error or None, "progress": progress}
+        changed["parts"] = self.parts and vars(self.parts)
         return {name: changed.get(name, old) for name, old in self._unchanging.to_dict().items()}
 
 

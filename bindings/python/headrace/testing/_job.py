@@ -9,12 +9,16 @@ from typing import Any
 
 from .. import _headrace
 from .._headrace import Closed, Invalid, _to_seconds
+from .._parts import PartReader
 from .._reports import Progress
 from .._sql.row import make_row
 from .._task_info import TaskInfo, to_json
 from .._tasks.app import Task
 from .._types import JobState, Params, Seconds
 from .._values.corrections import KEY as CORRECTIONS
+from .._values.passing import PARTS
+from .._workflow_spec import WorkflowSpec
+from ._links import Wait
 
 _native: Any = _headrace
 
@@ -67,7 +71,8 @@ class QueuedJob:
         self.topic = topic
         self.task = task
         self._params = as_stored(params)
-        self.params = {name: value for name, value in self._params.items() if name != CORRECTIONS}
+        hidden = CORRECTIONS, PARTS
+        self.params = {name: value for name, value in self._params.items() if name not in hidden}
         self.options = dict(options)
         self.state = "QUEUED"
         self.attempts = 0
@@ -86,13 +91,20 @@ class QueuedJob:
         self._exception: BaseException | None = None
         self._stop_as: JobState | None = None
         self._retried_as: str | None = None
+        self._workflow: str | None = None  # The first ID of the root.
+        self._parent: QueuedJob | None = None
+        self._wait: Wait[QueuedJob] | None = None
+        self._on_error: QueuedJob | None = None
 
     def __repr__(self) -> str:
         return f"<headrace.testing.QueuedJob {self.topic} {self.params!r} {self.state}>"
 
     @property
     def arguments(self) -> dict[str, Any]:
-        """The arguments by name, as the task receives them. Defaults are left out."""
+        """The arguments by name, as the task receives them. Defaults are left out.
+
+        So is the argument that a workflow passes.
+        """
         if self.task is None:
             return self.params
         return self.task._signature.resolve().decode_by_name(self._params)
@@ -103,6 +115,16 @@ class QueuedJob:
         if self.state != "SUCCEEDED" or self.task is None:
             raise Invalid(f"the job at {self.topic} has no result, because it is {self.state}")
         return self.task._signature.decode_result(as_stored(self._result))
+
+    def _part_reader(self) -> PartReader:
+        parts = [] if self._wait is None else self._wait.parts
+        rows = [part._outcome(index) for index, part in enumerate(parts) if part._finished]
+        return PartReader(len(parts), lambda _: (rows, None))
+
+    def _outcome(self, index: int) -> tuple[Any, ...]:
+        """Returns the fields of this job's JobPart."""
+        error = "" if self.state == "SUCCEEDED" else self.error or ""
+        return index, self.id, self.state, as_stored(self._result), error, self._finished, None
 
     def _info(self) -> TaskInfo:
         return TaskInfo(
@@ -123,9 +145,14 @@ class Attempt:
     """Has the members of RunningJob, and collects what commits with the job's success."""
 
     payload = memoryview(b"")
+    _has_outputs = False  # No owner node can refuse the outputs.
 
     def __init__(
-        self, job: QueuedJob, find_task: Callable[[str], Task[..., Any] | None], is_last: bool
+        self,
+        job: QueuedJob,
+        find_task: Callable[[str], Task[..., Any] | None],
+        make_workflow: Callable[[WorkflowSpec], QueuedJob],
+        is_last: bool,
     ) -> None:
         self.id = job.id
         self.topic = job.topic
@@ -138,6 +165,7 @@ class Attempt:
         self.last_error = job.error
         self._job = job
         self._find_task = find_task
+        self._make_workflow = make_workflow
         self._follow_ups: list[QueuedJob] = []
         self._events: list[tuple[str, dict[str, Any]]] = []
         self._is_over = False
@@ -185,6 +213,16 @@ class Attempt:
         job = QueuedJob(topic, self._find_task(topic), dict(params or {}), options)
         self._follow_ups.append(job)
         return job.id
+
+    def add_workflow(self, workflow: WorkflowSpec) -> str:
+        self._live()
+        root = self._make_workflow(workflow)
+        self._follow_ups.append(root)
+        return root.id
+
+    def parts(self, timeout: Seconds = 30.0) -> PartReader:
+        _to_seconds(timeout, "timeout")
+        return self._live()._part_reader()
 
     def _add_many(self, jobs: list[dict[str, Any]]) -> list[str]:
         return [self.add(**job) for job in jobs]

@@ -13,8 +13,11 @@ from .._headrace import Invalid, NotFound
 from .._outcome import Cancel, GiveUp, HandBack, deciding
 from .._tasks.app import App, Task
 from .._types import JobState
+from .._workflow_spec import WorkflowSpec
 from ._job import Attempt, QueuedJob, as_stored
+from ._links import Wait
 from ._transactions import Watch
+from ._workflows import make_jobs, parts_first, wait_for
 
 _native: Any = _headrace
 
@@ -32,6 +35,7 @@ class MemoryStore:
         self._lock = threading.RLock()
         self._jobs: dict[str, QueuedJob] = {}
         self._queued: dict[str, QueuedJob] = {}
+        self._waiting: dict[str, QueuedJob] = {}  # The parents whose parts have not finished.
         self._unique: dict[tuple[str, str], QueuedJob] = {}
         self._transactions: dict[str, Watch] = {}  # Of the jobs that have not started.
 
@@ -41,7 +45,8 @@ class MemoryStore:
 
     def queued(self) -> list[QueuedJob]:
         with self._lock:
-            return [job for job in list(self._queued.values()) if self._exists(job.id)]
+            jobs = [*self._queued.values(), *self._waiting.values()]
+            return [job for job in jobs if self._exists(job.id)]
 
     def next_runnable(self) -> QueuedJob | None:
         with self._lock:
@@ -68,9 +73,11 @@ class MemoryStore:
         with self._lock:
             if job._finished is not None:
                 return job.state == state
-            job._stop_as = state
-            if self._queued.pop(job.id, None):
-                _finish(job, state)
+            below = [] if job._parent is not None else parts_first(job, _is_unfinished)
+            for each in [job, *reversed(list(below))]:  # A parent stops before its parts.
+                each._stop_as = state if each is job else "STOPPED"
+                if each.state != "ACTIVE" and _is_unfinished(each):
+                    self._finish(each, each._stop_as)
             return True
 
     def remove(self, job: QueuedJob) -> None:
@@ -81,25 +88,54 @@ class MemoryStore:
                 self._forget(job)
 
     def retry(self, job: QueuedJob) -> QueuedJob:
-        options = {name: value for name, value in job.options.items() if name != "id"}
-        new = self.add(QueuedJob(job.topic, job.task, job._params, options))
-        job._retried_as = new.id
-        return new
+        """Copies `job` and the unsuccessful jobs below it. Each copy takes its original's place."""
+        with self._lock:
+            for old in parts_first(job, lambda each: each is job or _needs_retry(each)):
+                options = {name: value for name, value in old.options.items() if name != "id"}
+                new = QueuedJob(old.topic, old.task, old._params, options)
+                new._workflow, new._parent, new._wait = old._workflow, old._parent, old._wait
+                if (wait := old._wait) is not None and wait.mode != "on_error":
+                    wait_for(new, wait)
+                if new._parent is not None and (wait := new._parent._wait) is not None:
+                    wait.parts[wait.parts.index(old)] = new
+                    wait.unfinished += 1
+                new = self._add_one(new, None)
+                old._retried_as = new.id
+                if new._wait is not None and new.id in self._waiting and not new._wait.unfinished:
+                    self._finish(new, self._decide(new, new._wait))
+            return new
+
+    def make_workflow(self, workflow: WorkflowSpec) -> QueuedJob:
+        """Returns the root, which `add()` stores with all its parts."""
+        return make_jobs(workflow, self._find_task)
 
     def add(self, job: QueuedJob, transaction: Watch | None = None) -> QueuedJob:
         """Returns `job`, or the earlier job that has its ID or holds its `unique` key."""
         with self._lock:
-            if self._exists(job.id):
-                return self._jobs[job.id]
-            if unique := job.options.get("unique"):
-                holder = self._unique.get((job.topic, unique))
-                if holder is not None and _holds_key(holder) and self._exists(holder.id):
-                    return holder
-                self._unique[job.topic, unique] = job
-            self._jobs[job.id] = self._queued[job.id] = job
-            if transaction is not None:
-                self._transactions[job.id] = transaction
+            if (earlier := self._earlier(job)) is not None:
+                return earlier
+            for each in parts_first(job):
+                each._generation = job._generation
+                self._add_one(each, transaction)
             return job
+
+    def _earlier(self, job: QueuedJob) -> QueuedJob | None:
+        if self._exists(job.id):
+            return self._jobs[job.id]
+        holder = self._unique.get((job.topic, job.options.get("unique") or ""))
+        is_held = holder is not None and _holds_key(holder) and self._exists(holder.id)
+        return holder if is_held else None
+
+    def _add_one(self, job: QueuedJob, transaction: Watch | None) -> QueuedJob:
+        if (earlier := self._earlier(job)) is not None:
+            return earlier
+        if unique := job.options.get("unique"):
+            self._unique[job.topic, unique] = job
+        self._jobs[job.id] = job
+        (self._waiting if job.state == "DELAYED" else self._queued)[job.id] = job
+        if transaction is not None:
+            self._transactions[job.id] = transaction
+        return job
 
     @contextmanager
     def attempt(self, job: QueuedJob, retry: bool) -> Iterator[Attempt]:
@@ -120,14 +156,14 @@ class MemoryStore:
         job._runs += 1
         job._deliveries += 1
         is_last = not retry or _is_last_attempt(job)
-        attempt = Attempt(job, self._find_task, is_last)
+        attempt = Attempt(job, self._find_task, self.make_workflow, is_last)
         try:
             yield attempt
         except BaseException as exception:
             state = job._stop_as or _state_after(job, deciding(exception), is_last)
             if state != "QUEUED":
                 job._exception = exception
-                _finish(job, state)
+                self._finish(job, state)
                 raise
             with self._lock:
                 job.state = state
@@ -138,18 +174,62 @@ class MemoryStore:
     def succeed(self, attempt: Attempt, result: Any) -> None:
         job = attempt._job
         if job._stop_as is not None:
-            _finish(job, job._stop_as)
+            self._finish(job, job._stop_as)
             return
+        root = None
         try:
-            _native._check_params({"result": result})
+            if isinstance(result, WorkflowSpec):
+                root = make_jobs(result, self._find_task, job)
+            else:
+                _native._check_params({"result": result})
         except Invalid as error:
             raise Cancel(str(error).removeprefix("params.")) from None
-        job._result = as_stored(result)
         job.events = attempt._events
-        _finish(job, "SUCCEEDED")
-        for follow_up in attempt._follow_ups:
-            follow_up._generation = job._generation + 1
-            self.add(follow_up)
+        with self._lock:
+            if root is None:
+                job._result = as_stored(result)
+                self._finish(job, "SUCCEEDED")
+            else:
+                job._workflow = root._workflow
+                wait_for(job, Wait([root], "take_over"))
+                self._waiting[job.id] = job
+                attempt._follow_ups.append(root)
+            for follow_up in attempt._follow_ups:
+                follow_up._generation = job._generation + 1
+                self.add(follow_up)
+
+    def _finish(self, job: QueuedJob, state: JobState | None) -> None:
+        """Finishes `job`, and then each parent that this decides. `None` finishes nothing."""
+        with self._lock:
+            while state is not None:
+                job.state, job._finished = state, datetime.now(timezone.utc)
+                self._queued.pop(job.id, None)
+                self._waiting.pop(job.id, None)
+                if state != "SUCCEEDED" and job._on_error is not None:
+                    self._add_one(job._on_error, None)
+                if job._parent is None or (wait := job._parent._wait) is None:
+                    return
+                job, wait.unfinished = job._parent, wait.unfinished - 1
+                is_ready = job.id in self._waiting and not wait.unfinished
+                state = self._decide(job, wait) if is_ready else None
+
+    def _decide(self, parent: QueuedJob, wait: Wait[QueuedJob]) -> JobState | None:
+        """Queues a parent whose parts have finished, or returns the state in which it finishes."""
+        failed = [part for part in wait.parts if part.state != "SUCCEEDED"]
+        if failed and wait.mode != "run":
+            first = failed[0]
+            parent._exception = first._exception
+            parent.error = (
+                f"{len(failed)} of {len(wait.parts)} parts did not succeed; the first is job "
+                f"{first.id}, which ended {first.state}: {first.error}"
+            )
+            return "ERROR"
+        if wait.mode == "take_over":
+            parent._result = wait.parts[0]._result
+            return "SUCCEEDED"
+        parent.state = "QUEUED"
+        self._queued[parent.id] = self._waiting.pop(parent.id)
+        return None
 
     def _exists(self, id: str) -> bool:
         """Forgets the job if its transaction has rolled back."""
@@ -158,7 +238,7 @@ class MemoryStore:
         return id in self._jobs
 
     def _forget(self, job: QueuedJob) -> None:
-        for table in self._jobs, self._queued, self._transactions:
+        for table in self._jobs, self._queued, self._waiting, self._transactions:
             table.pop(job.id, None)
 
     def _find_task(self, topic: str) -> Task[..., Any] | None:
@@ -191,6 +271,9 @@ def _state_after(job: QueuedJob, exception: BaseException, is_last: bool) -> Job
     return "QUEUED"
 
 
-def _finish(job: QueuedJob, state: JobState) -> None:
-    job.state = state
-    job._finished = datetime.now(timezone.utc)
+def _is_unfinished(job: QueuedJob) -> bool:
+    return job._finished is None
+
+
+def _needs_retry(job: QueuedJob) -> bool:
+    return job._finished is not None and job.state != "SUCCEEDED"

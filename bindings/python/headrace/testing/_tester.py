@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import tempfile
 import threading
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from .._headrace import JobFailed, Node, RunningJob, Timeout
@@ -15,11 +16,13 @@ from .._tasks.jobs import JobRef
 from .._tasks.outbox import check_db
 from .._tasks.routes import FollowUpRoute, Options, Route
 from .._types import Params, Seconds
+from .._workflow_spec import WorkflowSpec
 from ._client import CollectedJobs, IsolatedNode
 from ._job import QueuedJob, as_stored
 from ._runner import Runner
 from ._store import MemoryStore
 from ._transactions import Watch, awatch, watch
+from ._workflows import is_tolerated, parts_first
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -33,7 +36,7 @@ class AppTester:
     Values are converted and job hooks run as in a worker. Delays, priorities, time limits,
     schedules and worker hooks have no effect. A job with `db=` is collected at once instead of
     being written to the outbox, and a rollback removes it. Waiting for a handle's result runs
-    that job.
+    that job, and for a workflow all its jobs.
     """
 
     def __init__(self) -> None:
@@ -53,7 +56,7 @@ class AppTester:
 
     @property
     def jobs(self) -> list[QueuedJob]:
-        """The jobs that have not run yet, oldest first."""
+        """The jobs that have not run yet, oldest first, and then the parents that wait."""
         return self._store.queued()
 
     def run_all(self, *, retry: bool = True) -> list[QueuedJob]:
@@ -61,10 +64,12 @@ class AppTester:
 
         A failed attempt is repeated at once, up to `max_attempts`, unless `retry` is `False`. If a
         job does not succeed, the call raises the task's own exception and later jobs stay queued.
+        A failure that a parent with `on_failure="run"` receives is not raised.
         """
         jobs = []
         while job := self._store.next_runnable():
-            self._runner.run(job, retry)
+            with _passing_failure(job, is_tolerated):
+                self._runner.run(job, retry)
             jobs.append(job)
         return jobs
 
@@ -76,7 +81,8 @@ class AppTester:
         jobs = []
         await self._store.refresh()
         while job := self._store.next_runnable():
-            await self._runner.arun(job, retry)
+            with _passing_failure(job, is_tolerated):
+                await self._runner.arun(job, retry)
             jobs.append(job)
         return jobs
 
@@ -89,8 +95,11 @@ class _Interceptor:
         self._node: Node | None = None
         self._node_lock = threading.Lock()
 
-    def route(self, app: App, db: object, parent: RunningJob | None) -> Route:
+    def include(self, app: App) -> None:
         self.store.apps.add(app)
+
+    def route(self, app: App, db: object, parent: RunningJob | None) -> Route:
+        self.include(app)
         return _MemoryRoute(self, app, db) if parent is None else FollowUpRoute(parent, self.find)
 
     def find(self, id: str) -> JobRef:
@@ -122,21 +131,28 @@ class _MemoryRoute(Route):
         self._db = db
 
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
-        job = self._job(topic, params, options, is_async=False)
-        if self._db is None:
-            return self._add(job, None)
-        return self._add(job, watch(self._db, self._interceptor.cleanup))
+        return self._store(QueuedJob(topic, self._app.tasks[topic], params, options))
 
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
-        job = self._job(topic, params, options, is_async=True)
+        return await self._astore(QueuedJob(topic, self._app.tasks[topic], params, options))
+
+    def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
+        return self._store(self._interceptor.store.make_workflow(workflow))
+
+    async def aadd_workflow(self, workflow: WorkflowSpec) -> JobRef:
+        return await self._astore(self._interceptor.store.make_workflow(workflow))
+
+    def _store(self, job: QueuedJob) -> JobRef:
         if self._db is None:
             return self._add(job, None)
-        return self._add(job, await awatch(self._db, self._interceptor.cleanup))
+        check_db(self._db, False, "enqueue")
+        return self._add(job, watch(self._db, self._interceptor.cleanup))
 
-    def _job(self, topic: str, params: Params, options: Options, is_async: bool) -> QueuedJob:
-        if self._db is not None:
-            check_db(self._db, is_async, "enqueue")
-        return QueuedJob(topic, self._app.tasks[topic], params, options)
+    async def _astore(self, job: QueuedJob) -> JobRef:
+        if self._db is None:
+            return self._add(job, None)
+        check_db(self._db, True, "enqueue")
+        return self._add(job, await awatch(self._db, self._interceptor.cleanup))
 
     def _add(self, job: QueuedJob, transaction: Watch | None) -> JobRef:
         stored = self._interceptor.store.add(job, transaction)
@@ -154,24 +170,21 @@ class _MemoryJob:
 
     def result(self, timeout: Seconds | None) -> Any:
         job = self._store.get(self.id)
-        try:
-            self._runner.run(job)
-        except Exception as error:
-            if error is not job._exception:
-                raise
+        for each in _runnable_jobs(job):
+            with _passing_failure(each):
+                self._runner.run(each)
         return _result_of(job)
 
     async def aresult(self, timeout: Seconds | None) -> Any:
         await self._store.refresh()
         job = self._store.get(self.id)
-        try:
-            await self._runner.arun(job)
-        except Exception as error:
-            if error is not job._exception:
-                raise
-        while job.state in ("ACTIVE", "QUEUED"):  # Another coroutine is running the job.
-            await asyncio.sleep(0.001)
-        return _result_of(job)
+        while True:
+            for each in _runnable_jobs(job):
+                with _passing_failure(each):
+                    await self._runner.arun(each)
+            if job._finished is not None:
+                return _result_of(job)
+            await asyncio.sleep(0.001)  # Another coroutine is running the job or one of its parts.
 
     def info(self, timeout: Seconds) -> TaskInfo:
         return self._store.get(self.id)._info()
@@ -181,11 +194,33 @@ class _MemoryJob:
         return self.info(timeout)
 
 
+def _runnable_jobs(root: QueuedJob) -> Iterator[QueuedJob]:
+    """Yields `root` and the jobs that it waits for, as the caller's runs make them ready."""
+    while True:
+        jobs = list(parts_first(root, lambda job: job._finished is None))
+        if not any(job.state == "QUEUED" for job in jobs):
+            return
+        yield from (job for job in jobs if job.state == "QUEUED")
+
+
+@contextmanager
+def _passing_failure(
+    job: QueuedJob, is_handled: Callable[[QueuedJob], bool] = lambda _: True
+) -> Iterator[None]:
+    """Suppresses the exception with which `job` has failed, if somebody else reports it."""
+    try:
+        yield
+    except Exception as error:
+        if error is not job._exception or not is_handled(job):
+            raise
+
+
 def _result_of(job: QueuedJob) -> Any:
     if job.state == "SUCCEEDED":
         return as_stored(job._result)
-    if job.state == "ACTIVE":
-        raise Timeout(f"job {job.id} is already running, so this test cannot wait for it")
+    if job._finished is None:
+        what = "is already running" if job.state == "ACTIVE" else "waits for a running part"
+        raise Timeout(f"job {job.id} {what}, so this test cannot wait for it")
     failure = JobFailed(f"job {job.id} finished as {job.state}: {job.error}")
     failure.id, failure.state, failure.attempts = job.id, job.state, job.attempts
     raise failure from job._exception

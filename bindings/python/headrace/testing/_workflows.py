@@ -1,0 +1,71 @@
+"""The workflows of a test: which jobs wait for which, and what a finished part means."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from .. import _headrace
+from .._tasks.app import Task
+from .._workflow_spec import WorkflowSpec
+from ._job import QueuedJob
+from ._links import Wait
+
+_native: Any = _headrace
+
+
+def make_jobs(
+    workflow: WorkflowSpec,
+    find_task: Callable[[str], Task[..., Any] | None],
+    returned_by: QueuedJob | None = None,
+) -> QueuedJob:
+    """Returns the root of the linked jobs of a workflow, or raises Invalid as a node would."""
+    _native._check_workflow(workflow, returned_by is not None)
+
+    def make(job: Mapping[str, Any]) -> QueuedJob:
+        options = {name: job[name] for name in job.keys() - {"topic", "params", "payload"}}
+        return QueuedJob(job["topic"], find_task(job["topic"]), job.get("params") or {}, options)
+
+    root = make(workflow.job)
+    name = root.id if returned_by is None else returned_by._workflow or returned_by.id
+    pending = [(workflow, root)]
+    while pending:
+        spec, job = pending.pop()
+        job._workflow = name
+        if spec.on_error is not None:
+            handler = job._on_error = make(spec.on_error)
+            handler._workflow, handler._wait = handler.id, Wait([job], "on_error")
+        if spec.parts:
+            wait_for(job, Wait([make(part.job) for part in spec.parts], spec.on_failure))
+            pending += zip(spec.parts, parts_of(job), strict=True)
+    return root
+
+
+def wait_for(parent: QueuedJob, wait: Wait[QueuedJob]) -> None:
+    parent._wait, parent.state = wait, "DELAYED"
+    for part in wait.parts:
+        part._parent = parent
+
+
+def parts_of(job: QueuedJob) -> list[QueuedJob]:
+    return [] if job._wait is None or job._wait.mode == "on_error" else job._wait.parts
+
+
+def parts_first(
+    root: QueuedJob, is_wanted: Callable[[QueuedJob], bool] = lambda _: True
+) -> Iterator[QueuedJob]:
+    """Yields the wanted jobs, each after its parts. Skips all jobs below an unwanted job."""
+    found, pending = [], [root]
+    while pending:
+        if is_wanted(job := pending.pop()):
+            found.append(job)
+            pending += parts_of(job)
+    return reversed(found)
+
+
+def is_tolerated(job: QueuedJob) -> bool:
+    """Whether a parent with `on_failure="run"` will receive the failure of `job`."""
+    parent = job._parent
+    while parent is not None and parent._wait is not None and parent._wait.mode != "run":
+        parent = parent._parent
+    return parent is not None
