@@ -87,6 +87,9 @@ prove_shared_memory() { HEADRACE_KILLS=500 pytest_all tests/fault/test_shared_me
 subject database "40 kills of database relays"
 prove_database() { HEADRACE_RELAY_KILLS=40 pytest_all tests/python/database/test_database_proof.py; }
 
+subject workflows "150 workflows of Django tasks on PostgreSQL, through kills, a hung part, a crashing part and a deploy"
+prove_workflows() { pytest_all tests/python/django_backend/test_django_workflows.py; }
+
 subject interruptions "500 rounds of exits, forks, signals and cancellations in Python programs"
 prove_interruptions() { HEADRACE_ROUNDS=500 pytest_all tests/python/interruptions; }
 

@@ -96,18 +96,21 @@ class Site:
     @contextmanager
     def worker(self, *arguments):
         """Runs a worker that stores the jobs, and requires that it ends without an error."""
-        command = [sys.executable, "manage.py", "headrace_worker", "--json", "--processes", "1"]
-        command += ["--data", self.folder / "data", "--listen", "tcp://127.0.0.1:*", *arguments]
-        with Process(command, **self._context()) as self._worker:
+        store = "--data", self.folder / "data", "--listen", "tcp://127.0.0.1:*"
+        with self.start_worker(*store, *arguments) as self._worker:
             self.options["NODE"] = json.loads(self._worker.line())["listen"]
             yield self._worker
             assert self._worker.stop() == 0
 
+    def start_worker(self, *arguments, **variables):
+        command = [sys.executable, "manage.py", "headrace_worker", "--json", "--processes", "1"]
+        return Process([*command, *arguments], **self._context(**variables))
+
     def _run(self, *arguments):
         return run_command([sys.executable, *arguments], code=None, **self._context())
 
-    def _context(self):
-        variables = {
+    def _context(self, **variables):
+        variables |= {
             "DJANGO_SETTINGS_MODULE": "settings",
             "HEADRACE_NODE": self.options["NODE"],
             "SITE_FOLDER": str(self.folder),
