@@ -15,6 +15,14 @@ from processes import PROGRAM, run_command
 ROOT = Path(__file__).resolve().parents[3]
 
 
+def unpack(path: Path, folder: Path) -> Path:
+    """Unpacks an archive of frozen data into a folder, and returns the folder."""
+    with tarfile.open(path) as archive:
+        archive.extraction_filter = lambda entry, _: entry  # The modes of the keys matter.
+        archive.extractall(folder)
+    return folder
+
+
 @dataclasses.dataclass(frozen=True)
 class Release:
     version: str  # As `Member.version` shows it.
@@ -45,10 +53,7 @@ class Release:
 
     def unpack(self, folder: Path) -> Path:
         """Unpacks the release's frozen data into a folder, and returns the folder."""
-        with tarfile.open(self.files / "data.tar.gz") as archive:
-            archive.extraction_filter = lambda entry, _: entry  # The modes of the keys matter.
-            archive.extractall(folder)
-        return folder
+        return unpack(self.files / "data.tar.gz", folder)
 
 
 class Today:
