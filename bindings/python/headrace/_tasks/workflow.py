@@ -76,6 +76,7 @@ class Workflow(Generic[R_co]):
     """
 
     __slots__ = ("_db", "_now", "_root", "_spec")
+    _is_workflow = True  # For _values/compiler.py.
 
     def __init__(
         self, root: Step, spec: WorkflowSpec, db: object = None, now: bool = False

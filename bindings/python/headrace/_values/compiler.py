@@ -16,7 +16,6 @@ from typing import Any, ForwardRef, NamedTuple, TypeVar, get_args, get_origin
 
 from .._annotations import annotations_of, signature_of
 from .._headrace import Ext, JobFailed
-from .._tasks.workflow import Workflow
 from . import scalars
 from .containers import UNTYPED, Entries, Failure, FixedTuple, Items, Paged
 from .converter import Converter, Unsupported, real_class
@@ -123,7 +122,7 @@ class Compiler:
             return scalars.Choice(arguments)
         if form == "Union" or origin is types.UnionType:
             return self._union(arguments, scope)
-        if origin is Workflow and self._for_result:
+        if self._for_result and _is_workflow(origin):
             return self.compile(_result_of(annotation), scope)
         if type(origin).__name__ == "TypeAliasType":
             return self._type_alias(origin, arguments, scope)
@@ -268,9 +267,14 @@ class Compiler:
         return Scope(vars(module) if module else {}, local_names, {})
 
 
+def _is_workflow(origin: object) -> bool:
+    """Recognizes the class Workflow by a mark, because its module depends on this package."""
+    return isinstance(origin, type) and "_is_workflow" in vars(origin)
+
+
 def _result_of(annotation: Any) -> Any:
     """Returns R for `Workflow[R]`, and any other annotation unchanged."""
-    if (get_origin(annotation) or annotation) is not Workflow:
+    if not _is_workflow(get_origin(annotation) or annotation):
         return annotation
     return (get_args(annotation) or (Any,))[0]
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from functools import partial
 from traceback import walk_tb
-from typing import Any, cast
+from typing import Any, Protocol, cast
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
@@ -23,10 +23,10 @@ from .._failure import ends_job, is_interrupted_wait
 from .._headrace import Error, Invalid, JobFailed, JobInfo, Node
 from .._job_context import current_job
 from .._outcome import Cancel, CannotRun, HandBack, deciding
+from .._tasks.app import App
 from .._tasks.workflow import Workflow
 from .._worker.outcomes import Run, RunWatcher
 from . import _calls, _results
-from ._backend import Backend
 from ._framework import base, signals
 from ._results import Status
 
@@ -37,10 +37,21 @@ _SURELY_FITS = 8 * 2**20
 _NOTHING_PASSED = object()
 
 
+class _Backend(Protocol):
+    """The part of a `Backend` that running a job needs."""
+
+    alias: str
+
+    @property
+    def app(self) -> App: ...
+    def topic(self, task: Any) -> str: ...
+    def task_options(self, task: Any) -> dict[str, Any]: ...
+
+
 class _Attempt:
     """One attempt at the job of a task. All methods except the constructor may block."""
 
-    def __init__(self, backend: Backend, task: Any, watcher: RunWatcher, passed: object) -> None:
+    def __init__(self, backend: _Backend, task: Any, watcher: RunWatcher, passed: object) -> None:
         self._backend = backend
         self._watcher = watcher
         self._job = job = current_job()
@@ -174,7 +185,7 @@ def _is_requeued(cause: BaseException, stop_reason: str | None) -> bool:
     return is_cancelled or is_interrupted_wait(cause, stop_reason)
 
 
-def report_failure(backend: Backend, task: Any, info: JobInfo, why: str, is_final: bool) -> None:
+def report_failure(backend: _Backend, task: Any, info: JobInfo, why: str, is_final: bool) -> None:
     """Sends `task_finished` for an attempt that has failed without an exception of its task."""
     result = _calls.new_result(task, backend.alias, info.id, info.params or {}, info.added)
     _results.apply_info(result, info)
@@ -186,7 +197,7 @@ def report_failure(backend: Backend, task: Any, info: JobInfo, why: str, is_fina
         signals.task_finished.send_robust(type(backend), task_result=result)
 
 
-def define(backend: Backend, task: Any, watcher: RunWatcher) -> None:
+def define(backend: _Backend, task: Any, watcher: RunWatcher) -> None:
     """Adds a task to the backend's app that runs the jobs of a Django task."""
     # A task of another backend can arrive through using(), but only that backend schedules it.
     options = backend.task_options(task) if task.backend == backend.alias else {}

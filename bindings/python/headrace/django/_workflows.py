@@ -68,7 +68,7 @@ def step_of(task: Any) -> Step:
 def _define_for_test(backend: Any, task: Any) -> None:
     """Lets an `AppTester` run the task's jobs, as a worker would."""
     from .._worker.outcomes import RunWatcher  # noqa: PLC0415 - only tests need it
-    from ._running import define  # noqa: PLC0415 - that module imports the backend
+    from ._running import define  # noqa: PLC0415 - only tests need it
 
     if backend.topic(task) not in backend.app.tasks:
         define(backend, task, RunWatcher())
