@@ -8,6 +8,7 @@ from collections.abc import AsyncIterable, Iterable
 from dataclasses import dataclass
 from decimal import Decimal
 
+import aiosqlite
 import headrace
 import pytest
 from headrace import JobFailed, Workflow, gather
@@ -273,6 +274,24 @@ def test_a_workflow_commits_with_a_transaction(real, tmp_path):
         assert job.result(20) == "Decimal('3') EUR"
     assert sorted(calls) == [0, 1, 2]
     db.close()
+
+
+def test_a_workflow_commits_with_an_async_transaction(real, tmp_path):
+    async def main():
+        async with aiosqlite.connect(tmp_path / "app.db") as db:
+            await headrace.outbox.acreate(db)
+            workflow = priced(3).then(total).on_error(alarm, "me").using(db=db)
+            with pytest.raises(headrace.Invalid, match="aenqueue"):
+                workflow.enqueue()
+            job = await workflow.aenqueue()
+            await db.commit()
+            with real.relay(f"sqlite:{tmp_path / 'app.db'}"), pytest.raises(JobFailed):
+                await job.aresult(20)
+            return job.id
+
+    broken.add(1)
+    id = asyncio.run(main())
+    wait_for(lambda: ("me", id, "ERROR") in calls)
 
 
 def test_the_fixture_lists_the_jobs_and_follows_a_rollback(headrace_app):
