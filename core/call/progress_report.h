@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/call/fields.h"
+#include "core/call/workflow/report.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::call {
@@ -61,10 +62,13 @@ struct ProgressReport {
   // These two are filled in only for ReadReport::Probe::kAdd.
   std::string refusal{};  // Why an add at this node would fail or wait.
   NodeId owner{};         // The other node that would store the job, or zero.
+  // This is filled in only for ReadReport.
+  WorkflowReport workflows{};
 
   void fields(auto& f) {
     f.list(waits, kMostWaits).numbers(idle_consumers, limits::kValueElements, UINT32_MAX);
     f.span(last_sync).text(refusal, limits::kErrorBytes).id(owner);
+    f.later_if(!workflows.empty(), [&] { f.one(workflows); });
   }
 };
 

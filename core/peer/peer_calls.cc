@@ -88,6 +88,7 @@ Result<Answer> Peer::answer(const Caller&, call::ReadReport& call) {
     report.move = call::to_bytes(report_move(*parts));
   }
   auto facts = progress();
+  if (const StoreParts* parts = store()) facts.workflows = parts->owner->statistics().workflows();
   if (call.probe == Probe::kAdd) progress::report_readiness(node_, router_, store(), facts);
   if (call.probe != Probe::kNone) progress_->probe_store(call.probe == Probe::kAdd ? Level::kDisk : Level::kOs);
   report.progress = call::to_bytes(std::move(facts));

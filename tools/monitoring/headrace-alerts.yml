@@ -192,6 +192,15 @@ groups:
           summary: No worker consumes some jobs of the queue {{ $labels.queue }}.
           description: Run `headrace queue show {{ $labels.queue }}`. Start a worker, or correct the topic.
 
+      - alert: HeadraceWorkflowStuck
+        expr: headrace_workflow_parents_stuck > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs at {{ $labels.instance }} wait for parts that no owner has ({{ $value }}).
+          description: Their workflows can never finish. Run `headrace status`, which names the jobs and the remedy.
+
       - alert: HeadraceJobsWaitLong
         expr: max by (job, queue) (headrace_queue_oldest_wait_seconds unless headrace_queue_suspended == 1) > 3600
         for: 5m

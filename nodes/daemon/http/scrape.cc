@@ -40,7 +40,7 @@ std::string decimal_seconds(std::uint64_t micros) {
 constexpr std::array<QueueSeries, 11> kQueueSeries{{
     {"headrace_queue_jobs_active", "gauge", "Jobs that were sent to a consumer.",
      [](const QueueRow& queue) { return std::to_string(queue.active); }},
-    {"headrace_queue_jobs_delayed", "gauge", "Jobs that wait for their time or for a retry.",
+    {"headrace_queue_jobs_delayed", "gauge", "Jobs that wait for a time, a retry or their parts.",
      [](const QueueRow& queue) { return std::to_string(queue.delayed); }},
     {"headrace_queue_jobs_failed_total", "counter",
      "Jobs that finished as GIVEN_UP, ERROR or EXPIRED.",

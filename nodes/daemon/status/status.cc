@@ -10,6 +10,7 @@
 #include "nodes/daemon/status/status_single_disk.h"
 #include "nodes/daemon/status/status_stalls.h"
 #include "nodes/daemon/status/status_troubles.h"
+#include "nodes/daemon/status/status_workflows.h"
 
 namespace headrace::status {
 namespace {
@@ -118,9 +119,10 @@ std::vector<ReplicaSetStatus> replica_sets_of(const Survey& survey) {
 
 std::vector<QueueStatus> queues_of(const Survey& survey) {
   std::map<std::string, QueueStatus> by_name;
-  for_each_queue(survey, [&](const SurveyedNode&, const QueueInfo& info) {
+  for_each_queue(survey, [&](const SurveyedNode& owner, const QueueInfo& info) {
     QueueStatus& queue = by_name[info.name];
     queue.figures.merge(info.figures);
+    queue.waiting_parents += waiting_parents_in(owner, info.name);
     if (queue.home.empty()) queue.home = info.home;
     const auto spec = spec_of(info);
     queue.suspended |= spec.suspended;
@@ -194,9 +196,10 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   status.hosts = hosts_of(survey);
   status.replica_sets = replica_sets_of(survey);
   status.queues = queues_of(survey);
+  status.workflows = count_workflows(survey);
   count_durable_events(survey, status);
   status.troubles = find_troubles(survey, status.queues, criteria);
-  for (const auto find : {find_security_troubles, find_single_disk_work}) {
+  for (const auto find : {find_security_troubles, find_single_disk_work, find_stuck_workflows}) {
     for (Trouble& found : find(survey, criteria))
       (found.severity == Severity::kOk ? status.notes : status.troubles)
           .push_back(std::move(found));

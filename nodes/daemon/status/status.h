@@ -56,6 +56,7 @@ struct QueueStatus {
   std::uint64_t unreachable = 0;  // The last known unfinished jobs at the other owners.
   std::string home{};
   bool home_offline = false, suspended = false, draining = false;
+  std::uint64_t waiting_parents = 0;  // The DELAYED jobs that wait for their parts.
 
   bool idle() const;
 };
@@ -70,6 +71,16 @@ struct ScheduleTotals {
   std::uint64_t total = 0, troubled = 0, suspended = 0;
 };
 
+// The jobs that wait for their parts, at the owners that answered.
+struct WorkflowTotals {
+  struct Parent {
+    std::string owner{};
+    call::WorkflowReport::Parent job{};
+  };
+  std::uint64_t waiting = 0, stuck = 0;
+  std::vector<Parent> parents{};  // The oldest ones of each owner.
+};
+
 struct Status {
   std::string cluster{};
   std::string asked{};  // The name of the node that was asked.
@@ -81,6 +92,7 @@ struct Status {
   std::vector<QueueStatus> queues{};  // Sorted by name.
   std::vector<ReplicaSetStatus> replica_sets{};
   std::optional<ScheduleTotals> schedules{};
+  WorkflowTotals workflows{};
   std::uint64_t durable_pending = 0, durable_dead = 0;
   bool durable_known = true;  // If not set, an owner is missing from the two counts.
 };

@@ -53,6 +53,7 @@ Json json_of(const QueueStatus& queue) {
   return {{"name", queue.name},
           {"queued", figures.queued},
           {"delayed", figures.delayed},
+          {"waiting_parents", queue.waiting_parents},
           {"active", figures.active},
           {"unconsumed", figures.unconsumed},
           {"unreachable", queue.unreachable},
@@ -70,6 +71,17 @@ Json json_of(const ReplicaSetStatus& set) {
   json["owns"] = value_if(set.owns.has_value(), set.owns.value_or(0));
   json["last_known"] = set.last_known;
   return json;
+}
+
+Json json_of(const WorkflowTotals::Parent& parent) {
+  const auto& job = parent.job;
+  return {{"id", value_if(!job.id.is_zero(), job.id.hex())},
+          {"topic", value_if(!job.id.is_zero(), job.topic)},
+          {"owner", parent.owner},
+          {"parts", job.parts},
+          {"unfinished", job.unfinished},
+          {"unsuccessful", job.unsuccessful},
+          {"lost", job.lost}};
 }
 
 template <typename T>
@@ -100,6 +112,10 @@ Json status_json(const Status& status) {
               {"dead", status.durable_dead},
               {"complete", status.durable_known}}}};
   if (!status.replica_sets.empty()) json["replica_sets"] = json_list(status.replica_sets);
+  if (const WorkflowTotals& all = status.workflows; all.waiting > 0) {
+    json["workflows"] = {
+        {"waiting", all.waiting}, {"stuck", all.stuck}, {"parents", json_list(all.parents)}};
+  }
   if (!status.notes.empty()) json["notes"] = json_list(status.notes);
   return json;
 }

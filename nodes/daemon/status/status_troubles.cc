@@ -13,6 +13,7 @@
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_forward.h"
 #include "nodes/daemon/status/status_replicas.h"
+#include "nodes/daemon/status/status_workflows.h"
 
 namespace headrace::status {
 namespace {
@@ -466,7 +467,8 @@ class TroubleFinder final {
 
   void check_length(const SurveyedNode& node, const QueueInfo& queue) {
     const auto spec = spec_of(queue);
-    const auto length = queue.figures.queued + queue.figures.delayed;
+    const auto parents = std::min(waiting_parents_in(node, queue.name), queue.figures.delayed);
+    const auto length = queue.figures.queued + queue.figures.delayed - parents;
     if (spec.drop_oldest || length < spec.max_length) return;
     add("queue.full", kWarning, queue.name,
         "Queue " + queue.name + " has reached its max_length of " +

@@ -246,6 +246,9 @@ EXPECTED = {
     "report_with_move_body": [[[], [0, 0, 0, False], None, b"", b"x", b"e"]],
     "call_read_report_with_probe": [[127, 5, TWO, 2]],
     "report_with_progress_body": [[[], [0, 0, 0, False], None, b"", b"", b"", b"p"]],
+    "progress_with_workflows_body": [
+        [[], [], None, "", bytes(16), [[["q", 2]], [[TWO, "a", 5, 3, 1, 0]], 0, []]]
+    ],
     "progress_report_body": [[[[1, "a", 300, 2, 4, "d"]], [7], 1000, "r", TWO]],
     "move_report_body": [[TWO, 3, "q", ["s"], "o"]],
     "owners_body": [[[], [], [[TWO, "two", True, 3, 300, True, [["q", 3]], 1000]], []]],

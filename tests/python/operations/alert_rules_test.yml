@@ -111,6 +111,23 @@ tests:
         exp_samples:
           - {labels: '{queue="render", severity="warning"}', value: 1}
 
+  - name: A workflow that can never finish raises an alert, and one that waits does not
+    interval: 1m
+    input_series:
+      - series: headrace_workflow_parents_stuck{job="headrace", instance="a"}
+        values: 2x5
+      - series: headrace_workflow_parents_stuck{job="headrace", instance="b"}
+        values: 0x5
+      - series: headrace_workflow_parents_waiting{job="headrace", instance="b"}
+        values: 7x5
+    alert_rule_test:
+      - {eval_time: 4m, alertname: HeadraceWorkflowStuck, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceWorkflowStuck", alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
   - name: A long wait raises an alert unless the queue is suspended
     interval: 1m
     input_series:

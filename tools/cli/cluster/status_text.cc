@@ -15,6 +15,7 @@ using status::QueueStatus;
 using status::Severity;
 
 constexpr std::size_t kTroublesOnScreen = 10;
+constexpr std::size_t kParentsOnScreen = 5;
 
 std::string status_headline(const status::Status& all) {
   std::string text = cell(all.cluster) + ": ";
@@ -137,6 +138,8 @@ std::string queue_note_cell(const QueueStatus& queue) {
   if (queue.unreachable > 0) return std::to_string(queue.unreachable) + " unreachable";
   if (queue.figures.unconsumed > 0)
     return std::to_string(queue.figures.unconsumed) + " without a worker";
+  if (queue.waiting_parents > 0)
+    return std::to_string(queue.waiting_parents) + " waiting for parts";
   if (queue.figures.delayed > 0) return std::to_string(queue.figures.delayed) + " delayed";
   return "-";
 }
@@ -169,6 +172,27 @@ std::string queues_text(const std::vector<QueueStatus>& queues, bool complete, b
          (idle == 1 ? " queue is idle.\n" : " queues are idle.\n");
 }
 
+std::string waiting_parents_text(const status::WorkflowTotals& totals, bool wide) {
+  Table table({{"WAITING PARENT"},
+               {"TOPIC", Fit::kShrink},
+               {"OWNER", Fit::kDrop},
+               {"PARTS LEFT", Fit::kKeep, Align::kRight},
+               {"FAILED", Fit::kKeep, Align::kRight}});
+  const auto shown = std::min(totals.parents.size(), wide ? SIZE_MAX : kParentsOnScreen);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const auto& [owner, job] = totals.parents[i];
+    const bool known = !job.id.is_zero();
+    table.add({known ? job.id.hex() : "?", known ? cell(job.topic) : "?", cell(owner),
+               std::to_string(job.unfinished) + " of " + std::to_string(job.parts),
+               std::to_string(job.unsuccessful)});
+  }
+  auto text = table.text(wide);
+  if (totals.waiting <= shown) return text;
+  const auto more = totals.waiting - shown;
+  return text + std::to_string(more) +
+         (more == 1 ? " more job waits for its parts.\n" : " more jobs wait for their parts.\n");
+}
+
 std::string schedules_sentence(const std::optional<status::ScheduleTotals>& totals) {
   if (!totals) return "Schedules: ?";
   if (totals->total == 0) return "Schedules: none.";
@@ -199,6 +223,8 @@ std::string status_text(const status::Status& status, bool wide) {
   text += hosts_text(status.hosts, wide) + '\n';
   if (!status.replica_sets.empty()) text += replica_sets_text(status.replica_sets, wide) + '\n';
   text += queues_text(status.queues, status.durable_known, wide);
+  if (!status.workflows.parents.empty())
+    text += '\n' + waiting_parents_text(status.workflows, wide) + '\n';
   text += schedules_sentence(status.schedules) + '\n' + durable_sentence(status) + '\n';
   return status.notes.empty() ? text : text + "\nNotes:\n" + troubles_text(status.notes, wide);
 }

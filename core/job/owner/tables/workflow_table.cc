@@ -102,7 +102,7 @@ void WorkflowTable::on_new_wait(const Job& job) {
 void WorkflowTable::on_wait_ended(std::uint64_t number) {
   const auto at = parents_.find(number);
   if (at == parents_.end() || !std::exchange(at->second.waits, false)) return;
-  --waiting_parents_;
+  waiting_.erase(number);
   complete_.erase(number);
   changed(at->second.key);
 }
@@ -110,7 +110,7 @@ void WorkflowTable::on_wait_ended(std::uint64_t number) {
 void WorkflowTable::add_parent(const Standing& job, const JobId& id) {
   const PartsWait& wait = *job.wait;
   parents_[job.number] = {id, wait.key, wait.parts, wait.mode, job.lane, wait.waits};
-  if (wait.waits) ++waiting_parents_;
+  if (wait.waits) waiting_.insert(job.number);
   Entry& entry = entries_[wait.key];
   entry.parents.push_back(job.number);
   entry.unwanted = false;
@@ -260,7 +260,7 @@ void WorkflowTable::invariants() const {
       waiting += parent->waits ? 1 : 0;
     }
   }
-  HEADRACE_INVARIANT(parents == parents_.size() && waiting == waiting_parents_,
+  HEADRACE_INVARIANT(parents == parents_.size() && waiting == waiting_.size(),
                      "Each parent is listed at its wait key, and is counted while it waits.");
   HEADRACE_INVARIANT(unclaimed == unclaimed_.size() && unwanted == unwanted_.size(),
                      "Outcomes without a parent are either offered to other owners or erased.");

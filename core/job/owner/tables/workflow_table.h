@@ -82,7 +82,8 @@ class WorkflowTable final {
   void mark_stuck(const JobId& key, std::uint32_t lost_parts);
   const std::map<JobId, std::uint32_t>& stuck_keys() const { return stuck_; }
 
-  std::uint64_t waiting_parents() const { return waiting_parents_; }
+  std::uint64_t waiting_parents() const { return waiting_.size(); }
+  const std::set<std::uint64_t>& waiting_numbers() const { return waiting_; }  // Of those parents.
   std::uint64_t unclaimed_outcomes() const;
   bool empty() const { return entries_.empty(); }
 
@@ -100,10 +101,10 @@ class WorkflowTable final {
   Journal& journal_;
   std::unordered_map<JobId, Entry> entries_;
   std::unordered_map<std::uint64_t, Parent> parents_;
-  std::set<std::uint64_t> complete_;
+  std::set<std::uint64_t> waiting_, complete_;
   std::set<JobId> unclaimed_, unwanted_;
   std::map<JobId, std::uint32_t> incomplete_, stuck_;
-  std::uint64_t last_version_ = 0, unclaimed_news_ = 0, waiting_parents_ = 0;
+  std::uint64_t last_version_ = 0, unclaimed_news_ = 0;
   WriteBatch rows_;  // Reused, to save an allocation for each part.
 };
 

@@ -5,6 +5,7 @@
 
 #include <deque>
 
+#include "core/job/owner/views/workflow_report.h"
 #include "core/job/owner/workers/reachability_monitor.h"
 #include "core/job/queues/queue_scan.h"
 
@@ -35,6 +36,8 @@ class QueueStatistics final {
   // scans one small slice, and the queues keep the results of the last complete scan.
   using Measured = std::function<void(call::QueueMetrics metrics)>;
   void measure_queues(Turn& turn, Measured done);
+
+  call::WorkflowReport workflows() { return report_workflows(storage_.workflows(), queues_); }
 
   // These two set JobInfo::why. The second one is for the results of a search.
   void explain(JobInfo& info, const Job& job) const;
