@@ -6,6 +6,7 @@
 
 #include "core/job_store/journal.h"
 #include "core/job_store/rows.h"
+#include "core/store/meta.h"
 #include "core/store/quarantine.h"
 #include "headrace/limits/node.h"
 
@@ -71,6 +72,7 @@ class CopyMender final {
         quarantine(batch(), key, sealed, kStray);
       });
     }
+    mend_workflows();
     put_head();
     write();
     if (!good_) return fail(good_.error());
@@ -123,6 +125,7 @@ class CopyMender final {
       ++counts_.lost;
       return false;
     }
+    has_workflows_ |= job.in_workflow();
     if (job.foreign_id) put_number(batch(), keys::job_id(job.id), job.number);
     if (is_terminal(job.state)) {
       ++counts_.ended;
@@ -146,6 +149,19 @@ class CopyMender final {
     each_entry(body_of(sealed), [&](unsigned slot, BytesView) {
       if (!remains.jobs[slot]) ++counts_.lost;
     });
+  }
+
+  // Only an outcome leads to its large result, so nothing else would erase that row. The row with
+  // the format may be lost or outdated, and an older release would then run the parents early.
+  void mend_workflows() {
+    using enum keys::Space;
+    walk(kPartOutcome, [&](BytesView, BytesView) { has_workflows_ = true; });
+    walk(kPartResult, [&](BytesView key, BytesView sealed) {
+      const auto outcome = rows_.get(static_cast<char>(kPartOutcome) + Bytes(key.substr(1)));
+      if (!outcome) good_ = fail(outcome.error());
+      if (outcome && !*outcome) quarantine(batch(), key, sealed, "its outcome is lost");
+    });
+    if (has_workflows_) meta::set_format_version(batch(), meta::kWorkflowFormat);
   }
 
   // With an outdated header row, the next opening would mistake newer jobs for an incomplete add.
@@ -172,6 +188,7 @@ class CopyMender final {
   std::map<std::tuple<std::string, std::uint8_t, std::string, std::string>, LaneNumber> lanes_;
   std::uint64_t highest_ = 0;  // The highest job number or row serial.
   std::uint64_t next_job_ = 0;
+  bool has_workflows_ = false;
 };
 
 // Returns whether the copy has jobs of format 1. If it has, this restores a lost counter of format

@@ -9,6 +9,7 @@ import headrace
 import pytest
 from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
 from waiting import wait_for
+from workflow_rows import add_workflow, part
 
 OPTIONS = ("id", "topic", "queue", "params", "priority", "max_attempts", "key", "title", "tags")
 OPTIONS += ("unique", "state", "not_before", "expires")
@@ -86,6 +87,42 @@ def test_the_jobs_of_a_superseded_majority_are_reported_and_added_again(cluster)
         in_set = [job.id for job in client.jobs.find(limit=1_000)]
         assert in_set == [shared, holder, *ordered, *special, small[0], last, *small[1:]]
     assert not list(b.data.glob("*.salvaging"))
+
+
+def test_a_parent_is_listed_and_never_added_without_its_parts(tmp_path):
+    with Cluster(tmp_path) as site:
+        site.start("a")
+        site.create()
+        host, database = site["a"], tmp_path / "a/replica/db"
+
+        def add(*jobs):
+            site.wait_healthy()
+            with headrace.Node(join=host.endpoint, cluster=site.name, owner="main") as node:
+                node.wait_ready()
+                return add_workflow(node, *jobs)
+
+        add({"topic": "shared"}, part("shared.part"))
+        host.stop()
+        shutil.copytree(database, tmp_path / "snapshot")
+        host.start()
+        root = add({"topic": "merge", "on_error": {"topic": "alert"}}, part("frame"))
+        host.stop()
+        shutil.copytree(database.parent, tmp_path / "kept")
+        for path in database.iterdir():
+            path.unlink()
+        shutil.copytree(tmp_path / "snapshot", database, dirs_exist_ok=True)
+        host.start()
+        site.wait_healthy()
+
+        report = site.json("store", "salvage", "kept", code=1)
+        assert (report["added"], report["failed"]) == (3, [])
+        merge, alert = report["parents"]
+        assert (merge["id"], "at alert" in alert["reason"]) == (root, True)
+        again = site.run("store", "salvage", "kept", code=1)
+        assert f"at merge needs its parts in the workflow {root}" in again.stdout
+        assert "will not finish" in again.stderr
+        with headrace.connect(host.endpoint) as client:
+            assert [job.topic for job in client.jobs.find()] == ["shared", "shared.part", "frame"]
 
 
 def add_with_generated_id(site, topic):

@@ -135,6 +135,7 @@ KeptReplica::UnfinishedJob KeptReplica::read(std::uint64_t number) {
   if (!reader_->payload(*stored)) found.damage = "its payload is damaged";
   found.job = kept_job_to_add(*stored);
   if (!stored->foreign_id) found.generated_at = stored->added;
+  if (stored->wait) found.parent_in = stored->root();
   return found;
 }
 

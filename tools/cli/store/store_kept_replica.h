@@ -35,6 +35,8 @@ class KeptReplica final {
     std::string damage{};  // Why the job cannot be added, if it cannot.
     // When the job was added, if the set's node has generated the job's ID.
     std::optional<WallTime> generated_at{};
+    // The root of the job's workflow, if the job needs parts. Added alone, it would run without them.
+    std::optional<JobId> parent_in{};
   };
 
   // kInvalid: `directory` is no replica. kInUse: a node or another command uses it. kStore.

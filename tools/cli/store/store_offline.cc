@@ -5,6 +5,7 @@
 #include "core/job_store/mend.h"
 #include "core/job_store/rows.h"
 #include "core/job_store/segment.h"
+#include "core/store/meta.h"
 #include "core/store/quarantine.h"
 #include "core/store/repair.h"
 #include "nodes/storage/data_directory.h"
@@ -63,12 +64,14 @@ const char* what_is_in(char letter) {
     case 'T': return "marks of schedules";
     case 'U': return "unique keys";
     case 'V': return "views";
+    case 'W': return "outcomes of parts";
     case 'i': return "ids of jobs";
     case 'm': return "facts of store and node";
     case 'o': return "results";
     case 'p': return "payloads";
     case 'q': return "quarantine";
     case 's': return "shared records";
+    case 'w': return "large results of parts";
     case 'z': return "log and votes of a replica";
     default: return "-";
   }
@@ -102,6 +105,27 @@ void print_survey(const Survey& found) {
   }
   std::cout << table(rows);
   print_findings(std::cout, found);
+}
+
+// Like survey(), with a note if some releases cannot open the store.
+Result<Survey> survey_with_format(const std::filesystem::path& data) {
+  MemoryStore format_row;
+  auto found = survey(data, [&](BytesView key, BytesView value) -> Result<void> {
+    if (key != keys::meta("format").view()) return {};
+    WriteBatch batch;
+    batch.put(key, value);
+    return format_row.write(batch, true);
+  });
+  const auto read =
+      format_row.snapshot().and_then([](const auto& rows) { return meta::format_version(*rows); });
+  const auto format = read ? read->value_or(0) : 0;  // The survey reports an unreadable row.
+  if (!found || format < meta::kWorkflowFormat) return found;
+  found->files.notes.push_back(
+      "the store has format " + std::to_string(format) +
+      (format > meta::kNewestFormat
+           ? ", which only a newer release can open"
+           : ", because it has held a workflow; release 0.3 and older cannot open it"));
+  return found;
 }
 
 constexpr const char* kAfterReplicaDamage =
@@ -173,7 +197,7 @@ int run_store_check(const Arguments& arguments) {
   options.example("headrace store check /backup/monday");
   std::filesystem::path data;
   if (const auto code = parse_with_data(options, arguments, data)) return *code;
-  auto found = survey(data);
+  auto found = survey_with_format(data);
   if (!found) return ended(options, found.error());
   if (!identity_is_whole(data)) found->files.damage.emplace_back(kNoIdentity);
   const auto surveyed = survey_replica(data);

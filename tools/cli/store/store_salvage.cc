@@ -61,7 +61,7 @@ struct SalvageReport {
   };
   std::uint64_t added = 0;    // Includes jobs that the set already had.
   std::uint64_t earlier = 0;  // An earlier run has dealt with them.
-  std::vector<Remark> duplicates{}, failed{}, new_ids{};
+  std::vector<Remark> duplicates{}, failed{}, new_ids{}, parents{};
 };
 
 class JobSalvage final {
@@ -76,7 +76,9 @@ class JobSalvage final {
         ++report_.earlier;
       } else if (!found.damage.empty()) {
         report_.failed.push_back({found.job.id, found.damage});
-      } else if (auto taken = take(std::move(found), number); !taken) {
+      } else if (auto taken =
+                     found.parent_in ? leave_out(found, number) : take(std::move(found), number);
+                 !taken) {
         return fail(taken.error());
       }
     }
@@ -93,23 +95,44 @@ class JobSalvage final {
     return JobId::from_halves(id.high() ^ static_cast<std::uint64_t>(time), id.low());
   }
 
-  // The set's node counts its IDs up. After a rollback or a recovery, it may have given the same ID
-  // to another job, or may still do so. So such an ID stays only if the set has this very job.
-  Result<void> choose_id(Found& found, std::uint64_t number) {
-    if (!found.generated_at || !found.job.id) return {};
+  Result<bool> is_in_set(const Found& found, std::uint64_t number) {
     // GetJob would go on to the other owners, and fail if one of them is offline.
     call::FindJobs same{.query = {JobQuery::Detail::kBrief}};
     same.filter.limit = 1;
     same.filter.id_part = found.job.id->hex();
-    same.filter.since = *found.generated_at;
-    same.filter.until = *found.generated_at + Micros{1};
+    if (found.generated_at) {
+      same.filter.since = *found.generated_at;
+      same.filter.until = *found.generated_at + Micros{1};
+    }
     if (is_same_set_) {  // The job has the same number there, which saves a search of all jobs.
       same.query.above = number - 1;
       same.query.below = number + 1;
     }
-    const auto known = ask(target_, std::move(same), kSalvageAnswersWithin);
-    if (!known) return fail(known.error());
-    if (!known->jobs.empty()) return {};
+    return ask(target_, std::move(same), kSalvageAnswersWithin).map([](const auto& known) {
+      return !known.jobs.empty();
+    });
+  }
+
+  // No call adds a parent together with the outcomes that its parts already have.
+  Result<void> leave_out(const Found& parent, std::uint64_t number) {
+    return is_in_set(parent, number).map([&](bool is_there) {
+      if (is_there) {
+        ++report_.added;
+      } else {
+        report_.parents.push_back({parent.job.id, "the job at " + parent.job.topic +
+                                                      " needs its parts in the workflow " +
+                                                      parent.parent_in->hex()});
+      }
+    });
+  }
+
+  // The set's node counts its IDs up. After a rollback or a recovery, it may have given the same ID
+  // to another job, or may still do so. So such an ID stays only if the set has this very job.
+  Result<void> choose_id(Found& found, std::uint64_t number) {
+    if (!found.generated_at || !found.job.id) return {};
+    const auto is_there = is_in_set(found, number);
+    if (!is_there) return fail(is_there.error());
+    if (*is_there) return {};
     report_.new_ids.push_back({found.job.id, "its new ID is " + spare_id(found).hex()});
     found.job.id = spare_id(found);
     return {};
@@ -245,6 +268,7 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
                            {"earlier", report.earlier},
                            {"duplicates", remarks_json(report.duplicates)},
                            {"failed", remarks_json(report.failed)},
+                           {"parents", remarks_json(report.parents)},
                            {"new_ids", remarks_json(report.new_ids)},
                            {"lost", kept.lost},
                            {"durable_events", kept.durable_events},
@@ -257,6 +281,7 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
     std::cout << "Jobs that an earlier run has handled: " << report.earlier << '\n';
   print_remarks("Jobs with a new ID", report.new_ids);
   print_remarks("Duplicates that were left out", report.duplicates);
+  print_remarks("Parents in workflows that were left out", report.parents);
   print_remarks("Jobs that could not be added", report.failed);
   if (kept.durable_events > 0)
     std::cout << "Waiting durable events, which cannot be added: " << kept.durable_events << '\n';
@@ -276,7 +301,8 @@ int run_store_salvage(const Arguments& arguments) {
       "The jobs keep their payloads and options, and the order within each key. They keep their "
       "IDs, unless the set may use such an ID again. Their "
       "attempts and checkpoints start again. In a full queue with drop_oldest, they push newer "
-      "jobs out. Finished jobs and durable events are not added. You can repeat "
+      "jobs out. Finished jobs and durable events are not added. The jobs of a workflow that have "
+      "parts are listed and not added, and its other jobs are added as plain jobs. You can repeat "
       "the command, which adds no job twice. The exit code is 1 if a job could not be added, or "
       "if the replica is damaged.");
   options.positional("dir");
@@ -313,7 +339,14 @@ int run_store_salvage(const Arguments& arguments) {
         "warning of `headrace status`, delete " +
         (directory / "unsalvaged").string());
   }
-  if (!report->failed.empty() || summary.lost > 0 || summary.damaged) return kFailure;
+  if (!report->parents.empty()) {
+    print_warning(
+        "the workflows of the listed parents will not finish; add them again, and to end the "
+        "warning of `headrace status`, delete " +
+        (directory / "unsalvaged").string());
+  }
+  if (!report->failed.empty() || !report->parents.empty() || summary.lost > 0 || summary.damaged)
+    return kFailure;
   const auto cleared = hosting::mark_salvaged(directory);
   return cleared ? kDone : failure(cleared.error());
 }

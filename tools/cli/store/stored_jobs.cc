@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "core/base/utf8.h"
+#include "core/job_store/outcome_rows.h"
 #include "core/job_store/upgrade.h"
 #include "core/settings/settings_table.h"
 #include "core/store/keys.h"
@@ -17,9 +18,9 @@ namespace {
 
 bool is_bulk_row(BytesView key) {
   using keys::Space;
-  return std::ranges::any_of(
-      std::array{Space::kPayload, Space::kResult, Space::kLine, Space::kRetained, Space::kEventIds},
-      [&](Space space) { return keys::in_space(key, space); });
+  return std::ranges::any_of(std::array{Space::kPayload, Space::kResult, Space::kPartResult,
+                                        Space::kLine, Space::kRetained, Space::kEventIds},
+                             [&](Space space) { return keys::in_space(key, space); });
 }
 
 }  // namespace
@@ -74,12 +75,23 @@ Result<StoredJobs> StoredJobs::read(const std::filesystem::path& data) {
   const NodeId owner = owner_of_directory(data);
   const auto upgraded = job::upgrade(*jobs.store_, owner, now, [](LogCode, const std::string&) {});
   if (!upgraded) return fail(upgraded.error());
-  const auto queues = jobs.store_->snapshot().and_then(
-      [](const std::unique_ptr<Snapshot>& rows) { return read_stored_queues(*rows); });
+  const auto queues = jobs.store_->snapshot().and_then([&](const std::unique_ptr<Snapshot>& rows) {
+    return jobs.count_finished_parts(*rows).and_then([&] { return read_stored_queues(*rows); });
+  });
   if (!queues) return fail(queues.error());
   jobs.from_ = {owner, now.wall, now.wall.time_since_epoch(), *queues};
   jobs.sound_ = found->sound();
   return jobs;
+}
+
+// The record of a parent has these counts only after its wait has ended.
+Result<void> StoredJobs::count_finished_parts(const Snapshot& rows) {
+  const auto count = [this](const JobId& key, const PartOutcome& outcome, bool) {
+    JobParts& parts = finished_parts_[key];
+    if (outcome.rank().is_final)
+      ++(outcome.rank().succeeded ? parts.succeeded : parts.unsuccessful);
+  };
+  return job::each_outcome(rows, count).map([](std::uint64_t) {});
 }
 
 Result<void> StoredJobs::walk(const job::Filter& filter,
@@ -127,7 +139,12 @@ Result<JobPage> StoredJobs::search(const JobFilter& filter) const {
     }
     const bool whole = reader.errors(one) && reader.notes(one) && reader.result(one);
     page.jobs.push_back(job::to_listed(one, from_, query.detail));
-    if (!whole) page.jobs.back().result.reset();
+    JobInfo& info = page.jobs.back();
+    if (!whole) info.result.reset();
+    if (one.waits() && info.parts && finished_parts_.contains(one.wait->key)) {
+      const JobParts& finished = finished_parts_.at(one.wait->key);
+      info.parts = {info.parts->total, finished.succeeded, finished.unsuccessful};
+    }
     return true;
   });
   if (!walked) return fail(walked.error());

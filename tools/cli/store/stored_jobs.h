@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 
 #include "core/job_store/filter.h"
@@ -30,12 +31,14 @@ class StoredJobs final {
   Result<void> each(const std::function<void(const job::Job&)>& use) const;
 
  private:
+  Result<void> count_finished_parts(const Snapshot& rows);
   // Calls `use` with each job that `filter` takes, until `use` returns false.
   Result<void> walk(const job::Filter& filter,
                     const std::function<bool(job::JobReader&, job::Job&)>& use) const;
 
   std::unique_ptr<MemoryStore> store_ = std::make_unique<MemoryStore>();
   job::ViewContext from_{};
+  std::map<JobId, JobParts> finished_parts_;  // By wait key, and without the totals.
   bool sound_ = false;
 };
 
