@@ -116,7 +116,7 @@ prove_calendar() {
 subject python "The other Python tests with the marker long, such as the benchmarks of other systems"
 prove_python() {
   setup_groups=long setup_apt
-  build/venv/bin/python -m pip install --disable-pip-version-check eclipse-zenoh
+  build/venv/bin/python -m pip install --disable-pip-version-check eclipse-zenoh 'celery[redis]'
   pytest_all tests/python --ignore tests/python/replicas -m 'long and not released'
 }
 

@@ -89,6 +89,40 @@ def test_tasks_are_enqueued_and_run_by_a_worker() -> None:
     assert "processes 0" in bench("--processes", "0", what="tasks").stderr
 
 
+SMALL_WORKFLOW = ["--count", "50", "--rounds", "1", "--json"]
+
+
+@pytest.mark.ci
+def test_a_workflow_is_measured_beside_plain_jobs() -> None:
+    done = bench(*SMALL_WORKFLOW, what="workflows")
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    assert (figures["count"], figures["baseline"]) == (50, "plain jobs")
+    assert figures["ratio"] == pytest.approx(50 / figures["total_s"] / figures["baseline_per_s"])
+    assert 0 < figures["add_s"] < figures["total_s"]
+    assert figures["longest_pause_ms"] >= 5 and figures["rss_mb"] > 0
+    assert "count 120000" in bench("--count", "120000", what="workflows").stderr
+    assert "--celery needs --python" in bench("--celery", what="workflows").stderr
+
+
+@pytest.mark.ci
+def test_a_workflow_of_tasks_is_measured() -> None:
+    done = bench(f"--python={sys.executable}", *SMALL_WORKFLOW, what="workflows")
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    assert figures["parts_per_s"] == pytest.approx(50 / figures["total_s"]) and "ratio" not in figures
+
+
+@pytest.mark.long
+def test_a_celery_chord_is_measured() -> None:
+    if not shutil.which("redis-server") or importlib.util.find_spec("celery") is None:
+        pytest.skip("needs the package redis-server and the Python package celery[redis]")
+    done = bench(f"--python={sys.executable}", "--celery", *SMALL_WORKFLOW, what="workflows")
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    assert figures["baseline"] == "Celery chord" and figures["ratio"] > 0
+
+
 SMALL_HEADLINE = [f"--python={sys.executable}", "--shrink", "500", "--rounds", "1", "--json"]
 
 

@@ -11,6 +11,7 @@
 #include "tools/bench/command/bench_options.h"
 #include "tools/bench/command/bench_replicas.h"
 #include "tools/bench/command/bench_scrape.h"
+#include "tools/bench/command/bench_workflows.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/events/events.h"
 #include "tools/bench/events/events_python.h"
@@ -444,6 +445,7 @@ const std::vector<cli::Command>& benches() {
       {"latency", "the round-trip time of an event", run_latency},
       {"jobs", "jobs per second, and how soon a job starts", run_jobs_bench},
       {"tasks", "Python tasks per second", run_tasks},
+      {"workflows", "a workflow with many parts, beside plain jobs or Celery", run_workflows_bench},
       {"backlog", "the cost of many waiting jobs", run_backlog},
       {"travel", "jobs that move between owner nodes", run_travel},
       {"replicas", "the speed of a replica set, and its failover", run_replicas_bench},

@@ -9,6 +9,24 @@
 #include "tools/bench/tasks_python_program.h"
 
 namespace headrace::bench {
+namespace {
+
+Result<nlohmann::json> run_task_program(const char* role, const TasksOptions& options,
+                                        const Progress& progress) {
+  const auto scratch = Scratch::make(options.directory);
+  if (!scratch) return fail(scratch.error());
+  const PythonPair pair{.interpreter = options.interpreter,
+                        .program = tasks_python::kProgram,
+                        .roles = {"owner", role},
+                        .arguments = {std::to_string(options.count),
+                                      std::to_string(options.processes), (*scratch)->file("")},
+                        .pin = false,
+                        .what = "tasks",
+                        .count = 1};  // The program reports its progress as a fraction.
+  return run_pair(pair, progress);
+}
+
+}  // namespace
 
 Result<TasksOptions> checked(TasksOptions options) {
   if (options.interpreter.empty()) options.interpreter = usual_interpreter();
@@ -19,17 +37,13 @@ Result<TasksOptions> checked(TasksOptions options) {
 }
 
 Result<nlohmann::json> measure_tasks(const TasksOptions& options, const Progress& progress) {
-  const auto scratch = Scratch::make(options.directory);
-  if (!scratch) return fail(scratch.error());
-  const PythonPair pair{.interpreter = options.interpreter,
-                        .program = tasks_python::kProgram,
-                        .roles = {"owner", "producer"},
-                        .arguments = {std::to_string(options.count),
-                                      std::to_string(options.processes), (*scratch)->file("")},
-                        .pin = false,
-                        .what = "tasks",
-                        .count = 1};  // The program reports its progress as a fraction.
-  return run_pair(pair, progress);
+  return run_task_program("producer", options, progress);
+}
+
+Result<double> measure_task_workflow(const TasksOptions& options) {
+  return run_task_program("workflow", options, {}).map([](const nlohmann::json& figures) {
+    return figures.at("seconds").get<double>();
+  });
 }
 
 nlohmann::json to_json(const TasksOptions& options, nlohmann::json figures) {

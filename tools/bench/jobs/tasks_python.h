@@ -22,6 +22,8 @@ struct TasksOptions {
 Result<TasksOptions> checked(TasksOptions options);
 // Returns the figures by their names.
 Result<nlohmann::json> measure_tasks(const TasksOptions& options, const Progress& progress);
+// Returns the seconds from building a workflow with `count` parts to the result of its root.
+Result<double> measure_task_workflow(const TasksOptions& options);
 nlohmann::json to_json(const TasksOptions& options, nlohmann::json figures);
 
 }  // namespace headrace::bench

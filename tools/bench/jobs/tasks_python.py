@@ -1,4 +1,4 @@
-"""The processes of `headrace bench tasks`, which embeds this program (see python_pair.h).
+"""The processes of `headrace bench tasks` and `bench workflows --python` (see python_pair.h).
 
 The owner stores the jobs. The producer enqueues them as a client, and starts the workers.
 """
@@ -14,6 +14,7 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 try:
@@ -34,6 +35,14 @@ def plain(number: int, text: str) -> None: ...
 
 @app.task
 async def coroutine(number: int, text: str) -> None: ...
+
+@app.task
+def increment(number: int) -> int:
+    return number + 1
+
+@app.task
+def total(numbers: list[int]) -> int:
+    return sum(numbers)
 """
 # A handler without an App, which reads the same parameters.
 BARE_WORKER = """
@@ -130,18 +139,43 @@ def enqueue_singly(task: headrace.Task[..., Any], count: int) -> dict[str, float
     }
 
 
-def produce(count: int, processes: int, folder: Path) -> None:
+@contextmanager
+def imported_tasks(folder: Path) -> Iterator[ModuleType]:
+    """Yields the module with the app, and lets the owner end afterwards."""
     os.environ["HEADRACE_NODE"] = sys.stdin.readline().strip()
     # The workers and the script import the app from the folder.
     os.environ["PYTHONPATH"] = os.pathsep.join([str(folder), *map(os.path.abspath, sys.path)])
     sys.path.insert(0, str(folder))
     (folder / "bench_tasks.py").write_text(APP)
     tasks = importlib.import_module("bench_tasks")
-    client = tasks.app.client
+    yield tasks
+    tasks.app.client.publish("bench.finished")
+    tasks.app.close()
 
-    logged = [sys.executable, "-m", "headrace", "worker", "bench_tasks:app", "--json"]
-    logged += ["--processes", str(processes)]
-    quiet = [*logged, "--log-level", "warning"]
+
+def worker_command(processes: int, *options: str) -> list[str]:
+    command = [sys.executable, "-m", "headrace", "worker", "bench_tasks:app", "--json"]
+    return [*command, "--processes", str(processes), *options]
+
+
+def run_workflow(tasks: ModuleType, count: int, processes: int, folder: Path) -> None:
+    def run(parts: int) -> float:
+        began = time.monotonic()
+        gathered = headrace.gather(tasks.increment.bind(n) for n in range(parts))
+        result = gathered.then(tasks.total).enqueue().result()
+        if result != sum(range(parts + 1)):
+            sys.exit(f"the workflow has the wrong result {result}")
+        return time.monotonic() - began
+
+    with running([worker_command(processes, "--log-level", "warning")], folder / "log"):
+        run(10 * processes)  # The worker is ready after this.
+        print(json.dumps({"seconds": run(count)}), flush=True)
+
+
+def produce(tasks: ModuleType, count: int, processes: int, folder: Path) -> None:
+    client = tasks.app.client
+    logged = worker_command(processes)
+    quiet = worker_command(processes, "--log-level", "warning")
     cases = {
         "bare_runs_per_s": (tasks.plain, [[sys.executable, "-c", BARE_WORKER]] * processes),
         "task_runs_per_s": (tasks.plain, [quiet]),
@@ -161,12 +195,12 @@ def produce(count: int, processes: int, folder: Path) -> None:
     runs = [subprocess.check_output([sys.executable, "-c", SCRIPT]) for _ in range(SCRIPT_RUNS)]
     figures["first_enqueue_ms"] = statistics.median(map(float, runs)) * 1000
     print(json.dumps(figures), flush=True)
-    client.publish("bench.finished")
-    tasks.app.close()
 
 
 role, count, processes, folder = sys.argv[1:]
 if role == "owner":
     own(Path(folder))
 else:
-    produce(int(count), int(processes), Path(folder))
+    measure = run_workflow if role == "workflow" else produce
+    with imported_tasks(Path(folder)) as module:
+        measure(module, int(count), int(processes), Path(folder))
