@@ -317,7 +317,7 @@ TEST_CASE("An error handler runs once if its job does not succeed, and otherwise
 }
 
 TEST_CASE("A client adds parts whose results need several pages (Hatchet 4288)") {
-  constexpr int kParts = 1'200;  // `headrace bench` runs 100,000.
+  constexpr int kParts = 1'200;  // A long Python test has 100,000.
   const TemporaryDirectory data;
   auto node = open_owner(data);
   const auto result_of = [](int n) {

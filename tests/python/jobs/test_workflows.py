@@ -37,6 +37,20 @@ def test_a_parent_reads_the_results_in_the_order_of_its_parts(busy, count):
         assert client.jobs.add_workflow(squares(count)).result(60) == [n * n for n in range(count)]
 
 
+@pytest.mark.long
+def test_a_client_adds_100000_parts_with_results_of_1_kib(node):
+    def result_of(n):
+        return f"{n:01024}"
+
+    def count_right(running):
+        return sum(part.result == result_of(n) for n, part in enumerate(running.parts()))
+
+    node.consume("square", lambda running: result_of(running.params["n"]))
+    node.consume("collect", count_right)
+    with headrace.connect(node.endpoint) as client:
+        assert client.jobs.add_workflow(squares(100_000)).result(200) == 100_000
+
+
 def test_a_waiting_parent_shows_its_parts(busy):
     parts = [job("square", params={"n": 3}), job("nobody"), job("fail")]
     root = busy.jobs.add_workflow(job("collect", parts))
