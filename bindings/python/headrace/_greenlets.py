@@ -30,7 +30,7 @@ _Method = Callable[..., Any]
 _WAITING_METHODS = {
     "Client": "__exit__ close members metrics publish request request_all subscribe",
     "JobHandle": "info result",
-    "Jobs": "add count find get handle payload remove retry stop",
+    "Jobs": "add add_workflow count find get handle parts payload remove retry stop",
     "Node": "__exit__ close hand_over metrics request request_all wait_listener wait_ready",
     "Outbox": "discard drop forward info is_running nudge pause purge_once relay_once remove "
     "resume retry rows start stop",
@@ -38,10 +38,11 @@ _WAITING_METHODS = {
     "Queues": "__iter__ info resume_node suspend_node",
     "Registration": "unregister",
     "Replicas": "add create dissolve list promote recover remove",
-    "RunningJob": "keep",
+    "RunningJob": "keep parts",
     "Settings": "__bool__ __contains__ __delitem__ __getitem__ __iter__ __len__ __setitem__ get "
     "items keys remove set values",
     "_Items": "commit",
+    "_PartPages": "read",
     "_ScheduleCalls": "list move prune remove resume run set show suspend",
 }
 

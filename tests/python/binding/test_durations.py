@@ -112,7 +112,7 @@ async def open_instances(stack, folder, released):
     async_node.consume("held", hold_async)
     task = headrace.App("shop", node=node.endpoint).task(nothing)
     stack.callback(task.app.client.close)
-    found = [task, task.app, task.enqueue()]
+    found = [task, task.app, task.enqueue(), task.bind()]
     for one, connect in (node, headrace.connect), (async_node, aio.connect):
         client = connect(one.endpoint)
         stack.push_async_callback(lambda client=client: settle(client.close()))
@@ -145,6 +145,7 @@ class Caller:
             "id": "ab" * 16,
             "jobs": [{"topic": "t"}],
             "when": "@daily",
+            "workflow": headrace.WorkflowSpec({"topic": "t"}),
         }
 
     async def call(self, module, name, method, required, keywords):

@@ -47,6 +47,26 @@ def test_other_greenlets_run_while_a_call_waits(tmp_path, prelude):
     run_program(tmp_path, body, prelude)
 
 
+def test_other_greenlets_run_while_a_workflow_is_added_and_read(tmp_path):
+    body = """
+    def letting_others_run(call):
+        other = gevent.spawn(int)
+        result = call()
+        assert other.ready()
+        return result
+
+    node.consume("part", lambda job: 7)
+    spec = headrace.WorkflowSpec({"topic": "root"}, [headrace.WorkflowSpec({"topic": "part"})])
+    root = letting_others_run(lambda: client.jobs.add_workflow(spec))
+    with gevent.Timeout(30):
+        while root.info().state != "QUEUED":
+            gevent.sleep(0.01)
+    reader = letting_others_run(lambda: client.jobs.parts(root.id))
+    assert letting_others_run(lambda: [part.result for part in reader]) == [7]
+    """
+    run_program(tmp_path, body)
+
+
 def test_a_future_can_be_awaited(tmp_path):
     body = """
     future = client.jobs.add("answer").future()
