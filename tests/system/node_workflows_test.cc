@@ -35,8 +35,9 @@ JobOutcome merge_parts(RunningJob& job) {
 
 // Runs `part` and `merge` jobs, and counts the runs. A part fails while its number is `broken`.
 struct Farm {
-  explicit Farm(Node& node)
-      : parts(must(node.consume("part", [this](RunningJob& job) { return run_part(job); },
+  explicit Farm(Node& node, unsigned failures = 0)
+      : failed_attempts(failures),
+        parts(must(node.consume("part", [this](RunningJob& job) { return run_part(job); },
                                 {.parallel = 2}))),
         merges(must(node.consume("merge", [this](RunningJob& job) {
           ++merge_runs;
@@ -51,7 +52,7 @@ struct Farm {
   }
 
   std::atomic<int> part_runs{0}, merge_runs{0}, broken{-1};
-  std::atomic<unsigned> failed_attempts{0};
+  unsigned failed_attempts;  // Of each part.
   Consumer parts, merges;
 };
 
@@ -84,9 +85,9 @@ TEST_CASE("A parent starts once, after parts that needed several attempts (Celer
   CHECK(jobs_of(node, root.id(), "part").at(3).parent == root.id());
 
   auto worker = open_worker(node);
-  Farm farm(worker);
-  farm.failed_attempts = 2;
+  const Farm farm(worker, 2);
   CHECK(must(root.result(kLong)) == first_numbers(20));
+  CHECK(farm.part_runs == 60);
   CHECK(farm.merge_runs == 1);
   CHECK(must(root.info()).parts->succeeded == 20);
   CHECK(node.jobs().retry(root.id()).error().code == Code::kInvalid);
