@@ -96,7 +96,7 @@ Result<Json> show_failure_group(const Request& request) {
 // The group may have gained jobs since the user confirmed the change: new failures, and old
 // failures that the console had not read. The times of the group's first and last failure exclude
 // those jobs. The count limits the change even if the owner nodes' clocks differ.
-Result<Json> change_failure_group(const Request& request, control::Choose choose) {
+Result<Json> change_failure_group(const Request& request, const control::Choose& choose) {
   for (const char* name : {"group", "count", "first", "last"}) request.required(name).value();
   const auto id = request.text("group");
   if (!id.ends_with(failure_filter_suffix(request))) {
