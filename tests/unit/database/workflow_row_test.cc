@@ -91,7 +91,8 @@ TEST_CASE("The lines of a workflow keep to its limits") {
     Result<void> added = chain.add(1, {});
     for (std::uint64_t n = 2; added && n <= levels; ++n) added = chain.add(n, {{"parent", n - 1}});
     REQUIRE(added);
-    CHECK(std::move(chain).finish().has_value() == (levels == limits::kWorkflowLevels));
+    const auto finished = std::move(chain).finish();
+    CHECK(finished.has_value() == (levels == limits::kWorkflowLevels));
   }
   auto wide = lines_of_empty_jobs();
   std::size_t jobs = 0;

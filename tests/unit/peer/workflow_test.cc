@@ -20,7 +20,8 @@ class WorkflowWorld : public PeerWorld {
   JobId add_fan_in(TestPeer& at, std::size_t parts) {
     Workflow workflow{{.topic = "merge"}, std::vector<Workflow>(parts, {{.topic = "part"}})};
     call::Transact add;
-    REQUIRE(append_workflow(add.items, std::move(workflow), WorkflowOrigin::kAdded));
+    const auto appended = append_workflow(add.items, std::move(workflow), WorkflowOrigin::kAdded);
+    REQUIRE(appended);
     return std::get<Committed>(answer_to(at, std::move(add)).value()).jobs.at(0);
   }
 
