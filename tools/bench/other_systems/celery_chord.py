@@ -54,7 +54,9 @@ def main(role: str, count: int, processes: int, port: int) -> None:
 
     def run(parts: int) -> float:
         began = time.monotonic()
-        result = celery.chord(part.s(n) for n in range(parts))(body.s()).get()
+        chord = celery.chord(part.s(n) for n in range(parts))(body.s())
+        # By default, get() checks all parts again after each result, which can take minutes.
+        result = chord.get(follow_parents=False)
         if result != sum(range(parts + 1)):
             sys.exit(f"the chord has the wrong result {result}")
         return time.monotonic() - began
