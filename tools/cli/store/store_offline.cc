@@ -120,11 +120,10 @@ Result<Survey> survey_with_format(const std::filesystem::path& data) {
       format_row.snapshot().and_then([](const auto& rows) { return meta::format_version(*rows); });
   const auto format = read ? read->value_or(0) : 0;  // The survey reports an unreadable row.
   if (!found || format < meta::kWorkflowFormat) return found;
-  found->files.notes.push_back(
-      "the store has format " + std::to_string(format) +
-      (format > meta::kNewestFormat
-           ? ", which only a newer release can open"
-           : ", because it has held a workflow; release 0.3 and older cannot open it"));
+  found->files.notes.push_back("the store has format " + std::to_string(format) +
+                               (format > meta::kNewestFormat
+                                    ? ", which only a newer release can open"
+                                    : " for workflows, which release 0.3 cannot open"));
   return found;
 }
 
