@@ -159,6 +159,8 @@ struct ChangedJobs {
   std::vector<JobId> ids{};  // The IDs of the new jobs that a retry has created.
   std::uint64_t refused = 0;
   Error why{};  // The reason for the first refusal.
+  // The workflows whose roots have been ended, but which still have unfinished parts.
+  std::vector<JobId> open_workflows{};
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -166,7 +168,8 @@ struct ChangedJobs {
         .ids(ids, limits::kChangedJobs)
         .number(refused)
         .number(why.code)
-        .text(why.message, limits::kErrorBytes);
+        .text(why.message, limits::kErrorBytes)
+        .later_if(!open_workflows.empty(), [&] { f.ids(open_workflows, limits::kChangedJobs); });
   }
 };
 

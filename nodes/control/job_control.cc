@@ -56,13 +56,6 @@ void merge_pages(std::map<std::uint64_t, std::deque<JobInfo>> pages, const JobFi
 
 How to_remove(const JobInfo& job) { return is_terminal(job.state) ? How::kErase : How::kDrop; }
 
-// `job` is the state before its stop. A job that was running may just have returned a workflow.
-Result<void> stop_rest_of_workflow(const Line& ask, JobInfo job) {
-  if (job.state == JobState::kActive && !job.parent) job = ask(call::GetJob{job.id}).value_or(job);
-  if (!control::is_root_with_open_parts(job)) return {};
-  return control::stop_workflows(ask, {*job.workflow});
-}
-
 // Asks anew where the job has ended or changed its owner meanwhile, or is about to.
 Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
                                const std::function<How(const JobInfo&)>& how) {
@@ -81,8 +74,10 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
     auto changed = ask(call::ChangeJobs{job->owner, how(*job), {job->number}});
     if (!changed) return changed;
     const bool refused = changed->refused > 0;
-    if (!retries && (changed->count > 0 || (!refused && is_terminal(job->state))))
-      return stop_rest_of_workflow(ask, *job).map([&] { return *changed; });
+    if (const auto& roots = changed->open_workflows; !roots.empty())
+      return control::stop_workflows(ask, {roots.begin(), roots.end()}).map([&] {
+        return *changed;
+      });
     if (changed->count > 0) return changed;
     const bool passes =
         refused ? changed->why.code == Code::kUnreachable : !is_terminal(job->state);
@@ -198,12 +193,14 @@ Result<JobTally> JobControl::stop_all(const JobFilter& filter, Millis timeout) {
       with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
       [](const JobInfo& job) {
         return is_terminal(job.state) ? std::nullopt : std::optional(How::kStop);
-      });
+      },
+      control::Scope::kWorkflows);
 }
 
 Result<JobTally> JobControl::remove_all(const JobFilter& filter, Millis timeout) {
-  return control::change_all({target_, timeout}, filter,
-                             [](const JobInfo& job) { return std::optional(to_remove(job)); });
+  return control::change_all(
+      {target_, timeout}, filter, [](const JobInfo& job) { return std::optional(to_remove(job)); },
+      control::Scope::kWorkflows);
 }
 
 Result<JobTally> JobControl::retry_all(const JobFilter& filter, Millis timeout) {

@@ -172,7 +172,6 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     const auto how = choose(job);
     if (!how) continue;
     if (*how == How::kRetry) retried.push_back(&job);
-    if (*how != How::kRetry && is_root_with_open_parts(job)) roots.insert(*job.workflow);
     numbers[*how].push_back(job.number);
   }
   if (auto good = retry_parts(ask, retried); !good) return good;
@@ -183,8 +182,36 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
     tally.refused += changed->refused;
     if (tally.why.empty()) tally.why = changed->why.message;
+    roots.insert(changed->open_workflows.begin(), changed->open_workflows.end());
   }
   return {};
+}
+
+// Makes a filter for unfinished jobs also find the jobs that it has ended. Returns the new states.
+std::set<JobState> add_ended_states(JobFilter& filter) {
+  std::set<JobState> selected(filter.states.begin(), filter.states.end());
+  if (filter.state) selected.insert(*filter.state);
+  std::set<JobState> added;
+  if (filter.failed || std::ranges::all_of(selected, is_terminal)) return added;
+  for (const auto state : {JobState::kStopped, JobState::kDropped}) {
+    if (selected.insert(state).second) added.insert(state);
+  }
+  filter.state.reset();
+  filter.states.assign(selected.begin(), selected.end());
+  return added;
+}
+
+// Adds to `roots` the workflows that an earlier call has left behind. A finished root shows the
+// counts of parts from the time of its end, so only its owner knows whether parts are still open.
+// Stopping a finished job changes nothing, and gives that answer.
+Result<void> find_open_workflows(const Line& ask, const std::vector<JobInfo>& jobs,
+                                 const std::set<JobState>& ended, std::set<JobId>& roots) {
+  JobTally not_counted;
+  const auto choose = [&](const JobInfo& job) {
+    return ended.contains(job.state) && is_root_with_open_parts(job) ? std::optional(How::kStop)
+                                                                     : std::nullopt;
+  };
+  return change_jobs(ask, jobs, choose, not_counted, roots);
 }
 
 }  // namespace
@@ -244,6 +271,10 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   JobTally tally;
   std::set<JobId> roots;
+  const auto ended = scope == Scope::kWorkflows ? add_ended_states(filter) : std::set<JobState>{};
+  const auto choose_selected = [&](const JobInfo& job) {
+    return ended.contains(job.state) ? std::nullopt : choose(job);
+  };
   // The round only finds where the matching jobs of each owner begin. The jobs are read again just
   // before the change, because the round may have waited long for a silent owner.
   OwnerSearch search{filter, [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; }, {}};
@@ -256,9 +287,10 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
       if (!page) return fail(page.error());
       // Otherwise retried jobs that fail at once would keep the loop going.
       query.below = std::min(query.below, page->end);
-      if (auto changed = change_jobs(ask, page->jobs, choose, tally, roots);
-          !changed || page->jobs.size() < filter.limit)
-        return changed;
+      auto changed = find_open_workflows(ask, page->jobs, ended, roots).and_then([&] {
+        return change_jobs(ask, page->jobs, choose_selected, tally, roots);
+      });
+      if (!changed || page->jobs.size() < filter.limit) return changed;
     }
     return fail(Code::kTimeout, "the wait was interrupted");
   };

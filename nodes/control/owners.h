@@ -38,13 +38,14 @@ Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search);
 using How = call::ChangeJobs::How;
 // Returns the change for a job, or nothing to leave the job as it is.
 using Choose = std::function<std::optional<How>(const JobInfo& job)>;
-// Whether the change of a job extends to the job's workflow (workflow_changes.h).
+// kWorkflows is for changes that end jobs. It also stops the other jobs of each workflow whose root
+// is ended now, or was ended by an earlier call that failed halfway.
 enum class Scope : std::uint8_t { kWorkflows, kJobs };
 // Changes 1 to limits::kChangedJobs jobs of one owner node, and adds the outcome to `tally`.
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally);
 Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose,
-                            Scope scope = Scope::kWorkflows);
+                            Scope scope = Scope::kJobs);
 
 // kNotFound if no job was `found` and the filter's queue does not exist. A queue that was removed
 // may still have finished jobs.

@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "core/call/fields.h"
-#include "nodes/control/call_target.h"
+#include "nodes/control/part_page.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
@@ -42,15 +42,23 @@ Result<Bytes> ask_for_parts(control::Line ask, const call::ReadParts& read) {
 
 }  // namespace
 
+Result<call::ReadParts::Page> control::read_part_page(const Line& ask,
+                                                      const call::ReadParts& read) {
+  const auto body = ask_for_parts(ask, read);
+  if (!body) return fail(body.error());
+  call::ReadParts::Page page;
+  if (!call::from_bytes(*body, page) || page.next <= read.from)
+    return fail(Code::kProtocol, "the owner's list of parts is malformed");
+  return page;
+}
+
 Result<PartPage> PartReader::page(std::size_t from, Millis timeout) const {
   PartPage page{.total = size()};
   if (from >= size()) return page;
-  const auto body = ask_for_parts(
+  auto answer = control::read_part_page(
       {target_, timeout}, {parent_.owner, parent_.number, static_cast<std::uint32_t>(from)});
-  if (!body) return fail(body.error());
-  call::ReadParts::Page read;
-  if (!call::from_bytes(*body, read) || read.next <= from)
-    return fail(Code::kProtocol, "the owner's list of parts is malformed");
+  if (!answer) return fail(answer.error());
+  call::ReadParts::Page& read = *answer;
   if (parent_.complete && (read.total != size() || read.outcomes.size() != read.next - from))
     return fail(Code::kNotFound,
                 "the job's owner node no longer has the outcomes of all its parts");

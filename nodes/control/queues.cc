@@ -208,7 +208,8 @@ Result<JobTally> Queues::purge(const std::string& name, Millis timeout) {
       {.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive},
        .queue = name,
        .everywhere = true},
-      [](const JobInfo&) { return std::optional(control::How::kDropWaiting); });
+      [](const JobInfo&) { return std::optional(control::How::kDropWaiting); },
+      control::Scope::kWorkflows);
 }
 
 Result<void> Queues::suspend_node(const std::string& node, Millis timeout) {

@@ -4,9 +4,9 @@
 #include <map>
 #include <thread>
 
-#include "core/call/fields.h"
 #include "headrace/workflow.h"
 #include "nodes/control/owners.h"
+#include "nodes/control/part_page.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
@@ -63,17 +63,14 @@ class WorkflowRetry final {
   Result<std::vector<JobId>> unsuccessful_parts(const FailedJob& parent) const {
     std::vector<JobId> ids;
     for (call::ReadParts read{parent.owner, parent.number, 0, true}; parent.has_parts;) {
-      const auto body = ask_(read);
-      if (!body && body.error().code == Code::kNotFound) break;
-      if (!body) return fail(body.error());
-      call::ReadParts::Page page;
-      if (!call::from_bytes(*body, page))
-        return fail(Code::kProtocol, "the owner's list of parts is malformed");
-      for (const PartOutcome& outcome : page.outcomes) {
+      const auto page = read_part_page(ask_, read);
+      if (!page && page.error().code == Code::kNotFound) break;
+      if (!page) return fail(page.error());
+      for (const PartOutcome& outcome : page->outcomes) {
         if (!outcome.rank().succeeded && outcome.rank().is_final) ids.push_back(outcome.id);
       }
-      if (page.next >= page.total) break;
-      read.from = page.next;
+      if (page->next >= page->total) break;
+      read.from = page->next;
     }
     return ids;
   }
@@ -164,14 +161,11 @@ Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots) {
   const auto stop = [&](bool only_parents) {
     filter.states = {JobState::kDelayed};
     if (!only_parents) filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
-    return change_all(
-        ask, filter,
-        [&](const JobInfo& job) {
-          const bool wanted = job.workflow && roots.contains(*job.workflow) && !job.stopping &&
-                              (job.parts || !only_parents);
-          return wanted ? std::optional(How::kStop) : std::nullopt;
-        },
-        Scope::kJobs);
+    return change_all(ask, filter, [&](const JobInfo& job) {
+      const bool wanted = job.workflow && roots.contains(*job.workflow) && !job.stopping &&
+                          (job.parts || !only_parents);
+      return wanted ? std::optional(How::kStop) : std::nullopt;
+    });
   };
   // A pass can miss a job that moves between two owners, so two passes must find nothing.
   for (unsigned empty_passes = 0;;) {
@@ -187,8 +181,9 @@ Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots) {
         tally->away, [](const OwnerInfo& owner) { return owner.unfinished != 0U; });
     if (away == tally->away.end()) return {};
     return fail(Code::kUnreachable, "the workflow was stopped, but node " + away->name +
-                                        " is offline and may have some of its jobs; stop the "
-                                        "workflow again when that node is back");
+                                        " is offline and may have some of its jobs; when that node "
+                                        "is back, repeat the call or stop the jobs with the tag " +
+                                        workflow_tag(*roots.begin()));
   }
 }
 

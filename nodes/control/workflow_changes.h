@@ -9,7 +9,7 @@
 
 namespace headrace::control {
 
-// Whether stopping or removing this job must stop the other jobs of its workflow.
+// Whether the job is a root that has unfinished parts, or had such parts when it finished.
 bool is_root_with_open_parts(const JobInfo& job);
 
 // Stops the waiting parents of these workflows, and then their other jobs, until none is left.

@@ -3,6 +3,7 @@
 
 #include "headrace/client.h"
 #include "headrace/limits/workflows.h"
+#include "nodes/control/owners.h"
 #include "tests/system/node_support.h"
 
 namespace headrace::test {
@@ -286,6 +287,44 @@ TEST_CASE("A workflow that is stopped halfway can be retried (Argo 12156)") {
   CHECK(must(copy.result(kLong)) == Value(Value::Array{first_numbers(3), first_numbers(2)}));
   CHECK(must(copy.info()).workflow == root.id());
   CHECK(farm.part_runs == 4);
+}
+
+TEST_CASE("A stop by filter reaches a workflow that its job returns during the stop") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  std::atomic<bool> listed{false};
+  const auto split = must(node.consume("split", [&](RunningJob&) {
+    return eventually([&] { return listed.load(); }) ? JobOutcome::continue_with(fan_in(2))
+                                                     : JobOutcome::give_up("never listed");
+  }));
+  const auto root = must(node.jobs().add(spec("split")));
+  REQUIRE(eventually([&] { return must(root.info()).state == JobState::kActive; }));
+  const auto let_job_return = [&](const JobInfo&) {
+    listed = true;
+    REQUIRE(eventually([&] { return must(root.info()).parts.has_value(); }));
+    return std::optional(control::How::kStop);
+  };
+  must(control::change_all({runtime::target_of(node), kLong}, {.state = JobState::kActive},
+                           let_job_return, control::Scope::kWorkflows));
+  CHECK(must(node.jobs().count({.state = JobState::kStopped})).count == 4);
+}
+
+TEST_CASE("Repeating a stop that was interrupted after the root stops the rest of the workflow") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const auto root = must(node.jobs().add_workflow(fan_in(3)));
+  const control::Line ask{runtime::target_of(node), kLong};
+  const call::ChangeJobs stop_root{node.id(), control::How::kStop, {must(root.info()).number}};
+  CHECK(must(ask(stop_root)).open_workflows == std::vector{root.id()});
+  REQUIRE(must(node.jobs().count({.state = JobState::kQueued})).count == 3);
+
+  SECTION("By ID") { CHECK(must(node.jobs().stop(root.id()))); }
+  SECTION("By filter") { CHECK(must(node.jobs().stop_all({.topic = "merge"})).count == 0); }
+  SECTION("By a removal of waiting jobs") {
+    CHECK(must(node.jobs().remove_all({.state = JobState::kDelayed})).count == 0);
+  }
+  CHECK(must(node.jobs().count({.state = JobState::kStopped})).count == 4);
+  CHECK(eventually([&] { return must(ask(stop_root)).open_workflows.empty(); }));
 }
 
 TEST_CASE("An error handler runs once if its job does not succeed, and otherwise leaves no trace") {

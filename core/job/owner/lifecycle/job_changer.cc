@@ -30,6 +30,12 @@ WorkflowStep step_of_retry(const Job& job) {
   return step;
 }
 
+bool is_root_of_open_workflow(const WorkflowTable& table, const Job& job) {
+  const auto* parent =
+      job.wait && job.link->key.is_zero() ? table.find_parent(job.number) : nullptr;
+  return parent != nullptr && table.find(parent->key)->outcomes.finished() < parent->parts;
+}
+
 }  // namespace
 
 void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy& by, Changed done) {
@@ -41,6 +47,8 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
   if (call.numbers.empty()) return done({}, {});
   const auto all = std::make_shared<Change>(Change{{}, call.numbers.size(), std::move(done)});
   const auto use = [this, all, how = call.how, by](Turn& later, const Result<JobPtr>& job) {
+    const bool ends_root =
+        job && how != How::kRetry && is_root_of_open_workflow(storage_.workflows(), **job);
     const auto changed =
         job.and_then([&](const JobPtr& one) { return change_one(later, one, how, by); });
     ChangedJobs& result = all->result;
@@ -48,6 +56,8 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
       result.count += *changed ? 1U : 0U;
       if (const auto& id = (*job)->extended->retried_as; id && how == How::kRetry)
         result.ids.push_back(*id);
+      if (ends_root && (*changed || is_terminal((*job)->state)))
+        result.open_workflows.push_back((*job)->root());
     } else if (!job && job.error().code == Code::kNotFound && how != How::kRetry) {
       result.count += how == How::kErase ? 1U : 0U;
     } else if (result.refused++ == 0) {
