@@ -9,9 +9,10 @@ namespace {
 constexpr std::uint32_t kUsualPythonParts = 10'000;
 
 constexpr std::string_view kHowToReadWorkflows =
-    "The figures are medians of the rounds, and ratio is parts_per_s / baseline_per_s.\n"
-    "longest_pause_ms, for C++, is the longest time between two answers of the owner\n"
-    "to a probe every 5 ms, after the add. No iteration of its loop took longer.\n";
+    "The rates are medians of the rounds, and ratio is parts_per_s / baseline_per_s.\n"
+    "longest_pause_ms, for C++, is the longest time in any round between two answers\n"
+    "of the owner to a probe every 5 ms, after the add. No iteration of its loop took\n"
+    "longer.\n";
 
 }  // namespace
 

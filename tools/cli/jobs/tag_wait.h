@@ -13,10 +13,11 @@ namespace headrace::cli {
 // A job that was retried is not counted, because its copy has the same tags.
 struct TagCounts {
   std::uint64_t waiting = 0, active = 0, succeeded = 0, failed = 0, stopped = 0;
-  std::string offline{};  // The name of an owner node whose jobs may be missing.
+  std::uint64_t unknown = 0;  // Finished jobs whose states are no longer in the history.
+  std::string offline{};      // The name of an owner node whose jobs may be missing.
 
   std::uint64_t unfinished() const { return waiting + active; }
-  std::uint64_t finished() const { return succeeded + failed + stopped; }
+  std::uint64_t finished() const { return succeeded + failed + stopped + unknown; }
   std::uint64_t total() const { return unfinished() + finished(); }
   bool complete() const { return unfinished() == 0 && offline.empty(); }
 };

@@ -80,7 +80,10 @@ class WorkflowWatcher final {
     if (counts->total() > jobs_) recount_unfinished(nodes, tag, *counts);
     jobs_ = std::max({jobs_, counts->total(), job.parts->total + 1});
     // The jobs that are missing have just finished, have left the history, or are offline.
-    (counts->offline.empty() ? counts->succeeded : counts->waiting) += jobs_ - counts->total();
+    // The job still knows how many of its own parts did not succeed.
+    const auto unsuccessful = std::min(job.parts->unsuccessful, counts->failed + counts->stopped);
+    counts->failed += std::min(job.parts->unsuccessful - unsuccessful, jobs_ - counts->total());
+    (counts->offline.empty() ? counts->unknown : counts->waiting) += jobs_ - counts->total();
     return *counts;
   }
 
