@@ -136,7 +136,8 @@ def test_a_secret_file_may_be_in_the_credentials_directory(machine, tmp_path):
 @pytest.mark.ci
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="systemd is not installed")
 def test_systemd_accepts_the_units(tmp_path):
-    units = [tmp_path / "headrace.service", tmp_path / "headrace-worker@.service"]
+    units = [tmp_path / unit.name for unit in PACKAGING.glob("*.service")]
+    assert len(units) == 3
     for unit in units:
         text = (PACKAGING / unit.name).read_text()
         unit.write_text(text.replace("/usr/bin/headrace", str(PROGRAM)))
