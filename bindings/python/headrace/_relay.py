@@ -5,6 +5,8 @@ from __future__ import annotations
 import atexit
 import os
 import threading
+from collections.abc import Callable
+from contextlib import closing
 from typing import TYPE_CHECKING, Any, Literal
 
 from . import _headrace, _log
@@ -55,7 +57,8 @@ class Relay:
     ) -> None:
         new_connection = to_connect(connect, password_file)
         self._relay = _native._make_relay(node, table, batch, lease, keep_sent, no_destination)
-        self._open = lambda: Driver(new_connection)
+        self._open: Callable[[], Driver] = lambda: Driver(new_connection)
+        self._table = table
         self._node_id = node.id
         self._name = f"{node.name}: relay of {table}"
         self._lock = threading.Lock()
@@ -134,6 +137,18 @@ def stop_relays(node_id: str | None = None) -> None:
     for relay in _running.copy():
         if node_id in (None, relay._node_id):
             relay.stop()
+
+
+def count_pending_rows(node_id: str) -> int:
+    """Counts the rows that wait in the tables of a node's relays. Raises the driver's errors."""
+    count = 0
+    for relay in _running.copy():
+        if relay._node_id == node_id:
+            table = relay._table.replace(".", '"."', 1)  # The constructor has checked the name.
+            with closing(relay._open()) as database:
+                sql = f"""SELECT count(*) FROM "{table}" WHERE state = 'PENDING'"""
+                count += int(database.run(sql, [])[0][0])
+    return count
 
 
 atexit.register(stop_relays)  # runs before that of the nodes

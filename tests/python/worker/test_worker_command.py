@@ -5,6 +5,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from headrace._worker.memory import parse_size
 from processes import PROGRAM, closed_port
 from worker_site import LOOPBACK, site  # noqa: F401 - fixture
 
@@ -33,12 +34,26 @@ def complaint(done, code):
         (["a:app", "--credential=hrc1_secret"], "give the path of a file"),
         (["a:app", "--database=sqlite:a", "--database-password-file=f"], "needs a PostgreSQL URL"),
         (["worker_app", "--data=d", "--lan", *LOOPBACK], "leave out --lan"),
+        (["a:app", "--burst", "--reload"], "--burst exits when no job is left, but --reload"),
+        (["a:app", "--max-wait=5"], "--max-wait needs --burst"),
+        (["a:app", "--foreground", "--processes=2"], "leave out --processes"),
+        (["a:app", "--foreground", "--max-memory=1G"], "--max-memory replaces a child process"),
+        (["a:app", "--max-memory=lots"], "--max-memory: invalid size 'lots'"),
+        (["a:app", "--max-memory=500"], "'500' is 500 bytes, but a process uses"),
     ],
 )
 def test_a_wrong_command_line_gets_one_message(site, arguments, words):
     line = complaint(site.run(*arguments), 2)
     assert words in line
     assert "secret" not in line
+
+
+def test_sizes_are_read_as_people_write_them():
+    for text in "512M", "512m", "512Mi", "512 MiB", "0.5G", "524288k", "536870912", "536870912B":
+        assert parse_size(text) == 512 * 1024 * 1024, text
+    assert (parse_size("500MB"), parse_size("1.5gb")) == (500_000_000, 1_500_000_000)
+    for text in "", "MB", "-1G", "1,5G", "50%", "1e9", "2 GBs", "9" * 400:
+        assert parse_size(text) is None, text
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Crashes, --max-jobs and hard time limits, each of which replaces a process."""
+"""Crashes, --max-jobs, --max-memory and hard time limits, each of which replaces a process."""
 
 import os
 import signal
@@ -65,6 +65,32 @@ def test_max_jobs_neither_loses_nor_repeats_a_job(site):
     assert max(by_process.values()) == 50
     assert {job.info().attempt for job in jobs} == {0}
     wait_for(lambda: len(client.members()) == 3, DEADLINE)
+
+
+def test_max_memory_replaces_a_process_once_its_other_jobs_have_finished(site):
+    worker, client = site.back_end("--threads=2", "--max-memory=200MB", "--drain=0")
+    neighbour = client.jobs.add("site.hold", {"name": "neighbour"})
+    first = site.started("neighbour")
+    sizes = [1, 200, 0, 0]
+    jobs = client.jobs.add_many([{"topic": "site.leak", "params": {"mebibytes": n}} for n in sizes])
+    assert [job.result(DEADLINE) for job in jobs[:2]] == [first, first]
+    site.release("neighbour")
+    assert neighbour.result(DEADLINE) == first
+    second = site.started("hook.entered", 2)
+    assert [job.result(DEADLINE) for job in jobs[2:]] == [second, second]
+    assert client.jobs.add("site.async_leak", {"mebibytes": 200}).result(DEADLINE) == second
+    site.started("hook.entered", 3)
+    assert site.marks("runs") == [first] * 2 + [second] * 3
+    assert {job.info().attempt for job in jobs} == {0}
+    assert worker.log().count("--max-memory is 191 MiB, so a new process replaces it") == 2
+
+
+@pytest.mark.long
+def test_a_process_that_starts_above_max_memory_warns_and_runs_one_job(site):
+    worker, client = site.back_end("--max-memory=0.1 GiB", env={"LEAKED_AT_IMPORT": 110})
+    jobs = client.jobs.add_many([{"topic": "site.pid"}] * 2)
+    assert len({job.result(DEADLINE) for job in jobs}) == 2
+    assert "raise --max-memory, which is 102 MiB" in worker.log()
 
 
 def test_the_last_job_of_a_process_can_wait_for_another_job(site):

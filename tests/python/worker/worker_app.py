@@ -133,6 +133,45 @@ def wait_for_another() -> int:
 
 
 @app.task
+def relay_race(laps: int) -> None:
+    """Each lap is a follow-up job of the other of two tasks."""
+    mark("laps")
+    if laps > 1:
+        async_relay_race.enqueue(laps - 1)
+
+
+@app.task
+async def async_relay_race(laps: int) -> None:
+    mark("laps")
+    if laps > 1:
+        await relay_race.aenqueue(laps - 1)
+
+
+@app.task
+def count(results: list[int]) -> int:
+    return len(results)
+
+
+@app.task
+def fan_out(parts: int):
+    return headrace.gather([pid.bind() for _ in range(parts)]).then(count)
+
+
+leaked = [b"x" * (int(os.environ.get("LEAKED_AT_IMPORT", "0")) << 20)]
+
+
+@app.task
+def leak(mebibytes: int) -> int:
+    leaked.append(b"x" * (mebibytes << 20))
+    return pid()
+
+
+@app.task
+async def async_leak(mebibytes: int) -> int:
+    return leak(mebibytes)
+
+
+@app.task
 def fail() -> None:
     raise ValueError("no good")
 

@@ -18,7 +18,7 @@ STOP = "stop"  # Take no more jobs, and exit when the running jobs have finished
 INTERRUPT = "interrupt"  # Tell the running jobs to stop, and exit soon in any case.
 RETIRE = "retire"  # Like STOP, but the running jobs have no deadline.
 # From the child:
-READY = "ready"  # The child takes jobs.
+READY = "ready"  # The child takes jobs. The ID of its node follows.
 STOPPING = "stopping"  # The child wants to exit, and asks for STOP.
 WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wait for other jobs.
 HUNG = "hung"  # Like STOPPING, and a thread hangs, whose programs must be killed after the exit.
@@ -44,6 +44,7 @@ class Assignment:
     threads: int
     async_jobs: int
     max_jobs: int | None
+    max_memory: int | None
     drain: float
     log_level: str | None
     node_key: str = ""

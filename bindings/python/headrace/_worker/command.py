@@ -14,11 +14,14 @@ from .. import _log
 from .._connect import connect
 from .._headrace import Error, Invalid, Node
 from .._tasks.app import App
-from . import logs
+from . import logs, reloader
+from .backlog import BacklogSurvey
+from .burst import Burst
 from .channel import Assignment
 from .errors import UsageError, WorkerError
 from .exit_limit import limit_exit
 from .file_limit import raise_file_limit
+from .foreground import Foreground
 from .launcher import Launcher
 from .loading import load_app
 from .nodes import open_node
@@ -56,6 +59,12 @@ def _start(
 ) -> int:
     try:
         options = read_options()
+        if reloader.is_under_reloader():
+            reloader.follow_reloader()
+        elif options.reload:
+            logs.configure(options.log_level)
+            with Signals(signal.SIGCHLD) as signals:
+                return reloader.Reloader(options.app, signals).run()
         raise_file_limit()
         service = Service(options.http)
         launcher = Launcher(options)
@@ -124,6 +133,7 @@ def _run(
         threads=options.threads,
         async_jobs=options.async_jobs,
         max_jobs=options.max_jobs,
+        max_memory=options.max_memory,
         drain=options.drain,
         log_level=options.log_level,
     )
@@ -134,17 +144,34 @@ def _run(
         app.declare_tasks(node)
         prepare(node)
         app.declare_schedules(node)
-        # Generated names coincide by chance, and the processes of two workers must differ in name.
-        name = options.name or f"{node.name}-{node.id[:4]}"
         outcomes = Outcomes(node, app, options.drain)
-        supervisor = Supervisor(launcher, assignment, options.processes, name, signals, outcomes)
-        with relaying(options, app.table, node), contextlib.closing(outcomes):
-            supervisor.run(
-                on_ready=lambda: _announce(options, app, node, endpoint, service),
+        runner: Foreground | Supervisor
+        if options.foreground:
+            runner = Foreground(assignment, app, node, signals)
+        else:
+            # Generated names coincide by chance, and the processes of two workers must differ.
+            name = options.name or f"{node.name}-{node.id[:4]}"
+            runner = Supervisor(launcher, assignment, options.processes, name, signals, outcomes)
+        burst = Burst(BacklogSurvey(node, app.tasks, options.queues), options.max_wait, signals)
+
+        def on_ready() -> None:
+            _announce(options, app, node, endpoint, service)
+            if options.burst:
+                burst.start(lambda: runner.node_ids)
+
+        with (
+            relaying(options, app.table, node),
+            contextlib.closing(outcomes),
+            contextlib.closing(burst),
+        ):
+            runner.run(
+                on_ready=on_ready,
                 on_stop=service.stopping,
                 set_trouble=service.set_trouble,
                 check=node._check_credential,
             )
+    if options.burst:
+        burst.conclude()
     _log.info("worker.stopped", "the worker has stopped")
 
 
@@ -178,7 +205,7 @@ def _announce(options: Options, app: App, node: Node, endpoint: str, service: Se
     place = f"has joined {endpoint}"
     if options.data is not None:
         place = f"stores jobs in {options.data} and listens on {endpoint}"
-    sizes = f"processes: {options.processes}"
+    sizes = "in the foreground" if options.foreground else f"processes: {options.processes}"
     if not all(task.is_async for task in app.tasks.values()):
         sizes += f", threads: {options.threads}"
     if any(task.is_async for task in app.tasks.values()):

@@ -12,8 +12,10 @@ from typing import Any, NoReturn
 
 from .._headrace import Invalid, __version__, _complete_address, _to_seconds
 from .errors import UsageError
+from .memory import format_size, parse_size, resident_bytes
 
 _MOST_AT_ONCE = 1024  # The limit for the slots of a consumer.
+_DEFAULT_MAX_WAIT = "1m"  # Longer than the default lease, after which a lost job is requeued.
 _SUMMARY = """\
 Run the tasks of a Python application until SIGINT or SIGTERM. MODULE:APP names
 a headrace.App, such as shop.tasks:app. With --data, the worker stores the jobs.
@@ -31,6 +33,11 @@ class Options:
     async_jobs: int
     queues: list[str]
     max_jobs: int | None
+    max_memory: int | None
+    burst: bool
+    max_wait: float
+    reload: bool
+    foreground: bool
     drain: float
     log_level: str | None
     node: str | None
@@ -78,8 +85,16 @@ def from_values(values: Mapping[str, Any]) -> Options:
         given["node"] = ",".join(given["node"])
     if given["listen"] is not None:
         given["listen"] = _complete_address(given["listen"])
+    _check_modes(given)
+    if given["processes"] is None:
+        given["processes"] = 1 if given["foreground"] else len(os.sched_getaffinity(0))
+    if given["max_memory"] is not None:
+        given["max_memory"] = _memory_limit(str(given["max_memory"]))
+    if given["max_wait"] is None:
+        given["max_wait"] = _DEFAULT_MAX_WAIT
     try:
         given["drain"] = _to_seconds(given["drain"], "argument --drain")
+        given["max_wait"] = _to_seconds(given["max_wait"], "argument --max-wait")
     except Invalid as error:
         raise UsageError(str(error)) from None
     options = Options(**given)
@@ -93,6 +108,42 @@ def from_values(values: Mapping[str, Any]) -> Options:
     if options.database_password_file is not None and not any(map(is_postgresql, options.database)):
         raise UsageError("--database-password-file needs a PostgreSQL URL in --database")
     return options
+
+
+def _check_modes(given: Mapping[str, Any]) -> None:
+    if given["burst"] and given["reload"]:
+        raise UsageError(
+            "--burst exits when no job is left, but --reload keeps running for the next change; "
+            "leave out one of them"
+        )
+    if given["max_wait"] is not None and not given["burst"]:
+        raise UsageError("--max-wait needs --burst, because other workers wait without a limit")
+    if not given["foreground"]:
+        return
+    if given["processes"] not in (None, 1):
+        raise UsageError(
+            "--foreground runs all jobs in one process; leave out --processes, or use --threads"
+        )
+    for option, name in ("--max-jobs", "max_jobs"), ("--max-memory", "max_memory"):
+        if given[name] is not None:
+            raise UsageError(
+                f"{option} replaces a child process, but --foreground starts none; leave out one "
+                "of them"
+            )
+
+
+def _memory_limit(text: str) -> int:
+    if (size := parse_size(text)) is None:
+        raise UsageError(
+            f"argument --max-memory: invalid size {text!r}; give a number with a unit, such as "
+            "500MB, 512MiB or 1.5G"
+        )
+    if size < (used := resident_bytes()):
+        raise UsageError(
+            f"argument --max-memory: {text!r} is {size} bytes, but a process uses "
+            f"{format_size(used)} before any job; give a larger size with a unit, such as 500MB"
+        )
+    return size
 
 
 def is_postgresql(url: str) -> bool:
@@ -125,6 +176,7 @@ def add_options(parser: argparse.ArgumentParser) -> Callable[..., object]:
     Returns the function that adds to the last group, the general options.
     """
     _add_job_options(parser.add_argument_group("Running jobs").add_argument)
+    _add_mode_options(parser.add_argument_group("Batch runs and development").add_argument)
     _add_node_options(parser.add_argument_group("Storage and network").add_argument)
     add = parser.add_argument_group("General options").add_argument
     add("--json", action="store_true", help="When ready, print the node and its tasks as JSON.")
@@ -135,7 +187,6 @@ def _add_job_options(add: Callable[..., object]) -> None:
     add(
         "--processes",
         type=_count(_MOST_AT_ONCE),
-        default=len(os.sched_getaffinity(0)),
         metavar="N",
         help="Processes that run jobs. Default: one for each core.",
     )
@@ -168,6 +219,12 @@ def _add_job_options(add: Callable[..., object]) -> None:
         help="Replace each process after this many jobs. Default: never.",
     )
     add(
+        "--max-memory",
+        metavar="SIZE",
+        help="Replace a process that uses more memory than this after a job, such as 500MB or "
+        "2GiB. Default: no limit.",
+    )
+    add(
         "--drain",
         default=30.0,
         metavar="DURATION",
@@ -181,6 +238,22 @@ def _add_job_options(add: Callable[..., object]) -> None:
         metavar="LEVEL",
         help="debug, info (default), warning or error. From warning on, the start and the end of "
         "a job are not logged.",
+    )
+
+
+def _add_mode_options(add: Callable[..., object]) -> None:
+    flag = partial(add, action="store_true")
+    flag("--burst", help="Run the waiting jobs and the jobs that follow from them, and then exit.")
+    add(
+        "--max-wait",
+        metavar="DURATION",
+        help="With --burst, exit with code 1 if waiting jobs do not start, or an owner node does "
+        f"not answer, for this long. Default: {_DEFAULT_MAX_WAIT}.",
+    )
+    flag("--reload", help="Restart the worker when a Python file of the project changes.")
+    flag(
+        "--foreground",
+        help="Run the jobs in this process, so that breakpoint() can use the terminal.",
     )
 
 

@@ -42,6 +42,7 @@ class Process:
     ) -> None:
         self.identity = identity
         self.is_ready = False
+        self.node_id = ""  # It is known once the child is ready.
         self.is_waiting = False  # The child cannot finish its jobs until another child starts.
         self.requests: set[str] = set()  # The notices that the supervisor has yet to answer.
         self.stack_at_exit = ""
@@ -137,6 +138,7 @@ class Process:
     def _handle(self, word: str, *details: str) -> None:
         if word == channel.READY:
             self.is_ready = True
+            (self.node_id,) = details
         elif word == channel.STOPPING:
             self.stop()
         elif word == channel.HUNG:

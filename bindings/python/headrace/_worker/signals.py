@@ -37,7 +37,8 @@ class Signals:
 
     def __init__(self, *wake_at: signal.Signals) -> None:
         self._requests = 0
-        self._has_hung_up = False
+        self._has_single_request = False
+        self._dies_at_third = False
         self._handled = [*_STOPS, *wake_at]
         # `nohup` ignores SIGHUP, and some applications handle it to reopen their log files.
         if signal.getsignal(signal.SIGHUP) == signal.SIG_DFL:
@@ -62,7 +63,16 @@ class Signals:
     @property
     def stops(self) -> int:
         """SIGHUP is never a second request, because it often comes twice or with SIGTERM."""
-        return max(self._requests, int(self._has_hung_up))
+        return max(self._requests, int(self._has_single_request))
+
+    def request_stop(self) -> None:
+        """Has the effect of SIGHUP. Any thread may call this."""
+        self._has_single_request = True
+        self.wake()
+
+    def die_at_third_request(self) -> None:
+        """For a process that no parent kills if the application's code hangs."""
+        self._dies_at_third = True
 
     def wake(self) -> None:
         """Any thread may call this."""
@@ -81,7 +91,10 @@ class Signals:
 
     def _count(self, number: int, _: FrameType | None) -> None:
         self._requests += number in _STOPS
-        self._has_hung_up |= number == signal.SIGHUP
+        self._has_single_request |= number == signal.SIGHUP
+        if self._dies_at_third and self._requests >= 2:
+            for stop in _STOPS:
+                self._set_handler(stop, signal.SIG_DFL)
 
     def _restore(self) -> None:
         if not self._active:

@@ -36,6 +36,7 @@ class Supervisor:
         signals: Signals,
         outcomes: Outcomes,
     ) -> None:
+        self.node_ids: frozenset[str] = frozenset()  # Of all children so far, for any thread.
         self._outcomes = outcomes
         self._launcher = launcher
         self._assignment = assignment
@@ -118,11 +119,7 @@ class Supervisor:
             for child in self._children:
                 (child.stop, child.interrupt, child.kill)[step - 1]()
             if step == 1:
-                _log.info(
-                    "worker.stopping",
-                    "stopping; running jobs have %gs to finish, or until a second signal",
-                    self._assignment.drain,
-                )
+                log_stopping(self._assignment.drain)
 
     def _advance_children(self) -> None:
         for child in self._children.copy():
@@ -130,6 +127,7 @@ class Supervisor:
             code = child.advance()
             if child.is_ready and not was_ready:
                 self._failed_starts = 0
+                self.node_ids |= {child.node_id}
             if code is not None:
                 self._children.remove(child)
                 self._free_identities.append(child.identity)
@@ -208,6 +206,11 @@ class Supervisor:
             until = min(until, self._start_at)
         channels = (child.channel.fileno() for child in self._children if child.channel.is_open)
         self._signals.wait(until - time.monotonic(), channels)
+
+
+def log_stopping(drain: float) -> None:
+    message = "stopping; running jobs have %gs to finish, or until a second signal"
+    _log.info("worker.stopping", message, drain)
 
 
 def _signal_name(number: int) -> str:

@@ -11,7 +11,7 @@ from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 
 from ...._headrace import Invalid
-from ...._worker import command, options
+from ...._worker import command, options, reloader
 from ... import _project
 from ..._backend import Backend
 from ..._framework import backends
@@ -43,15 +43,23 @@ class Command(BaseCommand):
                 "the worker's processes cannot see settings.configure(); move the settings to a "
                 "module, and name it in DJANGO_SETTINGS_MODULE"
             )
-        try:
-            project = _project.load(backend)
-        except Invalid as error:
-            raise CommandError(str(error)) from None
-        if not project.tasks:
-            raise CommandError(
-                "the project has no tasks; declare them in the module `tasks` of an installed "
-                "app, or list their modules in the backend's option IMPORTS"
-            )
+        # The reloader must outlive an error in a task's module, so only its worker imports them.
+        if not given["reload"] or reloader.is_under_reloader():
+            _check_project(backend)
         given["app"] = f"{_project.__name__}:{backend}"
-        if code := command.run(lambda: options.from_values(given), project.prepare):
+        if code := command.run(
+            lambda: options.from_values(given), lambda node: _project.load(backend).prepare(node)
+        ):
             sys.exit(code)
+
+
+def _check_project(backend: str) -> None:
+    try:
+        project = _project.load(backend)
+    except Invalid as error:
+        raise CommandError(str(error)) from None
+    if not project.tasks:
+        raise CommandError(
+            "the project has no tasks; declare them in the module `tasks` of an installed "
+            "app, or list their modules in the backend's option IMPORTS"
+        )
