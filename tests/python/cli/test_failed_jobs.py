@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import threading
 from datetime import datetime, timezone
 
 import headrace
@@ -176,6 +178,25 @@ def test_a_successful_run_counts_as_an_attempt(node):
     node.consume("a", lambda job: None)
     say(node, "job add --wait a")
     assert first_row(say(node, "job list").stdout)["ATTEMPT"] == "1"
+
+
+def test_a_list_shows_how_long_a_job_has_run(node):
+    def run_time(topic):
+        return first_row(say(node, f"job list --topic {topic}").stdout)["RUNTIME"]
+
+    release = threading.Event()
+    job = node.jobs.add("hangs.with.a.long.topic", title="A title that fills much of the terminal")
+    assert run_time("hangs.>") == "-"
+    node.consume("hangs.>", lambda job: release.wait(120))
+    try:
+        wait_for(lambda: re.fullmatch(r"[\d.]+s", run_time("hangs.>")))
+        with watch_terminal(node, "job list") as read_until:
+            assert "RUNTIME" in read_until("ACTIVE")
+    finally:
+        release.set()
+    job.result(120)
+    shown, info = float(run_time("hangs.>").removesuffix("s")), job.info()
+    assert shown == pytest.approx((info.finished - info.started).total_seconds(), rel=0.1)
 
 
 def test_jobs_take_the_words_that_people_type(node):

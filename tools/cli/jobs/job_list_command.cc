@@ -137,6 +137,8 @@ int run_job_list(const Arguments& arguments) {
                   "In a terminal, unfinished jobs come first, and the newest job is at the top. In a "
                   "pipe and with --json, the oldest job is at the top. Other commands accept the "
                   "short IDs that a terminal shows.\n\n"
+                  "RUNTIME is the time from the job's last dispatch until its end, or until now. It "
+                  "includes the time that a prefetched job waits at its worker.\n\n"
                   "If a job belongs to a workflow, PARTS counts its finished parts and all its parts. "
                   "To list the jobs of one workflow, pass --tag workflow:ROOT with the root's full ID.");
   declare_filter(options);

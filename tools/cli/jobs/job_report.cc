@@ -40,6 +40,16 @@ std::string short_job_error(const std::string& error) {
   return error.starts_with(kReturned) ? "exit " + error.substr(kReturned.size()) : error;
 }
 
+// The time from the job's last dispatch to its end, or until now. A job that was stopped or has
+// expired may have waited after its last attempt, so the length of that attempt is not known.
+std::string run_time_cell(const JobInfo& job, WallTime now) {
+  const bool ended_by_run = job.state == JobState::kSucceeded || job.state == JobState::kGivenUp ||
+                            job.state == JobState::kError;
+  if (!job.started || (!ended_by_run && job.state != JobState::kActive)) return "-";
+  const auto time = job.finished.value_or(now) - *job.started;
+  return time < std::chrono::seconds{10} ? format_duration(time) : format_age(time);
+}
+
 // The cells of the columns PARTS, WORKFLOW and PARENT.
 std::vector<std::string> workflow_cells(const JobInfo& job, bool wide, bool several_owners) {
   const auto id_cell = [&](const std::optional<JobId>& id) {
@@ -90,6 +100,8 @@ std::string job_table(const std::vector<JobInfo>& jobs, const JobNodeNames& name
   const bool errors = std::ranges::any_of(jobs, [](const auto& job) { return !job.error.empty(); });
   // In a list of failed jobs, the worker and the error matter more than the age and the topic.
   const bool failures = errors && std::ranges::all_of(jobs, is_failure, &JobInfo::state);
+  const bool active = std::ranges::count(jobs, JobState::kActive, &JobInfo::state) > 0;
+  const Fit run_time_fit = failures ? Fit::kWide : Fit::kDrop;
   std::vector<Column> columns({{"ID"},
                                {"STATE"},
                                {"PRIORITY", Fit::kWide},
@@ -98,6 +110,7 @@ std::string job_table(const std::vector<JobInfo>& jobs, const JobNodeNames& name
                                {"TOPIC", failures ? Fit::kDrop : Fit::kShrink},
                                {"WORKER", failures ? Fit::kShrink : Fit::kDrop},
                                {"QUEUE", Fit::kDrop},
+                               {"RUNTIME", active ? Fit::kKeep : run_time_fit},
                                {"DETAILS", Fit::kShrink},
                                {"ERROR", errors ? Fit::kShrink : Fit::kWide}});
   // The columns for workflows stand before DETAILS and ERROR, whose cells contain spaces.
@@ -119,7 +132,8 @@ std::string job_table(const std::vector<JobInfo>& jobs, const JobNodeNames& name
          std::to_string(runs_of(job)),
          wide ? format_rfc3339(job.added) : format_age(std::max(now - job.added, Micros{0})),
          cell(job.topic), worker.empty() ? "-" : cell(worker), cell(job.queue),
-         details.empty() ? "-" : details, cell(wide ? job.error : short_job_error(job.error))});
+         run_time_cell(job, now), details.empty() ? "-" : details,
+         cell(wide ? job.error : short_job_error(job.error))});
     if (workflows) {
       const auto more = workflow_cells(job, wide, several_owners);
       cells.insert(cells.end() - 2, more.begin(), more.end());
