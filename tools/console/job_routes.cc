@@ -5,6 +5,7 @@
 #include "core/base/words.h"
 #include "core/call/new_job.h"
 #include "headrace/limits/console.h"
+#include "nodes/control/fan_out_calls.h"
 #include "tools/cli/events/selector_hints.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/jobs/workflow_summary.h"
@@ -13,10 +14,7 @@ namespace headrace::console {
 namespace {
 
 Result<JobId> requested_job_id(const Request& request) {
-  const auto text = request.required("id").value();
-  if (auto id = JobId::parse(plain_name(text))) return id;
-  return fail(Code::kInvalid, "invalid job ID " + shown(text) +
-                                  ": give all 32 hex digits, or search for a part of the ID");
+  return request.required("id").and_then(parse_whole_job_id);
 }
 
 void name_nodes_of(const JobInfo& job, const cli::JobNodeNames& names, Json& named) {
@@ -53,6 +51,22 @@ Result<Json> count_matching_jobs(const Request& request) {
   return Json{{"count", tally.count}, {"away", cli::to_json(to_value(tally.away))}};
 }
 
+Result<Json> count_jobs_by_state(const Request& request) {
+  auto filter = requested_job_filter(request).value();
+  control::FanOut nodes(request.target(), kLongCallTimeout);
+  Json states = Json::object();
+  std::vector<OwnerInfo> away;
+  for (auto number = static_cast<unsigned>(JobState::kQueued);
+       number <= static_cast<unsigned>(kLastJobState); ++number) {
+    const auto state = static_cast<JobState>(number);
+    filter.state = state;
+    auto tally = control::count_jobs(nodes, filter).value();
+    states[std::string(to_string(state))] = tally.count;
+    if (tally.away.size() > away.size()) away = std::move(tally.away);
+  }
+  return Json{{"states", std::move(states)}, {"away", cli::to_json(to_value(away))}};
+}
+
 Result<Json> show_one_job(const Request& request) {
   const auto job =
       request.client().get(requested_job_id(request).value(), request.timeout()).value();
@@ -87,6 +101,18 @@ Result<Json> remove_one_job(const Request& request) {
 
 }  // namespace
 
+Result<JobId> parse_whole_job_id(const std::string& text) {
+  if (auto id = JobId::parse(plain_name(text))) return id;
+  return fail(Code::kInvalid, "invalid job ID " + shown(text) +
+                                  ": give all 32 hex digits, or search for a part of the ID");
+}
+
+Parameters job_filter_names(const Parameters& further) {
+  Parameters names{"state", "topic", "tag", "where", "queue", "worker", "key", "id", "retried"};
+  names.insert(names.end(), further.begin(), further.end());
+  return names;
+}
+
 Result<JobFilter> requested_job_filter(const Request& request) {
   JobFilter filter{.topic = request.text("topic"),
                    .queue = request.text("queue"),
@@ -96,6 +122,11 @@ Result<JobFilter> requested_job_filter(const Request& request) {
                    .id_part = request.text("id"),
                    .everywhere = true,
                    .worker = request.text("worker")};
+  if (request.has("retried")) {
+    const auto retried = request.flag("retried");
+    if (!retried) return fail(retried.error());
+    filter.retried = *retried;
+  }
   std::vector<std::string> states;
   if (request.has("state")) states.push_back(request.text("state"));
   const auto good = cli::read_states(states, filter).and_then([&] { return check_filter(filter); });
@@ -108,16 +139,18 @@ cli::JobNodeNames member_names(const Request& request) {
 }
 
 void add_job_routes(Routes& routes) {
-  Parameters filter{"state", "topic", "tag", "where", "queue", "worker", "key", "id"};
-  routes.scan("/api/jobs/count", filter, count_matching_jobs);
-  filter.insert(filter.end(), {"limit", "oldest", "after"});
-  routes.scan("/api/jobs", filter, search_jobs);
+  routes.scan("/api/jobs", job_filter_names({"limit", "oldest", "after"}), search_jobs);
+  routes.scan("/api/jobs/count", job_filter_names(), count_matching_jobs);
+  Parameters without_state = job_filter_names();
+  std::erase(without_state, "state");
+  routes.scan("/api/jobs/states", without_state, count_jobs_by_state);
   routes.get("/api/job", {"id"}, show_one_job);
   routes.scan("/api/workflow", {"id"}, show_workflow_of_job);
   routes.post("/api/job/retry", {"id"}, retry_one_job);
   routes.post("/api/job/stop", {"id"}, stop_one_job);
   routes.post("/api/job/remove", {"id"}, remove_one_job);
   add_queue_routes(routes);
+  add_selection_routes(routes);
   add_tag_routes(routes);
   add_failure_routes(routes);
 }

@@ -22,10 +22,13 @@ using Parameters = std::vector<std::string>;
 
 struct Route {
   enum class Kind : std::uint8_t { kShared, kScan, kUncached, kChange };
+  // Who empties the cache after a change.
+  enum class Renewal : std::uint8_t { kByServer, kByHandler };
 
   Kind kind;
   Parameters parameters;
   Handler handler;
+  Renewal renewal = Renewal::kByServer;
 };
 
 struct Routes {
@@ -44,10 +47,12 @@ struct Routes {
   void get_uncached(std::string path, Parameters parameters, Handler handler) {
     add(std::move(path), {Route::Kind::kUncached, std::move(parameters), std::move(handler)});
   }
-  // A POST. The server refuses it if the console may change nothing, and empties the cache
-  // afterwards.
-  void post(std::string path, Parameters parameters, Handler handler) {
-    add(std::move(path), {Route::Kind::kChange, std::move(parameters), std::move(handler)});
+  // A POST. The server refuses it if the console may change nothing, and usually empties the
+  // cache afterwards.
+  void post(std::string path, Parameters parameters, Handler handler,
+            Route::Renewal renewal = Route::Renewal::kByServer) {
+    add(std::move(path),
+        {Route::Kind::kChange, std::move(parameters), std::move(handler), renewal});
   }
   // Runs `task` about once a second, also while no page is open. The task must not block.
   void every_second(std::function<void()> task) { tasks.push_back(std::move(task)); }

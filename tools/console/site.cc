@@ -148,7 +148,8 @@ Result<HttpResponse> run_route(const std::string& path, const Route& route,
   if (changes && !request.session().why_read_only.empty())
     return fail(Code::kForbidden, request.session().why_read_only);
   const auto text = compute();
-  if (changes) cache.clear();  // A change that has failed may still have had an effect.
+  // A change that has failed may still have had an effect.
+  if (changes && route.renewal == Route::Renewal::kByServer) cache.clear();
   if (!text) return fail(text.error());
   return json_response(200, *text);
 }

@@ -51,7 +51,8 @@ def test_a_search_is_a_link_that_can_be_shared(ui: Ui, node: headrace.Node) -> N
     alert = page.locator("main").get_by_role("alert")
     ui.expect(alert).to_contain_text("expected a value", ignore_case=True)
     page.get_by_label("Selector").fill("frame >= 49 AND frame <> 50")
-    page.get_by_label("State").select_option("Queued")
+    page.keyboard.press("Enter")
+    page.get_by_role("link", name=re.compile("^Queued ?2$")).click()
     found = [re.compile("frame=51"), re.compile("frame=49")]
     ui.expect(page.locator("tbody tr")).to_have_text(found)
 

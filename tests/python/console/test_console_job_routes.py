@@ -205,6 +205,13 @@ def test_each_route_names_an_offline_owner(tmp_path: Path) -> None:
                 client.jobs.add("idle", tags="far")
             await_report(node, "cedar", unfinished=1)
         server.wait("queues", lambda answer: answer["away"])
-        for path in ["jobs", "jobs/count", "failures", "queues", "queue?name=default"]:
+        for path in [
+            "jobs",
+            "jobs/count",
+            "jobs/states",
+            "failures",
+            "queues",
+            "queue?name=default",
+        ]:
             assert [one["name"] for one in server.answer(f"/api/{path}")["away"]] == ["cedar"]
         assert server.answer("/api/tag?name=far")["offline"] == "cedar"

@@ -28,8 +28,11 @@ inline constexpr Millis kConsoleScanWait{1'000};
 inline constexpr int kConsoleScanPauseFactor = 100;
 inline constexpr Millis kConsoleLongestScanPause{600'000};
 
-// The most jobs in one answer. A page does not show more rows usefully.
+// The most jobs in one answer, or ticked for one action. A page does not show more rows usefully.
 inline constexpr std::size_t kConsoleListedJobs = 200;
+// The jobs that one action on a search covers. The page holds their numbers, about 2 MB in all, and
+// waits while the console reads the jobs.
+inline constexpr std::size_t kConsoleSelectedJobs = 100'000;
 // The newest failed jobs that the console reads and groups. Each takes up to 6 kB meanwhile.
 inline constexpr std::size_t kConsoleFailures = 10'000;
 // The encoded parameters of a job in a group of failures. Larger parameters are left out.

@@ -3,6 +3,7 @@
 import { ApiError } from "./api.js";
 import { h, redraw } from "./dom.js";
 import { age, printable, sentence } from "./format.js";
+import { labelledField } from "./forms.js";
 import { icon } from "./icons.js";
 import { refreshAll } from "./poll.js";
 import { whyReadOnly } from "./session.js";
@@ -16,16 +17,25 @@ import { code, muted } from "./text.js";
  * @property {Child} [body] The consequences. Say first what is lost.
  * @property {string} label The confirming button, for example "Remove 58 jobs".
  * @property {boolean} [danger] Whether the action loses data or work.
+ * @property {import("./forms.js").Field[]} [fields] What the user must enter for the action.
+ * @property {Values} [values] The first values of the fields.
  */
+/** @typedef {Record<string, string>} Values */
+/** @typedef {Parameters<typeof actionButton>[0]} Action */
 
 const MOST_TOASTS = 3;
 const TOAST_MS = 8000;
 
-/** @type {(Question & {answer: (confirmed: boolean) => void}) | null} */
+/** @type {(Question & {answer: (values: Values | null) => void}) | null} */
 let question = null;
 /** @type {{id: number, tone: "ok" | "warning" | "critical", content: Child}[]} */
 let toasts = [];
 let toastCount = 0;
+/**
+ * What to show for the long actions that are in progress.
+ * @type {Set<() => Child>}
+ */
+const reports = new Set();
 /**
  * The actions that are in progress.
  * @type {Set<string>}
@@ -52,9 +62,30 @@ function dismiss(id) {
 }
 
 /**
+ * Shows `report` among the messages while `work` runs, also on other pages. The work ends with the
+ * browser's tab, so the browser asks before it closes the tab.
+ * @template T
+ * @param {() => Child} report
+ * @param {() => Promise<T>} work
+ */
+export async function withProgress(report, work) {
+  const warn = (/** @type {Event} */ event) => event.preventDefault();
+  addEventListener("beforeunload", warn);
+  reports.add(report);
+  redraw();
+  try {
+    return await work();
+  } finally {
+    removeEventListener("beforeunload", warn);
+    reports.delete(report);
+    redraw();
+  }
+}
+
+/**
  * Asks in a dialog. The dialog keeps its text while the page updates behind it.
  * @param {Question} asked
- * @returns {Promise<boolean>}
+ * @returns {Promise<Values | null>} The values of the fields, or null if the user cancels.
  */
 export function confirm(asked) {
   cancelQuestion();
@@ -63,7 +94,7 @@ export function confirm(asked) {
 }
 
 export function cancelQuestion() {
-  question?.answer(false);
+  question?.answer(null);
   question = null;
 }
 
@@ -89,8 +120,9 @@ export function button(label, onclick, { kind, disabled, name, expanded } = {}) 
  * @param {object} options
  * @param {string} options.label
  * @param {string} [options.subject] Identifies what the button acts on, if its label repeats.
- * @param {() => Promise<Child | void>} options.run Calls `post()`, and returns a sentence that says
- *   what happened. It may call `confirm()` itself, for example after it has counted.
+ * @param {(values: Values) => Promise<Child | void>} options.run Calls `post()`, and returns a
+ *   sentence that says what happened. It receives the values from the dialog. It may call
+ *   `confirm()` itself, for example after it has counted.
  * @param {Question} [options.confirm] Asked before `run`. The `run` of that moment is used, so it
  *   sees the same data as the question.
  * @param {Kind} [options.kind]
@@ -99,11 +131,12 @@ export function button(label, onclick, { kind, disabled, name, expanded } = {}) 
 export function actionButton({ label, subject = "", run, confirm: asked, kind, disabled }) {
   const id = `${label} ${subject}`;
   const act = async () => {
-    if (asked && !(await confirm(asked))) return;
+    const values = asked ? await confirm(asked) : {};
+    if (!values) return;
     busy.add(id);
     redraw();
     try {
-      const outcome = await run();
+      const outcome = await run(values);
       if (outcome) toast("ok", outcome);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
@@ -121,12 +154,15 @@ export function actionButton({ label, subject = "", run, confirm: asked, kind, d
 /**
  * Says how old an answer is that took long to count, with a button that counts again. It shows
  * nothing while the answer is recent. Put it into the `actions` of a card.
- * @param {import("./poll.js").Poll<any>} poll
+ * @param {import("./poll.js").Poll<any>[]} polls With several polls, the oldest answer counts.
  */
-export function answerAge(poll) {
-  const seconds = (poll.data?.answer_age ?? 0) + (Date.now() - poll.receivedAt) / 1000;
-  return poll.data?.answer_age >= 5 &&
-    [muted(`As of ${age(seconds)} ago`), button("Refresh", () => poll.recount())];
+export function answerAge(...polls) {
+  const old = polls.filter((poll) => poll.data?.answer_age >= 5);
+  const ages = old.map((poll) => poll.data.answer_age + (Date.now() - poll.receivedAt) / 1000);
+  return old.length > 0 && [
+    muted(`As of ${age(Math.max(...ages))} ago`),
+    button("Refresh", () => polls.forEach((poll) => poll.recount())),
+  ];
 }
 
 /**
@@ -158,11 +194,15 @@ export function command(line) {
 /** @param {NonNullable<typeof question>} asked */
 function dialog(asked) {
   const onclose = (/** @type {{target: any}} */ { target }) => {
-    asked.answer(target.returnValue === "yes");
+    const typed = [...new FormData(target.querySelector("form"))];
+    const values = Object.fromEntries(typed.map(([name, value]) => [name, String(value).trim()]));
+    asked.answer(target.returnValue === "yes" ? values : null);
     if (question === asked) question = null;
   };
-  const close = (/** @type {string} */ answer) => (/** @type {any} */ event) =>
+  const close = (/** @type {string} */ answer) => (/** @type {any} */ event) => {
+    event.preventDefault();
     event.target.closest("dialog").close(answer);
+  };
   const updated = (/** @type {any} */ element) => {
     if (element.hasAttribute("data-shown")) return;
     element.toggleAttribute("data-shown", true);
@@ -171,23 +211,30 @@ function dialog(asked) {
   return h("dialog", { key: asked.title, "aria-labelledby": "question", onclose, updated },
     h("h2", { id: "question" }, printable(asked.title)),
     asked.body && h("div.dialog-body", null, asked.body),
-    h("div.row.dialog-buttons", null,
-      h("button.button", { type: "button", autofocus: true, onclick: close("no") }, "Cancel"),
-      h("button.button.primary",
-        { type: "button", class: asked.danger && "danger", onclick: close("yes") },
-        printable(asked.label))));
+    h("form", { onsubmit: close("yes") },
+      asked.fields && h("div.dialog-fields", null, asked.fields.map((field) =>
+        labelledField("asked", field, asked.values?.[field.name] ?? ""))),
+      h("div.row.dialog-buttons", null,
+        h("button.button",
+          { type: "button", autofocus: asked.danger || !asked.fields, onclick: close("no") },
+          "Cancel"),
+        h("button.button.primary", { type: "submit", class: asked.danger && "danger" },
+          printable(asked.label)))));
 }
 
 /** The dialog and the messages. The shell draws them above every page. */
 export function overlays() {
   return [
     question && dialog(question),
-    h("div.toasts", { "aria-live": "polite" }, toasts.map(({ id, tone, content }) =>
-      h("div.toast", { key: id, class: tone },
-        icon(tone),
-        h("div", null, content),
-        h("button.icon-button",
-          { type: "button", "aria-label": "Dismiss the message", onclick: () => dismiss(id) },
-          icon("close"))))),
+    h("div.toasts", { "aria-live": "polite" },
+      [...reports].map((report) =>
+        h("div.toast.active", null, icon("active"), h("div", null, report()))),
+      toasts.map(({ id, tone, content }) =>
+        h("div.toast", { key: id, class: tone },
+          icon(tone),
+          h("div", null, content),
+          h("button.icon-button",
+            { type: "button", "aria-label": "Dismiss the message", onclick: () => dismiss(id) },
+            icon("close"))))),
   ];
 }

@@ -1,4 +1,5 @@
-// A form that puts its fields into the address, so that every search is a link.
+// The fields of forms, and a form that puts its fields into the address, so that every search is a
+// link.
 
 import { h } from "./dom.js";
 import { href } from "./links.js";
@@ -11,33 +12,48 @@ import { refreshAll } from "./poll.js";
  * @property {string} [placeholder] An example of a value.
  * @property {{value: string, label: string}[]} [options] Makes the field a list to choose from.
  * @property {string[]} [suggestions] Values to offer while the user types.
+ * @property {string} [hint] What the value means. It stands below the field.
  * @property {boolean} [wide] For a selector: twice as wide, in a fixed-width font.
  */
 
 /**
  * @param {Field} field
  * @param {string} value
+ * @param {Record<string, unknown>} attributes
+ * @param {(event: any) => void} [onchange] Runs when the user chooses from a list of options.
  */
-function control({ name, placeholder, options, suggestions, wide }, value) {
-  const id = `field-${name}`;
+function control({ name, placeholder, options, suggestions, wide }, value, attributes, onchange) {
   if (options) {
     // A link can hold a value that the list lacks.
     const known = value === "" || options.some((option) => option.value === value);
-    const onchange = (/** @type {{target: HTMLSelectElement}} */ event) =>
-      event.target.form?.requestSubmit();
-    return h("select", { id, name, value, onchange },
+    return h("select", { ...attributes, name, value, onchange },
       [...options, ...(known ? [] : [{ value, label: value }])].map((option) =>
         h("option", { key: option.value, value: option.value }, option.label)));
   }
   const list = suggestions && `suggestions-${name}`;
   return [
     h("input", {
-      id, name, value, placeholder, list, type: "text", class: wide && "mono",
+      ...attributes, name, value, placeholder, list, type: "text", class: wide && "mono",
       autocomplete: "off", autocapitalize: "off", spellcheck: "false",
     }),
     suggestions &&
       h("datalist", { id: list }, suggestions.map((one) => h("option", { value: one }))),
   ];
+}
+
+/**
+ * @param {string} form Tells the fields of a dialog from those of the page behind it.
+ * @param {Field} field
+ * @param {string} value
+ * @param {(event: any) => void} [onchange] Runs when the user chooses from a list of options.
+ */
+export function labelledField(form, field, value, onchange) {
+  const id = `${form}-${field.name}`;
+  const hint = field.hint && `${id}-hint`;
+  return h("div.field", { key: field.name, class: field.wide && "wide" },
+    h("label", { for: id }, field.label),
+    control(field, value, { id, "aria-describedby": hint }, onchange),
+    hint && h("span.muted.small", { id: hint }, field.hint));
 }
 
 /**
@@ -65,10 +81,10 @@ export function searchForm({ path, params, fields, submit = "Search", drop = [],
   };
   const clear = (/** @type {{currentTarget: Element}} */ event) =>
     event.currentTarget.closest("form")?.reset();
+  const onchange = (/** @type {{target: HTMLSelectElement}} */ event) =>
+    event.target.form?.requestSubmit();
   return h("form.search", { role: "search", onsubmit },
-    fields.map((field) => h("div.field", { key: field.name, class: field.wide && "wide" },
-      h("label", { for: `field-${field.name}` }, field.label),
-      control(field, params.get(field.name) ?? ""))),
+    fields.map((field) => labelledField("field", field, params.get(field.name) ?? "", onchange)),
     h("div.row", null,
       h("button.button.primary", { type: "submit" }, submit),
       fields.some(({ name }) => params.get(name)) &&

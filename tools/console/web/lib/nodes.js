@@ -160,29 +160,35 @@ export function hostButtons(name, status, cluster) {
   const rows = status?.hosts.filter((host) => host.name === name) ?? [];
   const drained = rows.some((host) => host.draining) || isDrained(name, cluster);
   const paused = rows.some((host) => host.paused_workers);
-  const drain = async () => {
+  return [
+    (drained || paused) && actionButton(resumeHost(name)),
+    !drained && actionButton(drainHost(name)),
+  ];
+}
+
+/** @param {string} name @returns {import("./actions.js").Action} */
+export function resumeHost(name) {
+  const run = async () => {
+    await post("/api/host/resume", { name });
+    return [text(name), " takes jobs again."];
+  };
+  return { label: "Resume", subject: name, run };
+}
+
+/** @param {string} name @returns {import("./actions.js").Action} */
+export function drainHost(name) {
+  const run = async () => {
     const { jobs } = await post("/api/host/drain", { name });
     return [text(name), " takes no new jobs.",
       jobs > 0 && ` It still runs ${plural(jobs, "job")}.`];
   };
-  const resume = async () => {
-    await post("/api/host/resume", { name });
-    return [text(name), " takes jobs again."];
+  const confirm = {
+    title: `Drain ${name}?`,
+    body: "The host's daemon and workers get no new jobs. Jobs that have started continue. The " +
+      "host stays drained through restarts, until you resume it.",
+    label: "Drain the host",
   };
-  return [
-    (drained || paused) && actionButton({ label: "Resume", subject: name, run: resume }),
-    !drained && actionButton({
-      label: "Drain",
-      subject: name,
-      run: drain,
-      confirm: {
-        title: `Drain ${name}?`,
-        body: "The host's daemon and workers get no new jobs. Running jobs continue. The host " +
-          "stays drained through restarts, until you resume it.",
-        label: "Drain the host",
-      },
-    }),
-  ];
+  return { label: "Drain", subject: name, run, confirm };
 }
 
 /** @param {string} host @param {Cluster | undefined} cluster */

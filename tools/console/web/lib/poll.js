@@ -21,6 +21,11 @@ export function refreshAll() {
   for (const poll of running) poll.refresh();
 }
 
+/** Makes the console count again for every polled route whose answers have an `answer_age`. */
+export function recountAll() {
+  for (const poll of running) if (poll.data?.answer_age !== undefined) poll.recount();
+}
+
 document.addEventListener("visibilitychange", refreshAll);
 
 /** @template T */

@@ -16,6 +16,23 @@ import { h } from "./dom.js";
  */
 
 /**
+ * @param {Set<string>} ticked
+ * @param {string[]} keys The rows that the checkbox stands for.
+ * @param {string} name
+ * @param {Child} content
+ */
+function withCheckbox(ticked, keys, name, content) {
+  const checked = keys.every((key) => ticked.has(key));
+  const onchange = () => keys.forEach((key) => (checked ? ticked.delete(key) : ticked.add(key)));
+  const updated = (/** @type {HTMLInputElement} */ box) =>
+    (box.indeterminate = !checked && keys.some((key) => ticked.has(key)));
+  return h("div.tickable", null,
+    h("label", null,
+      h("input", { type: "checkbox", "aria-label": `Tick ${name}`, checked, onchange, updated })),
+    h("div", null, content));
+}
+
+/**
  * @template Row
  * @param {object} options
  * @param {string} options.label What the table lists, for screen readers.
@@ -24,10 +41,16 @@ import { h } from "./dom.js";
  * @param {(Column<Row> | false)[]} options.columns
  * @param {Child} [options.empty] Replaces a table without rows. Use `empty()`.
  * @param {(row: Row) => Child} [options.detail] Content below a row, if the function returns any.
+ * @param {{keys: Set<string>, name: (row: Row) => string}} [options.ticks] Gives each row a
+ *   checkbox. The table keeps the keys of the ticked rows in `keys`.
  * @returns {Child}
  */
-export function table({ label, rows, key, columns, empty, detail }) {
+export function table({ label, rows, key, columns, empty, detail, ticks }) {
   if (rows.length === 0 && empty) return empty;
+  /** @param {number} index @param {Row[]} those @param {Child} content @param {string} [name] */
+  const ticked = (index, those, content, name) => (ticks && index === 0
+    ? withCheckbox(ticks.keys, those.map(key), name ?? ticks.name(those[0]), content)
+    : content);
   const shown = columns.flatMap((column) => (column ? [column] : []));
   const roomy = shown.length <= 6 && shown.filter(({ kind }) => kind === "text").length === 1;
   const classes = shown.map(({ kind, optional }) =>
@@ -35,12 +58,15 @@ export function table({ label, rows, key, columns, empty, detail }) {
       .filter(Boolean).join(" "));
   const heading = shown.map(({ title, kind }, index) =>
     h("th", { scope: "col", class: classes[index] },
-      kind === "actions" ? h("span.unseen", null, title) : title));
+      kind === "actions"
+        ? h("span.unseen", null, title)
+        : ticked(index, rows, title, "all rows")));
   const body = rows.flatMap((row) => {
     const below = detail?.(row);
     return [
       h("tr", { key: `row ${key(row)}` }, shown.map(({ title, cell }, index) =>
-        h("td", { class: classes[index], "data-label": title }, cell(row)))),
+        h("td", { class: classes[index], "data-label": title },
+          ticked(index, [row], cell(row))))),
       below && h("tr.detail", { key: `detail ${key(row)}` },
         h("td", { colspan: shown.length }, below)),
     ];

@@ -119,13 +119,20 @@ export function toneOf(state) {
 }
 
 /**
- * The badge for any state that `toneOf()` knows. GIVEN_UP reads "Given up".
+ * The word for a state on all pages. GIVEN_UP reads "Given up".
+ * @param {string} state
+ */
+export function stateName(state) {
+  const name = state.toLowerCase();
+  return name === "ok" ? "OK" : name.charAt(0).toUpperCase() + name.slice(1).replaceAll("_", " ");
+}
+
+/**
+ * The badge for any state that `toneOf()` knows.
  * @param {string} state
  */
 export function stateBadge(state) {
-  const name = state.toLowerCase();
-  const label = name.charAt(0).toUpperCase() + name.slice(1).replaceAll("_", " ");
-  return badge(name === "ok" ? "OK" : label, toneOf(name), STATES[name]?.[1]);
+  return badge(stateName(state), toneOf(state), STATES[state.toLowerCase()]?.[1]);
 }
 
 /**

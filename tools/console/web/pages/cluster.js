@@ -30,7 +30,7 @@ function hostTable(status, cluster) {
       },
       { title: "Version", optional: true, cell: ({ version }) => text(version ?? "?") },
       {
-        title: "Running",
+        title: "Busy slots",
         kind: "number",
         cell: ({ running, slots }) =>
           slots === 0 ? muted(NONE) : [count(running), slots && muted(` of ${count(slots)}`)],

@@ -80,7 +80,7 @@ function legend(kinds, hasWindows) {
       h("svg.flow", { class: kind, width: 24, height: 8, "aria-hidden": true },
         h("path.flow-line", { d: "M0 4h24", "stroke-width": 2 })))),
     hasWindows && [
-      entry("Running", h("span.swatch.active")),
+      entry("Busy slot", h("span.swatch.active")),
       entry("Prefetched", h("span.swatch.neutral")),
       entry("Low watermark (a full bar is the high watermark)", h("span.swatch.mark")),
     ]);

@@ -66,8 +66,9 @@ function payloadBlock(/** @type {string} */ base64) {
 /**
  * @param {Destination} from
  * @param {{id: string} | {count: number}} which
+ * @returns {Record<"retry" | "discard", import("../lib/actions.js").Action>}
  */
-function deadLetterButtons(from, which) {
+export function deadLetterActions(from, which) {
   const many = "count" in which;
   const what = many ? plural(which.count, "dead letter") : "this dead letter";
   const subject = `${keyOf(from)} ${many ? "" : which.id}`;
@@ -78,8 +79,8 @@ function deadLetterButtons(from, which) {
     return changed ? `${done} ${plural(changed, "dead letter")}.` : "Nothing was left to change.";
   };
   const place = [text(from.name), " at ", text(from.node_name)];
-  return [
-    actionButton({
+  return {
+    retry: {
       label: many ? "Retry all" : "Retry",
       subject,
       run: run("retry", "Retried"),
@@ -88,8 +89,8 @@ function deadLetterButtons(from, which) {
         body: h("p", null, place, " receives them again, after the events that are waiting now."),
         label: `Retry ${what}`,
       } : undefined,
-    }),
-    actionButton({
+    },
+    discard: {
       label: many ? "Discard all" : "Discard",
       subject,
       kind: "danger",
@@ -101,8 +102,13 @@ function deadLetterButtons(from, which) {
         label: `Discard ${many ? what : "1 dead letter"}`,
         danger: true,
       },
-    }),
-  ];
+    },
+  };
+}
+
+/** @param {Parameters<typeof deadLetterActions>} what */
+function deadLetterButtons(...what) {
+  return Object.values(deadLetterActions(...what)).map(actionButton);
 }
 
 /** Lists the events of one destination at a time. The address chooses the state and the page. */

@@ -14,7 +14,7 @@ import { StoredEvents, addressOf, atLeast, placeOf } from "./durable-rows.js";
 /** @typedef {{node: string, name: string, outbox: any, error: string | null}} NodeOutbox */
 
 /** Returns the delivery streams and inboxes of all nodes that answered. */
-function destinationsOf(/** @type {NodeOutbox[]} */ nodes) {
+export function destinationsOf(/** @type {NodeOutbox[]} */ nodes) {
   return nodes.flatMap((holder) => /** @type {Destination[]} */ (
     (holder.outbox?.destinations ?? []).map((/** @type {Destination} */ one) => ({
       ...one,
@@ -49,22 +49,27 @@ function reasons(all) {
   return [...new Set(all.map((one) => one.why).filter(Boolean))].join("; ");
 }
 
+/** @param {{node: string, name: string}} holder */
+export function startSending({ node, name }) {
+  const run = async () => {
+    await post("/api/durable/start", { node });
+    return `${name} is sending durable events again.`;
+  };
+  return { label: "Start sending", subject: node, run };
+}
+
 /** @param {NodeOutbox} node */
 function nodeNotices({ node, name, outbox, error }) {
   if (!outbox) {
     return notice("warning", "The durable events stored at ", text(name), " are missing below: ",
       text(error ?? ""), ".");
   }
-  const start = async () => {
-    await post("/api/durable/start", { node });
-    return `${name} is sending durable events again.`;
-  };
   return [
     outbox.held && notice("warning", text(name),
       " delivers nothing for now, because its data directory may be a copy."),
     !outbox.running && notice("warning", h("div.row", null,
       h("span", null, "Sending is stopped at ", text(name), "."),
-      actionButton({ label: "Start sending", subject: node, run: start }))),
+      actionButton(startSending({ node, name })))),
     outbox.unrouted > 0 && notice("info", text(name), ` holds ${plural(outbox.unrouted, "event")}`,
       " until it knows the cluster's durable registrations."),
   ];
@@ -131,17 +136,21 @@ function registrationList(nodes) {
   ];
 }
 
-/** @param {Destination} one */
-function pauseButton(one) {
-  const verb = one.paused ? "resume" : "pause";
-  return actionButton({
-    label: one.paused ? "Resume" : "Pause",
+/** @param {Destination} one @param {"pause" | "resume"} verb */
+export function switchDelivery(one, verb) {
+  return {
+    label: verb === "resume" ? "Resume" : "Pause",
     subject: `${one.holder} ${one.label}`,
     run: async () => {
       await post(`/api/durable/${verb}`, addressOf(one));
       return `Delivery to ${one.label} at ${one.holder_name} is ${verb}d.`;
     },
-  });
+  };
+}
+
+/** @param {Destination} one */
+function pauseButton(one) {
+  return actionButton(switchDelivery(one, one.paused ? "resume" : "pause"));
 }
 
 /** @param {Destination[]} all */

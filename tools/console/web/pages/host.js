@@ -9,12 +9,12 @@ import {
 } from "../lib/nodes.js";
 import { replicaSets } from "../lib/replicas.js";
 import { table } from "../lib/table.js";
-import { clipped, code, link, muted, relativeTime, text } from "../lib/text.js";
+import { clipped, code, link, muted, text } from "../lib/text.js";
 import {
   card, empty, facts, loaded, notice, pageHeader, row, stateBadge, stats,
 } from "../lib/ui.js";
-import { jobCell, jobProgress, missingOwners, stopButton } from "./job_parts.js";
-import { troubleItem } from "./overview.js";
+import { jobCell, jobProgress, missingOwners, runTime, stopButton } from "./job_parts.js";
+import { troubleItem } from "./troubles.js";
 
 /** @typedef {import("../lib/nodes.js").Cluster} Cluster */
 /** @typedef {import("../lib/nodes.js").ClusterNode} ClusterNode */
@@ -44,9 +44,9 @@ function figures(host, status) {
     status.troubles.some((one) => one.code === code && one.subject === host.name);
   return stats([
     {
-      label: "Running",
+      label: "Busy slots",
       value: count(host.running),
-      note: host.slots === null ? "Not all nodes report" : `in ${plural(host.slots, "slot")}`,
+      note: host.slots === null ? "Not all nodes report" : `of ${count(host.slots)}`,
     },
     {
       label: "Workers",
@@ -119,7 +119,7 @@ function activeJobs({ host, active, missing }, nodes) {
     columns: [
       { title: "Job", cell: jobCell },
       { title: "Worker", cell: worker },
-      { title: "Dispatched", cell: ({ started }) => relativeTime(started) },
+      { title: "Run time", kind: "number", cell: runTime },
       { title: "Progress", cell: jobProgress },
       { title: "Last log line", kind: "text", cell: ({ log }) => log.map(clipped) },
       { title: "Actions", kind: "actions", cell: stopButton },
@@ -141,7 +141,7 @@ function consumerTable(nodes) {
       { title: "Topics", cell: ({ topics }) => text(topics) },
       { title: "Node", cell: ({ node }) => text(node.display_name) },
       {
-        title: "Running",
+        title: "Busy slots",
         kind: "number",
         cell: ({ running, slots }) => [count(running), muted(` of ${count(slots)}`)],
       },

@@ -10,8 +10,8 @@ import {
   badge, card, columns, empty, facts, loaded, notice, pageHeader, row, stateBadge, timeline, toneOf,
 } from "../lib/ui.js";
 import {
-  hasFailed, isFinished, isWorkflowRoot, jobProgress, removeButton, retryButton, stopButton,
-  waitsForParts, workerOf,
+  hasFailed, isFinished, isWorkflowRoot, jobProgress, removeButton, retryButton, runTime,
+  stopButton, waitsForParts, workerOf,
 } from "./job_parts.js";
 import { partCounts, workflowCard } from "./job_workflow.js";
 
@@ -123,6 +123,7 @@ function details(job, names) {
     ["Tags", tags.length > 0 && row(tags)],
     ["Owner node", link(owner, "/host", { name: owner })],
     ["Worker", job.consumer && text(workerOf(job, names))],
+    ["Run time", runTime(job)],
     ["Failed attempts", `${count(job.attempt - (job.state === "ACTIVE" ? 1 : 0))} ${limit}`],
     ["Crashes", job.crashes > 0 && count(job.crashes)],
     ["Priority", job.priority],

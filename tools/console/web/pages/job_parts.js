@@ -3,7 +3,8 @@
 import { actionButton } from "../lib/actions.js";
 import { post } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { count, json, plural } from "../lib/format.js";
+import { age, count, duration, json, plural } from "../lib/format.js";
+import { now } from "../lib/session.js";
 import { clipped, link, muted, text } from "../lib/text.js";
 import { meter, notice } from "../lib/ui.js";
 
@@ -28,14 +29,19 @@ import { meter, notice } from "../lib/ui.js";
  * } & Record<string, any>} Job
  */
 
+export const UNFINISHED_STATES = ["QUEUED", "DELAYED", "ACTIVE"];
+export const FAILED_STATES = ["GIVEN_UP", "ERROR", "EXPIRED"];
+export const JOB_STATES =
+  [...UNFINISHED_STATES, "SUCCEEDED", ...FAILED_STATES, "STOPPED", "DROPPED"];
+
 /** @param {Job} job */
 export function isFinished(job) {
-  return !["QUEUED", "DELAYED", "ACTIVE"].includes(job.state);
+  return !UNFINISHED_STATES.includes(job.state);
 }
 
 /** @param {Job} job */
 export function hasFailed(job) {
-  return ["GIVEN_UP", "ERROR", "EXPIRED"].includes(job.state);
+  return FAILED_STATES.includes(job.state);
 }
 
 /** @param {Job} job */
@@ -96,6 +102,18 @@ export function jobProgress({ progress }) {
     meter({ label, max: Number(total), parts: [{ value: Number(done) }] }), muted(label));
 }
 
+/**
+ * The time from the job's last dispatch to its end, or until now. A job that was stopped or has
+ * expired may have waited after its last attempt, so the length of that attempt is not known.
+ * @param {Job} job
+ */
+export function runTime({ state, started, finished }) {
+  if (!started) return null;
+  if (state === "ACTIVE") return h("strong", null, age((now() - Date.parse(started)) / 1000));
+  return ["SUCCEEDED", "GIVEN_UP", "ERROR"].includes(state) &&
+    duration((Date.parse(finished) - Date.parse(started)) / 1000);
+}
+
 /** @param {Owner[]} away */
 export function missingOwners(away) {
   return away.map(({ name, unfinished }) => notice("warning",
@@ -134,7 +152,7 @@ function stopWorkflowButton(root) {
     confirm: {
       title: "Stop the whole workflow?", label: "Stop the workflow", danger: true,
       body: h("p", null, "All unfinished jobs of the workflow ", named(root), " are stopped. ",
-        "A running job stops when its handler returns. A retry of the workflow repeats only the ",
+        "An active job stops when its handler returns. A retry of the workflow repeats only the ",
         "jobs that did not succeed."),
     },
     run: async () => {
@@ -153,7 +171,7 @@ export function stopButton(job) {
     confirm: {
       title: "Stop 1 job?", label: "Stop 1 job", danger: true,
       body: h("p", null, "The job ", named(job), " will not run again unless you retry it. ",
-        "A running job stops when its handler returns.",
+        "An active job stops when its handler returns.",
         job.parent && " The job's parent counts it as a part that did not succeed."),
     },
     run: async () => {

@@ -4,7 +4,8 @@ import { table } from "../lib/table.js";
 import { clipped, link, muted, relativeTime, text } from "../lib/text.js";
 import { badge, stateBadge } from "../lib/ui.js";
 import {
-  hasFailed, isFinished, jobCell, jobProgress, retryButton, stopButton, waitsForParts, workerOf,
+  hasFailed, isFinished, jobCell, jobProgress, retryButton, runTime, stopButton, waitsForParts,
+  workerOf,
 } from "./job_parts.js";
 
 /** @typedef {import("./job_parts.js").Job} Job */
@@ -24,10 +25,12 @@ function latestNews(job) {
 /**
  * @param {{jobs: Job[], names: Record<string, string>}} answer From /api/jobs.
  * @param {import("../lib/dom.js").Child} empty
+ * @param {Set<string>} [ticked] The IDs of the ticked jobs, if the rows can be ticked.
  */
-export function jobTable({ jobs, names }, empty) {
+export function jobTable({ jobs, names }, empty, ticked) {
   return table({
     label: "Jobs", rows: jobs, key: (job) => job.id, empty,
+    ticks: ticked && { keys: ticked, name: (job) => `job …${job.id.slice(-10)}` },
     columns: [
       { title: "Job", cell: jobCell },
       {
@@ -40,6 +43,7 @@ export function jobTable({ jobs, names }, empty) {
       },
       { title: "Worker", cell: (job) => job.consumer && text(workerOf(job, names)) },
       { title: "Added", cell: (job) => relativeTime(job.added) },
+      { title: "Run time", kind: "number", cell: runTime },
       { title: "Progress or error", kind: "text", cell: latestNews },
       {
         title: "Actions", kind: "actions",

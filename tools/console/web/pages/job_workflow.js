@@ -6,16 +6,11 @@ import { count, sentence } from "../lib/format.js";
 import { href } from "../lib/links.js";
 import { table } from "../lib/table.js";
 import { link, muted } from "../lib/text.js";
-import { card, empty, loaded, notice } from "../lib/ui.js";
-import { isFinished, missingOwners, unfinishedParts } from "./job_parts.js";
+import { card, empty, loaded, notice, stateName } from "../lib/ui.js";
+import { JOB_STATES, isFinished, missingOwners, unfinishedParts } from "./job_parts.js";
 
 /** @typedef {import("./job_parts.js").Job} Job */
 /** @typedef {{topic: string | null, states: Record<string, number>}} TopicCounts */
-
-const STATES = {
-  QUEUED: "Queued", DELAYED: "Delayed", ACTIVE: "Active", SUCCEEDED: "Succeeded",
-  STOPPED: "Stopped", GIVEN_UP: "Given up", ERROR: "Error", DROPPED: "Dropped", EXPIRED: "Expired",
-};
 
 /** @param {Job} job */
 export function partCounts(job) {
@@ -30,10 +25,10 @@ export function partCounts(job) {
 /** @param {TopicCounts[]} topics @param {string} tag */
 function countsTable(topics, tag) {
   /** @type {import("../lib/table.js").Column<TopicCounts>[]} */
-  const stateColumns = Object.entries(STATES)
-    .filter(([state]) => topics.some(({ states }) => states[state]))
-    .map(([state, title]) => ({
-      title, kind: "number",
+  const stateColumns = JOB_STATES
+    .filter((state) => topics.some(({ states }) => states[state]))
+    .map((state) => ({
+      title: stateName(state), kind: "number",
       cell: ({ topic, states }) => (states[state]
         ? link(count(states[state]), "/jobs", { tag, topic, state: state.toLowerCase() })
         : muted("0")),

@@ -1,29 +1,102 @@
-// The search for jobs.
+// The search for jobs, and the actions on the jobs that it finds.
 
-import { answerAge } from "../lib/actions.js";
+import { actionButton, answerAge, button } from "../lib/actions.js";
 import { h } from "../lib/dom.js";
-import { plural, sentence } from "../lib/format.js";
+import { count, plural, sentence } from "../lib/format.js";
 import { searchForm } from "../lib/forms.js";
 import { href } from "../lib/links.js";
-import { code } from "../lib/text.js";
+import { code, muted } from "../lib/text.js";
 import { card, empty, loaded, notice, pageHeader, row } from "../lib/ui.js";
+import { CHANGES, FILTER_LABELS, changeJobs, naming } from "./job_changes.js";
 import { missingOwners } from "./job_parts.js";
 import { jobTable } from "./job_table.js";
+import { jobsInStates, stateTabs, statesOf } from "./job_tabs.js";
 
-const FILTERS = ["state", "topic", "tag", "where", "queue", "worker", "key", "id"];
-const STATES = Object.entries({
-  "": "Any", "queued,delayed,active": "Unfinished", queued: "Queued", delayed: "Delayed",
-  active: "Active", succeeded: "Succeeded", failed: "Failed", given_up: "Given up", error: "Error",
-  expired: "Expired", stopped: "Stopped", dropped: "Dropped",
-}).map(([value, label]) => ({ value, label }));
+/** @typedef {import("./job_parts.js").Job} Job */
+/** @typedef {import("../lib/page.js").Page} Page */
 
-/** @param {import("../lib/page.js").Page} page */
+const SUGGESTION_SECONDS = 30;
+const MOST_SUGGESTIONS = 100;
+/** @type {Record<string, string>} */
+const PLACEHOLDERS = { topic: "render.>", where: "frame > 100" };
+
+/**
+ * A selector for each parameter of the job whose value a selector can state.
+ * @param {Job} job
+ */
+function selectorsOf({ params }) {
+  return Object.entries(params ?? {}).flatMap(([name, value]) => {
+    if (!/^[a-z_]\w*$/i.test(name)) return [];
+    if (typeof value === "number") return `${name} = ${value}`;
+    return typeof value === "string" && /^[^'\\\n]{1,40}$/.test(value) ? `${name} = '${value}'` : [];
+  });
+}
+
+/**
+ * Returns a function that gives the values to suggest in a field, from the cluster and the list.
+ * @param {Page} page
+ */
+function suggester(page) {
+  /** @type {import("../lib/poll.js").Poll<import("../lib/nodes.js").Cluster>} */
+  const cluster = page.poll("/api/cluster", {}, { every: SUGGESTION_SECONDS });
+  /** @type {import("../lib/poll.js").Poll<{tags: {tag: string}[]}>} */
+  const active = page.poll("/api/tags", {}, { every: SUGGESTION_SECONDS });
+  return (/** @type {string} */ field, /** @type {Job[]} */ listed) => {
+    const workers = cluster.data?.nodes.filter(({ consumers }) => consumers?.length) ?? [];
+    /** @type {Record<string, unknown[] | undefined>} */
+    const values = {
+      topic: [listed.map(({ topic }) => topic),
+        workers.map(({ consumers }) => consumers?.map(({ topics }) => topics))],
+      tag: [listed.map(({ tags }) => tags), active.data?.tags.map(({ tag }) => tag)],
+      where: listed.map(selectorsOf),
+      queue: page.status.data?.queues.map(({ name }) => name),
+      worker: [listed.map(({ worker }) => worker),
+        workers.map(({ host, display_name: name }) => [host, name])],
+    };
+    const known = values[field]?.flat(3).filter(Boolean).map(String);
+    return known && [...new Set(known)].sort().slice(0, MOST_SUGGESTIONS);
+  };
+}
+
+/**
+ * The actions on the ticked jobs, or on all jobs of the search while none is ticked.
+ * @param {Record<string, string>} filter
+ * @param {string[]} present The states in which the search has found jobs.
+ * @param {Job[]} listed
+ * @param {Set<string>} ticked
+ */
+function toolbar(filter, present, listed, ticked) {
+  const rows = listed.filter(({ id }) => ticked.has(id));
+  const unlisted = ticked.size - rows.length;
+  const states = rows.length > 0 && unlisted === 0 ? rows.map(({ state }) => state) : present;
+  const buttons = Object.entries(CHANGES).map(([action, change]) => {
+    const narrowed = ticked.size === 0 && !filter.state && change.usualStates;
+    const run = () => (ticked.size > 0
+      ? changeJobs(action, { ids: [...ticked] }, () => ticked.clear())
+      : changeJobs(action, { filter }));
+    return (narrowed || change.states).some((state) => states.includes(state)) && actionButton({
+      label: naming(change.ask, ticked.size > 0 ? "ticked" : narrowed ? "all failed" : "all"),
+      kind: change.danger ? "danger" : undefined, run,
+    });
+  });
+  return h("div.row.toolbar.flush",
+    { role: "group", "aria-label": "Actions on many jobs", class: ticked.size > 0 && "pinned" },
+    ticked.size === 0 ? muted("Whole search:") : h("strong", null, `${count(ticked.size)} ticked`),
+    unlisted > 0 && muted(`(${count(unlisted)} no longer in the list)`),
+    buttons, ticked.size > 0 && button("Untick all", () => ticked.clear()));
+}
+
+/** @param {Page} page */
 export default function jobs(page) {
-  const filter = Object.fromEntries(FILTERS.map((name) => [name, page.param(name)]));
+  const fields = Object.keys(FILTER_LABELS);
+  const conditions = Object.fromEntries(fields.map((name) => [name, page.param(name)]));
+  const filter = { state: page.param("state"), ...conditions };
   const [oldest, after] = [page.param("oldest"), page.param("after")];
   const found = page.poll("/api/jobs", { ...filter, oldest, after });
-  /** @type {import("../lib/poll.js").Poll<any> | undefined} */
-  let counted;
+  const counted = page.poll("/api/jobs/states", conditions);
+  const suggest = suggester(page);
+  /** @type {Set<string>} */
+  const ticked = new Set();
 
   /** @param {string} label @param {import("../lib/links.js").Parameters} changes */
   const turn = (label, changes) =>
@@ -39,10 +112,12 @@ export default function jobs(page) {
 
   /** @param {any} answer */
   const results = (answer) => {
-    // A count makes the nodes read every job, so a list that fits on one page counts itself.
     const paged = answer.cursor || after;
-    if (paged) counted ??= page.poll("/api/jobs/count", filter);
-    const total = paged ? counted?.data?.count : answer.jobs.length;
+    const states = statesOf(filter.state);
+    const total = paged ? counted.data && jobsInStates(counted.data, states) : answer.jobs.length;
+    const present = states.filter((state) => (paged && (counted.data?.states[state] ?? 1) > 0) ||
+      answer.jobs.some((/** @type {Job} */ job) => job.state === state));
+    const { tag } = conditions;
     return [
       missingOwners(answer.away),
       answer.hints.map((/** @type {string} */ hint) => notice("info", sentence(hint))),
@@ -50,11 +125,13 @@ export default function jobs(page) {
         title: total === undefined ? "Jobs" : plural(total, "job"),
         note: oldest ? "oldest first" : "newest first",
         actions: [
-          answerAge(found) || (counted && answerAge(counted)),
-          filter.tag && h("a.button", { href: href("/tag", { name: filter.tag }) }, "Tag progress"),
+          answerAge(found, counted),
+          tag && h("a.button", { href: href("/tag", { name: tag }) }, "Tag progress"),
           turn(oldest ? "Show newest first" : "Show oldest first", { oldest: !oldest }),
         ],
-      }, jobTable(answer, nothing())),
+      },
+      answer.jobs.length + ticked.size > 0 && toolbar(filter, present, answer.jobs, ticked),
+      jobTable(answer, nothing(), ticked)),
       paged && row(after && turn("First page", {}),
         answer.cursor && turn("Next page", { after: answer.cursor })),
     ];
@@ -64,20 +141,12 @@ export default function jobs(page) {
     pageHeader({ title: "Jobs" }),
     searchForm({
       path: "/jobs", params: page.params, drop: ["after"],
-      fields: [
-        { name: "state", label: "State", options: STATES },
-        { name: "topic", label: "Topic", placeholder: "render.>" },
-        { name: "tag", label: "Tag" },
-        { name: "where", label: "Selector", placeholder: "frame > 100", wide: true },
-        {
-          name: "queue", label: "Queue",
-          suggestions: page.status.data?.queues.map(({ name }) => name),
-        },
-        { name: "worker", label: "Worker or host" },
-        { name: "id", label: "ID or its end" },
-        ...(filter.key ? [{ name: "key", label: "Ordering key" }] : []),
-      ],
+      fields: fields.filter((name) => name !== "key" || conditions.key).map((name) => ({
+        name, label: FILTER_LABELS[name], placeholder: PLACEHOLDERS[name], wide: name === "where",
+        suggestions: suggest(name, found.data?.jobs ?? []),
+      })),
     }),
+    stateTabs({ ...filter, oldest }, counted.data),
     loaded(found, results),
   ];
 }

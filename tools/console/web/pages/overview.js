@@ -1,6 +1,6 @@
 // The first page: the cluster's troubles, its last hour, its hosts and its queues.
 
-import { button, command } from "../lib/actions.js";
+import { button } from "../lib/actions.js";
 import { chart } from "../lib/chart.js";
 import { h } from "../lib/dom.js";
 import { NONE, age, count, plural, size } from "../lib/format.js";
@@ -11,8 +11,9 @@ import { lost } from "../lib/session.js";
 import { table } from "../lib/table.js";
 import { exactTime, figure, link, muted, text } from "../lib/text.js";
 import {
-  badge, card, columns, disclosure, empty, loaded, meter, notice, pageHeader, stateBadge, stats,
+  badge, card, columns, empty, loaded, meter, notice, pageHeader, stateBadge, stats,
 } from "../lib/ui.js";
+import { troubleItem } from "./troubles.js";
 
 /** @typedef {import("../lib/session.js").Status} Status */
 /** @typedef {import("../lib/session.js").Trouble} Trouble */
@@ -51,39 +52,6 @@ export default function overview(page) {
       notes(status.notes),
     ]),
   ];
-}
-
-/**
- * The page that shows the cause of a trouble.
- * @param {Trouble} trouble
- * @returns {[label: string, address: string]}
- */
-function cause({ code, subject }) {
-  const [kind] = code.split(".");
-  // The subject of a worker's trouble is HOST/NAME.
-  const [host] = subject.split("/");
-  if (code === "jobs.failed") return ["Failures", href("/failures", { queue: subject })];
-  if (code === "worker.failing") return ["Failures", href("/failures", { worker: host })];
-  if (kind === "jobs" || kind === "queue") return ["Queue", href("/queue", { name: subject })];
-  if (kind === "schedule") return ["Schedule", href("/schedules", { name: subject })];
-  if (kind === "durable") return ["Events", href("/durable", { name: subject })];
-  if (kind === "replicas" && code !== "replicas.damaged" && code !== "replicas.set_aside") {
-    return ["Replica set", href("/host", { name: subject })];
-  }
-  return ["Host", href("/host", { name: host })];
-}
-
-/** @param {Trouble} trouble */
-export function troubleItem(trouble) {
-  const [label, address] = cause(trouble);
-  const { severity, message, remedies } = trouble;
-  return h("li.trouble", { key: `${trouble.code} ${trouble.subject}` },
-    severity === "ok" ? badge("Note", "neutral") : stateBadge(severity),
-    h("a.trouble-link", { href: address },
-      text(message), h("span.trouble-cause", null, label, icon("right"))),
-    remedies.length > 0 && disclosure("What to do",
-      h("dl.remedies", null, remedies.map((remedy) =>
-        [h("dt", null, remedy.purpose), h("dd", null, command(remedy.command))]))));
 }
 
 /**
@@ -126,16 +94,18 @@ function totals({ hosts: allHosts, queues: all, durable_events: durable, schedul
   const slots = sum(allHosts, (host) => host.slots);
   const slotsKnown = allHosts.every((host) => host.slots !== null || host.state !== "up");
   const running = sum(allHosts, (host) => host.running);
+  const doubt = unreachable > 0 ? "?" : "";
   const incomplete = "some hosts are missing";
   return stats([
     {
-      label: "Waiting jobs", value: count(sum(all, waitingJobs)),
+      label: "Queued jobs", value: count(sum(all, (queue) => queue.queued)) + doubt,
       href: href("/queues"), tone: unreachable > 0 ? "warning" : undefined,
       note: unreachable > 0 ? `${count(unreachable)} unreachable` : `${count(delayed)} delayed`,
     },
     {
-      label: "Running jobs", value: count(running) + (slotsKnown ? "" : "?"),
-      href: href("/cluster"), note: slotsKnown ? `in ${plural(slots, "slot")}` : incomplete,
+      label: "Active jobs", value: count(sum(all, (queue) => queue.active)) + doubt,
+      href: href("/jobs", { state: "active" }),
+      note: slotsKnown ? `${count(running)} of ${plural(slots, "slot")} busy` : incomplete,
     },
     {
       label: "Failed jobs", value: count(failed) + (durable.complete ? "" : "?"),
@@ -243,7 +213,7 @@ function slotsCell({ running, slots, workers, paused_workers: paused }) {
   if (running === null || slots === null) return muted("?");
   if (workers === 0) return muted(NONE);
   if (paused === workers) return stateBadge("paused");
-  const label = `${running} of ${plural(slots, "slot")} in use`;
+  const label = `${running} of ${plural(slots, "slot")} busy`;
   return h("span.metered", null,
     meter({ label, max: slots, parts: [{ value: running }] }),
     h("span", null, count(running), muted(` of ${count(slots)}`)));
@@ -263,7 +233,7 @@ function hosts(all) {
         title: "State",
         cell: ({ state, draining }) => stateBadge(draining && state === "up" ? "drained" : state),
       },
-      { title: "Running", cell: slotsCell },
+      { title: "Busy slots", cell: slotsCell },
       {
         title: "Disk free", kind: "number",
         cell: (host) => (host.has_store ? size(host.disk_free) : muted(NONE)),
@@ -273,8 +243,8 @@ function hosts(all) {
 }
 
 /** @param {QueueStatus} queue */
-function waitingJobs(queue) {
-  return queue.queued + queue.delayed + queue.unreachable;
+function unfinishedJobs(queue) {
+  return queue.queued + queue.delayed + queue.active + queue.unreachable;
 }
 
 /** @param {QueueStatus} queue */
@@ -291,7 +261,7 @@ function queueBadge(queue) {
  */
 function queues(all, complete) {
   const weight = (/** @type {QueueStatus} */ queue) =>
-    queueBadge(queue) || queue.unhandled > 0 ? 2 : Math.sign(waitingJobs(queue) + queue.active);
+    queueBadge(queue) || queue.unhandled > 0 ? 2 : Math.sign(unfinishedJobs(queue));
   return card({ title: "Queues", actions: seeAll(all.length, "queue", "/queues") }, table({
     label: "Queues",
     rows: [...all].sort((a, b) => weight(b) - weight(a)).slice(0, MOST_ROWS),
@@ -303,8 +273,8 @@ function queues(all, complete) {
         cell: (queue) => [link(queue.name, "/queue", { name: queue.name }), " ", queueBadge(queue)],
       },
       {
-        title: "Waiting", kind: "number",
-        cell: (queue) => [figure(waitingJobs(queue)), queue.unreachable > 0 && "?"],
+        title: "Queued", kind: "number",
+        cell: (queue) => [figure(queue.queued), queue.unreachable > 0 && "?"],
       },
       {
         title: "Oldest", kind: "number",

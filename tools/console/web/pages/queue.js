@@ -1,11 +1,13 @@
 // One queue: its figures, consumers, topics, owner nodes and options.
 
+import { actionButton } from "../lib/actions.js";
 import { h } from "../lib/dom.js";
 import { age, count, json, plural, sentence } from "../lib/format.js";
 import { href } from "../lib/links.js";
 import { table } from "../lib/table.js";
 import { clipped, code, figure, link, relativeTime, text } from "../lib/text.js";
 import { badge, card, empty, facts, loaded, notice, pageHeader, row, stats } from "../lib/ui.js";
+import { editLimits } from "./queue_limits.js";
 import {
   FIGURE_COLUMNS, median, missingFigures, queueBadges, suspendButton,
 } from "./queue_parts.js";
@@ -23,7 +25,7 @@ function headline(queue) {
     { label: "Delayed", value: count(queue.delayed), href: jobsIn("delayed") },
     {
       label: "Active", value: count(queue.active), href: jobsIn("active"),
-      note: "running or prefetched",
+      note: "started or prefetched",
     },
     {
       label: "Succeeded", value: count(queue.succeeded), href: jobsIn("succeeded"),
@@ -67,7 +69,7 @@ function consumerTable(queue) {
           one.paused_until && badge("Paused", "warning", "paused")),
       },
       { title: "Topics", cell: (one) => text(one.topics) },
-      { title: "Running", kind: "number", cell: (one) => load(one, one.running, one.slots) },
+      { title: "Busy slots", kind: "number", cell: (one) => load(one, one.running, one.slots) },
       { title: "Held", kind: "number", cell: (one) => load(one, one.held, one.hwm) },
       { title: "Succeeded", kind: "number", cell: (one) => figure(one.succeeded) },
       { title: "Failed attempts", kind: "number", cell: (one) => figure(one.failed) },
@@ -119,7 +121,7 @@ export default function queue(page) {
       badges: found.data && queueBadges(found.data),
       subtitle: found.data?.home &&
         ["Home node: ", link(found.data.home, "/host", { name: found.data.home })],
-      actions: found.data && suspendButton(found.data),
+      actions: found.data && [actionButton(editLimits(name)), suspendButton(found.data)],
     }),
     loaded(found, content),
   ];

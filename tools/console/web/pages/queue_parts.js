@@ -18,7 +18,7 @@ export function queueBadges({ options, unconsumed }) {
   return [
     options.suspended && stateBadge("suspended"),
     options.draining && stateBadge("draining"),
-    unconsumed > 0 && badge("No consumer", "warning"),
+    unconsumed > 0 && badge("No worker", "warning"),
   ];
 }
 
@@ -42,7 +42,7 @@ export const FIGURE_COLUMNS = [
   { title: "Delayed", kind: "number", cell: (part) => figure(part.delayed) },
   { title: "Active", kind: "number", cell: (part) => figure(part.active) },
   {
-    title: "Oldest waiting", kind: "number",
+    title: "Oldest queued", kind: "number",
     cell: ({ oldest }) => (oldest === null ? muted(NONE) : age(oldest)),
   },
   { title: "Median wait", kind: "number", optional: true, cell: (part) => median(part.wait) },
@@ -50,20 +50,23 @@ export const FIGURE_COLUMNS = [
   { title: "Succeeded", kind: "number", cell: (part) => figure(part.succeeded) },
 ];
 
+/** @param {string} name @returns {import("../lib/actions.js").Action} */
+export function resumeQueue(name) {
+  const run = async () => {
+    await post("/api/queue/resume", { name });
+    return `Resumed the queue ${name}.`;
+  };
+  return { label: "Resume", subject: name, run };
+}
+
 /** @param {Figures} queue */
 export function suspendButton({ name, options }) {
-  if (options.suspended || options.draining) {
-    const run = async () => {
-      await post("/api/queue/resume", { name });
-      return `Resumed the queue ${name}.`;
-    };
-    return actionButton({ label: "Resume", subject: name, run });
-  }
+  if (options.suspended || options.draining) return actionButton(resumeQueue(name));
   return actionButton({
     label: "Suspend", subject: name,
     confirm: {
       title: `Suspend the queue ${name}?`, label: "Suspend the queue",
-      body: h("p", null, "The queue starts no jobs until you resume it. Running jobs continue."),
+      body: h("p", null, "The queue starts no jobs until you resume it. Started jobs continue."),
     },
     run: async () => {
       await post("/api/queue/suspend", { name });

@@ -42,7 +42,7 @@ export default function tag(page) {
           ],
         })),
         stats([
-          { label: "Waiting", value: count(waiting), href: jobsIn("queued,delayed") },
+          { label: "Queued or delayed", value: count(waiting), href: jobsIn("queued,delayed") },
           { label: "Active", value: count(counts.active), href: jobsIn("active") },
           { label: "Succeeded", value: count(succeeded), href: jobsIn("succeeded") },
           {
@@ -55,7 +55,7 @@ export default function tag(page) {
       unfinished > 0 && card({
         title: "Active jobs", actions: answerAge(active),
         note: [
-          "running, or prefetched by a worker",
+          "started, or prefetched by a worker",
           active.data?.cursor && ` (the oldest ${active.data.jobs.length})`,
         ],
       }, loaded(active, (answer) =>
