@@ -164,13 +164,6 @@ std::uint64_t QueueSpec::places_at(const std::map<std::string, std::string>& tag
              : static_cast<std::uint64_t>(std::max(std::llround(core_share * cores), 1LL));
 }
 
-Millis QueueSpec::pause(unsigned failed, double unit) const {
-  const Millis longest = std::max(backoff, max_backoff);
-  Millis doubled = backoff;
-  for (unsigned i = 1; i < failed && doubled > Millis{0} && doubled < longest; ++i) doubled *= 2;
-  return std::chrono::floor<Millis>(std::min(doubled, longest) * (0.75 + unit / 2));
-}
-
 Result<void> check_queue_name(std::string_view name) {
   const auto word = TopicPattern::parse(name);
   if (word && word->form() == TopicPattern::Form::kTopic &&

@@ -63,8 +63,6 @@ struct QueueSpec {
 
   // How many jobs of this queue a node with these tags and cores may hold.
   std::uint64_t places_at(const std::map<std::string, std::string>& tags, unsigned cores) const;
-  // The backoff before attempt `failed` + 1. It doubles, with 25% jitter from `unit` in [0, 1).
-  Millis pause(unsigned failed, double unit) const;
 };
 
 // These three fail with kInvalid, and name the value and the rule.

@@ -6,9 +6,19 @@
 #include "core/queue/option_value.h"
 #include "headrace/job.h"
 #include "headrace/limits/jobs.h"
+#include "headrace/topic.h"
 
 namespace headrace::job {
 namespace {
+
+std::vector<std::string> read_hook_topics(OptionValue& value) {
+  auto topics = value.texts();
+  for (const std::string& topic : topics) {
+    if (!Topic::check(topic) || is_system_topic(topic))
+      value.refuse(shown(topic) + " cannot be the topic of a job");
+  }
+  return topics;
+}
 
 TaskOptions with_option(TaskOptions task, std::string_view name, OptionValue& value) {
   if (name == "queue") {
@@ -22,11 +32,24 @@ TaskOptions with_option(TaskOptions task, std::string_view name, OptionValue& va
     task.time_limit = value.duration(Millis{1});
   } else if (name == "soft_time_limit") {
     task.soft_time_limit = value.duration(Millis{1});
+  } else if (name == "backoff") {
+    task.backoff = value.duration({});
+  } else if (name == "max_backoff") {
+    task.max_backoff = value.duration({});
+  } else if (name == "on_failure") {
+    task.on_failure = read_hook_topics(value);
   }
   return task;
 }
 
 }  // namespace
+
+Millis Backoff::pause(unsigned failed, double unit) const {
+  const Millis limit = std::max(first, longest);
+  Millis doubled = first;
+  for (unsigned i = 1; i < failed && doubled > Millis{0} && doubled < limit; ++i) doubled *= 2;
+  return std::chrono::floor<Millis>(std::min(doubled, limit) * (0.75 + unit / 2));
+}
 
 Result<void> TaskTable::read(const ParamSet& record) {
   const auto topic = record.get<std::string>("topic");
@@ -46,6 +69,14 @@ Result<void> TaskTable::read(const ParamSet& record) {
     }
   }
   return good;
+}
+
+Backoff TaskTable::backoff_of(std::string_view topic, const QueueSpec& queue) const {
+  const TaskOptions* task = find(topic, {});
+  if (task == nullptr) return {queue.backoff, queue.max_backoff};
+  // A task's limit also shortens the first delay of the queue.
+  const Millis inherited = std::min(queue.backoff, task->max_backoff.value_or(queue.backoff));
+  return {task->backoff.value_or(inherited), task->max_backoff.value_or(queue.max_backoff)};
 }
 
 const TaskOptions* TaskTable::look_up(std::string_view topic,

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "core/queue/queue_spec.h"
 #include "headrace/time.h"
 #include "headrace/value.h"
 
@@ -16,7 +17,7 @@ namespace headrace::job {
 
 // The prefix of the shared records. Releases 0.1 to 0.3 replicate these records, but ignore them.
 inline constexpr std::string_view kTaskRecords = "$task.";
-// A job with this tag gets no option from its task.
+// A job with this tag gets none of the options that a job could set itself from its task.
 inline constexpr std::string_view kOwnOptionsTag = "headrace.own-options";
 
 struct TaskOptions {
@@ -26,6 +27,17 @@ struct TaskOptions {
   // These are looked up when they are needed. 0 means that the task does not set the option.
   std::uint32_t max_attempts = 0;
   Millis time_limit{}, soft_time_limit{};
+  // A job cannot set these options.
+  std::optional<Millis> backoff{}, max_backoff{};
+  std::vector<std::string> on_failure{};  // The topics of the failure hooks.
+};
+
+// The delays between the attempts at a job.
+struct Backoff {
+  Millis first{}, longest{};
+
+  // The delay before attempt `failed` + 1. It doubles, with 25% jitter from `unit` in [0, 1).
+  Millis pause(unsigned failed, double unit) const;
 };
 
 class TaskTable final {
@@ -38,6 +50,8 @@ class TaskTable final {
   const TaskOptions* find(std::string_view topic, const std::vector<std::string>& tags) const {
     return tasks_.empty() ? nullptr : look_up(topic, tags);
   }
+  // The backoff of a job with this topic in this queue.
+  Backoff backoff_of(std::string_view topic, const QueueSpec& queue) const;
 
  private:
   const TaskOptions* look_up(std::string_view topic, const std::vector<std::string>& tags) const;

@@ -13,7 +13,9 @@ constexpr std::chrono::seconds kMetWithin{5};
 JobOwner::JobOwner(Random& random, OwnerConfig config, Finished finished)
     : random_(random),
       config_(std::move(config)),
-      finisher_(storage_, queues_, dispatcher_, fetcher_, waiting_, nodes_, notifier_, std::move(finished)) {}
+      finisher_(storage_, queues_, dispatcher_, fetcher_, waiting_, nodes_, notifier_, std::move(finished)) {
+  finisher_.before_failure([this](Turn& turn, const Job& job) { failure_hooks_.add_jobs(turn, job); });
+}
 
 Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   Journal& journal = storage_.journal();

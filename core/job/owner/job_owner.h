@@ -10,6 +10,7 @@
 #pragma once
 
 #include "core/base/metric_list.h"
+#include "core/job/owner/lifecycle/failure_hooks.h"
 #include "core/job/owner/lifecycle/job_changer.h"
 #include "core/job/owner/lifecycle/parent_decider.h"
 #include "core/job/owner/lifecycle/place_lender.h"
@@ -108,6 +109,7 @@ class JobOwner final {
   JobRequeuer requeuer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_};
   JobSender sender_{storage_, queues_, dispatcher_, active_, waiting_, notifier_, finisher_, requeuer_, config_.options.early_dispatch};
   JobAdmission admission_{storage_, queues_, waiting_, notifier_, sender_};
+  FailureHooks failure_hooks_{storage_, queues_, admission_};
   JobOutcomes outcomes_{random_, storage_, queues_, active_, waiting_, nodes_, notifier_, finisher_, requeuer_, admission_};
   JobChanger changer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_, requeuer_, admission_};
   ParentDecider decider_{storage_, queues_, fetcher_, waiting_, finisher_};

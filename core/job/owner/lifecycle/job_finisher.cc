@@ -43,6 +43,7 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
     job->extended.edit().host = host_of(node->facts.name, node->facts.tags);
   }
   queues_.finish(lane);
+  if (is_failure(state)) before_failure_(turn, *job);
   job->stored() ? storage_.journal().end(turn, *job) : storage_.memory_jobs().end(*job, turn.mono);
   fetcher_.on_changed(job);
   report(turn, *job);

@@ -38,6 +38,10 @@ class JobFinisher final {
     std::uint64_t succeeded = 0, unsuccessful = 0, failed = 0;
   };
 
+  // `callback` sees each permanent failure before the journal does. Jobs that the callback adds
+  // are therefore stored together with the failure.
+  void before_failure(Finished callback) { before_failure_ = std::move(callback); }
+
   // For a job whose dispatch has ended. cancel() is for the owner's own reasons.
   void finish(Turn& turn, const JobPtr& job, JobState state);
   void cancel(Turn& turn, const JobPtr& job, JobState state, std::string why);
@@ -64,6 +68,7 @@ class JobFinisher final {
   ConsumerNodes& nodes_;
   JobNotifier& notifier_;
   const Finished finished_;
+  Finished before_failure_ = [](Turn&, const Job&) {};
   Counts counts_;
 };
 

@@ -101,7 +101,8 @@ void JobOutcomes::retry(Turn& turn, const JobPtr& job, std::optional<Millis> aft
     return finisher_.finish(turn, job, JobState::kGivenUp);
   if (job->expired(turn.wall))
     return finisher_.cancel(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
-  const Millis pause = after.value_or(lane.queue->spec.pause(job->attempts, random_.unit()));
+  const Backoff backoff = queues_.table()->tasks().backoff_of(job->topic, lane.queue->spec);
+  const Millis pause = after.value_or(backoff.pause(job->attempts, random_.unit()));
   waiting_.add_paused(turn, *job, pause);
   if (job->stored()) storage_.journal().failed(turn, *job);
   ++Queues::figures_of(lane).failed;
