@@ -23,10 +23,11 @@ FIRST_LINE = (
 
 # The sections of each subject, in order. A method that is named here is left out of its class.
 SUBJECTS = {
-    "Tasks": """App TaskOptions Task AsyncTask TaskHandle TaskInfo current_job register_type""",
+    "Tasks": """App TaskOptions Task AsyncTask TaskHandle TaskInfo TaskFailure current_job
+        register_type""",
     "Workflows": "Workflow gather Gathered WorkflowSpec PartReader JobPart JobParts",
     "Testing": "AppTester QueuedJob",
-    "Django": "Backend task_options",
+    "Django": "Backend task_options on_failure",
     "Node": "Node Member Metric",
     "Client": "connect Client",
     "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
@@ -63,7 +64,7 @@ MODULES = {
 # The remaining names that signatures mention. They share one table at the end of the page.
 ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made CatchUp
     Overlap StopReason Source Engine Calls _Array _JobHook _WorkerHook _TaskDecorator _Decorated
-    _OnEvent _OnJob _Evaluates OnFailure _Async _Takes _HasBind"""
+    _FailureHook _OnEvent _OnJob _Evaluates OnFailure _Async _Takes _HasBind"""
 # The classes that users construct. The page leaves out all other constructors.
 CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext WorkflowSpec"
 

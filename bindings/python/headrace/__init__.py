@@ -104,6 +104,7 @@ if TYPE_CHECKING:
     from ._schedule_info import Declarer, Firing, ScheduleCounts, ScheduleInfo, ScheduleOutcome
     from ._schedule_spec import ScheduleOptions
     from ._schedules import Schedule, Schedules
+    from ._task_failure import TaskFailure
     from ._task_info import TaskInfo
     from ._task_options import TaskOptions
     from ._tasks.app import App, AsyncTask, Task
@@ -128,6 +129,7 @@ _LAZY = {
     "_schedule_info": "Declarer Firing ScheduleCounts ScheduleInfo ScheduleOutcome",
     "_schedule_spec": "ScheduleOptions",
     "_schedules": "Schedule Schedules",
+    "_task_failure": "TaskFailure",
     "_task_info": "TaskInfo",
     "_task_options": "TaskOptions",
     "_tasks.app": "App AsyncTask Task",
@@ -235,6 +237,7 @@ __all__ = [
     "Subscription",
     "Tally",
     "Task",
+    "TaskFailure",
     "TaskHandle",
     "TaskInfo",
     "TaskOptions",

@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import sysconfig
 import traceback
+from collections.abc import Callable
+from contextvars import ContextVar
 
 from . import _log
 from ._headrace import Closed
@@ -18,6 +20,24 @@ in_worker = False
 
 Elsewhere, the failures that a handler or its time limit has asked for print nothing by default.
 """
+is_excluded: ContextVar[Callable[[BaseException], bool]] = ContextVar(
+    "headrace_is_excluded", default=lambda _: False
+)
+"""Tells whether the running task's `retry_on` excludes an exception."""
+
+
+class NotRetried(GiveUp):
+    """Carries an exception that `retry_on` excludes. Reports show only that exception."""
+
+    def __init__(self, exception: BaseException) -> None:
+        told = traceback.TracebackException.from_exception(exception)
+        super().__init__(_located_line(exception, told))
+        self.exception = exception
+
+
+def original(exception: BaseException) -> BaseException:
+    """Returns the exception that the handler's own code has raised."""
+    return exception.exception if isinstance(exception, NotRetried) else exception
 
 
 def describe(exception: BaseException, most: int) -> tuple[str, str]:
@@ -25,17 +45,14 @@ def describe(exception: BaseException, most: int) -> tuple[str, str]:
 
     That has at most `most` bytes: frames of libraries are the first to go.
     """
+    exception = original(exception)
     told = traceback.TracebackException.from_exception(exception)
-    line = _line(exception, told)
-    frames = _own(told.stack) or told.stack
-    if frames:
-        last = frames[-1]
-        line += f" ({last.filename}:{last.lineno}, in {last.name})"
+    line = _located_line(exception, told)
     text = "".join(told.format())
     if _size(text) > most:
         _leave_out_libraries(told)
         text = "(without the frames of libraries)\n" + "".join(told.format())
-    return _clean(line), _cut(text, most)
+    return line, _cut(text, most)
 
 
 def log(
@@ -50,6 +67,8 @@ def log(
 
     If the exception ends the job, an error follows, and only that record has the traceback.
     """
+    if isinstance(exception, NotRetried):
+        exception, is_last_attempt = exception.exception, True
     cause = deciding(exception)
     is_interrupted = is_interrupted_wait(cause, stop_reason)
     is_requeued = is_interrupted or isinstance(cause, HandBack)
@@ -79,7 +98,7 @@ def ends_job(cause: BaseException, is_last_attempt: bool) -> bool:
     """Whether an attempt that fails with `cause` is certainly the job's last."""
     if isinstance(cause, CannotRun):  # Another worker may run the job.
         return False
-    return is_last_attempt or isinstance(cause, (Cancel, GiveUp))
+    return is_last_attempt or isinstance(cause, (Cancel, GiveUp)) or is_excluded.get()(cause)
 
 
 def is_interrupted_wait(cause: BaseException, stop_reason: str | None) -> bool:
@@ -94,6 +113,14 @@ def is_interrupted_wait(cause: BaseException, stop_reason: str | None) -> bool:
         seen.append(link)
         link = link.__cause__ or link.__context__
     return False
+
+
+def _located_line(exception: BaseException, told: traceback.TracebackException) -> str:
+    line = _line(exception, told)
+    if frames := _own(told.stack) or told.stack:
+        last = frames[-1]
+        line += f" ({last.filename}:{last.lineno}, in {last.name})"
+    return _clean(line)
 
 
 def _line(exception: BaseException, told: traceback.TracebackException) -> str:

@@ -35,10 +35,11 @@ _JOB_ADVICE = {
     "max_retries": "use max_attempts, which also counts the first attempt",
     "retries": "use max_attempts, which also counts the first attempt",
     "acks_late": "omit it, because a job is always acknowledged after it has run",
-    "autoretry_for": "omit it, because every exception is retried up to max_attempts",
+    "autoretry_for": "pass retry_on= to the task; without it, every exception is retried",
     "bind": "call headrace.current_job() in the task instead",
-    "default_retry_delay": "set the queue's option backoff, or raise headrace.Retry(after=...)",
-    "retry_backoff": "set the queue's option backoff, or raise headrace.Retry(after=...)",
+    "default_retry_delay": "set the option backoff of the task or of the queue",
+    "retry_backoff": "set the option backoff of the task or of the queue",
+    "retry_backoff_max": "set the option max_backoff of the task or of the queue",
     "rate_limit": "set the queue's option rate",
 }
 

@@ -34,6 +34,10 @@ running: ContextVar[tuple[RunningJob, AppOfJob] | None] = ContextVar("headrace_j
 """The job that runs in this context, and the app of its task."""
 has_failed: ContextVar[bool] = ContextVar("headrace_job_failed", default=False)
 """Whether an exception is passing through the hooks of the job."""
+is_after_failure: ContextVar[bool] = ContextVar("headrace_after_failure", default=False)
+"""Whether the job runs a failure hook, or was enqueued by such a job, directly or not."""
+AFTER_FAILURE = "$on_failure"
+"""The parameter that passes `is_after_failure` on to a job."""
 
 # A process that a task forks is outside the job, as a thread is.
 os.register_at_fork(after_in_child=lambda: running.set(None))
@@ -59,6 +63,11 @@ def current_job(*, default: Any = ...) -> Any:
         "plain call or in another thread; use current_job(default=None), or in a test, enqueue the "
         "task and call headrace_app.run_all()"
     )
+
+
+def mark_if_after_failure(params: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Returns the parameters with which to enqueue a job. A marked job calls no failure hook."""
+    return {**params, AFTER_FAILURE: True} if is_after_failure.get() else params
 
 
 def job_of_async_task() -> RunningJob | None:

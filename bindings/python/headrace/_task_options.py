@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from . import _headrace
@@ -23,6 +23,7 @@ class TaskOptions(_CommonJobOptions, total=False):
 
     The options that `JobOptions` also has apply to each job that the task enqueues. The attempts,
     the time limits, the queue and the priority also apply to a job that is added by its topic.
+    `key` and `unique` can be templates over the arguments, such as `"{order}"`.
     """
 
     name: str | None
@@ -31,6 +32,12 @@ class TaskOptions(_CommonJobOptions, total=False):
     """A duration from enqueueing, after which no attempt starts."""
     level: Level
     """The durability level, `"disk"` by default."""
+    retry_on: type[BaseException] | Iterable[type[BaseException]] | None
+    """The exceptions that cause a retry, by default all. Any other one fails the job at once."""
+    backoff: Seconds | None
+    """The delay before the first retry, which then doubles. By default the queue's setting."""
+    max_backoff: Seconds | None
+    """The upper limit for doubling `backoff`. By default the queue's setting."""
     schedule: Whens | None
     """When to run the task without arguments, in a form that `Schedules.set()` accepts."""
     tz: str | ZoneInfo | timezone | None
@@ -46,10 +53,16 @@ class TaskOptions(_CommonJobOptions, total=False):
 
 
 SCHEDULE_KEYWORDS = ("schedule", "tz", "catch_up", "overlap", "jitter", "failover")
+BACKOFF_KEYWORDS = ("backoff", "max_backoff")
+RETRY_KEYWORDS = ("retry_on", *BACKOFF_KEYWORDS)
+TEMPLATE_KEYWORDS = ("key", "unique")
 TASK_KEYWORDS = sorted(TaskOptions.__optional_keys__)
+# These options make sense only for a single task.
+_NO_DEFAULT = ("name", "schedule", "key", "unique", "unique_until", "unique_for")
 USING_KEYWORDS = sorted([*_native._JOB_OPTIONS, "db", "now"])
 # An owner node gives these options of a task to each job that does not set them.
 DECLARED_OPTIONS = ("max_attempts", "time_limit", "soft_time_limit", "queue", "priority")
+FAILURE_HOOK_KEYWORDS = sorted(["name", *DECLARED_OPTIONS, *RETRY_KEYWORDS])
 _OWN_OPTIONS_TAG = "headrace.own-options"  # kOwnOptionsTag in core/queue/task_table.h
 
 
@@ -66,6 +79,71 @@ def check_jitter(options: Mapping[str, Any]) -> None:
     """Raises Invalid at the task's definition, instead of later when a worker starts."""
     if options.get("jitter") is not None:
         _native._to_seconds(options["jitter"], "jitter")
+
+
+def exception_classes(retry_on: Any) -> tuple[type[BaseException], ...]:
+    """Returns the classes of the option `retry_on`, or raises Invalid."""
+    is_collection = isinstance(retry_on, Iterable) and not isinstance(retry_on, str)
+    classes = tuple(retry_on) if is_collection else (retry_on,)
+    for each in classes:
+        if not (isinstance(each, type) and issubclass(each, BaseException)):
+            raise Invalid(f"retry_on: expected a class of exceptions, found {each!r:.80}")
+    return classes
+
+
+def backoff_options(options: Mapping[str, Any]) -> dict[str, float]:
+    """Returns the options of the backoff in seconds, or raises Invalid."""
+    given = (name for name in BACKOFF_KEYWORDS if options.get(name) is not None)
+    return {name: _native._to_seconds(options[name], name) for name in given}
+
+
+def only_job_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Leaves out the options that belong to the task, and that no single job has."""
+    others = (*SCHEDULE_KEYWORDS, *RETRY_KEYWORDS)
+    return {name: value for name, value in options.items() if name not in others}
+
+
+def checked_task_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns options other than `name` in a form that can be reused, or raises Invalid."""
+    check_jitter(options)
+    backoff_options(options)
+    checked = {**options, **merge_job_options({}, only_job_options(options))}
+    if options.get("retry_on") is not None:
+        checked["retry_on"] = exception_classes(options["retry_on"])
+    return checked
+
+
+def checked_defaults(defaults: object, what: str) -> dict[str, Any]:
+    """Returns the default options of tasks. `what` names them in errors."""
+    if not isinstance(defaults, Mapping):
+        raise Invalid(f"{what}: expected a dict of task options, found {type(defaults).__name__}")
+    known = [name for name in TASK_KEYWORDS if name not in _NO_DEFAULT]
+    for name in defaults:
+        if name in _NO_DEFAULT:
+            raise Invalid(f"{what}: {name} cannot have a default; set it for each task")
+        if name not in known:
+            from ._hints import hint  # noqa: PLC0415 - only needed for the error
+
+            raise Invalid(f"{what}: tasks have no option {name!r}; {hint(str(name), known)}")
+    return checked_task_options(defaults)
+
+
+def with_defaults(defaults: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns a task's options, where `None` removes a default."""
+    if options.get("schedule") is None:
+        defaults = {name: one for name, one in defaults.items() if name not in SCHEDULE_KEYWORDS}
+    return {name: value for name, value in {**defaults, **options}.items() if value is not None}
+
+
+def checked_queues(queues: object, what: str) -> dict[str, dict[str, Any]]:
+    """Returns the options of queues in their stored form. `what` names them in errors."""
+    if not isinstance(queues, Mapping) or not all(isinstance(x, Mapping) for x in queues.values()):
+        raise Invalid(f'{what}: expected options by queue, as in {{"mail": {{"rate": "10/s"}}}}')
+    return {name: _native._check_queue(name, dict(options)) for name, options in queues.items()}
+
+
+def may_have_templates(options: Mapping[str, Any]) -> bool:
+    return any("{" in str(options.get(name)) for name in TEMPLATE_KEYWORDS)
 
 
 def check_db_or_now(db: object, now: bool) -> None:

@@ -3,6 +3,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs/jobs.h"
+#include "core/queue/queue_spec.h"
 
 namespace headrace::python {
 namespace {
@@ -25,8 +26,7 @@ void with_node(const QueuesObject& self, const py::object& node, const py::objec
   with_name<kMethod>({self.host, std::string(to_text(node, "node"))}, timeout);
 }
 
-py::dict set_queue(const QueueObject& self, const py::kwargs& given) {
-  auto queues = self.host->queues();
+ParamSet to_queue_options(const py::dict& given) {
   ParamSet options;
   for (const auto& [key, value] : given) {
     const std::string name = py::str(key);
@@ -34,7 +34,18 @@ py::dict set_queue(const QueueObject& self, const py::kwargs& given) {
                           ? to_value(value.attr("total_seconds")(), name)
                           : to_value(value, name));
   }
+  return options;
+}
+
+py::dict set_queue(const QueueObject& self, const py::kwargs& given) {
+  auto queues = self.host->queues();
+  const ParamSet options = to_queue_options(given);
   return from_params(waiting([&] { return queues.set(self.name, options); }));
+}
+
+// Returns the options as a new queue would store them. Needs no node.
+py::dict check_queue(const py::object& name, const py::dict& given) {
+  return from_params(take(job::change_options(to_text(name, "name"), {}, to_queue_options(given))));
 }
 
 py::object drain_queue(const QueueObject& self, const py::object& timeout) {
@@ -79,6 +90,7 @@ py::object list_queues(const QueuesObject& self, const py::object& timeout) {
 }  // namespace
 
 void bind_queues(py::module_& module) {
+  module.def("_check_queue", check_queue);
   const auto timeout = py::arg("timeout") = 30.0;
   py::class_<QueueObject>(module, "Queue")
       .def_readonly("name", &QueueObject::name)

@@ -36,6 +36,19 @@ def test_a_released_daemon_passes_the_options_of_tasks_on(release, tmp_path, cap
             assert (info.max_attempts, info.priority) == (1, 8)
 
 
+def test_a_worker_names_a_released_owner_that_calls_no_failure_hook(release, tmp_path, caplog):
+    app = headrace.App("shop", queues={"mail": {"rate": "10/s"}})
+    app.task(lambda: None, name="shop.charge")
+    app.on_failure(lambda failure: None, name="shop.alert")
+    with (
+        Daemon("--name", "old", "--data", tmp_path, program=RELEASES[release].program) as old,
+        headrace.Node(join=old.endpoint) as worker,
+    ):
+        app.declare_tasks(worker)
+        assert worker.queues["mail"].info().options == {"rate": "10/s"}
+    assert "call no failure hook and have the backoff of their queue" in caplog.text
+
+
 def test_a_released_owner_keeps_its_limit_of_follow_up_jobs(release, tmp_path):
     def fan_out(job):
         for _ in range(10_000):

@@ -19,7 +19,18 @@ from typing_extensions import assert_type
 import headrace
 from headrace import JobFailed, TaskHandle, Workflow, gather
 
-app = headrace.App("shop")
+app = headrace.App("shop", defaults={"retry_on": OSError}, queues={"mail": {"rate": "1/s"}})
+headrace.App("shop", defaults={"backoff": [1]})  # wrong
+
+@app.on_failure
+def alert(failure: headrace.TaskFailure) -> str:
+    return failure.error
+
+@app.on_failure(retry_on=(OSError, KeyError), backoff="5s")
+async def refund(failure: headrace.TaskFailure) -> None:
+    assert_type(alert(failure), str)
+    app.on_failure(len)  # wrong
+    app.task(retry_on=int)  # wrong
 
 @app.task
 def total(order: int, extra: dict[str, Any] | None = None) -> Decimal:

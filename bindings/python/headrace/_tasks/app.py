@@ -21,28 +21,35 @@ from contextvars import Context
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, ParamSpec, Protocol, TypeVar, overload
 
-from .. import _headrace
 from .._connect import connect, endpoint_list
 from .._headrace import Invalid, JobInfo, Node, RunningJob, _to_seconds
 from .._job_context import has_failed, running
 from .._task_options import (
+    FAILURE_HOOK_KEYWORDS,
     SCHEDULE_KEYWORDS,
     TASK_KEYWORDS,
     USING_KEYWORDS,
     TaskOptions,
+    backoff_options,
     check_db_or_now,
     check_keywords,
+    checked_defaults,
+    checked_queues,
     merge_job_options,
+    only_job_options,
     options_to_send,
+    with_defaults,
 )
-from .._types import JobOptions, Params, Seconds
+from .._types import JobOptions, Seconds
 from .._values import Signature
+from .calls import CallEncoder, templates_of
 from .celery_names import missing_attribute
 from .handle import TaskHandle
 from .hooks import Hook
 from .jobs import JobRef, StoredJob
+from .names import check_topic, choose_topic
 from .routes import DirectRoute, FollowUpRoute, Route
-from .runner import TaskRunner
+from .runner import TaskRunner, retry_filter
 from .workflow import Step, Workflow, bind
 
 if TYPE_CHECKING:
@@ -51,6 +58,7 @@ if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
     from .._headrace import Client
+    from .._task_failure import TaskFailure
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -59,14 +67,14 @@ _JobHook = TypeVar("_JobHook", bound=Callable[[RunningJob], object])
 """A hook around each job, which the decorator returns unchanged."""
 _WorkerHook = TypeVar("_WorkerHook", bound=Callable[[], object])
 """A hook around each worker process, which the decorator returns unchanged."""
+_FailureHook = TypeVar("_FailureHook", bound=Callable[["TaskFailure"], object])
+"""A hook for failed jobs, which the decorator returns unchanged."""
 
 _Async = Callable[P, Coroutine[Any, Any, R]]
 """An `async def` function with the parameters `P` and the result `R`."""
 
 Calls = Iterable[tuple[Any, ...] | Mapping[str, Any]]
 """The arguments of several jobs: a tuple of positional or a dict of keyword arguments for each."""
-
-_native: Any = _headrace
 
 
 class Interceptor(Protocol):
@@ -102,10 +110,13 @@ class Task(Generic[P, R_co]):
         self.app = app
         self.function = signature.function
         self.topic = topic
-        self.options = MappingProxyType(merge_job_options({}, options))
+        self.options = MappingProxyType(merge_job_options({}, only_job_options(options)))
         self.is_async = signature.is_async
         self._declared_options = self.options
-        self._sent_options: Mapping[str, Any] = self.options
+        self._encoder = CallEncoder(signature, self.options, templates_of(signature, options))
+        self._backoff = backoff_options(options)
+        self._retry_filter = retry_filter(options.get("retry_on"))
+        self._read_arguments: Callable[[Any], Any] = signature.decode_by_name
         self._signature = signature
         self._runner = TaskRunner(app, topic, signature, app._job_hooks)
         self._db: object = None
@@ -142,7 +153,8 @@ class Task(Generic[P, R_co]):
         vars(copy).update(vars(self))
         if options:
             copy.options = MappingProxyType(merge_job_options(self.options, options))
-            copy._sent_options = options_to_send(self._declared_options, copy.options)
+            sent = options_to_send(self._declared_options, copy.options)
+            copy._encoder = self._encoder.using(sent, changed=options)
         if db is not None:
             copy._db = db
         if now is not None:
@@ -162,9 +174,9 @@ class Task(Generic[P, R_co]):
             Full: The running task has reached its limit of 100,000 jobs or 32 MiB.
             Unreachable: No node listens at the app's endpoint.
         """
-        params = self._signature.encode_arguments(args, kwargs)
+        params, options = self._encoder.encode(args, kwargs)
         try:
-            job = self.app._route(self._db, self._now).add(self.topic, params, self._sent_options)
+            job = self.app._route(self._db, self._now).add(self.topic, params, options)
         except Invalid as error:
             self._signature.explain_size(error)
             raise
@@ -172,11 +184,9 @@ class Task(Generic[P, R_co]):
 
     async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
         """The async form of `enqueue()`. If you cancel the call, the job may still be stored."""
-        params = self._signature.encode_arguments(args, kwargs)
+        params, options = self._encoder.encode(args, kwargs)
         try:
-            job = await self.app._route(self._db, self._now).aadd(
-                self.topic, params, self._sent_options
-            )
+            job = await self.app._route(self._db, self._now).aadd(self.topic, params, options)
         except Invalid as error:
             self._signature.explain_size(error)
             raise
@@ -190,11 +200,9 @@ class Task(Generic[P, R_co]):
         with small arguments. A larger batch raises `Invalid`. A running task can enqueue 100,000
         jobs or 32 MiB in total, and beyond that the call raises `Full`.
         """
-        encoded = self._encode_calls(calls)
+        encoded = self._encoder.encode_many(calls)
         try:
-            jobs = self.app._route(self._db, self._now).add_many(
-                self.topic, encoded, self._sent_options
-            )
+            jobs = self.app._route(self._db, self._now).add_many(self.topic, encoded)
         except Invalid as error:
             self._signature.explain_size(error)
             raise
@@ -202,11 +210,9 @@ class Task(Generic[P, R_co]):
 
     async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
         """The async form of `enqueue_many()`."""
-        encoded = self._encode_calls(calls)
+        encoded = self._encoder.encode_many(calls)
         try:
-            jobs = await self.app._route(self._db, self._now).aadd_many(
-                self.topic, encoded, self._sent_options
-            )
+            jobs = await self.app._route(self._db, self._now).aadd_many(self.topic, encoded)
         except Invalid as error:
             self._signature.explain_size(error)
             raise
@@ -225,6 +231,8 @@ class Task(Generic[P, R_co]):
         Workers call this method. It is a handler that you can also pass to `Node.consume()`.
         """
         call = self._runner.call_in_hooks if self.app._job_hooks else self._runner.call
+        if self._retry_filter is not None:
+            return Context().run(self._retry_filter.call, call, self.function, job)
         return Context().run(call, self.function, job)
 
     async def arun_job(self, job: RunningJob) -> Any:
@@ -233,6 +241,8 @@ class Task(Generic[P, R_co]):
         It uses the caller's context, because an async consumer starts each job in an empty one.
         """
         call = self._runner.acall_in_hooks if self.app._job_hooks else self._runner.acall
+        if self._retry_filter is not None:
+            return await self._retry_filter.acall(call, self.function, job)
         return await call(self.function, job)
 
     def _step(self) -> Step:
@@ -244,29 +254,9 @@ class Task(Generic[P, R_co]):
         if App._interceptor is not None:  # The workflow's last task may belong to another app.
             App._interceptor.include(self.app)
         signature, declared = self._signature, self._declared_options
-        encode = signature.encode_arguments
-        return Step(self.topic, self.options, declared, encode, self.app._route, signature)
-
-    def _encode_calls(self, calls: Calls) -> list[Params]:
-        encode = self._signature.encode_arguments
-        encoded: list[Params] = []
-        for index, call in enumerate(calls):
-            try:
-                if isinstance(call, tuple):
-                    encoded.append(encode(call, {}))
-                elif isinstance(call, Mapping):
-                    encoded.append(encode((), call))
-                else:
-                    raise TypeError(
-                        f"expected a tuple or a dict of arguments, found {type(call).__name__}; "
-                        "for a single argument, pass [(value,) for value in values]"
-                    )
-            except (TypeError, Invalid) as error:
-                kind = Invalid if isinstance(error, Invalid) else TypeError
-                raise kind(f"calls[{index}]: {error}") from error.__cause__
-        if len(encoded) > 1 and "id" in self.options:
-            raise Invalid("id: several jobs cannot have the same ID; enqueue each job by itself")
-        return encoded
+        encode, templates = signature.encode_arguments, self._encoder.templates
+        route = self.app._route
+        return Step(self.topic, self.options, declared, encode, route, signature, templates)
 
 
 class AsyncTask(Task[P, R_co]):
@@ -310,6 +300,9 @@ class App:
         timeout: How long to wait for the connection, as for `connect()`.
         owner: The replica set or node that must store the jobs, as for `connect()`. It is also
             the default of `headrace worker --owner`.
+        defaults: The `TaskOptions` of each task that does not set them. They cannot have `name`,
+            `schedule`, `key` or the options of `unique`.
+        queues: The options of queues by name, as for `Queue.set()`. Workers apply them.
     """
 
     _interceptor: ClassVar[Interceptor | None] = None
@@ -323,7 +316,9 @@ class App:
     connect_options: Mapping[str, Any]
     """The keywords for `connect()` that were passed to the constructor."""
     tasks: Mapping[str, Task[..., Any]]
-    """The tasks by their topics."""
+    """The tasks by their topics, including the tasks that run the failure hooks."""
+    queues: Mapping[str, Mapping[str, Any]]
+    """The declared options of queues."""
 
     def __init__(
         self,
@@ -337,8 +332,10 @@ class App:
         insecure: bool | None = None,
         timeout: Seconds | None = None,
         owner: str | None = None,
+        defaults: TaskOptions | None = None,
+        queues: Mapping[str, Mapping[str, Any]] | None = None,
     ) -> None:
-        _check_topic(name, "the app's name")
+        check_topic(name, "the app's name")
         if timeout is not None:
             _to_seconds(timeout, "timeout")
         self.name = name
@@ -353,11 +350,14 @@ class App:
             "owner": owner,
         }
         self.connect_options = {key: value for key, value in options.items() if value is not None}
+        self._defaults = {} if defaults is None else checked_defaults(defaults, "defaults")
+        self.queues = {} if queues is None else checked_queues(queues, "queues")
         self._tasks: dict[str, Task[..., Any]] = {}
         self.tasks = MappingProxyType(self._tasks)
         self._schedules: dict[str, dict[str, Any]] = {}
         self._job_hooks: list[Hook] = []
         self._worker_hooks: list[Hook] = []
+        self._failure_hooks: set[str] = set()  # The topics of their tasks.
         self._clients: dict[None, Client] = {}
         self._worker: tuple[int, Node] | None = None  # The process ID and its node.
 
@@ -392,8 +392,9 @@ class App:
         function returns a `Workflow`, the job waits for that workflow and takes over its outcome.
         """
         check_keywords("task", options, TASK_KEYWORDS)
+        options = with_defaults(self._defaults, options)
         if function is None:
-            return lambda function: self._define(function, dict(options))
+            return lambda function: self._define(function, options)
         return self._define(function, options)
 
     def around_job(self, hook: _JobHook) -> _JobHook:
@@ -412,6 +413,27 @@ class App:
         the `async def` tasks, inside the other hooks.
         """
         self._worker_hooks.append(Hook("around_worker", hook))
+        return hook
+
+    @overload
+    def on_failure(self, hook: _FailureHook, /, **options: Unpack[TaskOptions]) -> _FailureHook: ...
+    @overload
+    def on_failure(
+        self, hook: None = None, /, **options: Unpack[TaskOptions]
+    ) -> Callable[[_FailureHook], _FailureHook]: ...
+    def on_failure(self, hook: Any = None, /, **options: Any) -> Any:
+        """Registers a function that gets a `TaskFailure` for each job that fails permanently.
+
+        The hook runs at least once as a job of its own, even if no worker is up at the time of the
+        failure. It takes the options for its name, queue, priority, retries and time limits.
+        """
+        from .failure_hooks import task_function  # noqa: PLC0415 - inspect is slow to import
+
+        check_keywords("on_failure", options, FAILURE_HOOK_KEYWORDS)
+        if hook is None:
+            return functools.partial(self.on_failure, **options)
+        options = with_defaults({"queue": self._defaults.get("queue")}, options)
+        self._failure_hooks.add(self._define(task_function(hook, self), options).topic)
         return hook
 
     def job(self, id: str | UUID, *, db: object = None) -> TaskHandle[Any]:
@@ -483,13 +505,13 @@ class App:
             yield
 
     def declare_tasks(self, node: Node) -> None:
-        """Makes the options of the tasks apply to jobs that are added by their topics.
+        """Tells the cluster the options of the queues and of the tasks, and the failure hooks.
 
         Workers call this method before they take jobs. See docs/reference/tasks.md.
         """
-        from .records import declare  # noqa: PLC0415 - only workers need it
+        from .declarations import declare  # noqa: PLC0415 - only workers need it
 
-        declare({topic: task.options for topic, task in self.tasks.items()}, node)
+        declare(self.name, self.tasks, self.queues, node)
 
     def declare_schedules(self, node: Node) -> None:
         """Defines the schedules of the tasks, and removes those that the app no longer has.
@@ -501,38 +523,33 @@ class App:
 
         declare(self.name, self._schedules, node)
 
-    def _define(self, function: Any, options: dict[str, Any]) -> Task[..., Any]:
+    def _define(self, function: Any, options: Mapping[str, Any]) -> Task[..., Any]:
         if not callable(function):
             raise TypeError(
                 f"task() expected a function, found {type(function).__name__}; pass options as "
                 'keywords, as in @app.task(name="invoice.make")'
             )
-        topic = options.pop("name", None)
-        if topic is None:
-            name = getattr(function, "__name__", "")
-            if not name.isidentifier():
-                raise Invalid(f"cannot name the task after {function!r}; pass name=")
-            topic = f"{self.name}.{name}"
-        _check_topic(topic, "the task's name")
-        if (other := self._tasks.get(topic)) and not _is_redefinition(other.function, function):
-            raise Invalid(
-                f"the topic {topic!r} already belongs to {_origin(other.function)}; pass another "
-                "name= for one of the two tasks"
-            )
-
-        timing = {key: options.pop(key, None) for key in SCHEDULE_KEYWORDS}
-        timing = {key: value for key, value in timing.items() if value is not None}
+        topic = choose_topic(self.name, function, options.get("name"), self._tasks)
+        timing = {key: options[key] for key in SCHEDULE_KEYWORDS if key in options}
         signature = Signature(function)
         kind = AsyncTask if signature.is_async else Task
-        task: Task[..., Any] = kind(self, signature, topic, options)
+        own = {key: value for key, value in options.items() if key != "name"}
+        task: Task[..., Any] = kind(self, signature, topic, own)
         if timing:
             from .schedules import definition  # noqa: PLC0415 - few tasks have a schedule
 
-            self._schedules[topic] = definition(self.name, topic, signature, task.options, timing)
+            self._schedules[topic] = definition(
+                self.name, topic, signature, task.options, task._encoder.templates, timing
+            )
         else:
             self._schedules.pop(topic, None)
         self._tasks[topic] = task
+        self._failure_hooks.discard(topic)
         return task
+
+    def _failure_hooks_of(self, topic: str) -> list[str]:
+        """A hook has no hooks, so that its own failure cannot cause a loop."""
+        return [] if topic in self._failure_hooks else sorted(self._failure_hooks)
 
     def _signature_of(self, topic: str) -> Signature | None:
         task = self.tasks.get(topic)
@@ -562,19 +579,3 @@ class App:
 
             return OutboxRoute(self, self.table, db)
         return DirectRoute(self) if parent is None else FollowUpRoute(parent, self._find_job)
-
-
-def _check_topic(topic: str, what: str) -> None:
-    try:
-        _native._check_row("1" * 32, "job", topic, None, None, b"")
-    except Invalid as error:
-        raise Invalid(f"{what} must be a valid topic: {error}") from None
-
-
-def _origin(function: object) -> str:
-    return f"{getattr(function, '__module__', '')}.{getattr(function, '__qualname__', function)}"
-
-
-def _is_redefinition(old: object, new: object) -> bool:
-    """Returns whether `new` comes from running the notebook cell or module of `old` again."""
-    return _origin(old) == _origin(new) and "<" not in _origin(new)

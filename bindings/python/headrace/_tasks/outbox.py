@@ -17,7 +17,7 @@ from .._task_info import TaskInfo
 from .._types import Params, Seconds
 from .._workflow_spec import WorkflowSpec
 from .jobs import ClientSource, JobRef, StoredJob
-from .routes import Options, Route
+from .routes import Call, Options, Route
 
 RowState = tuple[str, str] | None
 """The state and the error of a job's row, or None if the table has no such row."""
@@ -67,21 +67,21 @@ class OutboxRoute(Route):
         self._db = db
 
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
-        return self.add_many(topic, [params], options)[0]
+        return self.add_many(topic, [(params, options)])[0]
 
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
-        return (await self.aadd_many(topic, [params], options))[0]
+        return (await self.aadd_many(topic, [(params, options)]))[0]
 
-    def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+    def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         check_db(self._db, False, "enqueue")
-        inserts = self._inserts(topic, calls, options)
+        inserts = self._inserts(topic, calls)
         with _explaining_missing(self._table):
             ids = [run(self._db, insert) for insert in inserts]
         return [OutboxJob(self._source, self._table, id, self._db) for id in ids]
 
-    async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+    async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         check_db(self._db, True, "enqueue")
-        inserts = self._inserts(topic, calls, options)
+        inserts = self._inserts(topic, calls)
         with _explaining_missing(self._table):
             ids = [await run_async(self._db, insert) for insert in inserts]
         return [OutboxJob(self._source, self._table, id, self._db) for id in ids]
@@ -99,9 +99,11 @@ class OutboxRoute(Route):
             id = await run_async(self._db, insert)
         return OutboxJob(self._source, self._table, id, self._db)
 
-    def _inserts(self, topic: str, calls: list[Params], options: Options) -> list[Any]:
+    def _inserts(self, topic: str, calls: list[Call]) -> list[Any]:
         """Checks all rows before the first one is written."""
-        rows: list[Row] = [make_row("job", topic, params, b"", options) for params in calls]
+        rows: list[Row] = [
+            make_row("job", topic, params, b"", options) for params, options in calls
+        ]
         return [partial(steps.insert, self._table, row) for row in rows]
 
 

@@ -14,7 +14,7 @@ from typing import Any
 
 from .. import _headrace, _log
 from .._headrace import Closed, Error, Full, Node
-from .._task_options import DECLARED_OPTIONS
+from .._task_options import BACKOFF_KEYWORDS, DECLARED_OPTIONS
 from .._threads import NativeThread, unpatched
 
 _native: Any = _headrace
@@ -22,30 +22,33 @@ _native: Any = _headrace
 _PREFIX = "$task."  # kTaskRecords in core/queue/task_table.h
 _LONGEST_NAME = 255
 _OLD_RELEASES = ("0.1", "0.2", "0.3")
+# Only an owner node applies these options, so no job carries them.
+_OWNER_OPTIONS = (*BACKOFF_KEYWORDS, "on_failure")
 _CHECK_EVERY = 1.0
 # While nothing is pending, the interval grows by this factor, because each check calls the owner.
 _CHECK_WHEN_SETTLED = 5
 # The checks use at most this share of a processor. Listing 10,000 schedules is expensive.
 _PROCESSOR_SHARE = 0.02
-_READY_WITHIN = 30.0
+READY_WITHIN = 30.0
 _LOG_FAILURE_AFTER = 30.0  # A shorter failure is usual while the owner node restarts.
 
 
 def declare(options_by_topic: Mapping[str, Mapping[str, Any]], node: Node) -> None:
     """Stores the options now, and again whenever a worker with other options has stopped."""
     wanted = {topic: _declared_options(options) for topic, options in options_by_topic.items()}
-    node.wait_ready(_READY_WITHIN)
+    node.wait_ready(READY_WITHIN)
     try:
         _store(wanted, node, overrule=True)
     except Full as error:  # The worker must start, because its work may free the disk.
         _log.warning(
             "task.options_not_applied",
             "cannot store the options of the tasks yet, so a job that is added by its topic may "
-            "not get them: %s",
+            "not get them, and their backoff and failure hooks may not apply: %s",
             error,
         )
     if any(wanted.values()):
-        _warn_of_old_owners(node)
+        only_at_owner = any(name in one for one in wanted.values() for name in _OWNER_OPTIONS)
+        _warn_of_old_owners(node, only_at_owner)
     keep_checking("the task options", lambda: _store(wanted, node, overrule=False), _CHECK_EVERY)
 
 
@@ -88,7 +91,8 @@ def keep_checking(subject: str, check: Callable[[], bool], interval: float) -> N
 
 def _declared_options(options: Mapping[str, Any]) -> dict[str, Any]:
     declared = {name: options[name] for name in DECLARED_OPTIONS if name in options}
-    return dict(_native._row_options(declared))
+    for_owner = {name: options[name] for name in _OWNER_OPTIONS if name in options}
+    return dict(_native._row_options(declared)) | for_owner
 
 
 def _store(wanted: Mapping[str, dict[str, Any]], node: Node, *, overrule: bool) -> bool:
@@ -96,25 +100,25 @@ def _store(wanted: Mapping[str, dict[str, Any]], node: Node, *, overrule: bool) 
 
     Without `overrule`, the options of another worker stay for as long as that worker runs.
     """
-    stored = dict(node.settings.items(_PREFIX, _READY_WITHIN))
+    stored = dict(node.settings.items(_PREFIX, READY_WITHIN))
     remain = False
     for topic, options in wanted.items():
         name = setting_name(_PREFIX, topic)
         record = stored[name] if isinstance(stored.get(name), dict) else {}
         if record.get("options", {}) == options:
             continue
-        if not overrule and _is_running(record.get("worker"), node):
+        if not overrule and is_running(record.get("worker"), node):
             remain = True
         else:
             node.settings[name] = {"topic": topic, "options": options, "worker": node.id}
     return remain
 
 
-def _is_running(worker: object, node: Node) -> bool:
+def is_running(worker: object, node: Node) -> bool:
     return any(one.id == worker and one.state in ("alive", "suspect") for one in node.members())
 
 
-def _warn_of_old_owners(node: Node) -> None:
+def _warn_of_old_owners(node: Node, has_owner_options: bool = False) -> None:
     names = [
         member.name
         for member in node.members()
@@ -126,6 +130,13 @@ def _warn_of_old_owners(node: Node) -> None:
             "these nodes run a release before 0.4, so a job that is added there by its topic does "
             "not get the options of its task: %s; upgrade the nodes, or pass the options with "
             "each such job",
+            ", ".join(sorted(names)),
+        )
+    if names and has_owner_options:
+        _log.warning(
+            "task.owner_too_old",
+            "these nodes run a release before 0.4, so their jobs call no failure hook and have the "
+            "backoff of their queue instead of their task: %s; upgrade the nodes",
             ", ".join(sorted(names)),
         )
 

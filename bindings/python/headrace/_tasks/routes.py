@@ -13,6 +13,8 @@ from .._workflow_spec import WorkflowSpec
 from .jobs import ClientSource, FollowUpJob, JobRef, StoredJob
 
 Options = Mapping[str, Any]
+Call = tuple[Params, Options]
+"""What differs between the jobs of one topic."""
 
 
 class WorkflowRoute(Protocol):
@@ -31,11 +33,11 @@ class Route(ABC):
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
         return self.add(topic, params, options)
 
-    def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
-        return [self.add(topic, params, options) for params in calls]
+    def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
+        return [self.add(topic, params, options) for params, options in calls]
 
-    async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
-        return [await self.aadd(topic, params, options) for params in calls]
+    async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
+        return [await self.aadd(topic, params, options) for params, options in calls]
 
     @abstractmethod
     def add_workflow(self, workflow: WorkflowSpec) -> JobRef: ...
@@ -61,15 +63,15 @@ class DirectRoute(Route):
         handle = await in_order(client, client.jobs._add_later, topic, params, **options)
         return StoredJob(self._source, handle.id, handle)
 
-    def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+    def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         with _explaining_size(calls):
-            handles = self._source.client.jobs.add_many(_specs(topic, calls, options))
+            handles = self._source.client.jobs.add_many(_specs(topic, calls))
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
-    async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+    async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         from ..aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
-        client, specs = self._source.client, _specs(topic, calls, options)
+        client, specs = self._source.client, _specs(topic, calls)
         with _explaining_size(calls):
             handles = await in_order(client, client.jobs._add_many_later, specs)
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
@@ -87,7 +89,7 @@ class DirectRoute(Route):
 
 
 @contextmanager
-def _explaining_size(calls: list[Params]) -> Iterator[None]:
+def _explaining_size(calls: list[Call]) -> Iterator[None]:
     """Replaces the client's advice about payloads and nodes, which does not apply to tasks."""
     try:
         yield
@@ -101,8 +103,8 @@ def _explaining_size(calls: list[Params]) -> Iterator[None]:
         ) from None
 
 
-def _specs(topic: str, calls: list[Params], options: Options) -> list[Any]:
-    return [{"topic": topic, "params": params, **options} for params in calls]
+def _specs(topic: str, calls: list[Call]) -> list[Any]:
+    return [{"topic": topic, "params": params, **options} for params, options in calls]
 
 
 class FollowUpRoute(Route):
@@ -119,15 +121,15 @@ class FollowUpRoute(Route):
             raise _with_remedy(error, topic) from None
         return FollowUpJob(self._find(id), self._parent)
 
-    def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+    def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         try:
-            ids = self._parent._add_many(_specs(topic, calls, options))
+            ids = self._parent._add_many(_specs(topic, calls))
         except (Closed, Full) as error:
             raise _with_remedy(error, topic) from None
         return [FollowUpJob(self._find(id), self._parent) for id in ids]
 
-    async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
-        return self.add_many(topic, calls, options)
+    async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
+        return self.add_many(topic, calls)
 
     def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
         try:

@@ -9,8 +9,9 @@ from types import CoroutineType
 from typing import TYPE_CHECKING, Any
 
 from .._headrace import Invalid, RunningJob
-from .._job_context import AppOfJob, has_failed, running
+from .._job_context import AFTER_FAILURE, AppOfJob, has_failed, is_after_failure, running
 from .._outcome import Cancel, CannotRun
+from .._task_options import exception_classes
 from .._values import Signature
 from .._values.passing import PARTS
 from .._workflow_spec import WorkflowSpec
@@ -19,6 +20,7 @@ from .workflow import Gathered, Workflow
 
 if TYPE_CHECKING:
     from .results import Results
+    from .retries import RetryFilter
 
 
 class TaskRunner:
@@ -75,6 +77,8 @@ class TaskRunner:
     ) -> tuple[Sequence[Any], Mapping[str, Any]]:
         """Returns the arguments. `passed` has the first argument, if the job's parts supply it."""
         running.set((job, self._app))
+        if AFTER_FAILURE in params:
+            is_after_failure.set(True)
         try:
             return self._signature.decode_arguments(params, passed)
         except Invalid as error:
@@ -110,6 +114,14 @@ class TaskRunner:
         from .. import _log  # noqa: PLC0415 - logging is slow to import
 
         _log.warning("task.invalid_value", f"job %s at %s {effect}: %s", job.id, self._topic, why)
+
+
+def retry_filter(retry_on: object) -> RetryFilter | None:
+    if retry_on is None:
+        return None
+    from .retries import RetryFilter  # noqa: PLC0415 - logging is slow to import
+
+    return RetryFilter(exception_classes(retry_on))
 
 
 def _note_failure(kind: type[BaseException] | None, *_: object) -> None:

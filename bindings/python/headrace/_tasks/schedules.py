@@ -8,20 +8,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from .. import _log
 from .._headrace import Error, Invalid, Node, NotFound
 from .._schedule_spec import schedule_fields, when_texts
 from .._task_options import check_jitter, with_tag
 from .._values import Signature
-from .records import keep_checking, setting_name
+from .records import READY_WITHIN, keep_checking, setting_name
+
+if TYPE_CHECKING:
+    from .templates import Templates
 
 Definitions = Mapping[str, dict[str, Any]]
 """The fields of an app's schedules, by the topics of their tasks."""
 
 _CHECK_EVERY = 1.0
-_READY_WITHIN = 30.0
 # The prefix of the settings which say that a worker, and not a person, has removed a schedule.
 _OUTDATED = "$outdated."
 
@@ -31,6 +33,7 @@ def definition(
     topic: str,
     signature: Signature,
     options: Mapping[str, Any],
+    templates: Templates | None,
     timing: dict[str, Any],
 ) -> dict[str, Any]:
     """Returns the fields of the schedule, or raises Invalid."""
@@ -42,7 +45,8 @@ def definition(
             f"to {', '.join(required)}"
         )
     check_jitter(timing)
-    options = with_tag({**options, **timing}, _tag(app_name))
+    filled = {} if templates is None else templates.fill((), {})
+    options = with_tag({**options, **filled, **timing}, _tag(app_name))
     when = when_texts(options.pop("schedule"))
     options.pop("level", None)
     # Nodes warn if two different handlers claim one schedule. The handler is identified by its
@@ -52,7 +56,7 @@ def definition(
 
 
 def declare(app_name: str, schedules: Definitions, node: Node) -> None:
-    node.wait_ready(_READY_WITHIN)
+    node.wait_ready(READY_WITHIN)
     for topic in schedules:
         _define(node, topic, schedules[topic])
 
@@ -113,7 +117,7 @@ def _remove(app_name: str, node: Node, name: str) -> None:
 
 def _restore(schedules: Definitions, node: Node) -> None:
     """Resumes the schedules that a worker with other code removed while this node was cut off."""
-    marks = dict(node.settings.items(_OUTDATED, _READY_WITHIN)) if schedules else {}
+    marks = dict(node.settings.items(_OUTDATED, READY_WITHIN)) if schedules else {}
     for topic in schedules:
         if (mark := setting_name(_OUTDATED, topic)) not in marks:
             continue

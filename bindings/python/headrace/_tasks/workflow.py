@@ -18,6 +18,7 @@ from typing import (
 )
 
 from .._headrace import Invalid, JobFailed
+from .._job_context import mark_if_after_failure
 from .._task_options import (
     USING_KEYWORDS,
     check_db_or_now,
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
     from .._types import JobOptions, OnFailure
     from .._values import Signature
     from .routes import WorkflowRoute
+    from .templates import Templates
 
 Q = ParamSpec("Q")
 R = TypeVar("R")
@@ -55,10 +57,21 @@ class Step(NamedTuple):
     """Returns the route for the values of `db` and `now`."""
     signature: Signature | None
     """Decodes the result. Without it, a handle returns the stored form."""
+    templates: Templates | None
+
+    def call(
+        self, args: Sequence[Any], kwargs: Mapping[str, Any], after_first: bool
+    ) -> tuple[Step, dict[str, Any]]:
+        """Returns the step with the options of this call, and the job's parameters."""
+        params = self.encode(args, kwargs, after_first)
+        if self.templates is None:
+            return self, params
+        options = {**self.options, **self.templates.fill(args, kwargs, after_first)}
+        return self._replace(options=options, templates=None), params
 
     def job(self, params: Mapping[str, Any]) -> dict[str, Any]:
         options = options_to_send(self.declared_options, self.options)
-        return {"topic": self.topic, "params": params, **options}
+        return {"topic": self.topic, "params": mark_if_after_failure(params), **options}
 
 
 class _HasBind(Protocol[R_co]):
@@ -269,7 +282,8 @@ def gather(*parts: Any, on_failure: OnFailure = "fail") -> Gathered[Any]:
 
 def bind(step: Step, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Workflow[Any]:
     """Returns the workflow of one call."""
-    return Workflow(step, WorkflowSpec(step.job(step.encode(args, kwargs, False))))
+    step, params = step.call(args, kwargs, after_first=False)
+    return Workflow(step, WorkflowSpec(step.job(params)))
 
 
 def _next_job(
@@ -291,8 +305,8 @@ def _next_job(
             f"{method}() expected a task of an App or of Headrace's backend for Django, found "
             f"{type(task).__name__}"
         )
-    step: Step = task._step()
-    return step, WorkflowSpec(step.job({**step.encode(args, kwargs, True), PARTS: passing}))
+    step, params = task._step().call(args, kwargs, after_first=True)
+    return step, WorkflowSpec(step.job({**params, PARTS: passing}))
 
 
 def _several_jobs(method: str) -> Invalid:

@@ -85,6 +85,11 @@ class Parameters:
         # The classes whose instances need no decoding.
         self._plain = {name: each.cls for name, each in self._converters.items() if each.is_plain}
 
+    @property
+    def positions(self) -> Sequence[str]:
+        """The names of the parameters that a caller's positional arguments belong to."""
+        return self._positions
+
     def _begins_with_unusable(self) -> bool:
         if not self._positions:
             return False
@@ -227,6 +232,16 @@ class _Unusable(Converter):
 
 def required_names(function: Callable[..., Any]) -> list[str]:
     return _required(*_callers_signature(function))
+
+
+def named_parameters(function: Callable[..., Any], skip: int = 0) -> dict[str, Parameter]:
+    """Returns a caller's parameters after the first `skip`, without `*args` and `**kwargs`."""
+    parameters = list(_callers_signature(function)[0].parameters.values())[skip:]
+    return {each.name: each for each in parameters if each.kind in (*_BY_POSITION, *_BY_NAME)}
+
+
+def positional_names(parameters: Mapping[str, Parameter]) -> list[str]:
+    return [name for name, each in parameters.items() if each.kind in _BY_POSITION]
 
 
 def _required(signature: inspect.Signature, supplied: Supplied) -> list[str]:

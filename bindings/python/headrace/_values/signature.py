@@ -77,6 +77,13 @@ class Signature:
         except Mismatch as error:
             raise self._invalid(error, "") from error.__cause__
 
+    def decode_by_name(self, params: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns the arguments that a job's parameters hold, by name."""
+        try:
+            return self.resolve().decode_by_name(params)
+        except Mismatch as error:
+            raise self._invalid(error, "") from error.__cause__
+
     def encode_result(self, value: Any) -> Any:
         try:
             return (self._parameters or self.resolve()).result.encode(value)

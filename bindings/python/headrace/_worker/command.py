@@ -194,7 +194,7 @@ def _client_environment(
 def _create_queues(options: Options, app: App, node: Node) -> None:
     """Creates the missing queues that a task or --queues names, because a job needs its queue."""
     named = {task.options.get("queue") or "default" for task in app.tasks.values()}
-    named = named.union(options.queues) - {"default"}
+    named = named.union(options.queues) - {"default", *app.queues}  # The app creates its own.
     for name in sorted(named - set(node.queues)) if named else ():
         node.queues[name].set()
         _log.info("worker.queue_created", "created the queue %s with the default options", name)

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any, Protocol, TypeVar
 
 from .. import _log
+from .._failure import original
 from .._headrace import RunningJob
 from .._outcome import HandBack
 from .._tasks.app import Task
@@ -133,7 +134,7 @@ def _logged(handler: Handler[object], log: JobLogger) -> Handler[object]:
         try:
             result = handler(job)
         except BaseException as error:  # The node logs the traceback.
-            _log_end(name, f"raised {type(error).__name__}", started, log)
+            _log_end(name, f"raised {type(original(error)).__name__}", started, log)
             raise
         _log_end(name, "returned", started, log)
         return result
@@ -148,7 +149,7 @@ def _alogged(handler: AsyncHandler, log: JobLogger) -> AsyncHandler:
         try:
             result = await handler(job)
         except BaseException as error:
-            _log_end(name, f"raised {type(error).__name__}", started, log)
+            _log_end(name, f"raised {type(original(error)).__name__}", started, log)
             raise
         _log_end(name, "returned", started, log)
         return result

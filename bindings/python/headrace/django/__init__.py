@@ -8,5 +8,6 @@ Run `manage.py migrate`, and then `manage.py headrace_worker --data DIR`. See do
 
 from ._backend import Backend
 from ._declarations import task_options
+from ._failure_hooks import on_failure
 
-__all__ = ["Backend", "task_options"]
+__all__ = ["Backend", "on_failure", "task_options"]

@@ -9,7 +9,7 @@ import uuid
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timezone
-from functools import cache
+from functools import cache, cached_property
 from typing import Any
 
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -17,18 +17,23 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from .. import outbox
 from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
-from .._task_options import options_to_send
+from .._job_context import mark_if_after_failure
+from .._task_options import only_job_options, options_to_send, with_defaults
 from .._tasks.app import App
+from .._tasks.templates import Templates
 from . import _calls, _checks, _results
 from ._declarations import (
     BackendTask,
     declaration,
     declared_tasks,
+    default_options,
     import_tasks,
     options_of,
-    without_schedule,
+    templates_of,
 )
 from ._framework import BaseTaskBackend, exceptions, signals
+
+_ATTEMPTS_WITH_RETRY_ON = 10  # With the usual single attempt, `retry_on` would have no effect.
 
 # A row that waits is a second try, and says more than the row that failed.
 _FIND_ROW = f"""
@@ -70,27 +75,36 @@ class Backend(BaseTaskBackend):
 
     def task_options(self, task: Any) -> dict[str, Any]:
         """Returns the options of a task, from the settings and from the task's decorators."""
-        given = {name: value for name, value in options_of(task).items() if value is not None}
-        attempts = {"max_attempts": self.options.get("MAX_ATTEMPTS") or 1}
+        given = with_defaults(self._default_options, options_of(task))
+        usual = _ATTEMPTS_WITH_RETRY_ON if given.get("retry_on") else 1
+        attempts = {"max_attempts": self.options.get("MAX_ATTEMPTS") or usual}
         return attempts | given | _calls.job_options(task)
 
-    def _enqueue_options(self, task: Any) -> tuple[dict[str, Any], dict[str, Any]]:
-        """Returns the options that the task declares, and the options of a job of this copy."""
+    @cached_property
+    def _default_options(self) -> dict[str, Any]:
+        return default_options(self.options)
+
+    def _enqueue_options(
+        self, task: Any
+    ) -> tuple[dict[str, Any], dict[str, Any], Templates | None]:
+        """Returns the options that the task declares, and this copy's job options and templates."""
         declared = self.task_options(declaration(task.module_path) or task)
-        return declared, without_schedule(self.task_options(task))
+        return declared, only_job_options(self.task_options(task)), templates_of(task)
 
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
         """Writes the job in the current transaction, if there is one, and returns its result."""
         self.validate_task(task)
         call = {"args": args, "kwargs": kwargs}
         result = _calls.new_result(task, self.alias, uuid.uuid4().hex, call, _now())
-        options = options_to_send(*self._enqueue_options(task))
+        declared, options, templates = self._enqueue_options(task)
+        if templates is not None:
+            options |= templates.fill(result.args, result.kwargs)
         outbox.add(
             connections[self.database],
             self.topic(task),
-            _calls.job_params(result),
+            mark_if_after_failure(_calls.job_params(result)),
             id=result.id,
-            **options,
+            **options_to_send(declared, options),
         )
         signals.task_enqueued.send(type(self), task_result=result)
         return result

@@ -12,7 +12,10 @@ from typing import Any
 from django.conf import settings
 from django.utils import timezone
 
+from .._headrace import Invalid
 from .._times import parse_datetime
+from .._values.parameters import named_parameters, positional_names
+from .._values.passing import PARTS
 from ._framework import backends, base
 
 # The lowest Django priority of each job priority from 1 to 9. The steps are finest around zero,
@@ -67,6 +70,17 @@ def new_result(task: Any, alias: str, id: str, params: Mapping[str, Any], added:
         errors=[],
         worker_ids=[],
     )
+
+
+def arguments_by_name(task: Any, params: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the arguments of a job. Those that `*args` takes are a list under the key "args"."""
+    names = positional_names(named_parameters(task.func, skip=int(task.takes_context)))
+    names = names[1:] if PARTS in params else names
+    args, kwargs = params.get("args", []), params.get("kwargs", {})
+    if not isinstance(args, list) or not isinstance(kwargs, dict):
+        raise Invalid("the job does not have the parameters of a Django task")
+    more = {"args": args[len(names) :]} if len(args) > len(names) else {}
+    return {**more, **dict(zip(names, args, strict=False)), **kwargs}
 
 
 def local(time: datetime | None) -> datetime | None:

@@ -12,8 +12,9 @@ from django.db import connections, router
 
 from .._headrace import Invalid
 from .._hints import hint
-from .._task_options import merge_job_options
+from .._task_options import checked_queues, merge_job_options
 from .._tasks.app import App
+from ._declarations import default_options
 
 _OPTIONS = (
     "DATABASE",
@@ -22,6 +23,8 @@ _OPTIONS = (
     "SECRET_CREDENTIAL",
     "OWNER",
     "MAX_ATTEMPTS",
+    "TASK_OPTIONS",
+    "QUEUE_OPTIONS",
     "IMPORTS",
     "PREFIX",
 )
@@ -52,6 +55,8 @@ def _check_options(options: Mapping[str, Any], prefix: str, where: str) -> Itera
     try:
         App(prefix)
         merge_job_options({}, {"max_attempts": options.get("MAX_ATTEMPTS")})
+        default_options(options)
+        checked_queues(options.get("QUEUE_OPTIONS", {}), "QUEUE_OPTIONS")
         if isinstance(options.get("IMPORTS"), str):
             raise Invalid("IMPORTS: expected a list of module names, found a string")
         if options.get("CREDENTIAL") and options.get("SECRET_CREDENTIAL"):

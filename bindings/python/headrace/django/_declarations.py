@@ -6,6 +6,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields, replace
+from functools import cache
 from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
@@ -15,13 +16,18 @@ from django.conf import settings
 from django.urls import get_resolver
 from django.utils.module_loading import module_has_submodule
 
+from .._headrace import Invalid
 from .._task_options import (
-    SCHEDULE_KEYWORDS,
+    RETRY_KEYWORDS,
     TASK_KEYWORDS,
-    check_jitter,
+    TEMPLATE_KEYWORDS,
     check_keywords,
-    merge_job_options,
+    checked_defaults,
+    checked_task_options,
+    may_have_templates,
+    only_job_options,
 )
+from .._tasks.templates import Templates, find_templates
 from .._tasks.workflow import Step, Workflow, bind
 from ._framework import base
 from ._workflows import step_of
@@ -72,13 +78,17 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Deco
         if name in options:
             raise TypeError(f"task_options() does not take {name}; use @task({ours}=...)")
     check_keywords("task_options", options, _KEYWORDS)
-    check_jitter(options)
-    merge_job_options({}, without_schedule(options))
+    checked = checked_task_options(options)
 
     def decorate(task: _Decorated) -> _Decorated:
-        own = without_schedule(options) if _is_copy(task) else {}
+        if _is_copy(task) and (names := [name for name in RETRY_KEYWORDS if name in checked]):
+            raise TypeError(
+                f"task_options() cannot set {names[0]} for a copy from using(); set it at the "
+                "task's declaration"
+            )
+        own = only_job_options(checked) if _is_copy(task) else {}
         # A function has one topic, and therefore one schedule.
-        if shared := {name: value for name, value in options.items() if name not in own}:
+        if shared := {name: value for name, value in checked.items() if name not in own}:
             function = getattr(task, "func", task)
             setattr(function, _ATTRIBUTE, {**getattr(function, _ATTRIBUTE, {}), **shared})
         return cast(_Decorated, _copy_with(task, own)) if own else task
@@ -112,8 +122,29 @@ def options_of(task: Any) -> dict[str, Any]:
     return {**getattr(task.func, _ATTRIBUTE, {}), **(getattr(task, "own_options", None) or {})}
 
 
-def without_schedule(options: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in options.items() if name not in SCHEDULE_KEYWORDS}
+def default_options(backend_options: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the defaults for `task_options()` from a backend's settings, or raises Invalid."""
+    defaults = checked_defaults(backend_options.get("TASK_OPTIONS", {}), "TASK_OPTIONS")
+    if names := sorted(defaults.keys() - _KEYWORDS):
+        raise Invalid(f"TASK_OPTIONS: task_options() does not take {names[0]}")
+    return defaults
+
+
+def templates_of(task: Any) -> Templates | None:
+    """Returns the templates of a task's declaration, except for the options that a copy sets."""
+    declared = getattr(task.func, _ATTRIBUTE, {})
+    if not may_have_templates(declared):
+        return None
+    texts = tuple((name, declared.get(name)) for name in TEMPLATE_KEYWORDS)
+    templates = _find_templates(task.func, texts, task.takes_context)
+    return templates and templates.without(getattr(task, "own_options", None) or ())
+
+
+@cache
+def _find_templates(
+    function: Callable[..., Any], texts: tuple[tuple[str, Any], ...], takes_context: bool
+) -> Templates | None:
+    return find_templates(function, dict(texts), skip=int(takes_context))
 
 
 def instances(kind: type, module: object) -> list[Any]:

@@ -21,6 +21,7 @@ from django.db.backends.signals import connection_created
 from .. import _log, outbox
 from .._headrace import Invalid, JobInfo, Node, RunningJob
 from .._job_context import current_job
+from .._task_options import checked_queues
 from .._tasks.app import App, Task
 from .._threads import threads_are_greenlets
 from .._worker.outcomes import RunWatcher
@@ -116,6 +117,12 @@ class Project(App):
                     raise Invalid(f"two apps have a task with the topic {topic!r}; rename one")
                 tasks[topic] = _ManagedTask(task, connections)
         self.tasks = tasks
+        queues = checked_queues(backend.options.get("QUEUE_OPTIONS", {}), "QUEUE_OPTIONS")
+        for app in self._apps:
+            for name, options in app.queues.items():
+                if queues.setdefault(name, dict(options)) != options:
+                    raise Invalid(f"the project declares the queue {name} twice; remove one")
+        self.queues = queues
 
     def prepare(self, node: Node) -> None:
         """Creates the backend's queues and starts the relay, on the node of the parent process."""

@@ -23,7 +23,9 @@ from .._failure import ends_job, is_interrupted_wait
 from .._headrace import Error, Invalid, JobFailed, JobInfo, Node
 from .._job_context import current_job
 from .._outcome import Cancel, CannotRun, HandBack, deciding
+from .._task_options import TEMPLATE_KEYWORDS
 from .._tasks.app import App
+from .._tasks.templates import Templates
 from .._tasks.workflow import Workflow
 from .._worker.outcomes import Run, RunWatcher
 from . import _calls, _results
@@ -46,6 +48,7 @@ class _Backend(Protocol):
     def app(self) -> App: ...
     def topic(self, task: Any) -> str: ...
     def task_options(self, task: Any) -> dict[str, Any]: ...
+    def _enqueue_options(self, task: Any) -> tuple[object, object, Templates | None]: ...
 
 
 class _Attempt:
@@ -134,11 +137,12 @@ class _Attempt:
         self._result.errors.append(error)
         with suppress(Error):  # The attempt no longer counts, or the checkpoints are full.
             _results.save_failure(self._job, error, self._worker, self._started)
-        if self._is_last() and _has_refused_arguments(self._function, exception):
+        is_final = ends_job(cause, self._is_last())
+        if is_final and _has_refused_arguments(self._function, exception):
             # If no worker with other code is left, the parent process sends the final signal.
             self._finish(Status.READY)
             raise CannotRun(f"TypeError: {exception}") from exception
-        self._finish(Status.FAILED if ends_job(cause, self._is_last()) else Status.READY)
+        self._finish(Status.FAILED if is_final else Status.READY)
 
     def _is_last(self) -> bool:
         if self._job.is_last_attempt is not None:
@@ -211,10 +215,16 @@ def define(backend: _Backend, task: Any, watcher: RunWatcher) -> None:
                 f"the task {task.module_path} has a schedule, so it runs without arguments, but it "
                 f"is {error}; give the parameter a default"
             ) from None
+        _, _, templates = backend._enqueue_options(task)
+        if templates is not None:
+            options |= templates.fill((), {})
+    else:  # Only a schedule would use these options, and the runner has other parameters.
+        options = {name: one for name, one in options.items() if name not in TEMPLATE_KEYWORDS}
     make = _async_runner if inspect.iscoroutinefunction(task.func) else _runner
-    backend.app.task(
+    defined = backend.app.task(
         make(task, partial(_Attempt, backend, task, watcher)), name=backend.topic(task), **options
     )
+    defined._read_arguments = partial(_calls.arguments_by_name, task)
 
 
 def _runner(task: Any, begin: Callable[[object], _Attempt]) -> Callable[..., Any]:

@@ -61,8 +61,8 @@ def step_of(task: Any) -> Step:
         chosen: WorkflowRoute = backend.app._route(db, now)
         return chosen
 
-    declared, options = backend._enqueue_options(task)
-    return Step(backend.topic(task), options, declared, encode, route, None)
+    declared, options, templates = backend._enqueue_options(task)
+    return Step(backend.topic(task), options, declared, encode, route, None, templates)
 
 
 def _define_for_test(backend: Any, task: Any) -> None:

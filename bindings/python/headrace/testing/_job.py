@@ -9,6 +9,7 @@ from typing import Any
 
 from .. import _headrace
 from .._headrace import Closed, Invalid, _to_seconds
+from .._job_context import AFTER_FAILURE
 from .._parts import PartReader
 from .._reports import Progress
 from .._sql.row import make_row
@@ -71,7 +72,7 @@ class QueuedJob:
         self.topic = topic
         self.task = task
         self._params = as_stored(params)
-        hidden = CORRECTIONS, PARTS
+        hidden = CORRECTIONS, PARTS, AFTER_FAILURE
         self.params = {name: value for name, value in self._params.items() if name not in hidden}
         self.options = dict(options)
         self.state = "QUEUED"

@@ -9,9 +9,11 @@ from datetime import datetime, timezone
 from typing import Any
 
 from .. import _headrace
+from .._failure import NotRetried, describe, original
 from .._headrace import Invalid, NotFound
 from .._outcome import Cancel, GiveUp, HandBack, deciding
 from .._tasks.app import App, Task
+from .._tasks.failure_hooks import describe_failure
 from .._types import JobState
 from .._workflow_spec import WorkflowSpec
 from ._job import Attempt, QueuedJob, as_stored
@@ -22,6 +24,7 @@ from ._workflows import make_jobs, parts_first, wait_for
 _native: Any = _headrace
 
 _DEFAULT_ATTEMPTS = 10
+_TRACEBACK_BYTES = 16_000  # kTracebackBytes in core/wire/job.h
 # These two limits end a test whose jobs would go on for ever.
 _MOST_DELIVERIES = 1000
 _MOST_GENERATIONS = 1000
@@ -162,8 +165,10 @@ class MemoryStore:
         except BaseException as exception:
             state = job._stop_as or _state_after(job, deciding(exception), is_last)
             if state != "QUEUED":
-                job._exception = exception
+                job._exception = original(exception)
                 self._finish(job, state)
+                if isinstance(exception, NotRetried):
+                    raise job._exception from job._exception.__cause__
                 raise
             with self._lock:
                 job.state = state
@@ -205,6 +210,8 @@ class MemoryStore:
                 job.state, job._finished = state, datetime.now(timezone.utc)
                 self._queued.pop(job.id, None)
                 self._waiting.pop(job.id, None)
+                if state in ("GIVEN_UP", "ERROR"):
+                    self._add_failure_hooks(job)
                 if state != "SUCCEEDED" and job._on_error is not None:
                     self._add_one(job._on_error, None)
                 if job._parent is None or (wait := job._parent._wait) is None:
@@ -212,6 +219,17 @@ class MemoryStore:
                 job, wait.unfinished = job._parent, wait.unfinished - 1
                 is_ready = job.id in self._waiting and not wait.unfinished
                 state = self._decide(job, wait) if is_ready else None
+
+    def _add_failure_hooks(self, failed: QueuedJob) -> None:
+        if failed.task is None:
+            return
+        app, exception = failed.task.app, failed._exception
+        for topic in app._failure_hooks_of(failed.topic):
+            params = describe_failure(failed._info()) | {"params": failed._params}
+            if exception is not None and failed._started is not None:
+                params["traceback"] = describe(exception, _TRACEBACK_BYTES)[1]
+            hook = app.tasks[topic]
+            self._add_one(QueuedJob(topic, hook, params, hook.options), None)
 
     def _decide(self, parent: QueuedJob, wait: Wait[QueuedJob]) -> JobState | None:
         """Queues a parent whose parts have finished, or returns the state in which it finishes."""
@@ -261,7 +279,7 @@ def _state_after(job: QueuedJob, exception: BaseException, is_last: bool) -> Job
     if isinstance(exception, HandBack) and job._runs < _MOST_DELIVERIES:
         job._deliveries -= 1  # A node does not count a hand-back.
         return "QUEUED"
-    job.error = f"{type(exception).__name__}: {exception}"
+    job.error = f"{type(original(exception)).__name__}: {original(exception)}"
     if isinstance(exception, Cancel):
         return "ERROR"
     job.attempts += 1

@@ -1,0 +1,66 @@
+"""Turns the calls of a task into the parameters and the options of jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from .._headrace import Invalid
+from .._job_context import is_after_failure, mark_if_after_failure
+from .._task_options import may_have_templates
+from .._values import Signature
+from .routes import Call, Options
+
+if TYPE_CHECKING:
+    from .templates import Templates
+
+
+class CallEncoder:
+    """Belongs to a task, or to a copy from `using()`. Never changes."""
+
+    def __init__(self, signature: Signature, options: Options, templates: Templates | None) -> None:
+        self._signature = signature
+        self._options = options
+        self.templates = templates
+
+    def using(self, options: Options, changed: Collection[str]) -> CallEncoder:
+        """Returns an encoder for other options. The `changed` options are no templates."""
+        templates = None if self.templates is None else self.templates.without(changed)
+        return CallEncoder(self._signature, options, templates)
+
+    def encode(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
+        params = mark_if_after_failure(self._signature.encode_arguments(args, kwargs))
+        if self.templates is None:
+            return params, self._options
+        return params, {**self._options, **self.templates.fill(args, kwargs)}
+
+    def encode_many(self, calls: Iterable[object]) -> list[Call]:
+        encoded: list[Call] = []
+        # Most batches need only their parameters encoded, which saves two calls for each job.
+        plain = self.templates is None and not is_after_failure.get()
+        encode, options = self._signature.encode_arguments, self._options
+        for index, call in enumerate(calls):
+            try:
+                if isinstance(call, tuple):
+                    encoded.append((encode(call, {}), options) if plain else self.encode(call, {}))
+                elif isinstance(call, Mapping):
+                    encoded.append((encode((), call), options) if plain else self.encode((), call))
+                else:
+                    raise TypeError(
+                        f"expected a tuple or a dict of arguments, found {type(call).__name__}; "
+                        "for a single argument, pass [(value,) for value in values]"
+                    )
+            except (TypeError, Invalid) as error:
+                kind = Invalid if isinstance(error, Invalid) else TypeError
+                raise kind(f"calls[{index}]: {error}") from error.__cause__
+        if len(encoded) > 1 and "id" in self._options:
+            raise Invalid("id: several jobs cannot have the same ID; enqueue each job by itself")
+        return encoded
+
+
+def templates_of(signature: Signature, options: Options) -> Templates | None:
+    if not may_have_templates(options):
+        return None
+    from .templates import find_templates  # noqa: PLC0415 - inspect is slow to import
+
+    return find_templates(signature.function, options, lambda: signature.resolve().positions)

@@ -1,0 +1,60 @@
+"""Default options, queues, templates, `retry_on` and failure hooks for Django's tasks."""
+
+import json
+
+from django_site import Site
+
+
+def test_the_options_and_the_hook_apply_to_django_tasks(tmp_path):
+    site = Site(tmp_path)
+    site.options["IMPORTS"] = ["shop.controls"]
+    site.options["TASK_OPTIONS"] = {"backoff": 0, "tags": ["shop"]}
+    site.options["QUEUE_OPTIONS"] = {"emails": {"rate": "10/s"}}
+    assert site.manage("migrate").returncode == 0
+    with site.worker():
+        site.run("""
+            from headrace.django import task_options
+            from shop.controls import *
+
+            assert app.client.queues["emails"].info().options == {"rate": "10/s"}
+            retried, final = finished(charge.enqueue(1)), finished(charge.enqueue(2, customer="b"))
+            assert (retried.attempts, final.attempts) == (10, 1)
+            assert final.errors[0].exception_class is ValueError
+            assert statuses(final, 1) == ["FAILED"]
+            literal = finished(task_options(key="{order}")(charge.using()).enqueue(3))
+            step = finished(charge.get_result(charge.bind(4, "d").enqueue().id))
+            infos = [app.client.jobs.get(one.id) for one in (retried, final, literal, step)]
+            assert [(info.key, info.unique, info.tags[-1:]) for info in infos] == [
+                ("customer-guest", "1", ["shop"]),
+                ("customer-b", "2", ["shop"]),
+                ("{order}", "3", ["shop"]),
+                ("customer-d", "4", ["shop"]),
+            ]
+            assert "has no argument order" in raises(headrace.Invalid, charge.enqueue)
+            assert "for a copy" in raises(TypeError, task_options(backoff=1), charge.using())
+            assert app.client.schedules["django.shop.controls.report"].run().info().key == (
+                "report-north"
+            )
+            # Each of the five failures causes a further one, for which the hook is skipped.
+            hook = "django.shop.controls.note"
+            until(final, lambda _: app.client.jobs.count(topic=hook, state="SUCCEEDED") == 10)
+        """)
+    assert list(map(json.loads, (tmp_path / "failures").read_text().splitlines())) == [
+        [10, {"order": 1}],
+        [1, {"order": 2, "customer": "b"}],
+        [1, {"order": 3}],
+        [1, {"order": 4, "customer": "d"}],
+        [1, {}],
+    ]
+
+
+def test_the_checks_report_invalid_options(tmp_path):
+    site = Site(tmp_path)
+    site.settings["TASKS"]["other"] = {
+        "BACKEND": "headrace.django.Backend",
+        "OPTIONS": {"QUEUE_OPTIONS": {"emails": {"rate": "fast"}}},
+    }
+    site.options["TASK_OPTIONS"] = {"priority": 3}
+    errors = site.manage("check").stderr
+    assert "TASK_OPTIONS: task_options() does not take priority" in errors
+    assert "queue emails, option rate" in errors
