@@ -6,6 +6,7 @@
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/job.h"
+#include "headrace/limits/events.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
@@ -52,6 +53,8 @@ struct InfoContents {
     if constexpr (std::is_const_v<Info>) named = encode_options(job_options_sent_by_name(), of);
     f.later(named, Bytes{}).later(of.credential, Bytes{}).later(of.tenant, Bytes{});
     f.later_if(of.workflow.has_value(), [&] { f.id(of.workflow).id(of.parent).maybe(of.parts); });
+    f.later_if(!of.headers.empty(),
+               [&] { f.map(of.headers, limits::kHeaders, limits::kHeadersBytes); });
     if constexpr (!std::is_const_v<Info>) {
       if (!named.empty()) decode_options(named, of);
     }

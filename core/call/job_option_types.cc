@@ -78,11 +78,38 @@ Result<void> parse_value(const JobOption& option, const Value& value, unsigned& 
   return {};
 }
 
+Result<void> parse_value(const JobOption& option, const Value& value, Headers& headers) {
+  if (const auto* map = value.get_if<ParamSet>()) {
+    for (const auto& [name, member] : *map) {
+      const auto* text = member.get_if<std::string>();
+      if (text == nullptr)
+        return fail(Code::kInvalid, "the value of header " + shown(name) + " is not a string");
+      headers[name] = *text;
+    }
+    return {};
+  }
+  Texts pairs;
+  if (!parse_value(option, value, pairs)) return fail(Code::kInvalid, "give a map of strings");
+  for (const auto& pair : pairs) {
+    const auto equals = pair.find('=');
+    if (equals == std::string::npos)
+      return fail(Code::kInvalid, "header " + shown(pair) + " is not NAME=VALUE");
+    headers[pair.substr(0, equals)] = pair.substr(equals + 1);
+  }
+  return {};
+}
+
 Value plain_value(const std::string& text) { return text; }
 Value plain_value(const Texts& texts) { return Value::Array(texts.begin(), texts.end()); }
 Value plain_value(Millis span) { return std::chrono::duration<double>(span).count(); }
 Value plain_value(UniqueUntil until) { return until == UniqueUntil::kDone ? "done" : "started"; }
 Value plain_value(unsigned number) { return number; }
+
+Value plain_value(const Headers& headers) {
+  ParamSet map;
+  for (const auto& [name, text] : headers) map.set(name, text);
+  return map;
+}
 
 Result<void> check_value(const JobOption& option, const std::string& text) {
   if (text.empty() || (text.size() <= option.high && is_utf8(text))) return {};

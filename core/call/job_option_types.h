@@ -1,5 +1,5 @@
-// The C++ types that a job option can have, and the conversions between them and Value. Only the
-// table in job_options.cc uses these functions, which are pure.
+// The C++ types that a job option can have, and the conversions between them and Value. The
+// functions are pure.
 #pragma once
 
 #include <optional>
@@ -12,7 +12,7 @@ namespace headrace::option_types {
 
 using Texts = std::vector<std::string>;
 
-// Reads every form that users may write. A list is appended to. kInvalid.
+// Reads every form that users may write. A list or a map is added to. kInvalid.
 Result<void> parse_value(const JobOption& option, const Value& value, std::string& text);
 Result<void> parse_value(const JobOption& option, const Value& value, Texts& texts);
 Result<void> parse_value(const JobOption& option, const Value& value, Millis& span);
@@ -20,6 +20,7 @@ Result<void> parse_value(const JobOption& option, const Value& value,
                          std::optional<WallTime>& time);
 Result<void> parse_value(const JobOption& option, const Value& value, UniqueUntil& until);
 Result<void> parse_value(const JobOption& option, const Value& value, unsigned& number);
+Result<void> parse_value(const JobOption& option, const Value& value, Headers& headers);
 Value without_plus(Value value);  // Turns the string "+3" into "3".
 
 // Returns the one form that Headrace writes.
@@ -28,6 +29,7 @@ Value plain_value(const Texts& texts);
 Value plain_value(Millis span);
 Value plain_value(UniqueUntil until);
 Value plain_value(unsigned number);
+Value plain_value(const Headers& headers);
 
 template <typename T>
 Value value_if_set(const T& value) {

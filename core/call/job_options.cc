@@ -19,7 +19,8 @@ namespace {
 
 using namespace option_types;
 
-// The options that are more than one member of JobSpec, or that JobExtras does not hold.
+// The options that are more than one member of JobSpec, or that JobExtras does not hold in the
+// same form.
 
 Result<void> read_priority(const JobOption& option, const Value& value, JobSpec& spec) {
   unsigned priority = 0;
@@ -93,6 +94,12 @@ Result<void> read_expires(const JobOption& option, const Value& value, JobSpec& 
 Value write_expires(const JobSpec& spec) {
   return spec.expires ? *spec.expires : value_if_set(spec.expires_in);
 }
+
+Result<void> read_headers(const JobOption& option, const Value& value, JobSpec& spec) {
+  return parse_value(option, value, spec.headers);
+}
+
+Value write_headers(const JobSpec& spec) { return value_if_set(spec.headers); }
 
 // The members that hold a stored option. The value T{} means that the option is not set.
 template <typename T>
@@ -226,6 +233,13 @@ constexpr auto kOptionRows = std::to_array<OptionRow>({
                 .help = "Ties the job to the request that caused it."},
      .members =
          stored_in(&JobSpec::correlation_id, &JobExtras::correlation_id, &JobInfo::correlation_id)},
+    {.option = {.name = "headers",
+                .type = JobOptionType::kHeaders,
+                .item_name = "header",
+                .placeholder = "NAME=VALUE",
+                .help = "A header for the job's handler. May be repeated."},
+     .read = read_headers,
+     .write = write_headers},
 });
 
 // The first rows have a position in the protocol. This number never changes.
@@ -295,9 +309,9 @@ void decode_by_name(BytesView encoded, Holder& holder) {
 }  // namespace
 
 std::string_view to_string(JobOptionType type) {
-  constexpr std::array<std::string_view, 8> kNames{
-      "number",   "string", "list of strings",  "word",
-      "duration", "time",   "duration or time", "UUID"};
+  constexpr std::array<std::string_view, 9> kNames{
+      "number",           "string", "list of strings", "word", "duration", "time",
+      "duration or time", "UUID",   "map of strings"};
   return kNames.at(static_cast<std::size_t>(type));
 }
 
@@ -386,6 +400,7 @@ void restore_options(const JobExtras& extras, JobSpec& spec) {
     with_members(row, [&](const auto& members) { spec.*members.spec = extras.*members.extras; });
   }
   spec.expires = extras.expires;
+  spec.headers = decode_headers(extras.headers);
 }
 
 Result<void> check_options(const JobExtras& extras) {

@@ -25,7 +25,8 @@ enum class JobOptionType : std::uint8_t {
   kDuration,  // Seconds, or a string with units such as "10m".
   kTime,      // A timestamp, or a string in RFC 3339.
   kDurationOrTime,
-  kId,  // 32 hex digits. Dashes are ignored, so a UUID is valid too.
+  kId,       // 32 hex digits. Dashes are ignored, so a UUID is valid too.
+  kHeaders,  // A map of strings, a string NAME=VALUE, or a list of such strings.
 };
 std::string_view to_string(JobOptionType type);  // "number", "duration" and so on.
 
@@ -57,7 +58,7 @@ Result<JobId> parse_job_id(std::string_view text);  // Reads a value of the type
 // rows use it for "not set".
 enum class ZeroLimit : std::uint8_t { kRefused, kUnset };
 
-// Sets the option, or appends to a list. The message of kInvalid does not name the option, because
+// Sets the option, or adds to a list or a map. The message of kInvalid does not name the option, because
 // callers spell it differently. to_new_job() checks the sizes, and the options against each other.
 Result<void> read_option(const JobOption& option, const Value& value, ZeroLimit zero,
                          JobSpec& spec);
@@ -67,7 +68,8 @@ Result<void> set_option(JobSpec& spec, std::string_view key, const Value& value)
 ParamSet given_options(const JobSpec& spec);
 
 // These functions handle the options that are stored with the job, in JobExtras.
-void store_options(JobSpec& spec, Rare<JobExtras>& extras);  // Moves the values out of `spec`.
+// Moves the values out of `spec`, except for the headers, which to_new_job() encodes.
+void store_options(JobSpec& spec, Rare<JobExtras>& extras);
 void restore_options(const JobExtras& extras, JobSpec& spec);
 Result<void> check_options(const JobExtras& extras);  // kInvalid if a value is beyond its limit.
 std::size_t option_heap_bytes(const JobExtras& extras);
@@ -79,7 +81,7 @@ void report_options(const JobExtras& extras, JobInfo& info);
 Value reported_value(const JobOption& option, const JobInfo& info);
 
 // Messages and stored records have a position for each option of release 0.2. All later options
-// share one field, which is a map from their names to their values.
+// except `headers` share one field, which is a map from their names to their values.
 std::span<const JobOption> job_options_sent_by_name();
 // The result is empty if none of `options` is set.
 Bytes encode_options(std::span<const JobOption> options, const JobExtras& extras);

@@ -1,5 +1,6 @@
 #include "core/call/job_value.h"
 
+#include "core/call/job_option_types.h"
 #include "core/call/job_options.h"
 
 namespace headrace {
@@ -13,6 +14,7 @@ Value field_value(const T& value) {
 Value field_value(const std::string& text) { return text.empty() ? Value() : text; }
 Value field_value(JobState state) { return to_string(state); }
 Value field_value(Level level) { return to_string(level); }
+Value field_value(const Headers& headers) { return option_types::plain_value(headers); }
 
 Value field_value(const std::vector<std::string>& texts) {
   return Value::Array(texts.begin(), texts.end());
@@ -107,6 +109,7 @@ constexpr JobField kFieldsAfterOptions[] = {
     {"workflow", member_value<&JobInfo::workflow>},
     {"parent", member_value<&JobInfo::parent>},
     {"parts", member_value<&JobInfo::parts>},
+    {"headers", member_value<&JobInfo::headers>},
 };
 
 std::vector<JobField> collect_job_fields() {

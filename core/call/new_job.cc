@@ -41,7 +41,9 @@ Result<void> check_extras(const JobExtras& of, bool not_before) {
 
 }  // namespace
 
-std::size_t JobExtras::bytes() const { return sizeof *this + option_heap_bytes(*this); }
+std::size_t JobExtras::bytes() const {
+  return sizeof *this + option_heap_bytes(*this) + headers.size();
+}
 
 Bytes JobExtras::named_options() const { return encode_options(job_options_sent_by_name(), *this); }
 
@@ -102,6 +104,11 @@ Result<NewJob> to_new_job(JobSpec&& spec) {
   job.fixed_priority = spec.fixed_priority;
   job.fixed_attempts = spec.fixed_attempts;
   store_options(spec, job.extras);
+  if (!spec.headers.empty()) {
+    auto headers = encode_headers(spec.headers);
+    if (!headers) return fail(headers.error());
+    job.extras.edit().headers = std::move(*headers);
+  }
   if (auto good = check_new(job); !good) return fail(good.error());
   return job;
 }

@@ -28,6 +28,8 @@ struct JobExtras {
   std::optional<WallTime> expires{};
   std::optional<JobId> retry_of{};
   std::string correlation_id{};
+  // From encode_headers(). Headers have a field of their own, so that an owner never decodes them.
+  Bytes headers{};
 
   bool operator==(const JobExtras&) const = default;
   std::size_t bytes() const;  // The size in memory, which exceeds the size on the wire.
@@ -49,6 +51,7 @@ struct JobExtras {
     Bytes named = before;  // NOLINT(performance-unnecessary-copy-initialization): Get changes it.
     f.later(named, Bytes{});
     if (named != before) set_named_options(named);
+    f.later_if(!headers.empty(), [&] { f.bin(headers, limits::kHeadersBytes); });
   }
   Bytes named_options() const;
   void set_named_options(BytesView encoded);

@@ -30,6 +30,7 @@ struct Terms {
   std::uint64_t granted = 0;
   std::uint64_t place = 0;  // If not 0, jobs with this number run one at a time (shared_places.h).
   std::uint64_t parts = 0;  // The number of parts whose outcomes the handler can read.
+  Bytes headers{};          // From encode_headers().
 
   // Whether the run begins only when its first report has been answered.
   bool asks() const { return fenced || alone; }
@@ -56,6 +57,7 @@ struct Terms {
     f.later(granted, std::uint64_t{0})
         .later(place, std::uint64_t{0})
         .later(parts, std::uint64_t{0});
+    f.later_if(!headers.empty(), [&] { f.bin(headers, limits::kHeadersBytes); });
   }
 };
 

@@ -98,6 +98,7 @@ JobInfo to_info(const Job& job, const ViewContext& from) {
   if (!info.params) tell_params(info, job);
   if (const auto& kept = job.notes->kept) info.kept = decode_params(*kept).value_or(ParamSet{});
   info.traceback = job.traceback;
+  info.headers = decode_headers(job.extras->headers);
   tell_deliveries(info, job);
   if (job.result_bytes > limits::kResultInRow) {
     info.result = decode_value(job.result, limits::kResultBytes).value_or(Value{});
@@ -146,7 +147,8 @@ JobInfo to_listed(const Job& job, const ViewContext& from, JobQuery::Detail deta
 std::size_t detail_bytes(const Job& job, JobQuery::Detail detail) {
   if (detail != JobQuery::Detail::kAll) return 0;
   return std::min(job.params.size(), limits::kListedParams) +
-         (job.extras ? job.extras->bytes() : 0) + (job.notes ? job.notes->bytes() : 0);
+         (job.extras ? job.extras->bytes() - job.extras->headers.size() : 0) +
+         (job.notes ? job.notes->bytes() : 0);
 }
 
 }  // namespace headrace::job

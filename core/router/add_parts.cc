@@ -18,17 +18,23 @@ constexpr std::size_t kPartBytes =
     4 << 20;  // arrives before it is asked for again, also over a slow link
 constexpr std::chrono::seconds kPartSilence{30};
 
-std::size_t wire_bytes(const NewJob& job) {
-  return kFieldBytes + job.topic.size() + job.params.size() + job.payload.size() +
-         (job.extras ? job.extras->bytes() : 0);
+// The size of a job's extras in memory is quick to compute, but is often several times too high.
+enum class Estimate : std::uint8_t { kQuick, kClose };
+
+std::size_t wire_bytes(const NewJob& job, Estimate estimate) {
+  const auto bytes = kFieldBytes + job.topic.size() + job.params.size() + job.payload.size();
+  if (!job.extras) return bytes;
+  return bytes +
+         (estimate == Estimate::kQuick ? job.extras->bytes() : call::to_bytes(*job.extras).size());
 }
 
 // Behind the last job that fits into one message with its blobs; the first always does.
 std::size_t end_of_part(const std::vector<NewJob>& jobs, std::size_t first, std::size_t most,
-                        std::size_t message_bytes = kMessageBytes) {
+                        std::size_t message_bytes = kMessageBytes,
+                        Estimate estimate = Estimate::kQuick) {
   std::size_t all = 0, apart = 0, blobs = 0;
   for (auto i = first; i < jobs.size(); ++i) {
-    all += wire_bytes(jobs[i]);
+    all += wire_bytes(jobs[i], estimate);
     if (jobs[i].payload.size() > limits::kChunkBytes) {
       apart += jobs[i].payload.size();
       ++blobs;
@@ -53,7 +59,8 @@ std::size_t encoded_bytes(call::AddJobs add) {
 bool needs_parts(const call::AddJobs& add, std::size_t wrapper_bytes) {
   constexpr std::size_t kMost = limits::kLinkBytes - limits::kFrameBytes;
   if (end_of_part(add.jobs, 0, kMost) == add.jobs.size()) return false;
-  if (end_of_part(add.jobs, 0, kMost, limits::kFrameBytes) < add.jobs.size()) return true;
+  if (end_of_part(add.jobs, 0, kMost, limits::kFrameBytes, Estimate::kClose) < add.jobs.size())
+    return true;
   // This close to the limit, the estimate cannot decide.
   return encoded_bytes(add) + kCallBytes + wrapper_bytes > wire::kMessageBytes;
 }

@@ -30,7 +30,7 @@ constexpr int kNotExecutable = 126, kCommandNotFound = 127;  // The exit codes o
 // The event's ID is the same for all attempts, so that a receiver can detect duplicates.
 ActionEvent as_event(const RunningJob& job, const NodeId& node) {
   return {std::string(job.topic()),          job.params(), Bytes(job.payload()), node,
-          EventId::from_raw(job.id().raw()), job.added(),  job.attempt()};
+          EventId::from_raw(job.id().raw()), job.added(),  job.attempt(),        job.headers()};
 }
 
 // Turns a command's standard error into the job's log lines and progress.

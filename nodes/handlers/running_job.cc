@@ -94,6 +94,7 @@ unsigned RunningJob::deliveries() const { return state_.job->deliveries; }
 WallTime RunningJob::added() const { return state_.job->added.value_or(WallTime{}); }
 std::string_view RunningJob::key() const { return state_.job->terms->key; }
 std::string_view RunningJob::last_error() const { return state_.job->terms->last_error; }
+Headers RunningJob::headers() const { return decode_headers(state_.job->terms->headers); }
 std::shared_ptr<const void> RunningJob::hold() const { return state_.job; }
 bool RunningJob::stopping() const { return state_.stopping.load(); }
 StopReason RunningJob::stop_reason() const { return state_.stop_reason.load(); }

@@ -52,6 +52,11 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
   granted.granted = 77;
   granted.place = 9;
   CHECK(to_hex(call::to_bytes(granted)) == to_hex(golden("job_terms_granted_body")));
+  auto with_headers = terms;
+  with_headers.headers = encode_headers({{"a", "b"}}).value();
+  CHECK(to_hex(call::to_bytes(with_headers)) == to_hex(golden("job_terms_headers_body")));
+  const JobExtras extras{.headers = with_headers.headers};
+  CHECK(to_hex(call::to_bytes(extras)) == to_hex(golden("job_extras_headers_body")));
 }
 
 TEST_CASE("Calls that change jobs and queues have the bytes of the specification") {

@@ -97,6 +97,10 @@ class RunningJob:
         """The error of the previous attempt."""
 
     @property
+    def headers(self) -> dict[str, str]:
+        """The job's headers. Read them while the handler runs."""
+
+    @property
     def kept(self) -> dict[str, Any]:
         """The checkpoints that this and earlier attempts saved with `keep()`."""
 

@@ -213,6 +213,10 @@ class JobInfo:
     def parts(self) -> JobParts | None:
         """The counts of the parts that the job waits for, or has waited for."""
 
+    @property
+    def headers(self) -> dict[str, str]:
+        """The job's headers. Empty in lists."""
+
     def to_dict(self) -> dict[str, Any]:
         """Returns all attributes as a dict, in the form of `headrace job show --json`.
 

@@ -61,8 +61,8 @@ class _OfEvent(TypedDict, total=False):
 class ScheduleOptions(_Timing, _OfJob, _OfEvent, total=False):
     """The keyword options of `Schedules.set()`, where `None` selects the default.
 
-    The options that `JobOptions` also has apply to the job. `headers`, `retain` and `require` apply
-    to the event (see `Node.publish()`), and `payload` applies to either.
+    The options that `JobOptions` also has apply to the job. `retain` and `require` apply to the
+    event (see `Node.publish()`), and `payload` and `headers` apply to either.
     """
 
 

@@ -77,6 +77,8 @@ class _CommonJobOptions(TypedDict, total=False):
     """Up to 16 labels to find the job by."""
     correlation_id: str | None
     """Ties the job to the request that caused it. At most 255 bytes."""
+    headers: dict[str, str] | None
+    """Metadata for the handler, such as a trace context. At most 64 headers and 16 KiB."""
 
 
 class JobOptions(_CommonJobOptions, total=False):

@@ -3,6 +3,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/refusals.h"
+#include "core/call/job_option_types.h"
 #include "core/call/job_options.h"
 
 namespace headrace::python {
@@ -21,6 +22,9 @@ Value to_option_value(const JobOption& option, py::handle given) {
     const auto texts = one_or_many(given, name.c_str());
     return Value::Array(texts.begin(), texts.end());
   }
+  if (option.type == Type::kHeaders && is_mapping(given))
+    return option_types::plain_value(
+        to_texts(py::dict(py::reinterpret_borrow<py::object>(given)), name.c_str()));
   if (option.type == Type::kId && py::isinstance(given, py::module_::import("uuid").attr("UUID")))
     return std::string(py::str(given));
   raise_invalid(name + ": expected a " + std::string(to_string(option.type)) + ", found " +

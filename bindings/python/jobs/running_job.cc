@@ -39,6 +39,7 @@ struct Run {
   WallTime added;
   std::string_view key, last_error;
   py::object params{};  // null until somebody asks
+  py::object headers{};  // Null until it is read.
   StopReason last_reason = StopReason::kNone;  // When the handler returned.
   bool has_outputs = false;                    // Whether the handler has tried to add a job or an event.
 };
@@ -53,6 +54,14 @@ py::object params_of(Run& run) {
     run.params = from_params(run.live->params());
   }
   return run.params;
+}
+
+py::object headers_of(Run& run) {
+  if (!run.headers) {
+    if (!run.live) raise({Code::kClosed, "the handler has returned; read `headers` while it runs"});
+    run.headers = from_texts(run.live->headers());
+  }
+  return run.headers;
 }
 
 // Holds the job, and with it the bytes, for as long as anybody looks at them.
@@ -205,6 +214,7 @@ void bind_running_job(py::module_& module) {
       .def_property_readonly("id", [](const Run& run) { return run.id.hex(); })
       .def_property_readonly("topic", [](const Run& run) { return from_text(run.topic); })
       .def_property_readonly("params", params_of)
+      .def_property_readonly("headers", headers_of)
       .def_property_readonly("payload", payload_of)
       .def_property_readonly("attempt", [](const Run& run) { return run.attempt; })
       .def_property_readonly(

@@ -63,6 +63,7 @@ class WorkflowConverter final {
     try {
       JobSpec spec = to_spec(job);
       bytes_ += spec.payload.size() + take(encode(spec.params)).size();
+      for (const auto& [name, text] : spec.headers) bytes_ += name.size() + text.size();
       if (bytes_ <= limits::kTransactionBytes) return spec;
     } catch (py::error_already_set& error) {
       const py::object topic = is_mapping(job) ? job.attr("get")("topic") : py::none();

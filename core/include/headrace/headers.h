@@ -1,7 +1,7 @@
-// Headers: string metadata that accompanies an event's parameters, for example the event's origin
-// or the format of its payload. The functions here are thread-safe.
+// Headers: string metadata that accompanies the parameters of an event or a job, for example a trace
+// context or the format of the payload. The functions here are thread-safe.
 //
-// An event can have 64 headers (limits::kHeaders) of 16 KiB in total (kHeadersBytes). A name has 1
+// Either can have 64 headers (limits::kHeaders) of 16 KiB in total (kHeadersBytes). A name has 1
 // to 255 bytes (kParamNameBytes). Names and values are UTF-8. The names `headrace_durable` and
 // `headrace_local` are reserved, and a durable or local event has room for only 62 headers. On the
 // wire, headers are a msgpack map like the parameters, so selectors read both in the same way.

@@ -13,6 +13,7 @@
 
 #include "headrace/bytes.h"
 #include "headrace/error.h"
+#include "headrace/headers.h"
 #include "headrace/ids.h"
 #include "headrace/params.h"
 #include "headrace/time.h"
@@ -114,6 +115,8 @@ struct JobSpec {
   bool fixed_priority = false, fixed_attempts = false;
   // Ties the job to the request that caused it. At most 255 bytes (limits::kJobKeyBytes).
   std::string correlation_id{};
+  // Metadata for the handler, such as a trace context. Release 0.3 and older ignore it.
+  Headers headers{};
 };
 
 // What a handler reported with RunningJob::progress().
@@ -226,6 +229,7 @@ struct JobInfo {
   std::optional<JobId> workflow{}, parent{};
   // For a parent. A parent that waits is DELAYED. A job that has returned a workflow has one part.
   std::optional<JobParts> parts{};
+  Headers headers{};  // Empty in lists.
 };
 
 // Selects jobs. A job must match every field that you set.

@@ -4,7 +4,9 @@
 #include <set>
 #include <string_view>
 
+#include "core/base/text.h"
 #include "nodes/daemon/event_json.h"
+#include "nodes/daemon/trace_context.h"
 #include "nodes/runtime/setup.h"
 
 namespace headrace::daemon {
@@ -27,6 +29,12 @@ std::string as_variable(std::string name) {
   return name;
 }
 
+// A command continues the trace of its event or job, and never the trace that started the daemon.
+bool is_inherited(std::string_view variable) {
+  return !variable.starts_with(kOurs) && !variable.starts_with("TRACEPARENT=") &&
+         !variable.starts_with("TRACESTATE=");
+}
+
 }  // namespace
 
 NodeAccess access_to(const Node& node) {
@@ -39,7 +47,7 @@ std::vector<std::string> command_environment(const ClientEvent& event, const Nod
                                              const char* const* inherited) {
   std::vector<std::string> all;
   for (; *inherited != nullptr; ++inherited) {
-    if (!std::string_view(*inherited).starts_with(kOurs)) all.emplace_back(*inherited);
+    if (is_inherited(*inherited)) all.emplace_back(*inherited);
   }
   all.push_back("HEADRACE_NODE=" + node.endpoint);
   if (!node.credential.empty()) all.push_back("HEADRACE_CREDENTIAL=" + node.credential);
@@ -60,6 +68,8 @@ std::vector<std::string> command_environment(const ClientEvent& event, const Nod
     bytes += more;
     all.push_back(std::move(variable));
   };
+  for (const auto& [name, text] : trace_context(event.headers)) add(upper_case(name) + '=' + text);
+  add("HEADRACE_HEADERS=" + line(Json(event.headers)));
   add("HEADRACE_PARAMS=" + line(to_json(event.params)));
   std::set<std::string> taken;
   for (const auto& param : event.params) taken.insert(param.name);

@@ -3,6 +3,8 @@
 //   HEADRACE_TOPIC  _ID  _PUBLISHER  _TIME  _SEQ    of the event
 //   HEADRACE_PARAMS                                 all parameters, as JSON
 //   HEADRACE_PARAM_name                             one of them: a text as it is, else JSON
+//   HEADRACE_HEADERS                                all headers, as JSON
+//   TRACEPARENT, TRACESTATE                         these two headers, if they are valid
 //   HEADRACE_SCHEDULE  _DUE                         the parameters `$schedule` and `$due`
 //   HEADRACE_NODE                                   where `headrace` reaches the daemon
 //   HEADRACE_CREDENTIAL                             the path of the node's credential, never its text
@@ -11,7 +13,7 @@
 // `exec` adds HEADRACE_EVENT: the file that has all of the event as JSON, whatever its size, until
 // the command ends.
 //
-// Names begin with HEADRACE_ whatever an event holds, so it can set no PATH or LD_PRELOAD. A
+// Other names begin with HEADRACE_ whatever an event holds, so it can set no PATH or LD_PRELOAD. A
 // parameter has a variable of its own if its name consists of letters, digits and `_`; it is left
 // out, and counted in HEADRACE_OMITTED, if its name or value doesn't fit, or the system would take
 // no more. A `-` or `.` in a name becomes `_`, unless another parameter has the resulting name.

@@ -10,6 +10,7 @@
 #include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/actions/hops.h"
 #include "nodes/daemon/actions/retry.h"
+#include "nodes/daemon/trace_context.h"
 
 namespace headrace::daemon {
 namespace {
@@ -17,6 +18,16 @@ namespace {
 std::uint64_t random_half() {
   std::random_device device;
   return std::uint64_t{device()} << 32 | device();
+}
+
+// The setting has one header on each line. A table in the daemon's file gives "NAME: VALUE".
+Value header_pairs(const std::string& setting) {
+  Value::Array pairs;
+  for (auto& text : setting_lines(setting)) {
+    if (const auto colon = text.find(": "); colon < text.find('=')) text.replace(colon, 2, "=");
+    pairs.emplace_back(std::move(text));
+  }
+  return pairs;
 }
 
 // Takes each job option but `id`, with `-` or `_` between its words. The result has no topic.
@@ -27,7 +38,8 @@ JobSpec take_job_options(KeyValues& settings) {
     for (const auto& key : {option.flag(), std::string(option.name)}) {
       const auto text = settings.take(key);
       if (!text) continue;
-      const auto good = read_option(option, *text, ZeroLimit::kUnset, spec);
+      const auto value = option.type == JobOptionType::kHeaders ? header_pairs(*text) : Value(*text);
+      const auto good = read_option(option, value, ZeroLimit::kUnset, spec);
       if (!good) settings.refuse(good.error().message);
     }
   }
@@ -74,6 +86,7 @@ class JobAction final : public Action {
     JobSpec spec = spec_;
     spec.params = event.params;
     spec.payload = event.payload;
+    continue_trace(event.headers, spec.headers);
     // All attempts use one ID. For a durable event, that holds across restarts too.
     spec.id = turn.once ? durable_job_id(event) : JobId::from_halves(id_half_, ++last_);
     if (subject) spec.id = as_alarm_job(*spec.id);

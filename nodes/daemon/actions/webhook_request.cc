@@ -9,6 +9,7 @@
 #include "nodes/daemon/actions/ca_file.h"
 #include "nodes/daemon/actions/value_template.h"
 #include "nodes/daemon/event_json.h"
+#include "nodes/daemon/trace_context.h"
 
 namespace headrace::daemon {
 namespace {
@@ -168,6 +169,12 @@ Result<HttpPost> WebhookRequest::make(const ClientEvent& event, std::string& bod
 
   if (post.has_body && !find_header(*headers, "CONTENT-TYPE")) {
     headers->emplace_back("Content-Type: application/json");
+  }
+  if (!find_header(*headers, "TRACEPARENT")) {
+    for (const auto& [name, text] : trace_context(event.headers)) {
+      if (!find_header(*headers, upper_case(name)))
+        headers->emplace_back(name).append(": ").append(text);
+    }
   }
   headers->push_back("Headrace-Event: " + event.id.hex());
   // libcurl leaves out a header with an empty value. Without Expect, it sends a large body at once.

@@ -111,6 +111,7 @@ class RunningJob {
   WallTime added() const;
   std::string_view key() const;         // The ordering key. Empty if the job has none.
   std::string_view last_error() const;  // The error of the previous attempt.
+  Headers headers() const;              // JobSpec::headers. Each call decodes them.
 
   // The outcomes of the job's parts, in the order of Workflow::parts. Empty if the job has none.
   // Blocks while the outcomes are read from the owner node.

@@ -347,6 +347,13 @@ EXPECTED = {
     "job_terms_granted_body": [
         [True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None], 0, 77, 9]
     ],
+    "job_terms_headers_body": [
+        [True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None], 0, 0, 0, 0]
+        + [b"\x81\xa1a\xa1b"]
+    ],
+    "job_extras_headers_body": [
+        ["", "", "", "", [], 0, 0, 0, 0, 0, 0, None, None, b"", b"\x81\xa1a\xa1b"]
+    ],
     "job_terms_body": [[True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None]]],
     "call_change_jobs": [[107, 5, ONE, 4, [30, 31]]],
     "call_change_queue": [[108, 5, JOB, 1, "q", PARAMS]],

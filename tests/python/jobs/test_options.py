@@ -31,6 +31,7 @@ FORMS_OF_TYPE = {
     "duration": [DURATION],
     "time": [TIME],
     "duration or time": [DURATION, TIME],
+    "map of strings": [({"a": "b=c"}, [{"a": "b=c"}, "a=b=c"])],
     "UUID": [(ID.hex, [ID.hex, str(ID).upper(), ID])],
 }
 FORMS_OF_OPTION = {
@@ -67,16 +68,28 @@ def plain(form):
 def flags(options):
     lists = {name: plain(form) for name, form in options.items()}
     return [
-        f"--{TABLE[name]['flag']}={item}"
-        for name, form in lists.items()
-        for item in (form if isinstance(form, list) else [form])
+        f"--{TABLE[name]['flag']}={item}" for name, form in lists.items() for item in items(form)
     ]
+
+
+def items(form):
+    if isinstance(form, dict):
+        return [f"{name}={text}" for name, text in form.items()]
+    return form if isinstance(form, list) else [form]
+
+
+def toml_value(form):
+    return json.dumps(plain(form), separators=(",", "="))
 
 
 def toml(options):
     return "".join(
-        f"{TABLE[name]['flag']} = {json.dumps(plain(form))}\n" for name, form in options.items()
+        f"{TABLE[name]['flag']} = {toml_value(form)}\n" for name, form in options.items()
     )
+
+
+def whole_jobs(node):
+    return [node.jobs.get(job.id) for job in node.jobs.find(limit=1000)]
 
 
 def check_job(job, name, value):
@@ -142,7 +155,7 @@ def test_a_surface_adds_a_job_with_each_option_in_each_form(surface, owner, data
         SURFACES[surface](owner, database, "work" if name == "id" else topic, arguments(name, form))
     relay(owner, database)
     assert database.execute("SELECT topic, error FROM headrace_outbox").fetchall() == []
-    jobs = {job.topic: job for job in owner.jobs.find(limit=1000)}
+    jobs = {job.topic: job for job in whole_jobs(owner)}
     for topic, (name, _, value) in zip(topics, CASES, strict=True):
         stored = "disk" if name == "level" and surface in ("outbox", "sql") else value
         if (name, surface) != ("level", "transaction"):  # A transaction has one level.
@@ -198,7 +211,7 @@ def test_the_job_action_takes_each_option_but_the_id(tmp_path):
         wait_for(lambda: "other" in list(node.queues))
         run("pub", "happened", *at(daemon))
         wait_for(lambda: node.jobs.count() == len(cases) + 1)
-        jobs = {job.topic: job for job in node.jobs.find(limit=1000)}
+        jobs = {job.topic: job for job in whole_jobs(node)}
         add = "register", "add", "a", "job", "to=b", *at(daemon)
         assert "'id'" in complaint(*add, f"id={ID.hex}", code=2)
         assert "unique key" in complaint(*add, "unique-for=1h", code=2)

@@ -7,6 +7,7 @@
 #include "core/call/job_options.h"
 #include "core/call/job_value.h"
 #include "core/call/new_job.h"
+#include "headrace/limits/events.h"
 
 namespace headrace {
 namespace {
@@ -22,6 +23,7 @@ Value sample_of(const JobOption& option) {
     case JobOptionType::kChoice: return option.name == "level" ? "os" : "started";
     case JobOptionType::kTime: return kYear2096;
     case JobOptionType::kId: return "0123456789abcdef0123456789abcdef";
+    case JobOptionType::kHeaders: return ParamSet{{"a", "1"}, {"b", ""}};
     default: return 90.25;
   }
 }
@@ -72,7 +74,7 @@ TEST_CASE("A job option reads back as it was set, and sets no other option") {
     JobSpec spec;
     REQUIRE(read_option(option, sample_of(option), ZeroLimit::kRefused, spec));
     CHECK((given_options(spec) == ParamSet().set(std::string(option.name), sample_of(option))));
-    CHECK(!read_option(option, ParamSet{}, ZeroLimit::kRefused, spec));
+    CHECK(!read_option(option, ParamSet{{"a", 1}}, ZeroLimit::kRefused, spec));
   }
 }
 
@@ -134,6 +136,31 @@ TEST_CASE("A job option takes a value at its limit and refuses a value above it"
     }
     if (option.type == JobOptionType::kDuration) CHECK((takes("36525d") && !takes("36526d")));
   }
+}
+
+TEST_CASE("The headers of a job are stored and sent, up to the limits of an event's headers") {
+  const auto stored = [](Headers headers) {
+    return to_new_job({.topic = "a", .headers = std::move(headers)}).map([](const NewJob& job) {
+      JobExtras decoded;
+      REQUIRE(call::from_bytes(call::to_bytes(*job.extras), decoded));
+      CHECK(decoded.bytes() > sizeof decoded);
+      JobSpec spec;
+      restore_options(decoded, spec);
+      return spec.headers;
+    });
+  };
+  Headers many;
+  while (many.size() < limits::kHeaders) many[std::to_string(many.size())] = "x";
+  CHECK(stored(many).value() == many);
+  many["one more"] = "";
+  CHECK(!stored(many));
+  // The map, the name and the length of the value take six bytes.
+  Headers large{{"a", std::string(limits::kHeadersBytes - 6, 'x')}};
+  CHECK(stored(large).value() == large);
+  large["a"] += 'x';
+  CHECK(!stored(large));
+  CHECK(reads_as("header", Value::Array{"a=1", "b==", "a=2"}, ParamSet{{"a", "2"}, {"b", "="}}));
+  CHECK(!read_back("headers", "a"));
 }
 
 TEST_CASE("A job without stored options has no extras") {

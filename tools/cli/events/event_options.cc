@@ -5,6 +5,7 @@
 
 #include "headrace/limits/messages.h"
 #include "headrace/topic.h"
+#include "nodes/daemon/trace_context.h"
 #include "tools/cli/inputs.h"
 
 namespace headrace::cli {
@@ -48,6 +49,7 @@ Result<EventArguments> read_event(const Options& options) {
   if (!params) return fail(params.error());
   auto headers = parse_headers(options.all("header"));
   if (!headers) return fail(headers.error());
+  daemon::continue_trace(daemon::inherited_trace_context(), *headers);
   return EventArguments{std::move(*params), std::move(*headers)};
 }
 

@@ -8,6 +8,7 @@
 #include "core/base/words.h"
 #include "core/call/new_job.h"
 #include "headrace/limits/messages.h"
+#include "nodes/daemon/trace_context.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/inputs.h"
 #include "tools/cli/jobs/job_filter.h"
@@ -222,6 +223,7 @@ int run_job_add(const Arguments& arguments) {
     return options.wrong(good.error().message);
   auto spec = read_job(options, topic, param_arguments(options, words));
   if (!spec) return options.wrong(spec.error().message);
+  daemon::continue_trace(daemon::inherited_trace_context(), spec->headers);
   const auto time = time_to_wait(options, "wait");
   if (!time) return options.wrong(time.error().message);
   if (options.has("payload")) {

@@ -8,7 +8,8 @@ namespace headrace::cli {
 namespace {
 
 bool is_among(const JobOption& option, JobFlags which) {
-  return which == JobFlags::kAll || option.in_schedules;
+  // A schedule declares --header itself, because the flag also applies to its event.
+  return which == JobFlags::kAll || (option.in_schedules && option.type != JobOptionType::kHeaders);
 }
 
 Value flag_value(const Options& options, const JobOption& option) {
@@ -36,7 +37,10 @@ void declare_job_flags(Options& options, JobFlags which) {
     if (option.type == JobOptionType::kDurationOrTime && which == JobFlags::kAll) {
       placeholder += "|TIME";
     }
-    if (option.type == JobOptionType::kTexts) {
+    if (option.type == JobOptionType::kHeaders) {
+      options.group("Job options")((flag + ",H").c_str(), texts_value(placeholder.c_str()),
+                                   help.c_str());
+    } else if (option.type == JobOptionType::kTexts) {
       options.group("Job options")(flag.c_str(), texts_value(placeholder.c_str()), help.c_str());
     } else {
       options.group("Job options")(flag.c_str(), text_value(placeholder.c_str()), help.c_str());
@@ -53,8 +57,11 @@ Result<JobSpec> read_job(const Options& options, const std::optional<std::string
   auto params = parse_params(parameters);
   if (!params) return fail(params.error());
   spec.params = std::move(*params);
+  auto headers = parse_headers(options.all("header"));
+  if (!headers) return fail(headers.error());
+  spec.headers = std::move(*headers);
   for (const auto& option : job_options()) {
-    if (!options.has(option.flag())) continue;
+    if (!options.has(option.flag()) || option.type == JobOptionType::kHeaders) continue;
     const auto good = read_option(option, flag_value(options, option), ZeroLimit::kRefused, spec);
     if (!good) {
       return fail(Code::kInvalid, "option --" + option.flag() + ": " + good.error().message);

@@ -33,6 +33,7 @@ void declare_schedule(Options& options) {
   made("event", text_value("TOPIC"), "Publish a durable event with this topic each time.");
   declare_params(options, "What the schedule makes");
   made("payload", text_value("FILE"), "Read the payload from FILE. - is standard input.");
+  made("header,H", texts_value("KEY=TEXT"), "A header of the job or the event. May be repeated.");
   auto times = options.group("When the schedule fires");
   times("tz", text_value("ZONE"),
         "A time zone such as Europe/Berlin, or local for this machine's zone. Default: UTC.");
@@ -49,7 +50,6 @@ void declare_schedule(Options& options) {
   times("suspended", "Do not fire until \"headrace schedule resume\".");
   times("no-failover", "Do not let another node fire while the schedule's home node is offline.");
   auto event = options.group("With --event");
-  event("header,H", texts_value("KEY=TEXT"), "A header of the event. May be repeated.");
   event("retain", "Keep the event as the topic's last value, for \"headrace sub --latest\".");
   event("require", number_value(0),
         "Refuse the event if fewer than N durable registrations want it.");
@@ -113,7 +113,7 @@ Result<void> read_made(const Options& options, const Arguments& parameters, Sche
     return fail(Code::kInvalid, "give either --job TOPIC or --event TOPIC");
   }
   if (options.has("job")) {
-    return refuse_given(options, {"header", "retain", "require"}, "--event")
+    return refuse_given(options, {"retain", "require"}, "--event")
         .and_then([&] { return read_job(options, options.text("job"), parameters); })
         .map([&](JobSpec job) { spec.job = std::move(job); });
   }

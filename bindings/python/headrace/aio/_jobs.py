@@ -82,6 +82,10 @@ class RunningJob:
         return self._sync.last_error
 
     @property
+    def headers(self) -> dict[str, str]:
+        return self._sync.headers
+
+    @property
     def kept(self) -> dict[str, Any]:
         return self._sync.kept
 

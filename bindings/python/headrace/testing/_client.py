@@ -13,7 +13,7 @@ from .._types import Seconds
 from ._job import QueuedJob, as_stored
 from ._store import MemoryStore
 
-_COPIED_OPTIONS = ("key", "tags", "title", "priority", "max_attempts", "correlation_id")
+_COPIED_OPTIONS = ("key", "tags", "title", "priority", "max_attempts", "correlation_id", "headers")
 _FAILED = ("GIVEN_UP", "ERROR")
 
 

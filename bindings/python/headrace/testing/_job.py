@@ -141,6 +141,9 @@ class QueuedJob:
             finished=self._finished,
         )
 
+    def _headers(self) -> dict[str, str]:
+        return dict(_native._row_options(self.options).get("headers", {}))
+
 
 class Attempt:
     """Has the members of RunningJob, and collects what commits with the job's success."""
@@ -164,6 +167,7 @@ class Attempt:
         self.added = job._added
         self.key = job.options.get("key")
         self.last_error = job.error
+        self.headers = job._headers()
         self._job = job
         self._find_task = find_task
         self._make_workflow = make_workflow

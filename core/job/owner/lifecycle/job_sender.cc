@@ -77,11 +77,12 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
               .home = lane.queue->version,
               .granted = granted,
               .place = place,
-              .parts = job.wait->parts};
+              .parts = job.wait->parts,
+              .headers = job.extras->headers};
   if (const auto& expires = job.extended->expires)
     terms.start_within = std::chrono::ceil<Millis>(std::max(*expires, now + Micros{1}) - now);
   Bytes encoded;
-  encoded.reserve(64 + terms.key.size());
+  encoded.reserve(64 + terms.key.size() + terms.headers.size());
   call::Put::whole(encoded, terms);
   return encoded;
 }
@@ -287,6 +288,14 @@ void JobSender::send_recorded(Turn& turn, Window& window) {
     send(turn, active_.at(window.recorded.front()));
 }
 
+void JobSender::warn_of_ignored_headers(Turn& turn, const Job& job) {
+  if (std::exchange(warned_of_headers_, true)) return;
+  turn.note(LogCode::warning("job.headers_ignored"),
+            "job " + job.id.hex() + " at " + job.topic +
+                " has headers, but its worker runs a release before 0.4 and cannot read them; "
+                "upgrade the workers");
+}
+
 // The job gets its number in the window only now, because a late number counts as lost.
 void JobSender::send(Turn& turn, ActiveJob& active) {
   active_.set_sent(active);
@@ -312,6 +321,7 @@ void JobSender::send(Turn& turn, ActiveJob& active) {
   if (window.takes_orders)
     terms = terms_of(job, queues_.lane(job.lane), tasks, turn.wall, granted, active.shared_place);
   item.terms = terms;
+  if (!window.takes_level && !job.extras->headers.empty()) warn_of_ignored_headers(turn, job);
   item.added = job.added;
   item.priority = active.urgency;
   if (window.takes_level) item.level = kProtocolLevel;
@@ -331,7 +341,8 @@ void JobSender::send(Turn& turn, ActiveJob& active) {
     window.large.emplace_back(active.item, active.bytes);
   }
   Bytes message;
-  message.reserve(160 + item.topic.size() + item.params.size() + item.payload.inlined.size());
+  message.reserve(160 + item.topic.size() + item.params.size() + item.payload.inlined.size() +
+                  terms.size());
   wire::encode(message, item);
   turn.send(window.key.node, wire::Lane::kData, std::move(message));
   job.drop_bulk();

@@ -26,8 +26,8 @@ std::vector<std::uint64_t> ActiveJobs::unsent(
 
 ActiveJob& ActiveJobs::add(const Now& now, JobPtr job, std::uint64_t place, Window& window,
                            WallTime ready) {
-  const auto bytes =
-      job->params.size() + job->payload_bytes + (job->notes ? job->notes->bytes() : 0);
+  const auto bytes = job->params.size() + job->payload_bytes + job->extras->headers.size() +
+                     (job->notes ? job->notes->bytes() : 0);
   ActiveJob& active = jobs_[job->number];
   active = {std::move(job), place, ActiveJob::Stage::kLeaving, &window, bytes, window.share, ready};
   ++window.share->held;
