@@ -64,6 +64,15 @@ Result<void> read_console_rights(const Options& options, const ClientOptions& li
   return {};
 }
 
+Result<std::string> read_trace_url(const Options& options) {
+  const auto url = options.text_or_empty("trace-url");
+  const bool is_web = url.starts_with("https://") || url.starts_with("http://");
+  if (!options.has("trace-url") || (is_web && url.find("{id}") != std::string::npos)) return url;
+  return fail(Code::kInvalid,
+              "option --trace-url: give an HTTP or HTTPS address with {id} in it, such as "
+              "https://traces.example/trace/{id}");
+}
+
 Result<console::Session> open_console_session(const Options& options, const ClientOptions& link,
                                               Millis timeout) {
   console::Session session;
@@ -71,6 +80,9 @@ Result<console::Session> open_console_session(const Options& options, const Clie
   if (!criteria) return fail(criteria.error());
   session.criteria = std::move(*criteria);
   session.survey_timeout = timeout;
+  auto trace_url = read_trace_url(options);
+  if (!trace_url) return fail(trace_url.error());
+  session.trace_url = std::move(*trace_url);
   if (auto rights = read_console_rights(options, link, session); !rights)
     return fail(rights.error());
   auto connected = Client::connect(link);
@@ -147,6 +159,8 @@ int run_console(const Arguments& arguments) {
       "each start.")("allow-host", texts_value("NAME"),
                      "Also answer to this host name, such as a proxy's. May be repeated.")(
       "insecure-http", "Allow an --http address on the network, without encryption.");
+  options.add()("trace-url", text_value("URL"),
+                "Link a job's trace ID to this address, in which {id} stands for the ID.");
   declare_troubles(options);
   options.reaches_node();
   options.example("headrace console");

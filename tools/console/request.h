@@ -30,6 +30,7 @@ struct Session {
   std::string endpoint;
   std::string role;           // Empty without a credential.
   std::string why_read_only;  // Empty if the console may change something.
+  std::string trace_url;      // The address of a trace, with {id} for its ID. May be empty.
   status::Criteria criteria;
   Millis survey_timeout{};  // A node that takes longer is reported as silent.
 };

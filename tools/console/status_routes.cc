@@ -18,6 +18,7 @@ Result<Json> session_answer(const Request& request) {
       {"role", or_null(session.role)},
       {"may_change", session.why_read_only.empty()},
       {"why_read_only", or_null(session.why_read_only)},
+      {"trace_url", or_null(session.trace_url)},
       {"time", format_rfc3339(std::chrono::floor<Micros>(std::chrono::system_clock::now()))}};
 }
 

@@ -15,6 +15,7 @@ import pytest
 from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
 from commands import ask
 from consoles import PATIENCE
+from processes import run
 from waiting import wait_for
 
 pytestmark = pytest.mark.ci
@@ -198,3 +199,20 @@ def test_a_viewer_sees_empty_pages_and_can_change_nothing(ui: Ui, node: headrace
         ui.go(page, route)
         for label in labels:
             ui.is_read_only(button(page, label))
+
+
+def test_a_trace_id_links_to_the_trace(ui: Ui, node: headrace.Node) -> None:
+    trace = "5f2c81d07a9e4b36a1c8e03d94b7f652"
+    good, bad = (
+        node.jobs.add("work", headers={"traceparent": f"00-{id}-3e9a60c4d1b8f275-01"})
+        for id in (trace, "../" + trace[3:])
+    )
+    console = ui.console(node.endpoint, "--trace-url", "http://127.0.0.1/trace/{id}")
+    page = ui.open(console, f"/job?id={good.id}")
+    address = page.get_by_role("link", name=trace).get_attribute("href")
+    assert address == f"http://127.0.0.1/trace/{trace}"
+    ui.go(page, f"/job?id={bad.id}")
+    ui.shows_as_text(page, bad.id)
+    assert page.locator("a[href*='/trace/']").count() == 0
+    wrong = run("console", "--trace-url", "ftp://127.0.0.1/{id}", "--node", node.endpoint, code=2)
+    assert "HTTP or HTTPS address with {id}" in wrong.stderr

@@ -3,7 +3,11 @@
 import { sentence } from "./format.js";
 import { Poll } from "./poll.js";
 
-/** @typedef {{cluster: string, node: string, why_read_only: string | null}} Session */
+/**
+ * @typedef {{
+ *   cluster: string, node: string, why_read_only: string | null, trace_url: string | null,
+ * }} Session
+ */
 /**
  * @typedef {object} Trouble
  * @property {string} code

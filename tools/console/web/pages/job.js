@@ -4,6 +4,7 @@ import { copyButton } from "../lib/actions.js";
 import { h } from "../lib/dom.js";
 import { count, duration, json, plural, sentence, size } from "../lib/format.js";
 import { go, href } from "../lib/links.js";
+import { shared } from "../lib/session.js";
 import { block, chip, code, exactTime, jsonBlock, link, muted, relativeTime, text }
   from "../lib/text.js";
 import {
@@ -107,6 +108,21 @@ function history(job, names) {
   return timeline(steps);
 }
 
+/**
+ * The trace ID from the header `traceparent`, as a link if the console has a trace URL.
+ * @param {Job} job
+ */
+function trace(job) {
+  const pattern = /^[0-9a-f]{2}-(?!0{32})([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2}(-|$)/;
+  const id = pattern.exec(job.headers.traceparent ?? "")?.[1];
+  if (!id) return null;
+  const address = shared.session.data?.trace_url?.replaceAll("{id}", id);
+  const shown = address
+    ? h("a", { href: address, target: "_blank", rel: "noreferrer" }, code(id))
+    : code(id);
+  return [shown, copyButton(id, "the trace ID")];
+}
+
 /** @param {Job} job @param {Names} names */
 function details(job, names) {
   const owner = names[job.owner];
@@ -131,6 +147,7 @@ function details(job, names) {
     ["Ordering key", job.key && link(job.key, "/jobs", { key: job.key })],
     ["Deduplication key", job.unique && code(job.unique)],
     ["Correlation ID", job.correlation_id && code(job.correlation_id)],
+    ["Trace", trace(job)],
     ["Expires", job.expires && exactTime(job.expires)],
     ["Payload", job.payload_bytes > 0 && size(job.payload_bytes)],
   ]);
