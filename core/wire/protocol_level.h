@@ -45,8 +45,9 @@ enum class Feature : std::uint8_t {
   kOutboxForwards = 4,
   kScheduleMoves = 4,
   kJobCredentials = 4,  // An owner records the credential that has added a job.
-  kLargeOutputs = 4,    // A job may add as many jobs and events as a transaction.
-  kWorkflows = 4,       // An owner stores workflows, and a consumer can read a job's parts.
+  kJobHeaders = 4,
+  kLargeOutputs = 4,  // A job may add as many jobs and events as a transaction.
+  kWorkflows = 4,     // An owner stores workflows, and a consumer can read a job's parts.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -6,6 +6,7 @@
 
 #include "core/rows/hosts.h"
 #include "core/store/space.h"
+#include "nodes/daemon/status/status_relays.h"
 #include "nodes/daemon/status/status_security.h"
 #include "nodes/daemon/status/status_single_disk.h"
 #include "nodes/daemon/status/status_stalls.h"
@@ -199,7 +200,8 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   status.workflows = count_workflows(survey);
   count_durable_events(survey, status);
   status.troubles = find_troubles(survey, status.queues, criteria);
-  for (const auto find : {find_security_troubles, find_single_disk_work, find_stuck_workflows}) {
+  for (const auto find : {find_security_troubles, find_single_disk_work, find_stuck_workflows,
+                          find_outdated_relays}) {
     for (Trouble& found : find(survey, criteria))
       (found.severity == Severity::kOk ? status.notes : status.troubles)
           .push_back(std::move(found));

@@ -32,6 +32,17 @@ void ask_for_report(FanOut& nodes, SurveyedNode& node) {
   });
 }
 
+void ask_for_dead_rows(FanOut& nodes, SurveyedNode& node) {
+  const auto level = node.member.protocol_level;
+  if (!supports(level, Feature::kMetrics) || supports(level, Feature::kJobHeaders)) return;
+  const NodeId& id = node.member.id;
+  nodes.ask(id, call::ReadMetrics{id}, [&node](const Result<std::vector<Metric>>& metrics) {
+    if (!metrics) return;
+    const auto dead = std::ranges::find(*metrics, "headrace_relay_rows_dead_total", &Metric::name);
+    if (dead != metrics->end()) node.dead_rows_of_old_relay = dead->value;
+  });
+}
+
 void ask_for_unconsumed_topics(FanOut& nodes, const NodeId& owner, std::vector<QueueInfo>& queues) {
   std::size_t count = 0;
   for (QueueInfo& queue : queues) {
@@ -131,6 +142,7 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
   for (SurveyedNode& node : survey.nodes) {
     if (!is_live(node.member)) continue;
     ask_for_report(nodes, node);
+    ask_for_dead_rows(nodes, node);
     if (node.member.has_store) ask_for_queues(nodes, node);
   }
   if (with_sets) control::ask_for_replica_views(nodes, replicas);

@@ -40,6 +40,8 @@ struct SurveyedNode {
   // Set by await_syncs() for a store that has shown neither a sync nor a stall in time.
   bool sync_unconfirmed = false;
   std::optional<trust::SecurityReport> security{};  // Decoded from the report, if it has one.
+  // For a node that does not know the headers of jobs: the rows that its relays have marked DEAD.
+  std::uint64_t dead_rows_of_old_relay = 0;
 };
 
 // The ID of the home node of each cluster queue. QueueInfo has only the home's name, which a host
