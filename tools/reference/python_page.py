@@ -28,6 +28,8 @@ SUBJECTS = {
     "Workflows": "Workflow gather Gathered WorkflowSpec PartReader JobPart JobParts",
     "Testing": "AppTester QueuedJob",
     "Django": "Backend task_options on_failure",
+    "OpenTelemetry": "instrument uninstrument headers process",
+    "Sentry": "HeadraceIntegration",
     "Node": "Node Member Metric",
     "Client": "connect Client",
     "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
@@ -58,13 +60,15 @@ SUBJECTS = {
 MODULES = {
     "Testing": "testing/__init__.py",
     "Django": "django/__init__.py",
+    "OpenTelemetry": "otel.py",
+    "Sentry": "sentry.py",
     "Database outbox": "outbox.py",
     "asyncio": "aio/__init__.py",
 }
 # The remaining names that signatures mention. They share one table at the end of the page.
 ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made CatchUp
     Overlap StopReason Source Engine Calls _Array _JobHook _WorkerHook _TaskDecorator _Decorated
-    _FailureHook _OnEvent _OnJob _Evaluates OnFailure _Async _Takes _HasBind"""
+    _FailureHook _EnqueueHook _OnEvent _OnJob _Evaluates OnFailure _Async _Takes _HasBind"""
 # The classes that users construct. The page leaves out all other constructors.
 CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext WorkflowSpec"
 
@@ -75,6 +79,8 @@ TITLES = {name: f"headrace.{name}" for name in exported("__init__.py")}
 TITLES |= {name: f"headrace.outbox.{name}" for name in exported("outbox.py")}
 TITLES |= {name: f"headrace.testing.{name}" for name in exported("testing/__init__.py")}
 TITLES |= {name: f"headrace.django.{name}" for name in exported("django/__init__.py")}
+TITLES |= {name: f"headrace.otel.{name}" for name in exported("otel.py")}
+TITLES |= {name: f"headrace.sentry.{name}" for name in exported("sentry.py")}
 TITLES |= {"outbox_tables": "headrace.sqlalchemy.outbox_tables"}
 
 

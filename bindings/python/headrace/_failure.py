@@ -20,6 +20,8 @@ in_worker = False
 
 Elsewhere, the failures that a handler or its time limit has asked for print nothing by default.
 """
+reporters: list[Callable[[str, str, str, BaseException | None], None]] = []
+"""Each function receives the arguments of `log_final()`, whatever the level of the log is."""
 is_excluded: ContextVar[Callable[[BaseException], bool]] = ContextVar(
     "headrace_is_excluded", default=lambda _: False
 )
@@ -90,6 +92,11 @@ def log(
 
 def log_final(job: str, topic: str, why: str, exception: BaseException | None = None) -> None:
     """Logs that a job has become GIVEN_UP or ERROR."""
+    for report in reporters:
+        try:
+            report(job, topic, why, exception)
+        except Exception:  # The log must still tell of the job.
+            traceback.print_exc()
     message = "job %s at %s has failed permanently: %s"
     _log.error("job.failed_permanently", message, job, topic, why, exception=exception)
 

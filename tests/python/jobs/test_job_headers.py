@@ -108,9 +108,16 @@ def test_a_trace_continues_through_shell_commands(node):
         assert output(id) == (PARENT, "a=1", context | {"locale": "de"})
         [added] = node.jobs.find(topic="next")
         assert node.jobs.get(added.id).headers == context
-        for wrong in PARENT.upper(), PARENT + "-", "ff" + PARENT[2:], PARENT.replace(TRACE, "0" * 32):
+        for wrong in (
+            PARENT.upper(),
+            PARENT + "-",
+            "ff" + PARENT[2:],
+            PARENT.replace(TRACE, "0" * 32),
+        ):
             headers = {"traceparent": wrong, "tracestate": "a=1"}
-            assert output(node.jobs.add("work.a", headers=headers).id) == ("unset",) * 2 + (headers,)
+            assert output(node.jobs.add("work.a", headers=headers).id) == ("unset",) * 2 + (
+                headers,
+            )
     shown = [line.split() for line in say(node, "job show", id).stdout.splitlines()]
     assert ["trace", "ID", TRACE] in shown and ["header", "locale=de"] in shown
 
@@ -147,7 +154,9 @@ def test_the_actions_of_a_daemon_pass_the_trace_on(tmp_path):
             context = {"traceparent": PARENT, "tracestate": "a=1"}
             copied = context | {"baggage": "tenant=oak", "source": "a: b=c"}
             assert client.jobs.get(job.id).headers == copied
-            assert {name: request.headers[name] for name in copied if name in request.headers} == context
+            assert {
+                name: request.headers[name] for name in copied if name in request.headers
+            } == context
 
             client.jobs.add("work.a", headers=context | {"tracestate": "a=1\r\nOther: 1"})
             wait_for(lambda: len(web.requests) == 2)

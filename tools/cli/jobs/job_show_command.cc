@@ -44,7 +44,8 @@ std::string block(const JobInfo& job, const JobNodeNames& names) {
       text(option.flag().c_str(), item.as<std::string>().value_or(line(to_json(item))));
     }
   }
-  for (const auto& [name, value] : job.headers) text("header", std::string(name).append("=").append(value));
+  for (const auto& [name, value] : job.headers)
+    text("header", std::string(name).append("=").append(value));
   text("trace ID", daemon::trace_id(job.headers));
   if (job.params && !job.params->empty()) row("params", line(to_json(*job.params)));
   if (job.payload_bytes > 0) row("payload", std::to_string(job.payload_bytes) + " bytes");

@@ -44,6 +44,7 @@ from .._types import JobOptions, Seconds
 from .._values import Signature
 from .calls import CallEncoder, templates_of
 from .celery_names import missing_attribute
+from .enqueue_hooks import EnqueueHooks
 from .handle import TaskHandle
 from .hooks import Hook
 from .jobs import JobRef, StoredJob
@@ -65,6 +66,8 @@ R = TypeVar("R")
 R_co = TypeVar("R_co", covariant=True)
 _JobHook = TypeVar("_JobHook", bound=Callable[[RunningJob], object])
 """A hook around each job, which the decorator returns unchanged."""
+_EnqueueHook = TypeVar("_EnqueueHook", bound=Callable[[str, int, dict[str, str]], object])
+"""A hook around each enqueue, which the decorator returns unchanged."""
 _WorkerHook = TypeVar("_WorkerHook", bound=Callable[[], object])
 """A hook around each worker process, which the decorator returns unchanged."""
 _FailureHook = TypeVar("_FailureHook", bound=Callable[["TaskFailure"], object])
@@ -118,7 +121,7 @@ class Task(Generic[P, R_co]):
         self._retry_filter = retry_filter(options.get("retry_on"))
         self._read_arguments: Callable[[Any], Any] = signature.decode_by_name
         self._signature = signature
-        self._runner = TaskRunner(app, topic, signature, app._job_hooks)
+        self._runner = TaskRunner(app, topic, signature, app._job_hooks, app._enqueue_hooks)
         self._db: object = None
         self._now = False
 
@@ -230,7 +233,7 @@ class Task(Generic[P, R_co]):
 
         Workers call this method. It is a handler that you can also pass to `Node.consume()`.
         """
-        call = self._runner.call_in_hooks if self.app._job_hooks else self._runner.call
+        call = self._runner.call_in_hooks if any(self._runner.hooks) else self._runner.call
         if self._retry_filter is not None:
             return Context().run(self._retry_filter.call, call, self.function, job)
         return Context().run(call, self.function, job)
@@ -240,7 +243,7 @@ class Task(Generic[P, R_co]):
 
         It uses the caller's context, because an async consumer starts each job in an empty one.
         """
-        call = self._runner.acall_in_hooks if self.app._job_hooks else self._runner.acall
+        call = self._runner.acall_in_hooks if any(self._runner.hooks) else self._runner.acall
         if self._retry_filter is not None:
             return await self._retry_filter.acall(call, self.function, job)
         return await call(self.function, job)
@@ -356,6 +359,7 @@ class App:
         self.tasks = MappingProxyType(self._tasks)
         self._schedules: dict[str, dict[str, Any]] = {}
         self._job_hooks: list[Hook] = []
+        self._enqueue_hooks = EnqueueHooks()
         self._worker_hooks: list[Hook] = []
         self._failure_hooks: set[str] = set()  # The topics of their tasks.
         self._clients: dict[None, Client] = {}
@@ -404,6 +408,15 @@ class App:
         `async def` hook applies only to `async def` tasks.
         """
         self._job_hooks.append(Hook("around_job", hook, "job"))
+        return hook
+
+    def around_enqueue(self, hook: _EnqueueHook) -> _EnqueueHook:
+        """Registers a context manager that each enqueue runs in, and that can add headers.
+
+        `hook(topic, count, headers)` yields once, or returns a context manager, and is not async.
+        All `count` jobs get the entries that the hook has put into `headers` before it yields.
+        """
+        self._enqueue_hooks.add(hook)
         return hook
 
     def around_worker(self, hook: _WorkerHook) -> _WorkerHook:
@@ -565,6 +578,9 @@ class App:
         return OutboxJob(self, self.table, id, db)
 
     def _route(self, db: object, now: bool) -> Route:
+        return self._enqueue_hooks.around(self._choose_route(db, now))
+
+    def _choose_route(self, db: object, now: bool) -> Route:
         """Chooses where a job goes: to the outbox table, to the running job, or to the node."""
         parent = None
         if db is None and not now and (current := running.get()) is not None:

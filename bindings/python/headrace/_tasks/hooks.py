@@ -1,4 +1,4 @@
-"""The hooks of an app, which are context managers around each job or each worker process."""
+"""The hooks of an app, which are context managers around each job, enqueue or worker process."""
 
 from __future__ import annotations
 
@@ -25,6 +25,8 @@ class Hook:
             signature_of(function).bind(*parameters)
         except TypeError:
             takes = f"one argument, the {parameters[0]}" if parameters else "no arguments"
+            if len(parameters) > 1:
+                takes = f"the arguments ({', '.join(parameters)})"
             raise TypeError(f"{self._description} must take {takes}") from None
 
         self.is_async = inspect.isasyncgenfunction(inspect.unwrap(function)) or (
@@ -52,3 +54,7 @@ class Hook:
             await stack.enter_async_context(self._function(*arguments))
         else:
             self.enter(stack, *arguments)
+
+
+shared_job_hooks: list[Hook] = []
+"""The hooks of `headrace.otel` and `headrace.sentry`, which enclose the job hooks of every app."""

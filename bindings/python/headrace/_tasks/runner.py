@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AsyncExitStack, ExitStack
 from functools import partial
+from itertools import chain
 from types import CoroutineType
 from typing import TYPE_CHECKING, Any
 
@@ -15,7 +16,8 @@ from .._task_options import exception_classes
 from .._values import Signature
 from .._values.passing import PARTS
 from .._workflow_spec import WorkflowSpec
-from .hooks import Hook
+from .enqueue_hooks import EnqueueHooks
+from .hooks import Hook, shared_job_hooks
 from .workflow import Gathered, Workflow
 
 if TYPE_CHECKING:
@@ -31,12 +33,18 @@ class TaskRunner:
     """
 
     def __init__(
-        self, app: AppOfJob, topic: str, signature: Signature, hooks: Sequence[Hook]
+        self,
+        app: AppOfJob,
+        topic: str,
+        signature: Signature,
+        hooks: Sequence[Hook],
+        enqueue_hooks: EnqueueHooks,
     ) -> None:
         self._app = app
         self._topic = topic
         self._signature = signature
-        self._hooks = hooks  # The app may append hooks later.
+        self.hooks = shared_job_hooks, hooks  # Both lists may grow later.
+        self._enqueue_hooks = enqueue_hooks
 
     def call(self, function: Callable[..., Any], job: RunningJob) -> Any:
         params = job.params
@@ -53,7 +61,7 @@ class TaskRunner:
     def call_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
         running.set((job, self._app))
         with ExitStack() as stack:
-            for hook in self._hooks:
+            for hook in chain(*self.hooks):
                 if not hook.is_async:
                     hook.enter(stack, job)
                     stack.push(_note_failure)
@@ -62,7 +70,7 @@ class TaskRunner:
     async def acall_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
         running.set((job, self._app))
         async with AsyncExitStack() as stack:
-            for hook in self._hooks:
+            for hook in chain(*self.hooks):
                 await hook.aenter(stack, job)
                 stack.push(_note_failure)
             return await self.acall(function, job)
@@ -92,7 +100,7 @@ class TaskRunner:
     def _encode(self, job: RunningJob, result: object) -> Any:
         try:
             if isinstance(result, Workflow):
-                return result._nested_spec("the returned workflow")
+                return self._enqueue_hooks.for_result(result._nested_spec("the returned workflow"))
             if type(result) is WorkflowSpec:
                 return result
             return self._signature.encode_result(result)

@@ -14,6 +14,9 @@ from .._sql.sources import sqlite_file
 from .._threads import unpatched
 from .options import Options, is_postgresql
 
+# A kill loses the spans that OpenTelemetry has not sent. Its own default is to send every 5 s.
+_DEFAULT_VARIABLES = {"OTEL_BSP_SCHEDULE_DELAY": "500"}
+
 
 class Launcher:
     """Create it before the app is imported."""
@@ -58,7 +61,7 @@ class Launcher:
             unpatched("os", "posix_spawn"),
             self._command[0],
             [*self._command, app, *map(str, descriptors)],
-            added | self._environment | variables,
+            _DEFAULT_VARIABLES | added | self._environment | variables,
             file_actions=actions,
             setsigmask=(),
         )

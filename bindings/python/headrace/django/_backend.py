@@ -9,7 +9,7 @@ import uuid
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timezone
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
 from typing import Any
 
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -18,6 +18,7 @@ from .. import outbox
 from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
 from .._job_context import mark_if_after_failure
+from .._sql.steps import explain_row_error
 from .._task_options import only_job_options, options_to_send, with_defaults
 from .._tasks.app import App
 from .._tasks.templates import Templates
@@ -99,13 +100,13 @@ class Backend(BaseTaskBackend):
         declared, options, templates = self._enqueue_options(task)
         if templates is not None:
             options |= templates.fill(result.args, result.kwargs)
-        outbox.add(
-            connections[self.database],
-            self.topic(task),
-            mark_if_after_failure(_calls.job_params(result)),
-            id=result.id,
-            **options_to_send(declared, options),
-        )
+        options = dict(options_to_send(declared, options))
+        topic, params = self.topic(task), mark_if_after_failure(_calls.job_params(result))
+        add = partial(outbox.add, connections[self.database], topic, params, id=result.id)
+        if hooks := self.app._enqueue_hooks:
+            hooks.run(topic, 1, lambda added: add(**added.to_options(options)))
+        else:
+            add(**options)
         signals.task_enqueued.send(type(self), task_result=result)
         return result
 
@@ -137,7 +138,7 @@ class Backend(BaseTaskBackend):
             return self._from_job(id, id)
         result = self._new_result(id, topic, json.loads(params or "{}"), _now())
         if state == "DEAD":
-            result.errors.append(_results.failure_without_exception(error))
+            result.errors.append(_results.failure_without_exception(explain_row_error(error)))
             _results.update(result, status=_results.Status.FAILED)
         return result
 
