@@ -89,6 +89,16 @@ def test_tasks_are_enqueued_and_run_by_a_worker() -> None:
     assert "processes 0" in bench("--processes", "0", what="tasks").stderr
 
 
+@pytest.mark.ci
+def test_the_cost_of_tracing_is_measured() -> None:
+    done = bench("--traceparent", "--count", "100", "--json", what="jobs")
+    assert (json.loads(done.stdout)["traceparent"], json.loads(done.stdout)["ran"]) == (True, 100)
+    done = bench(f"--python={sys.executable}", "--traced", "--count", "100", "--json", what="tasks")
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    assert min(figures[f"{name}_runs_per_s"] for name in ("task", "sdk", "traced")) > 0
+
+
 SMALL_WORKFLOW = ["--count", "50", "--rounds", "1", "--json"]
 
 

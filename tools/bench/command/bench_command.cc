@@ -171,6 +171,7 @@ int run_tasks(const cli::Arguments& arguments) {
   add_number(options, "processes", given.processes, "Processes that run jobs.");
   options.add()("python", cli::text_value("PROGRAM"),
                 "The interpreter. Default: that of build/venv, or else python3.");
+  options.add()("traced", "Measure only a traced task, beside a plain task and a task that calls the OpenTelemetry SDK itself. Needs opentelemetry-sdk.");
   add_directory(options);
   options.example("headrace bench tasks --processes 2");
   if (const auto code = options.parse(arguments)) return *code;
@@ -179,6 +180,7 @@ int run_tasks(const cli::Arguments& arguments) {
   reader.number("processes", given.processes);
   given.interpreter = options.text_or_empty("python");
   given.directory = options.text("dir");
+  given.traced = options.has("traced");
   return finish(options, reader, checked(given), measure_tasks);
 }
 

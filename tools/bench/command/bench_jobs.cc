@@ -57,6 +57,7 @@ void add_queue_options(cli::Options& options) {
   add("keys", cli::number_value(0),
       "Ordering keys, which the jobs get in turn. With keys, the default type is keyed.");
   add("unique", "Give each job a deduplication key of its own.");
+  add("traceparent", "Give each job the header traceparent, as tracing does.");
   add("batch", cli::number_value(QueueJobsOptions().batch), "Jobs in each batch.");
   add("seconds", cli::text_value("DURATION")->default_value("15"),
       "End the measurement after this time, even if jobs remain.");
@@ -74,7 +75,7 @@ std::string first_queue_flag(const cli::Options& options) {
   for (const QueueFlag& flag : kQueueFlags) {
     if (options.given(flag.name)) return first_given(options, {flag.name});
   }
-  return first_given(options, {"keys", "unique", "batch", "seconds"});
+  return first_given(options, {"keys", "unique", "traceparent", "batch", "seconds"});
 }
 
 int run_queue_jobs(const cli::Options& options, Reader& reader, const JobsOptions& jobs) {
@@ -91,6 +92,7 @@ int run_queue_jobs(const cli::Options& options, Reader& reader, const JobsOption
   }
   reader.number("keys", given.keys);
   given.unique = options.has("unique");
+  given.traceparent = options.has("traceparent");
   reader.number("batch", given.batch);
   reader.seconds("seconds", given.time);
   return finish(options, reader, checked(given), measure_queue_jobs);

@@ -16,6 +16,7 @@ namespace headrace::bench {
 namespace {
 
 constexpr const char* kMeasuredQueue = "bench";
+constexpr const char* kSampleTrace = "00-5f2c81d07a9e4b36a1c8e03d94b7f652-3e9a60c4d1b8f275-01";
 constexpr std::uint32_t kLargestQueueBatch = 100'000;
 
 std::vector<JobSpec> queue_batch(const QueueJobsOptions& options, std::uint64_t first) {
@@ -25,6 +26,7 @@ std::vector<JobSpec> queue_batch(const QueueJobsOptions& options, std::uint64_t 
     JobSpec& spec = specs.emplace_back(job_number(number, options.jobs));
     if (options.keys > 0) spec.key = std::to_string(number % options.keys);
     if (options.unique) spec.unique = std::to_string(number);
+    if (options.traceparent) spec.headers.emplace("traceparent", kSampleTrace);
   }
   return specs;
 }
@@ -125,6 +127,7 @@ nlohmann::json to_json(const QueueJobsOptions& options, const QueueJobsResult& r
           {"queue", queue},
           {"keys", options.keys},
           {"unique", options.unique},
+          {"traceparent", options.traceparent},
           {"batch", options.batch},
           {"seconds", static_cast<double>(options.time.count()) / 1e3},
           {"both_per_s", result.both_per_s},

@@ -19,6 +19,7 @@ struct QueueJobsOptions {
   bool unique = false;                            // Each job has a deduplication key of its own.
   std::uint32_t batch = 500;                      // Jobs in each add_many().
   Millis time{15'000};                            // The measurement ends then, even if jobs remain.
+  bool traceparent = false;                       // Each job has this header.
 };
 
 struct QueueJobsResult {

@@ -37,7 +37,7 @@ Result<TasksOptions> checked(TasksOptions options) {
 }
 
 Result<nlohmann::json> measure_tasks(const TasksOptions& options, const Progress& progress) {
-  return run_task_program("producer", options, progress);
+  return run_task_program(options.traced ? "traced" : "producer", options, progress);
 }
 
 Result<double> measure_task_workflow(const TasksOptions& options) {

@@ -17,6 +17,7 @@ struct TasksOptions {
   std::uint32_t processes = 1;
   std::filesystem::path directory;
   std::string interpreter;  // If empty, usual_interpreter() is used.
+  bool traced = false;      // Measures the cost of OpenTelemetry instead.
 };
 
 Result<TasksOptions> checked(TasksOptions options);

@@ -5,6 +5,7 @@ The owner stores the jobs. The producer enqueues them as a client, and starts th
 
 import asyncio
 import importlib
+import importlib.util
 import json
 import os
 import statistics
@@ -44,6 +45,38 @@ def increment(number: int) -> int:
 def total(numbers: list[int]) -> int:
     return sum(numbers)
 """
+# Both apps make sampled spans, and export none.
+TRACED_APP = """
+from bench_tasks import app
+from headrace import otel
+from opentelemetry import trace
+from opentelemetry.sdk.trace import TracerProvider
+
+trace.set_tracer_provider(TracerProvider())
+otel.instrument()
+"""
+# The least that a task must ask of the SDK to make the same span by itself.
+SDK_APP = """
+import headrace
+from opentelemetry import context, propagate, trace
+from opentelemetry.sdk.trace import TracerProvider
+
+app = headrace.App("bench")
+tracer = TracerProvider().get_tracer("bench")
+HEADERS = {"traceparent": "%s"}
+ATTRIBUTES = {f"messaging.attribute{number}": "value" for number in range(6)}
+
+@app.task
+def plain(number: int, text: str) -> None:
+    sender = propagate.extract(HEADERS)
+    links = [trace.Link(trace.get_current_span(sender).get_span_context())]
+    span = tracer.start_span("process", sender, trace.SpanKind.CONSUMER, ATTRIBUTES, links)
+    token = context.attach(trace.set_span_in_context(span, sender))
+    span.set_attribute("messaging.outcome", "succeeded")
+    context.detach(token)
+    span.end()
+"""
+TRACEPARENT = "00-5f2c81d07a9e4b36a1c8e03d94b7f652-3e9a60c4d1b8f275-01"
 # A handler without an App, which reads the same parameters.
 BARE_WORKER = """
 import os, headrace
@@ -153,8 +186,8 @@ def imported_tasks(folder: Path) -> Iterator[ModuleType]:
     tasks.app.close()
 
 
-def worker_command(processes: int, *options: str) -> list[str]:
-    command = [sys.executable, "-m", "headrace", "worker", "bench_tasks:app", "--json"]
+def worker_command(processes: int, *options: str, module: str = "bench_tasks") -> list[str]:
+    command = [sys.executable, "-m", "headrace", "worker", f"{module}:app", "--json"]
     return [*command, "--processes", str(processes), *options]
 
 
@@ -197,10 +230,35 @@ def produce(tasks: ModuleType, count: int, processes: int, folder: Path) -> None
     print(json.dumps(figures), flush=True)
 
 
+def compare_traced(tasks: ModuleType, count: int, processes: int, folder: Path) -> None:
+    if not (
+        importlib.util.find_spec("opentelemetry") and importlib.util.find_spec("opentelemetry.sdk")
+    ):
+        sys.exit(f"{sys.executable} lacks the SDK; install it with `pip install opentelemetry-sdk`")
+    (folder / "bench_sdk.py").write_text(SDK_APP % TRACEPARENT)
+    (folder / "bench_traced.py").write_text(TRACED_APP)
+    cases = {
+        "task_runs_per_s": ("bench_tasks", None),
+        "sdk_runs_per_s": ("bench_sdk", None),
+        "traced_runs_per_s": ("bench_traced", {"traceparent": TRACEPARENT}),
+    }
+    client = tasks.app.client
+    figures: dict[str, float] = {}
+    for name, (module, headers) in cases.items():
+        client.queues["default"].suspend()
+        fill(tasks.plain.using(headers=headers), count)
+        command = worker_command(processes, "--log-level", "warning", module=module)
+        figures[name] = drain(client, [command], folder / "log")
+        print(len(figures) / (len(cases) + 1), flush=True)
+    plain, sdk, traced = (1 / rate for rate in figures.values())
+    figures["traced_cost_over_sdk"] = (traced - plain) / (sdk - plain)
+    print(json.dumps(figures), flush=True)
+
+
 role, count, processes, folder = sys.argv[1:]
 if role == "owner":
     own(Path(folder))
 else:
-    measure = run_workflow if role == "workflow" else produce
+    measure = {"workflow": run_workflow, "traced": compare_traced, "producer": produce}[role]
     with imported_tasks(Path(folder)) as module:
         measure(module, int(count), int(processes), Path(folder))
