@@ -14,11 +14,13 @@ SETUP = """
 import logging, sentry_sdk, traced_app
 from headrace import otel
 from headrace.sentry import HeadraceIntegration
+from sentry_sdk.integrations.django import DjangoIntegration
 from sentry_sdk.integrations.logging import LoggingIntegration
 
 provider = traced_app.tracer_provider()
 otel.instrument(tracer_provider=provider)
-sentry_sdk.init(integrations=[LoggingIntegration(event_level=logging.ERROR), HeadraceIntegration()])
+others = [DjangoIntegration(), LoggingIntegration(event_level=logging.ERROR)]
+sentry_sdk.init(integrations=[*others, HeadraceIntegration()], auto_enabling_integrations=False)
 """
 
 
