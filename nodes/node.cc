@@ -44,7 +44,7 @@ Result<job::ConsumerConfig> consumer_config(const std::string& topics,
                                     std::to_string(limits::kParallel));
   }
   job::ConsumerConfig config{job::TopicSet(std::move(patterns)), options.parallel, {},
-                             options.pause_when_failing};
+                             options.pause_when_failing, options.kills_work};
   if (!options.hwm && !options.lwm) return config;
   if (!options.hwm) return fail(Code::kInvalid, "lwm was given without hwm; give both or none");
   auto marks = make_marks(*options.hwm, options.lwm, options.parallel);
@@ -86,6 +86,10 @@ Result<Published> encoded(const ParamSet& params, const PublishOptions& options,
 Result<JobInfo> JobHandle::info(Millis timeout) const {
   if (!target_) return closed();
   return ask(*target_, call::GetJob{id_}, timeout);
+}
+
+Result<bool> JobHandle::stop(const StopOptions& options, Millis timeout) const {
+  return JobControl(target_).stop(id_, options, timeout);
 }
 
 Result<Value> JobHandle::result(std::optional<Millis> timeout) const {

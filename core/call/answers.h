@@ -161,6 +161,7 @@ struct ChangedJobs {
   Error why{};  // The reason for the first refusal.
   // The workflows whose roots have been ended, but which still have unfinished parts.
   std::vector<JobId> open_workflows{};
+  bool knows_kills = false;  // The call had a `kill_after`, and the owner has not ignored it.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -169,7 +170,8 @@ struct ChangedJobs {
         .number(refused)
         .number(why.code)
         .text(why.message, limits::kErrorBytes)
-        .later_if(!open_workflows.empty(), [&] { f.ids(open_workflows, limits::kChangedJobs); });
+        .later_if(!open_workflows.empty(), [&] { f.ids(open_workflows, limits::kChangedJobs); })
+        .later(knows_kills, false);
   }
 };
 

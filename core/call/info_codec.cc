@@ -80,6 +80,7 @@ struct InfoCourse {
     bool logged = !of.delivery_log.empty() || of.delivery_log_dropped > 0;
     f.later(logged, false);
     if (logged) f.other(of.delivery_log).number(of.delivery_log_dropped);
+    f.later_if(of.kill_at.has_value(), [&] { f.time(of.kill_at); });
   }
 };
 

@@ -110,6 +110,8 @@ struct WaitJob {
   }
 };
 
+inline constexpr Need kNeedsJobKills{Feature::kJobKills, "cannot kill jobs"};
+
 // Every change is idempotent.
 struct ChangeJobs {
   static constexpr Kind kKind{107};
@@ -121,13 +123,16 @@ struct ChangeJobs {
   NodeId owner{};
   How how = How::kStop;
   std::vector<std::uint64_t> numbers{};
+  std::optional<std::uint64_t> kill_after{};  // With kStop: see StopOptions. In milliseconds.
 
+  const Need* needs() const { return kill_after ? &kNeedsJobKills : nullptr; }
   NodeId addressee() const { return owner; }
   template <typename Fields>
   void fields(Fields& f) {
     f.id(owner)
         .number(how, static_cast<std::uint64_t>(How::kRetry))
         .numbers(numbers, limits::kChangedJobs, UINT64_MAX);
+    f.later_if(kill_after.has_value(), [&] { f.number_or_nil(kill_after); });
   }
 };
 

@@ -110,6 +110,7 @@ constexpr JobField kFieldsAfterOptions[] = {
     {"parent", member_value<&JobInfo::parent>},
     {"parts", member_value<&JobInfo::parts>},
     {"headers", member_value<&JobInfo::headers>},
+    {"kill_at", member_value<&JobInfo::kill_at>},
 };
 
 std::vector<JobField> collect_job_fields() {

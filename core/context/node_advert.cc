@@ -51,7 +51,8 @@ Bytes encode_advert(const NodeAdvert& advert) {
   const std::size_t parts = advert.cores == 0 ? 2 : advert.stated_level != kUnknownLevel ? (advert.credential_key ? 14 : 13) : advert.role != OwnerRole{} ? 12 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
   out.array(parts).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
-    out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
+    out.array(consumer.can_kill ? 4 : 3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
+    if (consumer.can_kill) out.boolean(true);
   }
   out.bin(advert.registrations);
   if (advert.cores != 0) out.u64(advert.cores).boolean(advert.hears_jobs);
@@ -82,7 +83,8 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
     consumer.number = static_cast<std::uint32_t>(in.u64(UINT32_MAX));
     consumer.topics = in.text(limits::kTopicBytes);
     consumer.parallel = static_cast<unsigned>(in.u64(limits::kParallel));
-    for (; fields > 3 && in.ok(); --fields) in.skip();
+    if (fields > 3) consumer.can_kill = in.boolean();
+    for (; fields > 4 && in.ok(); --fields) in.skip();
     advert.consumers.push_back(std::move(consumer));
   }
   advert.registrations = in.bin(bytes.size());

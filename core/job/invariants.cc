@@ -297,6 +297,8 @@ void ActiveJobs::dispatch_invariants(std::uint64_t number, const ActiveJob& acti
                      "Only a detached job that may be running is revoked.");
   HEADRACE_INVARIANT(!(active.revoked || job.extended->ends_as) || ordered_.contains(number),
                      "The consumer of a revoked or stopped job is told so repeatedly.");
+  HEADRACE_INVARIANT(!job.extended->kill_at || job.extended->ends_as,
+                     "Only a job that has been stopped is killed.");
 }
 
 // What each stage holds, against the counts of the owner and its windows.

@@ -89,6 +89,11 @@ struct Report {
   }
 };
 
+// For a number of milliseconds that another node has sent.
+inline Millis bounded_millis(std::uint64_t count) {
+  return Millis{std::min<std::uint64_t>(count, kLongestDuration.count())};
+}
+
 // The owner's control message for a run. It answers a Report once that is stored, or comes unasked.
 struct Order {
   static constexpr wire::Kind kKind = wire::Kind::kJobOrder;
@@ -102,6 +107,7 @@ struct Order {
   // Microseconds until the rate lets the run begin. Beyond kLongestStartWait, the job goes back.
   std::uint64_t wait = 0;
   bool stalled = false;  // The run waits for a job that does not run (Waits::is_stalled).
+  std::optional<std::uint64_t> kill_in{};  // Milliseconds until a stopped run must be killed.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -114,6 +120,7 @@ struct Order {
         .later(behind, JobId{})
         .later(wait, std::uint64_t{0})
         .later(stalled, false);
+    f.later_if(kill_in.has_value(), [&] { f.number_or_nil(kill_in); });
   }
 };
 

@@ -77,6 +77,7 @@ struct ExtendedState {
   bool alone = false;                 // The job is on probation, and also needs permission.
   bool granted = false;               // The job on probation has got that permission.
   std::optional<JobState> ends_as{};  // The final state, whatever the handler reports.
+  std::optional<WallTime> kill_at{};  // With `ends_as`: when the consumer must kill the run.
 
   std::string ended_in{};  // The queue in which the job finished. Empty means the default queue.
   std::optional<JobId> retried_as{};
@@ -118,6 +119,7 @@ struct ExtendedState {
     bool was_tried = !tried.empty();
     f.later(was_tried, false);
     if (was_tried) f.numbers(tried, limits::kTriedWorkers, UINT64_MAX);
+    f.later_if(kill_at.has_value(), [&] { f.time(kill_at); });
   }
 };
 

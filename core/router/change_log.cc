@@ -39,7 +39,9 @@ struct ChangeText {
     const auto count = call.numbers.size();
     return verb(call.how, std::array{"stop ", "remove ", "remove ", "erase ", "retry "}) +
            std::to_string(count) + (count == 1 ? " job" : " jobs") +
-           (call.owner.is_zero() ? "" : " of " + name_of(call.owner));
+           (call.owner.is_zero() ? "" : " of " + name_of(call.owner)) +
+           (call.kill_after ? ", with a kill after " + std::to_string(*call.kill_after) + " ms"
+                            : "");
   }
   std::string operator()(const call::ChangeQueue& call) const {
     if (call.how == call::ChangeQueue::How::kDeclare) return {};

@@ -98,6 +98,7 @@ struct StopJob {  // tell the handler that it is to end soon
   job::RunId run = 0;
   bool over = false;  // nobody waits for its end any more
   StopReason reason = StopReason::kLost;
+  MonoTime kill_at = kNever;  // The action is repeated if this time becomes earlier.
 };
 struct WithdrawJobs {  // those of its runs that have not begun will not: report with Peer::not_started
   job::ConsumerNumber consumer = 0;

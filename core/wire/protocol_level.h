@@ -48,6 +48,7 @@ enum class Feature : std::uint8_t {
   kJobHeaders = 4,
   kLargeOutputs = 4,  // A job may add as many jobs and events as a transaction.
   kWorkflows = 4,     // An owner stores workflows, and a consumer can read a job's parts.
+  kJobKills = 4,      // An owner orders the kill of a stopped job.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

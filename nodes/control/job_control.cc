@@ -58,7 +58,8 @@ How to_remove(const JobInfo& job) { return is_terminal(job.state) ? How::kErase 
 
 // Asks anew where the job has ended or changed its owner meanwhile, or is about to.
 Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
-                               const std::function<How(const JobInfo&)>& how) {
+                               const std::function<How(const JobInfo&)>& how,
+                               const StopOptions& stop = {}) {
   const auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
   for (bool first = true;; first = false) {
     const auto job = ask(call::GetJob{id});
@@ -71,11 +72,11 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
     const bool retries = how(*job) == How::kRetry;
     if (auto good = retries ? control::retry_parts(ask, {&*job}) : Result<void>{}; !good)
       return fail(good.error());
-    auto changed = ask(call::ChangeJobs{job->owner, how(*job), {job->number}});
+    auto changed = control::ask_change(ask, {job->owner, how(*job), {job->number}}, stop);
     if (!changed) return changed;
     const bool refused = changed->refused > 0;
     if (const auto& roots = changed->open_workflows; !roots.empty())
-      return control::stop_workflows(ask, {roots.begin(), roots.end()}).map([&] {
+      return control::stop_workflows(ask, {roots.begin(), roots.end()}, stop).map([&] {
         return *changed;
       });
     if (changed->count > 0) return changed;
@@ -85,6 +86,11 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
       return refused ? fail(changed->why) : changed;
     std::this_thread::sleep_for(Millis{first ? 0 : 20});
   }
+}
+
+Result<void> check_stop(const StopOptions& options) {
+  if (options.kill_after.value_or(Millis{0}) >= Millis{0}) return {};
+  return fail(Code::kInvalid, "kill_after is negative; give 0 or a longer time");
 }
 
 JobFilter with_usual_states(JobFilter filter, std::vector<JobState> states) {
@@ -159,9 +165,14 @@ Result<JobTally> control::count_jobs(FanOut& nodes, const JobFilter& filter, boo
       .count = count, .away = std::move(uncovered->away), .partial = uncovered->partial};
 }
 
-Result<bool> JobControl::stop(JobId id, Millis timeout) {
-  return change_one({target_, timeout}, id, [](const JobInfo&) { return How::kStop; })
-      .map([](const ChangedJobs& changed) { return changed.count > 0; });
+Result<bool> JobControl::stop(JobId id, Millis timeout) { return stop(id, StopOptions{}, timeout); }
+
+Result<bool> JobControl::stop(JobId id, const StopOptions& options, Millis timeout) {
+  if (auto good = check_stop(options); !good) return fail(good.error());
+  const auto how = [](const JobInfo&) { return How::kStop; };
+  return change_one({target_, timeout}, id, how, options).map([](const ChangedJobs& changed) {
+    return changed.count > 0;
+  });
 }
 
 Result<void> JobControl::remove(JobId id, Millis timeout) {
@@ -188,13 +199,19 @@ Result<JobTally> JobControl::count(const JobFilter& filter, Millis timeout) cons
 }
 
 Result<JobTally> JobControl::stop_all(const JobFilter& filter, Millis timeout) {
+  return stop_all(filter, StopOptions{}, timeout);
+}
+
+Result<JobTally> JobControl::stop_all(const JobFilter& filter, const StopOptions& options,
+                                      Millis timeout) {
+  if (auto good = check_stop(options); !good) return fail(good.error());
   return control::change_all(
       {target_, timeout},
       with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
       [](const JobInfo& job) {
         return is_terminal(job.state) ? std::nullopt : std::optional(How::kStop);
       },
-      control::Scope::kWorkflows);
+      control::Scope::kWorkflows, options);
 }
 
 Result<JobTally> JobControl::remove_all(const JobFilter& filter, Millis timeout) {

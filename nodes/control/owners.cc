@@ -165,7 +165,7 @@ Result<Uncovered> with_cluster_queues(FanOut& nodes, const OwnerSearch& search, 
 
 // `roots` gets the workflows that the caller must stop afterwards.
 Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
-                         JobTally& tally, std::set<JobId>& roots) {
+                         JobTally& tally, std::set<JobId>& roots, const StopOptions& stop = {}) {
   std::map<How, std::vector<std::uint64_t>> numbers;
   std::vector<const JobInfo*> retried;
   for (const auto& job : jobs) {
@@ -176,7 +176,7 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
   }
   if (auto good = retry_parts(ask, retried); !good) return good;
   for (auto& [how, those] : numbers) {
-    const auto changed = ask(call::ChangeJobs{jobs.front().owner, how, std::move(those)});
+    const auto changed = ask_change(ask, {jobs.front().owner, how, std::move(those)}, stop);
     if (!changed) return fail(changed.error());
     tally.count += changed->count;
     tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
@@ -255,15 +255,28 @@ Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search) {
   return Uncovered{away_among(std::move(view->owners))};
 }
 
+Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call, const StopOptions& stop) {
+  if (stop.kill_after) call.kill_after = static_cast<std::uint64_t>(stop.kill_after->count());
+  auto changed = ask(std::move(call));
+  // A node forwards the call to an older owner if it does not know that owner's release yet.
+  if (changed && stop.kill_after && !changed->knows_kills) {
+    return fail(Code::kProtocol,
+                "the stop was carried out without a kill, because the owner node runs release 0.3 "
+                "or earlier; upgrade that node");
+  }
+  return changed;
+}
+
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
-                         JobTally& tally) {
+                         JobTally& tally, const StopOptions& stop) {
   std::set<JobId> roots;
-  return change_jobs(ask, jobs, choose, tally, roots).and_then([&] {
-    return stop_workflows(ask, roots);
+  return change_jobs(ask, jobs, choose, tally, roots, stop).and_then([&] {
+    return stop_workflows(ask, roots, stop);
   });
 }
 
-Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope) {
+Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope,
+                            const StopOptions& stop) {
   filter.limit = limits::kChangedJobs;
   filter.newest = false;
   if (auto good = check_filter(filter); !good) return fail(good.error());
@@ -288,7 +301,7 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
       // Otherwise retried jobs that fail at once would keep the loop going.
       query.below = std::min(query.below, page->end);
       auto changed = find_open_workflows(ask, page->jobs, ended, roots).and_then([&] {
-        return change_jobs(ask, page->jobs, choose_selected, tally, roots);
+        return change_jobs(ask, page->jobs, choose_selected, tally, roots, stop);
       });
       if (!changed || page->jobs.size() < filter.limit) return changed;
     }
@@ -297,7 +310,8 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
   FanOut nodes(ask.target, ask.timeout);
   auto uncovered = search_owners(nodes, search);
   if (uncovered && scope == Scope::kWorkflows) {
-    if (auto stopped = stop_workflows(ask, roots); !stopped) uncovered = fail(stopped.error());
+    if (auto stopped = stop_workflows(ask, roots, stop); !stopped)
+      uncovered = fail(stopped.error());
   }
   if (!uncovered && tally.count == 0) return fail(uncovered.error());
   if (!uncovered)

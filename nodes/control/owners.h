@@ -36,6 +36,8 @@ struct OwnerSearch {
 Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search);
 
 using How = call::ChangeJobs::How;
+// Sends `call` together with the options of a stop. Fails if the owner has ignored the options.
+Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call, const StopOptions& stop);
 // Returns the change for a job, or nothing to leave the job as it is.
 using Choose = std::function<std::optional<How>(const JobInfo& job)>;
 // kWorkflows is for changes that end jobs. It also stops the other jobs of each workflow whose root
@@ -43,9 +45,9 @@ using Choose = std::function<std::optional<How>(const JobInfo& job)>;
 enum class Scope : std::uint8_t { kWorkflows, kJobs };
 // Changes 1 to limits::kChangedJobs jobs of one owner node, and adds the outcome to `tally`.
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
-                         JobTally& tally);
+                         JobTally& tally, const StopOptions& stop = {});
 Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose,
-                            Scope scope = Scope::kJobs);
+                            Scope scope = Scope::kJobs, const StopOptions& stop = {});
 
 // kNotFound if no job was `found` and the filter's queue does not exist. A queue that was removed
 // may still have finished jobs.

@@ -145,6 +145,13 @@ class WorkflowRetry final {
   std::map<JobId, FailedJob> jobs_;
 };
 
+Result<void> check_kills(const JobTally& kills) {
+  if (kills.refused == 0) return {};
+  return fail(Code::kOutcomeUnknown, "the workflow was stopped, but " +
+                                         std::to_string(kills.refused) +
+                                         " of its jobs may go on running: " + kills.why);
+}
+
 }  // namespace
 
 bool is_root_with_open_parts(const JobInfo& job) {
@@ -152,7 +159,8 @@ bool is_root_with_open_parts(const JobInfo& job) {
          job.parts->succeeded + job.parts->unsuccessful < job.parts->total;
 }
 
-Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots) {
+Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
+                            const StopOptions& options) {
   if (roots.empty()) return {};
   // One pass over all unfinished jobs costs as much as a search by tag.
   JobFilter filter{.tag = roots.size() == 1 ? workflow_tag(*roots.begin()) : "",
@@ -167,11 +175,30 @@ Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots) {
       return wanted ? std::optional(How::kStop) : std::nullopt;
     });
   };
+  // Unlike stop(), this also covers the jobs that are already stopping. A job whose kill is refused
+  // is left to the stop() that follows.
+  JobTally kills;
+  bool has_found_job = false;
+  const auto kill = [&](const JobTally& parents) -> Result<JobTally> {
+    if (!options.kill_after) return parents;
+    filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
+    const auto choose = [&](const JobInfo& job) {
+      const bool wanted = job.workflow && roots.contains(*job.workflow);
+      has_found_job |= wanted && !job.stopping;
+      return wanted ? std::optional(How::kStop) : std::nullopt;
+    };
+    return change_all(ask, filter, choose, Scope::kJobs, options).map([&](JobTally tally) {
+      return kills = std::move(tally);
+    });
+  };
   // A pass can miss a job that moves between two owners, so two passes must find nothing.
   for (unsigned empty_passes = 0;;) {
-    const auto tally = stop(true).and_then([&](const JobTally&) { return stop(false); });
+    const auto tally =
+        stop(true).and_then(kill).and_then([&](const JobTally&) { return stop(false); });
     if (!tally) return fail(tally.error());
-    empty_passes = tally->count + tally->refused == 0 ? empty_passes + 1 : 0;
+    const bool is_empty =
+        !std::exchange(has_found_job, false) && tally->count + tally->refused == 0;
+    empty_passes = is_empty ? empty_passes + 1 : 0;
     if (tally->count > 0) deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
     if (tally->refused > 0 && !pause_until_next_look(deadline))
       return fail(Code::kUnreachable,
@@ -179,7 +206,7 @@ Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots) {
     if (empty_passes < 2) continue;
     const auto away = std::ranges::find_if(
         tally->away, [](const OwnerInfo& owner) { return owner.unfinished != 0U; });
-    if (away == tally->away.end()) return {};
+    if (away == tally->away.end()) return check_kills(kills);
     return fail(Code::kUnreachable, "the workflow was stopped, but node " + away->name +
                                         " is offline and may have some of its jobs; when that node "
                                         "is back, repeat the call or stop the jobs with the tag " +

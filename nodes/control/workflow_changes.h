@@ -13,7 +13,8 @@ namespace headrace::control {
 bool is_root_with_open_parts(const JobInfo& job);
 
 // Stops the waiting parents of these workflows, and then their other jobs, until none is left.
-Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots);
+Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
+                            const StopOptions& options = {});
 
 // Retries the unsuccessful jobs below these jobs, each part before its parent. Afterwards the
 // copies of `jobs` themselves wait for the copies of their parts.

@@ -89,8 +89,16 @@ JobOutcome outcome_of_failed_start(const std::string& why, int error, const Exit
   return JobOutcome::try_elsewhere(retries ? JobOutcome::fail(why) : JobOutcome::give_up(why));
 }
 
+// The time from now until SIGKILL. A stop can choose a longer time than the usual one, but neither a
+// shutdown nor a job that has lost its place may wait that long.
+Millis grace_of(const RunningJob& job, const std::stop_token& shutdown) {
+  const auto ordered = job.time_until_kill().value_or(kCommandGrace);
+  const bool may_wait = job.stop_reason() == StopReason::kStopped && !shutdown.stop_requested();
+  return may_wait ? ordered : std::min(ordered, kCommandGrace);
+}
+
 JobOutcome run_command(const std::vector<std::string>& arguments, const ExitCodes& retry_on,
-                       const Node& node, RunningJob& job) {
+                       const Node& node, const std::stop_token& shutdown, RunningJob& job) {
   auto event = as_event(job, node.id());
   event.payload.clear();
   const auto whole = MemoryFile::with(line(to_json(event.params)) + '\n');
@@ -103,7 +111,7 @@ JobOutcome run_command(const std::vector<std::string>& arguments, const ExitCode
   child.environment.push_back("HEADRACE_KEY=" + std::string(job.key()));
   child.errors = [&log](BytesView bytes) { log.take(bytes); };
   child.stopping = [&job] { return job.stopping(); };
-  child.grace = kCommandGrace;
+  child.grace = [&] { return grace_of(job, shutdown); };
   int start_error = 0;
   child.start_error = &start_error;
   auto end = run(child, {});
@@ -147,6 +155,7 @@ struct ConsumerPlan {
 
 Result<void> plan_command(KeyValues& settings, ConsumerPlan& plan) {
   plan.command = settings.required("command");
+  plan.options.kills_work = true;
   if (const auto text = settings.take("retry-on")) {
     const auto codes = parse_exit_codes(*text);
     if (!codes) settings.refuse(codes.error().message);
@@ -249,7 +258,7 @@ Result<void> check_consumer(const Declared& declared, const DaemonOptions& optio
 JobConsumers::Handler JobConsumers::command(std::vector<std::string> arguments,
                                             const ExitCodes& retry_on) const {
   return [this, arguments = std::move(arguments), retry_on](RunningJob& job) {
-    return run_command(arguments, retry_on, node_, job);
+    return run_command(arguments, retry_on, node_, stop_.get_token(), job);
   };
 }
 

@@ -3,7 +3,7 @@
 // A command gets the job's parameters in its environment (see command_environment.h), together with
 // HEADRACE_ATTEMPT and HEADRACE_KEY, and the payload on its standard input. Its standard output is
 // the result. Its standard error is the job's log, except for progress lines (command_syntax.h). To
-// stop a job, the worker sends SIGTERM, and SIGKILL three seconds later.
+// stop a job, the worker sends SIGTERM, and SIGKILL three seconds later or after `kill_after`.
 //
 // Exit code 0 is success. Code 75, a signal and the codes in `retry_on` fail the attempt, and any
 // other code gives the job up. If the command cannot be started, or exits with 126 or 127, other

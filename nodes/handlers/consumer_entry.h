@@ -40,6 +40,7 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   job::RunId run = 0;
   std::atomic<bool> stopping{false};
   std::atomic<StopReason> stop_reason{StopReason::kNone};
+  std::atomic<MonoTime> kill_at{kNever};
   bool lent = false;  // A deferred run has lent its slot. Guarded by RunUpdates::while_open().
   // Only the handler's thread writes these two.
   bool has_waited = false;

@@ -9,6 +9,7 @@
 #include "headrace/limits/fields.h"
 #include "headrace/node.h"
 #include "nodes/handlers/consumer_entry.h"
+#include "nodes/threads/clock.h"
 #include "transport/system/thread.h"
 
 namespace headrace {
@@ -98,6 +99,12 @@ Headers RunningJob::headers() const { return decode_headers(state_.job->terms->h
 std::shared_ptr<const void> RunningJob::hold() const { return state_.job; }
 bool RunningJob::stopping() const { return state_.stopping.load(); }
 StopReason RunningJob::stop_reason() const { return state_.stop_reason.load(); }
+
+std::optional<Millis> RunningJob::time_until_kill() const {
+  const MonoTime kill_at = state_.kill_at.load();
+  if (kill_at == kNever) return {};
+  return std::max(std::chrono::ceil<Millis>(kill_at - runtime::mono_now()), Millis{0});
+}
 
 void RunningJob::on_stop(std::function<void(StopReason)> callback) {
   if (!callback) return;

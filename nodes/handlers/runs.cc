@@ -95,6 +95,7 @@ void Runs::flush() {
 void Runs::stop(const StopJob& stop) {
   const auto found = runs_.find(stop.run);
   if (found == runs_.end()) return;
+  found->second->kill_at = stop.kill_at;
   found->second->stop(stop.reason);
   if (stop.over) found->second->disown();
 }

@@ -13,6 +13,7 @@ namespace {
 std::string word_for(job::Notice notice) {
   switch (notice) {
     case job::Notice::kLate: return "time_limit";
+    case job::Notice::kKilled: return "killed";
     case job::Notice::kFailed: return "failed";
     case job::Notice::kAlone: return "alone";
     case job::Notice::kAloneEnded: return "alone_ended";
@@ -38,7 +39,8 @@ job::Supervision Supervisor::connected_rules(const NodeId& self) const {
   job::Supervision connected = rules;
   connected.notify = [to = socket, signal = stack_signal, self](job::Notice notice,
                                                                 const job::HeldJob& job) {
-    if (notice == job::Notice::kLate && signal != 0) raise_here(signal);
+    const bool hangs = notice == job::Notice::kLate || notice == job::Notice::kKilled;
+    if (hangs && signal != 0) raise_here(signal);
     const auto line = word_for(notice) + ' ' + job.id.hex() + ' ' + job.topic + ' ' +
                       std::to_string(job.deliveries) + ' ' + self.hex() + '\n';
     ::send(to, line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);

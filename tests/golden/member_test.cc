@@ -95,6 +95,14 @@ TEST_CASE("An advert has one entry for each pattern of a consumer") {
   CHECK(decode_advert(bytes).value().consumers.size() == 2);
 }
 
+TEST_CASE("An advert marks a consumer that can kill its runs") {
+  job::JobIntake intake(1000);
+  intake.add_consumer({.topics = *TopicPattern::parse("work"), .parallel = 2, .marks = {}, .kills_work = true});
+  const auto& bytes = golden("advert_can_kill_body");
+  CHECK(to_hex(encode_advert({intake.adverts(), {}})) == to_hex(bytes));
+  CHECK(decode_advert(bytes).value().consumers.at(0).can_kill);
+}
+
 TEST_CASE("An advert has the bytes of the specification") {
   Bytes registrations;
   Writer out(registrations);

@@ -41,6 +41,9 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
                job::Order{.number = 30, .token = {8, 9}, .sent = 77, .wait = 5000});
   check_of_run("job_order_stalled",
                job::Order{.number = 30, .token = {8, 9}, .sent = 77, .stalled = true});
+  check_of_run(
+      "job_order_kill",
+      job::Order{.number = 30, .token = {8, 9}, .say = job::Order::Say::kStop, .kill_in = 1000});
   check_of_run("job_recall_urgent",
                job::Recall{.number = 1, .queue = "q", .urgent = 9, .lacks_credit = true});
   check_of_run("job_fence", job::Fence{7, "q"});
@@ -64,6 +67,7 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
     CHECK(to_hex(test::encoded(5, call)) == to_hex(golden(name)));
   };
   same("call_change_jobs", call::ChangeJobs{kOne, call::ChangeJobs::How::kRetry, {30, 31}});
+  same("call_change_jobs_kill", call::ChangeJobs{kOne, call::ChangeJobs::How::kStop, {30}, 0});
   same("call_change_queue",
        call::ChangeQueue{
            ChangeId::from_raw(kJob.raw()), call::ChangeQueue::How::kAmend, "q", {{"k", 1}}});

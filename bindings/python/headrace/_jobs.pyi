@@ -191,6 +191,9 @@ class JobHandle:
             Full: Too many handlers of the calling consumer are waiting.
         """
 
+    def stop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
+        """Stops the job, like `Jobs.stop()`."""
+
     def future(self) -> Future[Any]:
         """Returns a future of `result()`, which needs no thread of its own.
 
@@ -322,17 +325,26 @@ class Jobs:
         """Counts the jobs that match a `JobFilter`."""
 
     @overload
-    def stop(self, id: str, timeout: Seconds = 30.0) -> bool:
+    def stop(self, id: str, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
         """Stops one job by its ID, or all jobs that match a `JobFilter`.
 
         A waiting job becomes `STOPPED` at once. A running job has `stopping` set, and becomes
         `STOPPED` when its handler returns. With an ID, returns `False` if the job had already
         finished in another state. Stopping the root of a workflow stops the whole workflow.
+
+        With `kill_after`, a task or a shell command that still runs after that time is killed. A
+        job whose worker cannot kill it is not stopped: the call raises `Invalid`, or with a filter
+        counts the job in `refused`. See docs/reference/jobs.md.
         """
 
     @overload
     def stop(
-        self, id: None = None, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]
+        self,
+        id: None = None,
+        *,
+        timeout: Seconds = 30.0,
+        kill_after: Seconds | None = None,
+        **filter: Unpack[JobFilter],
     ) -> Tally: ...
     @overload
     def remove(self, id: str, timeout: Seconds = 30.0) -> None:

@@ -166,6 +166,10 @@ class JobInfo:
         """Whether the job was stopped or removed, and its handler has yet to return."""
 
     @property
+    def kill_at(self) -> datetime | None:
+        """When the `kill_after` of a stop ends, while the job is `stopping`."""
+
+    @property
     def retry_of(self) -> str | None:
         """The ID of the job that `Jobs.retry()` copied to make this job."""
 

@@ -106,9 +106,7 @@ py::object for_all(const JobsObject& self, const py::object& timeout, const py::
   return to_tally(waiting([&] { return (jobs.*kAll)(filter, wait); }));
 }
 
-template <auto kOne, auto kAll>
-py::object change_jobs(const JobsObject& self, const py::object& id, const py::object& timeout,
-                       const py::kwargs& criteria) {
+void require_id_or_filter(const py::object& id, const py::kwargs& criteria) {
   const auto narrows = [](const auto& one) {
     const std::string name = py::str(one.first);
     if (name == "failed") return one.second.ptr() == Py_True;
@@ -117,13 +115,29 @@ py::object change_jobs(const JobsObject& self, const py::object& id, const py::o
   if (id.is_none() != std::any_of(criteria.begin(), criteria.end(), narrows)) {
     raise_invalid("pass exactly one of a job id and a filter; topic='*' matches all jobs");
   }
+}
+
+template <auto kOne, auto kAll>
+py::object change_jobs(const JobsObject& self, const py::object& id, const py::object& timeout,
+                       const py::kwargs& criteria) {
+  require_id_or_filter(id, criteria);
   if (id.is_none()) return for_all<kAll>(self, timeout, criteria);
   return kOne(*self.host, to_job_id(id), to_millis(timeout, "timeout"));
 }
 
-py::object stop_job(Host& host, JobId id, Millis wait) {
-  auto jobs = host.jobs();
-  return py::bool_(waiting([&] { return jobs.stop(id, wait); }));
+StopOptions to_stop_options(py::handle kill_after) {
+  return {to_millis_or_none(kill_after, "kill_after")};
+}
+
+py::object stop_jobs(const JobsObject& self, const py::object& id, const py::object& timeout,
+                     const py::object& kill_after, const py::kwargs& criteria) {
+  require_id_or_filter(id, criteria);
+  const auto wait = to_millis(timeout, "timeout");
+  if (!id.is_none()) return stop_job(*self.host, to_job_id(id), kill_after, wait);
+  JobControl jobs = self.host->jobs();
+  const auto filter = to_filter(criteria);
+  const auto options = to_stop_options(kill_after);
+  return to_tally(waiting([&] { return jobs.stop_all(filter, options, wait); }));
 }
 
 py::object remove_job(Host& host, JobId id, Millis wait) {
@@ -155,6 +169,12 @@ py::object payload_of_job(const JobsObject& self, const py::object& id, const py
 
 }  // namespace
 
+py::object stop_job(Host& host, JobId id, py::handle kill_after, Millis wait) {
+  auto jobs = host.jobs();
+  const auto options = to_stop_options(kill_after);
+  return py::bool_(waiting([&] { return jobs.stop(id, options, wait); }));
+}
+
 py::module_ reports() { return py::module_::import("headrace._reports"); }
 
 py::object to_tally(const JobTally& tally) {
@@ -172,7 +192,7 @@ void bind_job_control(py::class_<JobsObject>& jobs) {
            py::arg("limit") = 100, py::arg("timeout") = 5.0, py::kw_only(),
            py::arg("newest") = false, py::arg("after") = py::none())
       .def("count", for_all<&Jobs::count>, py::kw_only(), timeout)
-      .def("stop", change_jobs<stop_job, &Jobs::stop_all>, id, timeout)
+      .def("stop", stop_jobs, id, timeout, py::kw_only(), py::arg("kill_after") = py::none())
       .def("remove", change_jobs<remove_job, &Jobs::remove_all>, id, timeout)
       .def("retry", change_jobs<retry_job, &Jobs::retry_all>, id, timeout);
 }

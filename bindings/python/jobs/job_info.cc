@@ -43,6 +43,10 @@ py::object result_future(const HandleObject& object) {
   return promise.future();
 }
 
+py::object stop_of(const HandleObject& object, const py::object& timeout, const py::object& kill_after) {
+  return stop_job(*object.host, object.id, kill_after, to_millis(timeout, "timeout"));
+}
+
 py::object info_later(const HandleObject& object, const py::object& timeout) {
   return get_later(*object.host, object.id, timeout);
 }
@@ -57,6 +61,7 @@ void bind_handle(py::module_& module) {
       .def("info", info_of, py::arg("timeout") = 5.0)
       .def("result", result_of, py::arg("timeout") = py::none())
       .def("future", result_future)
+      .def("stop", stop_of, py::arg("timeout") = 30.0, py::kw_only(), py::arg("kill_after") = py::none())
       .def("_info_later", info_later, py::arg("timeout") = 5.0)
       .def("__repr__", [](const HandleObject& job) {
         return "<headrace.JobHandle " + job.id.hex() + " " +

@@ -26,6 +26,8 @@ py::object get_later(Host& host, JobId id, py::handle timeout);
 py::object to_job_info(JobInfo info);
 py::object to_result(const JobInfo& ended);  // raises JobFailed
 
+py::object stop_job(Host& host, JobId id, py::handle kill_after, Millis wait);
+
 JobId to_job_id(py::handle object);
 std::vector<std::string> one_or_many(py::handle texts, const char* what);
 JobSpec to_spec(py::handle topic, py::handle params, py::handle payload, const py::dict& options);

@@ -230,6 +230,15 @@ struct JobInfo {
   // For a parent. A parent that waits is DELAYED. A job that has returned a workflow has one part.
   std::optional<JobParts> parts{};
   Headers headers{};  // Empty in lists.
+  // For a job that is stopping: when StopOptions::kill_after ends, by the owner node's clock.
+  std::optional<WallTime> kill_at{};
+};
+
+// The options of JobControl::stop() and stop_all().
+struct StopOptions {
+  // Kills a running job if its handler has not returned after this time, which may be 0. A later
+  // stop can shorten the time, but not extend it. See docs/reference/jobs.md.
+  std::optional<Millis> kill_after{};
 };
 
 // Selects jobs. A job must match every field that you set.

@@ -1,10 +1,11 @@
-// Decides when a supervised process is killed because of a hard time limit, and notifies its
-// parent.
+// Decides when a supervised process is killed, and notifies its parent. The cause is a hard time
+// limit, or a stop that has ordered a kill.
 //
 // A thread cannot be killed, so the whole process is. The node starts no further job, and reports
 // for each run that the process is about to end. When the owner later loses such a run, the owner
 // fails the attempt if the run was late, and otherwise counts nothing. A late run under an order or
 // a limit is never reported as finished while it runs, so the run keeps its place until the kill.
+// The same holds for every run whose kill was ordered.
 #include <algorithm>
 #include <utility>
 
@@ -14,6 +15,9 @@ namespace headrace::job {
 namespace {
 
 constexpr Millis kCancelWithin{3000};  // A cancelled coroutine gets this long to clean up.
+// Before an ordered kill, the slots return the runs that have not begun, and a handler that obeys
+// the stop at once can save its process.
+constexpr Millis kShortestKillDelay{100};
 constexpr Millis kOwnersAnswerWithin{2000};
 constexpr Millis kSuperviseEvery{10};
 constexpr Millis kParentAnswersWithin{2000};
@@ -28,19 +32,33 @@ bool JobIntake::loses_place(const Now& now, RunId run) const {
   return running.refused || running.answered + running.job->trusted_for() <= now.mono;
 }
 
+// The time is kept here, so the kill also happens if the owner becomes unreachable.
+void JobIntake::order_kill(Turn& turn, RunId run, Millis delay) {
+  Running& running = running_.at(run);
+  const MonoTime time = turn.mono + std::max(delay, kShortestKillDelay);
+  if (time >= running.kill_at) return;
+  running.kill_at = time;
+  if (supervision_) next_supervision_ = std::min(next_supervision_, time);
+  // Otherwise the handler learns the time together with the stop.
+  if (running.reason >= StopReason::kStopped) turn.act(StopJob{run, false, running.reason, time});
+}
+
 void JobIntake::supervise(const Now& now) {
   if (now.mono < next_supervision_) return;
   next_supervision_ = kNever;
-  for (const auto run : runs_that([](const Running& one) { return one.limit_at != kNever; })) {
+  const auto due_at = [](const Running& one) { return std::min(one.limit_at, one.kill_at); };
+  for (const auto run : runs_that([&](const Running& one) { return due_at(one) != kNever; })) {
     Running& running = running_.at(run);
     next_supervision_ =
-        std::min(next_supervision_, std::max(running.limit_at, now.mono + kSuperviseEvery));
-    if (now.mono < running.limit_at) continue;
+        std::min(next_supervision_, std::max(due_at(running), now.mono + kSuperviseEvery));
+    if (now.mono < due_at(running)) continue;
+    const bool kill_is_due = running.kill_at <= now.mono;
     const bool urgent = loses_place(now, run);
-    const bool cleans_up = supervision_->cancellable.contains(running.job->topic) &&
+    const bool cleans_up = !kill_is_due && supervision_->cancellable.contains(running.job->topic) &&
                            now.mono < running.limit_at + kCancelWithin;
     if (cleans_up && !urgent) continue;
-    if (!std::exchange(running.is_reported_late, true)) notify(Notice::kLate, *running.job);
+    if (!std::exchange(running.is_reported_late, true))
+      notify(kill_is_due ? Notice::kKilled : Notice::kLate, *running.job);
     if (!overrun_) {
       overrun_ = Overrun{now.mono};
       for (const auto& entry : running_) keep_reporting(entry.first);
@@ -58,8 +76,9 @@ bool JobIntake::is_drained(const Now& now) const {
   if (now.mono >= drained_at + kOwnersAnswerWithin) return true;
   const auto delays_kill = [&](const auto& entry) {
     const auto& [run, running] = entry;
-    if (running.refused) return false;
-    if (!running.late && now.mono < drained_at) return true;
+    // The owner has ordered this kill, so little is lost if the owner misses the report.
+    if (running.refused || running.kill_at <= now.mono - kOwnersAnswerWithin) return false;
+    if (!running.late && now.mono < std::min(drained_at, running.kill_at)) return true;
     const auto changed = std::max(overrun_->since, running.late ? running.limit_at : MonoTime{});
     return watched_.contains(run) && running.answered < changed;
   };

@@ -64,7 +64,7 @@ void JobIntake::tell_to_stop(Turn& turn, RunId run, StopReason reason) {
   if (const auto at = watched_.find(run); at != watched_.end() && at->second.asking)
     return not_started(turn, {run});
   consumers_.at(running.consumer).withdraws = true;
-  turn.act(StopJob{run, running.refused, running.reason});
+  turn.act(StopJob{run, running.refused, running.reason, running.kill_at});
 }
 
 // Abandons the run. Its outcome will not be reported.
@@ -93,6 +93,7 @@ void JobIntake::on_order(Turn& turn, const NodeId& from, Incarnation life, const
 
 void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
   Running& running = running_.at(run);
+  if (order.kill_in) order_kill(turn, run, bounded_millis(*order.kill_in));
   if (running.refused) return;
   if (order.say == Order::Say::kOver) {
     consumers_.at(running.consumer).window.on_over(running.job->from, running.job->item);

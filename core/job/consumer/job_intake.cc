@@ -101,7 +101,7 @@ std::vector<ConsumerAdvert> JobIntake::adverts() const {
   for (const auto& [number, consumer] : consumers_) {
     if (consumer.stopped) continue;
     for (const auto& pattern : consumer.config.topics.patterns())
-      adverts.push_back({number, pattern.text(), consumer.config.parallel});
+      adverts.push_back({number, pattern.text(), consumer.config.parallel, consumer.config.kills_work || supervision_});
   }
   return adverts;
 }

@@ -82,6 +82,7 @@ struct ConsumerAdvert {
   ConsumerNumber number = 0;
   std::string topics;  // a topic or a pattern
   unsigned parallel = 1;
+  bool can_kill = false;  // The consumer obeys Order::kill_in.
 };
 
 struct ConsumerConfig {
@@ -89,6 +90,7 @@ struct ConsumerConfig {
   unsigned parallel = 1;
   std::optional<Marks> marks;  // unset: automatic
   bool may_pause = false;      // see ConsumerOptions::pause_when_failing
+  bool kills_work = false;     // see ConsumerOptions::kills_work
 };
 
 struct KnownHome {
@@ -212,6 +214,7 @@ class JobIntake final {
     bool overdue = false;   // and that is told, though it runs on
     StopReason reason = StopReason::kNone;  // the latest that the handler was told
     MonoTime limit_at = kNever;  // when it reaches its time limit, on a supervised node
+    MonoTime kill_at = kNever;   // See Order::kill_in.
     bool asked = false;          // It was not to begin before its owner had answered.
     MonoTime answered{};         // When the latest report that has an answer was sent.
     MonoTime begin_by = kNever;  // The job's, until that time has passed.
@@ -319,6 +322,7 @@ class JobIntake final {
 
   // intake_supervision.cc
   bool loses_place(const Now& now, RunId run) const;
+  void order_kill(Turn& turn, RunId run, Millis delay);
   void supervise(const Now& now);
   bool is_drained(const Now& now) const;
   void notify(Notice notice, const HeldJob& job) const;

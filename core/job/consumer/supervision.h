@@ -1,4 +1,5 @@
-// The rules for a node whose process is killed when a handler exceeds its hard time limit.
+// The rules for a node whose process is killed when a handler exceeds its hard time limit, or
+// ignores a stop beyond the time of its kill.
 //
 // Only the child processes of `headrace worker` are supervised, because their parent replaces them.
 // See intake_supervision.cc.
@@ -18,6 +19,7 @@ struct HeldJob;
 // An event of a run, which is reported to the parent process.
 enum class Notice : std::uint8_t {
   kLate,        // The process will be killed, because the run has exceeded its time limit.
+  kKilled,      // The process will be killed, because the run has ignored a stop.
   kFailed,      // The run has failed, and its handler cannot know whether that ends the job.
   kAlone,       // A run on probation begins, so a crash of the process counts against its job.
   kAloneEnded,  // That run has ended.

@@ -59,6 +59,7 @@ struct Window {
   bool takes_orders = false;  // The consumer understands messages.h. Release 0.1 does not.
   // The consumer accepts Order::stalled, and items that state the owner's protocol level.
   bool takes_level = false;
+  bool can_kill = false;  // See ConsumerAdvert.
   Share* share = nullptr;
   ConsumerWindows* consumer = nullptr;
   // Null once the consumer has left the advert. It finishes its jobs, and gets no more.

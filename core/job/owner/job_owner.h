@@ -111,7 +111,7 @@ class JobOwner final {
   JobAdmission admission_{storage_, queues_, waiting_, notifier_, sender_};
   FailureHooks failure_hooks_{storage_, queues_, admission_};
   JobOutcomes outcomes_{random_, storage_, queues_, active_, waiting_, nodes_, notifier_, finisher_, requeuer_, admission_};
-  JobChanger changer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_, requeuer_, admission_};
+  JobChanger changer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_, requeuer_, admission_, nodes_};
   ParentDecider decider_{storage_, queues_, fetcher_, waiting_, finisher_};
   PlaceLender lender_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, nodes_, finisher_, sender_};
   HealthMonitor health_{storage_, queues_, dispatcher_, nodes_, requeuer_};

@@ -165,10 +165,8 @@ Result<ChildEnd> run(const ChildProcess& child, const std::stop_token& stop) {
   std::array wait{pollfd{output->ours.get(), POLLIN, 0}, pollfd{errors->ours.get(), POLLIN, 0},
                   pollfd{ended.get(), POLLIN, 0}};
   for (bool told = false;;) {
-    if (!told && child.stopping && (told = child.stopping())) {
-      ::kill(-*pid, SIGTERM);
-      deadline = Steady::now() + child.grace;
-    }
+    if (!told && child.stopping && (told = child.stopping())) ::kill(-*pid, SIGTERM);
+    if (told) deadline = std::min(deadline, Steady::now() + child.grace());
     const auto left = std::chrono::ceil<Millis>(deadline - Steady::now());
     const bool late = left <= Millis{0};
     if (late || stop.stop_requested()) {

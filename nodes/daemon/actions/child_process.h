@@ -27,7 +27,7 @@ struct ChildProcess {
   // Asked now and then. Once it says so the group gets SIGTERM, and is killed when the program has ended, or after
   // `grace`. With this the program is killed, too, if this process is.
   std::function<bool()> stopping{};
-  Millis grace{};
+  std::function<Millis()> grace{};  // Asked again until the kill, so it can shorten the time.
   int* start_error = nullptr;  // receives the errno if the program cannot be started
 };
 

@@ -45,6 +45,11 @@ class JobControl {
   // STOPPED when its handler returns. Returns false if the job had finished in another state.
   // Stopping or removing the root of a workflow also stops the workflow's other jobs.
   Result<bool> stop(JobId id, Millis timeout = Millis{30000});
+  // A job is not stopped if its kill is requested, but is not possible.
+  // - kInvalid: the job's worker cannot kill its work (see ConsumerOptions::kills_work).
+  // - kUnreachable: the worker is offline, or the owner or a forwarding node runs an older release.
+  // A workflow's other jobs are stopped in any case. kOutcomeUnknown: one of them cannot be killed.
+  Result<bool> stop(JobId id, const StopOptions& options, Millis timeout);
 
   // Deletes a finished job from the history. An unfinished job is stopped as by stop(), but becomes
   // DROPPED.
@@ -60,6 +65,7 @@ class JobControl {
   // regardless of JobFilter::limit. If the filter has no state, retry_all() selects GIVEN_UP jobs,
   // or with JobFilter::failed all jobs that failed. It skips the jobs that were already retried.
   Result<JobTally> stop_all(const JobFilter& filter, Millis timeout = Millis{30000});
+  Result<JobTally> stop_all(const JobFilter& filter, const StopOptions& options, Millis timeout);
   Result<JobTally> remove_all(const JobFilter& filter, Millis timeout = Millis{30000});
   Result<JobTally> retry_all(const JobFilter& filter, Millis timeout = Millis{30000});
 

@@ -45,6 +45,9 @@ struct ConsumerOptions {
   // Lets an owner node pause this consumer if it fails 10 jobs in a row while other consumers
   // succeed. The first pause lasts a minute. See docs/operations/daemon.md.
   bool pause_when_failing = false;
+  // Promises that the handler ends its work by RunningJob::time_until_kill(), for example by killing
+  // the process that does the work. Without this promise, StopOptions::kill_after is refused.
+  bool kills_work = false;
 };
 
 // The return value of a job handler. `why` becomes JobInfo::error, cut to 2,000 bytes. `traceback`
@@ -126,6 +129,9 @@ class RunningJob {
   // JobOutcome::hand_back() or fail(), not ok().
   bool stopping() const;
   StopReason stop_reason() const;  // Why stopping() is true. kNone while it is false.
+  // What is left of StopOptions::kill_after. Unset if no kill was ordered. Poll this while
+  // stopping() is true, because a later stop can order a kill or shorten the time.
+  std::optional<Millis> time_until_kill() const;
 
   // Calls `callback` each time that stop_reason() changes, and once if it is already set. The calls
   // run on a thread of the node, one at a time. A reason that is replaced at once may be skipped.
@@ -199,6 +205,8 @@ class [[nodiscard]] JobHandle {
   bool existed() const { return existed_; }
   // Returns the job's current state, like Jobs::get().
   Result<JobInfo> info(Millis timeout = Millis{5000}) const;
+  // Stops the job, like JobControl::stop().
+  Result<bool> stop(const StopOptions& options = {}, Millis timeout = Millis{30000}) const;
 
   // Blocks until the job has finished, and returns its result. Without a `timeout` the call waits
   // indefinitely, even while the owner node is offline.

@@ -2,6 +2,7 @@
 
 import headrace
 import pytest
+from other_build import Elsewhere
 from processes import DEADLINE, Daemon, run
 from releases import RELEASES, since
 from waiting import wait_for
@@ -79,3 +80,30 @@ def test_waiting_handlers_get_their_results_from_a_released_owner(release, tmp_p
         jobs = worker.jobs.add_many({"topic": "tree", "params": {"depth": n}} for n in depths)
         worker.consume("tree", descend)
         assert [job.result(DEADLINE) for job in jobs] == depths
+
+
+def test_a_kill_is_refused_at_a_released_owner_and_through_a_released_node(release, tmp_path):
+    with (
+        Elsewhere(RELEASES[release], {"data": str(tmp_path / "old")}) as old,
+        headrace.Node(data=tmp_path / "new", join=old.endpoint) as new,
+        headrace.connect(old.endpoint) as client,
+    ):
+        new.wait_ready(DEADLINE)
+        at_old, at_new = client.jobs.add("work"), new.jobs.add("work")
+        for jobs, job in (new.jobs, at_old), (client.jobs, at_old), (client.jobs, at_new):
+            with pytest.raises(headrace.Unreachable, match="release 0.3, which cannot kill jobs"):
+                jobs.stop(job.id, kill_after=0)
+            assert job.info().state == "QUEUED"
+
+
+def test_a_released_worker_is_not_expected_to_kill(release, tmp_path):
+    with (
+        headrace.Node(data=tmp_path) as new,
+        Elsewhere(RELEASES[release], {"join": new.endpoint}) as old,
+    ):
+        old.do("node.consume('work', lambda job: __import__('time').sleep(600))")
+        job = new.jobs.add("work")
+        wait_for(lambda: job.info().state == "ACTIVE", DEADLINE)
+        with pytest.raises(headrace.Invalid, match="runs release 0.3 or earlier"):
+            job.stop(kill_after=0)
+        assert job.stop()

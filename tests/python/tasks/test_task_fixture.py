@@ -144,6 +144,18 @@ def test_filters_match_collected_jobs_beside_the_jobs_of_the_node(app, headrace_
     assert numbers(headrace_app.run_all()) == [2, 1]
 
 
+def test_a_stop_accepts_kill_after(app, headrace_app):
+    task, jobs = app.task(echo), app.client.jobs
+    handles = [task.enqueue(number) for number in range(4)]
+    with pytest.raises(headrace.Invalid, match="kill_after"):
+        handles[0].stop(kill_after="soon")
+    assert handles[0].stop(kill_after=1) is True
+    assert jobs.stop(handles[1].id, kill_after=1) is True
+    assert jobs.handle(handles[2].id).stop(kill_after=1) is True
+    assert jobs.stop(topic="*", kill_after=1) == 1
+    assert {handle.info().state for handle in handles} == {"STOPPED"}
+
+
 def test_a_running_job_is_told_to_stop(app, headrace_app):
     @app.task
     def stop_itself() -> None:

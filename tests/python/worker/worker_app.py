@@ -83,6 +83,14 @@ async def block_loop(name: str) -> None:
 
 
 @app.task
+def ignore_stop(name: str) -> None:
+    mark(name)
+    while not headrace.current_job().stopping:
+        time.sleep(0.005)
+    hold(f"{name}.told")
+
+
+@app.task
 def obey(name: str) -> None:
     mark(name)
     while not headrace.current_job().stopping:

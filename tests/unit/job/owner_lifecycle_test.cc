@@ -5,8 +5,8 @@ namespace headrace::job {
 namespace {
 
 JobChanger changer_of(LifecycleParts& p) {
-  return {p.storage,  p.queues,   p.active,   p.fetcher,  p.waiting,
-          p.notifier, p.finisher, p.requeuer, p.admission};
+  return {p.storage,  p.queues,   p.active,   p.fetcher,   p.waiting,
+          p.notifier, p.finisher, p.requeuer, p.admission, p.nodes};
 }
 
 }  // namespace

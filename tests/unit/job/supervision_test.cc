@@ -1,4 +1,5 @@
-// Hard time limits on a supervised node: when its process is killed, and what the owner counts.
+// Hard time limits and ordered kills on a supervised node: when its process is killed, and what the
+// owner counts.
 #include <optional>
 
 #include "core/flow/period.h"
@@ -36,6 +37,13 @@ class SupervisedIntake {
 
   void end(std::size_t run) {
     intake_.ended(now_, log_.started.at(run).first, {}, 1s);
+    settle();
+  }
+
+  void order_kill(std::uint64_t job, std::uint64_t millis) {
+    intake_.on_order(
+        now_, owner_, kLife,
+        {.number = job, .token = {kLife, job}, .say = Order::Say::kStop, .kill_in = millis});
     settle();
   }
 
@@ -110,11 +118,12 @@ class SupervisedIntake {
   TurnLog log_;
 };
 
-TestConsumer& consumer_of_this_release(OwnerWorld& w, std::uint64_t node) {
+TestConsumer& consumer_of_this_release(OwnerWorld& w, std::uint64_t node, bool can_kill = true) {
   auto& consumer = *w.consumers.emplace_back(
       std::make_unique<TestConsumer>(node_id(node), 1000, 1, Marks{4, 1}));
   w.owner->consumers().set_consumers(w.now, consumer.node, consumer.life,
-                                     {{consumer.number, "*", 1}}, {.level = kProtocolLevel});
+                                     {{consumer.number, "*", 1, can_kill}},
+                                     {.level = kProtocolLevel});
   w.settle();
   return consumer;
 }
@@ -133,6 +142,15 @@ void kill_consumer(OwnerWorld& w, TestConsumer& consumer, std::uint64_t exceeded
   consumer.deaf = true;
   w.owner->consumers().on_restarted(w.now, consumer.node, consumer.life + 1);
   w.settle();
+}
+
+ChangedJobs stop_with_kill(OwnerWorld& w, const JobId& id, std::uint64_t kill_after) {
+  ChangedJobs answer;
+  w.owner->changer().change(
+      w.now, {.numbers = {w.info(id)->number}, .kill_after = kill_after}, {},
+      [&](ChangedJobs changed, const After&) { answer = std::move(changed); });
+  w.settle();
+  return answer;
 }
 
 }  // namespace
@@ -194,6 +212,88 @@ TEST_CASE("A cancelled coroutine has three seconds to end before its process is 
   if (ends) node.end(0);
   node.advance(2s);
   CHECK(node.is_killed() == !ends);
+}
+
+TEST_CASE("An ordered kill comes at its earliest time, and spares a handler that returns") {
+  SupervisedIntake node(Supervision{.drain = 20s, .cancellable = {"work"}});
+  node.dispatch({});
+  node.order_kill(1, 60'000);
+  node.order_kill(1, 2'000);
+  node.order_kill(1, UINT64_MAX);
+  node.advance(1500ms);
+  CHECK_FALSE(node.has_overrun());
+  const bool returns = GENERATE(true, false);
+  if (returns) node.end(0);
+  node.advance(1s);
+  CHECK(node.is_killed() == !returns);
+  CHECK(node.outcomes == (returns ? 1U : 0U));
+}
+
+TEST_CASE("An ordered kill lets the other jobs of the process finish, and needs no owner") {
+  SupervisedIntake node(Supervision{.drain = 5s});
+  node.answers_reports = false;
+  node.dispatch({});
+  node.dispatch({});
+  node.order_kill(1, 0);
+  node.advance(4s);
+  CHECK(node.reports.at(2).will_be_killed);
+  CHECK_FALSE(node.is_killed());
+  node.advance(4s);
+  CHECK(node.is_killed());
+}
+
+TEST_CASE("An ordered kill waits only briefly for a silent owner") {
+  SupervisedIntake node(Supervision{.drain = 30s});
+  node.answers_reports = false;
+  node.dispatch({});
+  node.order_kill(1, 0);
+  node.advance(3s);
+  CHECK(node.is_killed());
+}
+
+TEST_CASE("The owner keeps the earliest time of a kill, also through a restart") {
+  OwnerWorld w;
+  consumer_of_this_release(w, 2);
+  const auto id = w.add(spec());
+  const auto due = w.now.wall + 60s;
+  CHECK(stop_with_kill(w, id, UINT64_MAX).count == 1);
+  CHECK(w.info(id)->kill_at == w.now.wall + kLongestDuration);
+  CHECK(stop_with_kill(w, id, 60'000).count == 1);
+  CHECK(stop_with_kill(w, id, 90'000).count == 1);
+  CHECK(w.info(id)->kill_at == due);
+  w.consumers.front()->deaf = true;
+  w.reopen();
+  CHECK(w.info(id)->kill_at == due);
+  CHECK_THAT(w.info(id)->why, Catch::Contains(format_rfc3339(due)));
+}
+
+TEST_CASE("A job whose kill was ordered ends as STOPPED with its process") {
+  OwnerWorld w;
+  auto& consumer = consumer_of_this_release(w, 2);
+  const auto id = w.add(spec());
+  stop_with_kill(w, id, 0);
+  kill_consumer(w, consumer, 0);
+  const auto info = w.info(id).value();
+  CHECK(info.state == JobState::kStopped);
+  CHECK_FALSE(info.kill_at);
+  CHECK(info.delivery_log.at(0).outcome == DeliveryOutcome::kStopped);
+}
+
+TEST_CASE("The owner refuses a kill that the worker is not known to carry out") {
+  OwnerWorld w;
+  const bool is_offline = GENERATE(false, true);
+  auto& consumer = consumer_of_this_release(w, 2, is_offline);
+  auto job = spec();
+  job.extras.edit().key = "k";  // The job stays ACTIVE when its worker is lost.
+  const auto id = w.add(job);
+  w.owner->reports().on_report(
+      w.now, consumer.node,
+      {.number = consumer.job().item.job_number, .token = consumer.job().item.token});
+  if (is_offline) w.owner->on_dead(w.now, consumer.node);
+  const auto answer = stop_with_kill(w, id, 0);
+  CHECK(answer.count == 0);
+  CHECK(answer.why.code == (is_offline ? Code::kUnreachable : Code::kInvalid));
+  CHECK_FALSE(w.info(id)->stopping);
 }
 
 TEST_CASE("The kill of a process does not count against the jobs that ran beside the late job") {

@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 #include <deque>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -39,7 +40,10 @@ struct TurnLog {
         started.emplace_back(start->run, std::move(start->job));
       } else if (const auto* stop = std::get_if<StopJob>(&action)) {
         stopping.insert(stop->run);
-        CHECK(stop_reasons.emplace(stop->run, stop->reason).second);  // told once
+        const bool is_new_reason = stop_reasons.emplace(stop->run, stop->reason).second;
+        MonoTime& kill_at = kill_times.try_emplace(stop->run, kNever).first->second;
+        CHECK((is_new_reason || stop->kill_at < kill_at));  // told once
+        kill_at = stop->kill_at;
       } else if (auto* note = std::get_if<Note>(&action)) {
         notes.push_back(std::move(note->text));
       } else if (std::holds_alternative<WithdrawJobs>(action)) {
@@ -58,6 +62,7 @@ struct TurnLog {
   std::vector<std::pair<RunId, std::shared_ptr<const HeldJob>>> started;
   std::set<RunId> stopping;
   std::set<std::pair<RunId, StopReason>> stop_reasons;
+  std::map<RunId, MonoTime> kill_times;
   std::vector<std::string> notes;
   unsigned withdrawals = 0;
 };

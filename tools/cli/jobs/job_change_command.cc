@@ -1,4 +1,5 @@
 // `headrace job count|stop|remove|retry`, for one job or for all jobs that match a filter.
+#include <functional>
 #include <iostream>
 
 #include "nodes/control/workflow_changes.h"
@@ -11,14 +12,19 @@
 namespace headrace::cli {
 namespace {
 
+constexpr Millis kOwnersAnswer{30000};
+
 struct JobChange {
   std::string verb, done, summary;
-  Result<JobId> (*one)(Client& client, JobId id);  // Returns the ID to print.
-  Result<JobTally> (JobControl::*all)(const JobFilter&, Millis);
+  std::function<Result<JobId>(Client& client, JobId id)> one;  // Returns the ID to print.
+  std::function<Result<JobTally>(JobControl jobs, const JobFilter& filter)> all;
   std::vector<JobState> usual_states{};
   std::vector<std::string> examples{};
+  // These declare and read the options that only this command has.
+  std::function<void(Options&)> declare{};
+  std::function<Result<void>(const Options&)> read{};
 
-  bool retries() const { return all == &JobControl::retry_all; }
+  bool retries() const { return verb == "retry"; }
 };
 
 int change_by_id(const Options& options, Client& client, const JobChange& change) {
@@ -65,12 +71,13 @@ int change_by_filter(const Options& options, Client& client, const JobChange& ch
     if (const auto code = confirm(options, change.verb + " up to " + count_of_jobs(found->count)))
       return *code;
   }
-  return tell((client.jobs().*change.all)(filter, Millis{30000}));
+  return tell(change.all(client.jobs(), filter));
 }
 
 int run_change(const Arguments& arguments, const JobChange& change) {
   Options options("job " + change.verb, "ID... | OPTION...", change.summary);
   options.rest("id");
+  if (change.declare) change.declare(options);
   declare_filter(options);
   if (change.retries()) options.alias("all", "failed");
   options.group("Scope")("yes,y", "Do not ask before changing the selected jobs.");
@@ -86,6 +93,8 @@ int run_change(const Arguments& arguments, const JobChange& change) {
   for (const auto& text : options.all("id")) {
     if (const auto good = check_id_part(text); !good) return options.wrong(good.error().message);
   }
+  if (const auto good = change.read ? change.read(options) : Result<void>{}; !good)
+    return options.wrong(good.error().message);
   auto filter = filter_of(options);
   if (!filter) return options.wrong(filter.error().message);
   if (all_failed) filter->failed = true;
@@ -102,8 +111,8 @@ Result<JobInfo> latest_copy_of(Client& client, const JobId& id) {
   return job;
 }
 
-Result<JobId> stop_one(Client& client, JobId id) {
-  const auto stopped = client.jobs().stop(id);
+Result<JobId> stop_one(Client& client, JobId id, const StopOptions& how) {
+  const auto stopped = client.jobs().stop(id, how, kOwnersAnswer);
   if (!stopped) return fail(stopped.error());
   const auto job = client.get(id);
   // The first root's ID names the workflow, so users also pass it after a retry.
@@ -136,6 +145,17 @@ Result<JobId> retry_one(Client& client, JobId id) {
 }  // namespace
 
 int run_job_stop(const Arguments& arguments) {
+  StopOptions how;
+  const auto declare = [](Options& options) {
+    options.add()("kill-after", text_value("DURATION"),
+                  "Kill a task or a shell command that still runs after DURATION, which may be 0. "
+                  "A job whose worker cannot kill it is not stopped.");
+  };
+  const auto read = [&how](const Options& options) {
+    return options.duration("kill-after").map([&](Millis time) {
+      if (options.has("kill-after")) how.kill_after = time;
+    });
+  };
   return run_change(
       arguments,
       {"stop",
@@ -144,10 +164,15 @@ int run_job_stop(const Arguments& arguments) {
        "becomes STOPPED when its handler returns. Stopping the root of a workflow stops all "
        "unfinished jobs of the workflow, on all owner nodes.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
-       stop_one,
-       &JobControl::stop_all,
+       [&how](Client& client, JobId id) { return stop_one(client, id, how); },
+       [&how](JobControl jobs, const JobFilter& filter) {
+         return jobs.stop_all(filter, how, kOwnersAnswer);
+       },
        {JobState::kQueued, JobState::kDelayed, JobState::kActive},
-       {"headrace job stop 3fa1c07e", "headrace job stop --tag intro --everywhere"}});
+       {"headrace job stop 3fa1c07e", "headrace job stop 3fa1c07e --kill-after 10s",
+        "headrace job stop --tag intro --everywhere"},
+       declare,
+       read});
 }
 
 int run_job_remove(const Arguments& arguments) {
@@ -163,7 +188,7 @@ int run_job_remove(const Arguments& arguments) {
        "other jobs, which stay in the history.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        one,
-       &JobControl::remove_all,
+       [](JobControl jobs, const JobFilter& filter) { return jobs.remove_all(filter); },
        {},
        {"headrace job remove --failed --until 2d --everywhere"}});
 }
@@ -182,7 +207,7 @@ int run_job_retry(const Arguments& arguments) {
        "--all is the same as --failed. The options cover the jobs that "
        "this node owns and the jobs of all cluster queues.",
        retry_one,
-       &JobControl::retry_all,
+       [](JobControl jobs, const JobFilter& filter) { return jobs.retry_all(filter); },
        {JobState::kGivenUp},
        {"headrace job retry 3fa1c07e", "headrace job retry --failed --worker cedar --everywhere"}});
 }

@@ -226,7 +226,8 @@ int run_job_run(const Arguments& arguments) {
     return run_and_tell(run, job, lines);
   };
   const ConsumerOptions how{.parallel = static_cast<unsigned>(*parallel),
-                            .pause_when_failing = !options.has("no-pause")};
+                            .pause_when_failing = !options.has("no-pause"),
+                            .kills_work = true};
   if (const auto added = consumers.add(options.text("topic"), handler, how); !added)
     return ended(options, added.error());
   std::cerr << "headrace: " + node->name() + " runs the jobs at " + options.text("topic") + '\n';

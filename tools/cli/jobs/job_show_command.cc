@@ -32,8 +32,8 @@ std::string block(const JobInfo& job, const JobNodeNames& names) {
   row("topic", job.topic);
   row("queue", cell(job.queue));
   row("state", std::string(to_string(job.state)));
-  text("waits", job.why);
-  if (job.stopping) row("stopping", "it ends when its handler does");
+  text(job.kill_at ? "stopping" : "waits", job.why);
+  if (job.stopping && !job.kill_at) row("stopping", "it ends when its handler does");
   if (job.probation) row("probation", "it runs alone; crashes so far: " + std::to_string(job.crashes));
   text("title", job.title);
   for (const auto& option : job_options()) {

@@ -77,7 +77,11 @@ void JobHandlers::act(const StopJob& action) {
       context_.standstill.holds_up(Standstill::kDeafHandlers, world_.events.now())) {
     return;
   }
-  context_.after(Millis{world_.random.between(1, 50)}, [this, n = action.run] { end_run(n); });
+  Nanos delay = Millis{world_.random.between(1, 50)};
+  // Like a shell command that ignores SIGTERM, the run uses all the time until its kill.
+  if (action.reason == StopReason::kStopped && action.kill_at != kNever)
+    delay = std::max(delay, action.kill_at - context_.now().mono);
+  context_.after(delay, [this, n = action.run] { end_run(n); });
 }
 
 std::vector<job::RunId> JobHandlers::withdraw(job::ConsumerNumber consumer) {

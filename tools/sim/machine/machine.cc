@@ -155,7 +155,7 @@ void Machine::begin_process() {
   if (consumes_) {
     for (const auto& consumer : plan_.consumers) {
       const auto number = process_->peer->add_consumer(
-          now(), {TopicPattern::parse(consumer.topics).value(), consumer.parallel, consumer.marks, plan_.pausable});
+          now(), {TopicPattern::parse(consumer.topics).value(), consumer.parallel, consumer.marks, plan_.pausable, true});
       process_->consumers.try_emplace(number);
       process_->handlers.add_consumer(number, consumer.parallel);
     }

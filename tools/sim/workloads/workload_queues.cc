@@ -42,6 +42,7 @@ void World::stop_some_job() {
   if (unfinished.empty() || !at.up()) return;
   const auto chosen = unfinished[random_.below(unfinished.size())];
   stop.numbers = {chosen.second};
+  if (chosen.first % 2 == 0) stop.kill_after = chosen.first % 5 * 500;
   at.request(std::move(stop), [this, tag = chosen.first](const Result<Answer>& answer) {
     ledger_.job(tag).stopped |= answer && std::get<ChangedJobs>(*answer).count == 1;
   });

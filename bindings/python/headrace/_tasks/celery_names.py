@@ -43,7 +43,7 @@ _ADVICE = {
         "get wait": "call handle.result(timeout)",
         "ready": "use handle.info().done",
         "state status successful failed": "use handle.info().state",
-        "revoke": "call app.client.jobs.stop(handle.id)",
+        "revoke": "call handle.stop(), with kill_after=0 for terminate=True",
         "task_id": "use handle.id",
     },
 }

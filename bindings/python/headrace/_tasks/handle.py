@@ -94,6 +94,20 @@ class TaskHandle(Generic[R_co]):
         """The async form of `info()`."""
         return await self._job.ainfo(_to_seconds(timeout, "timeout"))
 
+    def stop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
+        """Stops the job like `Jobs.stop()`, and kills its task if that outlasts `kill_after`.
+
+        Returns `False` if the job had already finished in another state. Raises `NotFound` if no
+        node has the job, which includes a job whose state is still `"PENDING"`.
+        """
+        return self._job.stop(timeout, kill_after)
+
+    async def astop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
+        """The async form of `stop()`."""
+        from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
+
+        return await blocking(self._job.stop, timeout, kill_after)
+
     def _decode(self, plain: Any, signature: Signature | None) -> R_co:
         result: R_co = plain if signature is None else signature.decode_result(plain)
         return result

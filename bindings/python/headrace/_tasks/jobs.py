@@ -30,6 +30,7 @@ class JobRef(Protocol):
     async def aresult(self, timeout: Seconds | None) -> Any: ...
     def info(self, timeout: Seconds) -> TaskInfo: ...
     async def ainfo(self, timeout: Seconds) -> TaskInfo: ...
+    def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool: ...
 
 
 class StoredJob:
@@ -61,6 +62,9 @@ class StoredJob:
 
         return task_info(await Jobs(self._source.client).get(self.id, timeout))
 
+    def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
+        return self._source.client.jobs.stop(self.id, timeout, kill_after=kill_after)
+
     def _find(self) -> JobHandle:
         if self._handle is None:
             self._handle = self._source.client.jobs.handle(self.id)
@@ -90,6 +94,9 @@ class FollowUpJob:
 
     async def ainfo(self, timeout: Seconds) -> TaskInfo:
         return self._pending() if self._in_parent() else await self._job.ainfo(timeout)
+
+    def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
+        return self._job.stop(timeout, kill_after)
 
     def _in_parent(self) -> bool:
         current = running.get()

@@ -145,6 +145,9 @@ class OutboxJob:
             await asyncio.sleep(wait.next_pause())
         return await StoredJob(self._source, id).aresult(wait.left())
 
+    def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
+        return StoredJob(self._source, self.id).stop(timeout, kill_after)
+
     # A wait reads the table only to notice that the job will never arrive. The wait therefore
     # continues if the connection has been closed, or if only one of the two is async.
 

@@ -24,6 +24,7 @@ WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wa
 HUNG = "hung"  # Like STOPPING, and a thread hangs, whose programs must be killed after the exit.
 # From the child's node, followed by the fields of a `Run`. See core/job/consumer/supervision.h.
 TIME_LIMIT = "time_limit"
+KILLED = "killed"
 FAILED = "failed"
 ALONE = "alone"
 ALONE_ENDED = "alone_ended"

@@ -156,6 +156,8 @@ class Process:
     def _handle_notice(self, word: str, run: Run) -> None:
         if word == channel.TIME_LIMIT:
             self._follow_late_run(run)
+        elif word == channel.KILLED:
+            self._follow_stopped_run(run)
         elif word == channel.FAILED:
             self._outcomes.follow(run)
         elif word == channel.ALONE:
@@ -166,20 +168,29 @@ class Process:
             self.requests.add(word)
 
     def _follow_late_run(self, run: Run) -> None:
+        stack = self._expect_kill(run)
+        message = "job %s at %s has exceeded its time limit; %s"
+        _log.warning("worker.time_limit", message, run.job, run.topic, self._kill_plan + stack)
+        self._outcomes.follow(run, "it ran longer than its time limit", stack)
+
+    def _follow_stopped_run(self, run: Run) -> None:
+        stack = self._expect_kill(run)
+        message = "job %s at %s was stopped, and still runs at the time of its kill; %s"
+        _log.warning("worker.job_killed", message, run.job, run.topic, self._kill_plan + stack)
+        self._outcomes.follow(run, "it was stopped, and its process was killed", stack)
+
+    def _expect_kill(self, run: Run) -> str:
+        """Notes that the child will be killed because of `run`. Returns the run's stack."""
         self.end_is_expected = True
         self._isolated_runs.discard(run)
-        stack = self._stacks.of_jobs(self._outcomes.function_name(run))
-        _log.warning(
-            "worker.time_limit",
-            "job %s at %s has exceeded its time limit; process %d takes no more jobs, and is "
-            "killed when its other jobs have finished, or after %gs%s",
-            run.job,
-            run.topic,
-            self.pid,
-            self._drain,
-            stack,
+        return self._stacks.of_jobs(self._outcomes.function_name(run))
+
+    @property
+    def _kill_plan(self) -> str:
+        return (
+            f"process {self.pid} takes no more jobs, and is killed when its other jobs have "
+            f"finished, or after {self._drain:g}s"
         )
-        self._outcomes.follow(run, "it ran longer than its time limit", stack)
 
     def _follow_crash(self) -> None:
         self.stack_at_exit = self._stacks.of_crash()

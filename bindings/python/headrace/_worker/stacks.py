@@ -8,7 +8,7 @@ import re
 import signal
 import tempfile
 
-SIGNAL = signal.SIGRTMAX  # The child's node raises this signal when a job exceeds its time limit.
+SIGNAL = signal.SIGRTMAX  # The child's node raises this signal before it kills a job that hangs.
 
 _IN_A_JOB = os.path.join(os.sep, "headrace", "_tasks", "runner.py") + '"'
 _THREAD = re.compile(r"^(?:Current thread|Thread) (0x\w+).*(?:\n  File .*)+", re.MULTILINE)

@@ -167,6 +167,10 @@ class JobHandle:
         """Waits like `headrace.JobHandle.result()`. Cancelling the wait does not stop the job."""
         return await job_result(self._sync, timeout)
 
+    async def stop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
+        """Stops the job, like `headrace.Jobs.stop()`."""
+        return await blocking(self._sync.stop, timeout, kill_after=kill_after)
+
 
 class Jobs:
     """The async form of `headrace.Jobs`. Instead of `submit()`, run several `add()` at once."""
@@ -223,9 +227,17 @@ class Jobs:
     count = pooled(_headrace.Jobs.count)
 
     @overload
-    async def stop(self, id: str, timeout: Seconds = 30.0) -> bool: ...
+    async def stop(
+        self, id: str, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None
+    ) -> bool: ...
     @overload
-    async def stop(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
+    async def stop(
+        self,
+        *,
+        timeout: Seconds = 30.0,
+        kill_after: Seconds | None = None,
+        **filter: Unpack[JobFilter],
+    ) -> Tally: ...
     async def stop(self, *args: Any, **kwargs: Any) -> Any:
         """Stops jobs like `headrace.Jobs.stop()`, which cancels their `async def` handlers."""
         return await blocking(self._sync.stop, *args, **kwargs)

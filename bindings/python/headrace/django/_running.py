@@ -193,7 +193,7 @@ def report_failure(backend: _Backend, task: Any, info: JobInfo, why: str, is_fin
     """Sends `task_finished` for an attempt that has failed without an exception of its task."""
     result = _calls.new_result(task, backend.alias, info.id, info.params or {}, info.added)
     _results.apply_info(result, info)
-    if not is_final:  # The job may have moved on since.
+    if not is_final and info.state not in ("STOPPED", "DROPPED"):  # The job may have moved on.
         _results.update(result, status=Status.READY, finished_at=None, _return_value=None)
     try:
         raise JobFailed(why)  # Django's receiver logs the exception that is being handled.

@@ -90,10 +90,17 @@ class CollectedJobs:
     def count(self, *, timeout: Seconds = 30.0, **filter: Any) -> Any:
         return _plus(self._real.count(timeout=timeout, **filter), len(self._matching(filter)))
 
-    def stop(self, id: str | None = None, timeout: Seconds = 30.0, **filter: Any) -> Any:
+    def stop(
+        self,
+        id: str | None = None,
+        timeout: Seconds = 30.0,
+        *,
+        kill_after: Seconds | None = None,
+        **filter: Any,
+    ) -> Any:
         if not filter and (job := self._collected(id)):
-            return self._store.stop(job, "STOPPED")
-        outcome = self._real.stop(id, timeout=timeout, **filter)
+            return self._store.stop(job, "STOPPED", kill_after)
+        outcome = self._real.stop(id, timeout=timeout, kill_after=kill_after, **filter)
         if id is not None:
             return outcome
         jobs = [job for job in self._matching(filter) if job._finished is None]
@@ -242,7 +249,7 @@ class _Info:
 
 
 class _Handle:
-    """Has the ID, `info()` and `result()` of JobHandle."""
+    """Has the ID, `info()`, `result()` and `stop()` of JobHandle."""
 
     existed = False
 
@@ -256,3 +263,6 @@ class _Handle:
 
     def result(self, timeout: Seconds | None = None) -> Any:
         return self._job.result(timeout)
+
+    def stop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
+        return self._job.stop(timeout, kill_after)

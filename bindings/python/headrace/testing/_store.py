@@ -10,11 +10,11 @@ from typing import Any
 
 from .. import _headrace
 from .._failure import NotRetried, describe, original
-from .._headrace import Invalid, NotFound
+from .._headrace import Invalid, NotFound, _to_seconds
 from .._outcome import Cancel, GiveUp, HandBack, deciding
 from .._tasks.app import App, Task
 from .._tasks.failure_hooks import describe_failure
-from .._types import JobState
+from .._types import JobState, Seconds
 from .._workflow_spec import WorkflowSpec
 from ._job import Attempt, QueuedJob, as_stored
 from ._links import Wait
@@ -71,8 +71,10 @@ class MemoryStore:
         for transaction in list(self._transactions.values()):
             await transaction.refresh()
 
-    def stop(self, job: QueuedJob, state: JobState) -> bool:
-        """A running job finishes in `state` when its task returns."""
+    def stop(self, job: QueuedJob, state: JobState, kill_after: Seconds | None = None) -> bool:
+        """A running job finishes in `state` when its task returns. No task is killed."""
+        if kill_after is not None:
+            _to_seconds(kill_after, "kill_after")  # Refuses what a node would refuse.
         with self._lock:
             if job._finished is not None:
                 return job.state == state

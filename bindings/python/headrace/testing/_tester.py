@@ -193,6 +193,9 @@ class _MemoryJob:
         await self._store.refresh()
         return self.info(timeout)
 
+    def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
+        return self._store.stop(self._store.get(self.id), "STOPPED", kill_after)
+
 
 def _runnable_jobs(root: QueuedJob) -> Iterator[QueuedJob]:
     """Yields `root` and the jobs that it waits for, as the caller's runs make them ready."""

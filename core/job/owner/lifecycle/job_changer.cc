@@ -46,11 +46,15 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
   };
   if (call.numbers.empty()) return done({}, {});
   const auto all = std::make_shared<Change>(Change{{}, call.numbers.size(), std::move(done)});
-  const auto use = [this, all, how = call.how, by](Turn& later, const Result<JobPtr>& job) {
+  std::optional<WallTime> kill_at;
+  if (call.kill_after) kill_at = turn.wall + bounded_millis(*call.kill_after);
+  all->result.knows_kills = kill_at.has_value();
+  const auto use = [this, all, how = call.how, kill_at, by](Turn& later,
+                                                            const Result<JobPtr>& job) {
     const bool ends_root =
         job && how != How::kRetry && is_root_of_open_workflow(storage_.workflows(), **job);
     const auto changed =
-        job.and_then([&](const JobPtr& one) { return change_one(later, one, how, by); });
+        job.and_then([&](const JobPtr& one) { return change_one(later, one, how, kill_at, by); });
     ChangedJobs& result = all->result;
     if (changed) {
       result.count += *changed ? 1U : 0U;
@@ -89,7 +93,8 @@ void JobChanger::give_way(const JobId& id, std::function<void()> done) {
 }
 
 // Returns whether the job is, or will be, in the requested state.
-Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how, const AddedBy& by) {
+Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how,
+                                    std::optional<WallTime> kill_at, const AddedBy& by) {
   if (outgoing_.contains_failure(job->number))
     return fail(Code::kUnreachable, "job " + job->id.hex() + " can't be changed now: " + kIsSent);
   if (how == How::kRetry) return retry(turn, job, by).map([] { return true; });
@@ -107,8 +112,7 @@ Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how, cons
     return true;
   }
   if (how == How::kDropWaiting) return drop_unless_begun(turn, active_.at(job->number));
-  stop_run(turn, active_.at(job->number), state);
-  return true;
+  return stop_run(turn, active_.at(job->number), state, kill_at).map([] { return true; });
 }
 
 // Returns false if only the consumer knows whether the job has begun.
@@ -124,12 +128,23 @@ bool JobChanger::drop_unless_begun(Turn& turn, ActiveJob& active) {
 }
 
 // The job stays ACTIVE, and keeps its place, for as long as its handler may run.
-void JobChanger::stop_run(Turn& turn, ActiveJob& active, JobState state) {
+Result<void> JobChanger::stop_run(Turn& turn, ActiveJob& active, JobState state,
+                                  std::optional<WallTime> kill_at) {
   Job& job = *active.job;
+  if (kill_at && active.may_run) {
+    const auto earlier = job.extended->kill_at;
+    if (auto able = earlier ? Result<void>{} : nodes_.check_kill(job, active.window); !able)
+      return able;
+    job.extended.edit().kill_at = std::min(*kill_at, earlier.value_or(*kill_at));
+  }
   job.extended.edit().ends_as = state;
-  if (!active.may_run) return requeuer_.requeue(turn, job.number);
-  storage_.write(turn, job);
-  active_.repeat_order(turn, job.number);
+  if (active.may_run) {
+    storage_.write(turn, job);
+    active_.repeat_order(turn, job.number);
+  } else {
+    requeuer_.requeue(turn, job.number);
+  }
+  return {};
 }
 
 void JobChanger::erase(Turn& turn, const JobPtr& job) {

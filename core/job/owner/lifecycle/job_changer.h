@@ -10,7 +10,7 @@ class JobChanger final {
  public:
   JobChanger(JobStorage& storage, Queues& queues, ActiveJobs& active, JobFetcher& fetcher,
              WaitingJobs& waiting, JobNotifier& notifier, JobFinisher& finisher,
-             JobRequeuer& requeuer, JobAdmission& admission)
+             JobRequeuer& requeuer, JobAdmission& admission, ConsumerNodes& nodes)
       : storage_(storage),
         queues_(queues),
         active_(active),
@@ -19,7 +19,8 @@ class JobChanger final {
         notifier_(notifier),
         finisher_(finisher),
         requeuer_(requeuer),
-        admission_(admission) {}
+        admission_(admission),
+        nodes_(nodes) {}
 
   using Changed = std::function<void(ChangedJobs changed, const After& after)>;
   // Calls `done` once, now or in a later turn.
@@ -35,9 +36,10 @@ class JobChanger final {
 
  private:
   Result<bool> change_one(Turn& turn, const JobPtr& job, call::ChangeJobs::How how,
-                          const AddedBy& by);
+                          std::optional<WallTime> kill_at, const AddedBy& by);
   bool drop_unless_begun(Turn& turn, ActiveJob& active);
-  void stop_run(Turn& turn, ActiveJob& active, JobState state);
+  Result<void> stop_run(Turn& turn, ActiveJob& active, JobState state,
+                        std::optional<WallTime> kill_at);
   void erase(Turn& turn, const JobPtr& job);
   Result<void> retry(Turn& turn, const JobPtr& job, const AddedBy& by);
   std::uint64_t excess_of(const Queue& queue) const;
@@ -52,6 +54,7 @@ class JobChanger final {
   JobFinisher& finisher_;
   JobRequeuer& requeuer_;
   JobAdmission& admission_;
+  ConsumerNodes& nodes_;
   OutgoingJobs& outgoing_ = waiting_.outgoing();
   std::size_t fetching_ = 0;  // The jobs that are being read in order to be dropped.
   MonoTime paused_until_{};

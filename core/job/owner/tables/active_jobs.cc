@@ -9,9 +9,14 @@ constexpr Millis kOrderAgain{1000};
 
 }  // namespace
 
-Order order_for(const Job& job) {
-  return {job.number, job.dispatch->token,
-          job.extended->ends_as ? Order::Say::kStop : Order::Say::kGoOn};
+Order order_for(const Now& now, const Job& job) {
+  Order order{job.number, job.dispatch->token,
+              job.extended->ends_as ? Order::Say::kStop : Order::Say::kGoOn};
+  if (const auto& kill_at = job.extended->kill_at) {
+    const auto left = std::chrono::ceil<Millis>(std::max(*kill_at, now.wall) - now.wall);
+    order.kill_in = static_cast<std::uint64_t>(left.count());
+  }
+  return order;
 }
 
 std::vector<std::uint64_t> ActiveJobs::unsent(
@@ -129,7 +134,7 @@ void ActiveJobs::send_orders(Turn& turn) {
   for (const auto number : ordered_) {
     const ActiveJob& active = at(number);
     if (active.window != nullptr && !active.window->takes_orders) continue;
-    Order order = order_for(*active.job);
+    Order order = order_for(turn, *active.job);
     if (active.revoked) order.say = Order::Say::kOver;
     order.doubts = active.stage == ActiveJob::Stage::kDetached;
     // A stop must be durable before the handler acts on it, or a restart could forget the stop.

@@ -13,7 +13,7 @@
 namespace headrace::job {
 
 // The order that tells an active job's consumer to go on, or to stop.
-Order order_for(const Job& job);
+Order order_for(const Now& now, const Job& job);
 
 class ActiveJobs final {
  public:

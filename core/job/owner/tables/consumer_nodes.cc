@@ -56,6 +56,29 @@ std::string ConsumerNodes::worker_name(const NodeId& node) const {
   return display_name(host_of(entry->facts.name, entry->facts.tags), entry->facts.name);
 }
 
+Result<void> ConsumerNodes::check_kill(const Job& job, const Window* window) const {
+  const Dispatch& dispatch = *job.dispatch;
+  const Entry* node = find(dispatch.consumer);
+  std::optional<bool> can_kill;
+  if (window != nullptr) {  // A window outlasts the advert of a consumer that drains.
+    can_kill = window->can_kill;
+  } else if (node != nullptr && !node->away && node->life == dispatch.consumer_incarnation) {
+    const auto advert =
+        std::ranges::find(node->consumers, dispatch.consumer_number, &ConsumerAdvert::number);
+    if (advert != node->consumers.end()) can_kill = advert->can_kill;
+  }
+  if (can_kill.value_or(false)) return {};
+  const auto refusal = [&](const char* why) {
+    return "cannot kill job " + job.id.hex() + ": its worker " + worker_name(dispatch.consumer) +
+           ' ' + why + "; a stop without a kill still works";
+  };
+  if (!can_kill) return fail(Code::kUnreachable, refusal("is offline, or has stopped taking jobs"));
+  if (node != nullptr && !supports(node->facts.level, Feature::kJobKills))
+    return fail(Code::kInvalid, refusal("runs release 0.3 or earlier"));
+  return fail(Code::kInvalid,
+              refusal("runs it neither as a shell command nor in a process of `headrace worker`"));
+}
+
 void ConsumerNodes::open_all_windows(Turn& turn) {
   for (const auto& [id, node] : nodes_) open_windows(turn, id, node);
 }
@@ -82,6 +105,7 @@ void ConsumerNodes::open_windows(Turn& turn, const NodeId& id, const Entry& node
                         .slots = std::max(advert.parallel, 1U),
                         .takes_orders = supports(node.facts.level, Feature::kJobOrders),
                         .takes_level = supports(node.facts.level, Feature::kLargeOutputs),
+                        .can_kill = advert.can_kill,
                         .heard = turn.mono},
                        advertised_topics(node.consumers, advert.number));
     }

@@ -37,6 +37,9 @@ class ConsumerNodes final {
   const Entry* find(const NodeId& node) const;
   const Entry& at(const NodeId& node) const { return nodes_.at(node); }
   std::string worker_name(const NodeId& node) const;  // For messages. The ID if there is no name.
+  // Succeeds if the consumer of this active job is known to obey the order of a kill. `window` is
+  // null for a detached job.
+  Result<void> check_kill(const Job& job, const Window* window) const;
 
   void open_all_windows(Turn& turn);
   void open_new_windows(Turn& turn) {  // For the queues that have got their first job.

@@ -229,14 +229,14 @@ void QueueStatistics::explain(JobInfo& info, const Job& job) const {
   if (lane != nullptr)
     info.why = waiting_.outgoing().contains(job.number) ? kIsSent : why_waits(*lane);
   if (const auto* rerouted = rerouted_.find(job.number)) info.why = why_rerouted(*rerouted);
-  if (info.state == JobState::kActive) info.why = reachability_.why_undelivered(job.number);
+  if (info.state == JobState::kActive) info.why = why_active(info);
   explain_parts(storage_.workflows(), info);
 }
 
 void QueueStatistics::explain(std::vector<JobInfo>& jobs) const {
   std::map<const Lane*, std::string> known;
   for (JobInfo& job : jobs) {
-    if (job.state == JobState::kActive) job.why = reachability_.why_undelivered(job.number);
+    if (job.state == JobState::kActive) job.why = why_active(job);
     explain_parts(storage_.workflows(), job);
     if (job.state != JobState::kQueued) continue;
     if (const auto* rerouted = rerouted_.find(job.number)) {
@@ -251,6 +251,13 @@ void QueueStatistics::explain(std::vector<JobInfo>& jobs) const {
     if (!known.contains(lane)) known[lane] = why_waits(*lane);
     job.why = known[lane];
   }
+}
+
+std::string QueueStatistics::why_active(const JobInfo& job) const {
+  auto why = reachability_.why_undelivered(job.number);
+  if (!job.kill_at) return why;
+  const auto kill = "it was stopped, and its kill is due at " + format_rfc3339(*job.kill_at);
+  return why.empty() ? kill : fit_text(kill + "; " + why, limits::kErrorBytes);
 }
 
 std::string QueueStatistics::why_waits(const Queue& queue, const QueueScan::Oldest& first) const {

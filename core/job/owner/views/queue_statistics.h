@@ -59,6 +59,7 @@ class QueueStatistics final {
                       std::uint64_t number);
   void end_scrape_step(const Now& now, Scrape& scrape);
 
+  std::string why_active(const JobInfo& job) const;
   std::string why_waits(const Queue& queue, const QueueScan::Oldest& first) const;
   std::string why_waits(const Lane& lane) const;
   std::string why_behind(const Lane& lane) const;

@@ -47,6 +47,7 @@ void LostRuns::lose(Turn& turn, std::uint64_t number, LossProof proof) {
   if (until > turn.mono) return active_.detach(turn, active, until);
   if (active.exceeded_limit != Millis{})
     return completions_.fail_killed(turn, job, active.exceeded_limit);
+  if (active.will_be_killed && job->extended->kill_at) return end_killed(turn, *job);
   const Dispatch dispatch = *job->dispatch;
   const bool reports = active.window == nullptr || active.window->takes_orders;  // Not release 0.1.
   // A run that has waited for other jobs may have added the job that causes the kill.
@@ -62,6 +63,15 @@ void LostRuns::lose(Turn& turn, std::uint64_t number, LossProof proof) {
   job->extended.edit().lapsed = dispatch;
   storage_.write(turn, *job);
   active_.leases().remember_lapsed(job);
+}
+
+// The job has been stopped, so requeuing it gives it its final state.
+void LostRuns::end_killed(Turn& turn, Job& job) {
+  storage_.log_interrupted(turn, job, DeliveryOutcome::kStopped, "its process was killed");
+  job.deliveries = job.dispatch->deliveries;
+  job.consumer = job.dispatch->consumer;
+  job.started = job.dispatch->started;
+  requeuer_.requeue(turn, job.number);
 }
 
 void LostRuns::count_loss(Turn& turn, const JobPtr& job) {
@@ -93,7 +103,7 @@ void LostRuns::on_returned(Turn& turn, const ActiveJob& active, bool started) {
 void LostRuns::log_lost(const Now& now, const ActiveJob& active, LossProof proof, bool is_crash) {
   std::string_view why = "the worker's process ended";
   if (active.will_be_killed) {
-    why = "the worker was killed because another job exceeded its time limit";
+    why = "the worker was killed because another job exceeded its time limit or ignored a stop";
   } else if (proof == LossProof::kNone) {
     why = "the owner lost contact with the worker";
   } else if (proof == LossProof::kReopened) {

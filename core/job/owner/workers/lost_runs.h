@@ -30,6 +30,7 @@ class LostRuns final {
   void on_returned(Turn& turn, const ActiveJob& active, bool started);
 
  private:
+  void end_killed(Turn& turn, Job& job);
   void count_loss(Turn& turn, const JobPtr& job);
   void log_lost(const Now& now, const ActiveJob& active, LossProof proof, bool is_crash);
 

@@ -17,7 +17,7 @@ void RunReports::on_report(Turn& turn, const NodeId& from, Report report) {
     window->report_sent = report.sent;
     window->report_heard = turn.mono;
   }
-  Order order = order_for(*active->job);
+  Order order = order_for(turn, *active->job);
   order.sent = report.sent;
   Queue& queue = *queues_.lane(active->job->lane).queue;
   if (report.asks_start && queue.spec.interval != Nanos{}) {
@@ -25,7 +25,9 @@ void RunReports::on_report(Turn& turn, const NodeId& from, Report report) {
     order.wait = static_cast<std::uint64_t>(wait.count());
     if (wait > kLongestStartWait) return turn.send(from, wire::Lane::kControl, to_message(order));
   }
-  const After after = record(turn, *active, report);
+  After after = record(turn, *active, report);
+  // As in ActiveJobs::send_orders(), a stop must be durable before the consumer acts on it.
+  if (order.say == Order::Say::kStop) after = turn.after(active->job->level);
   active_.follow_wait(report.number, report.awaited);
   order.stalled =
       window != nullptr && window->takes_level && active_.waits().is_stalled(report.number);
@@ -39,9 +41,7 @@ After RunReports::record(Turn& turn, ActiveJob& active, Report& report) {
   active.may_run = true;
   active.purged_until = {};
   active.will_be_killed |= report.will_be_killed;
-  if (report.exceeded_limit != 0)
-    active.exceeded_limit =
-        Millis{std::min<std::uint64_t>(report.exceeded_limit, Millis{kLongestDuration}.count())};
+  if (report.exceeded_limit != 0) active.exceeded_limit = bounded_millis(report.exceeded_limit);
   if (report.notes && report.serial > active.notes_serial) {
     active.notes_serial = report.serial;
     storage_.set_notes(turn, job, std::move(*report.notes));
