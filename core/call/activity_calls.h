@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "core/call/action.h"
@@ -43,6 +44,73 @@ struct ReadHistory {
 
   NodeId addressee() const { return node; }
   void fields(auto& f) { f.id(node); }
+};
+
+// The jobs that finished or were retried during some time, and the jobs at the end of that time.
+struct HistoryCounts {
+  std::uint64_t succeeded = 0, failed = 0, retried = 0;
+  std::uint64_t waiting = 0, running = 0;
+
+  HistoryCounts levels() const { return {.waiting = waiting, .running = running}; }
+  // Adds the jobs of another owner during the same time.
+  void operator+=(const HistoryCounts& other) {
+    *this = {succeeded + other.succeeded, failed + other.failed, retried + other.retried,
+             waiting + other.waiting, running + other.running};
+  }
+  // Extends the time by the time of `later`.
+  void append(const HistoryCounts& later) {
+    waiting = running = 0;
+    *this += later;
+  }
+  bool operator==(const HistoryCounts&) const = default;
+  void fields(auto& f) {
+    f.number(succeeded).number(failed).number(retried).number(waiting).number(running);
+  }
+};
+
+// Consecutive intervals, each of which has these counts. Interval `n` begins at `n` steps.
+struct HistorySpan {
+  static constexpr std::uint64_t kLastInterval = std::uint64_t{1} << 40;
+
+  std::uint64_t first = 0, intervals = 1;
+  HistoryCounts counts{};
+
+  bool operator==(const HistorySpan&) const = default;
+  void fields(auto& f) {
+    f.number(first, kLastInterval).number(intervals, kLastInterval).one(counts);
+  }
+};
+
+struct HistoryResolution {
+  static constexpr std::size_t kMostSpans = 1'024;  // Leaves room for later releases.
+
+  Millis step{};
+  std::vector<HistorySpan> spans{};  // Oldest first. The last span is the present interval.
+
+  void fields(auto& f) { f.millis(step).list(spans, kMostSpans); }
+};
+
+struct QueueHistory {
+  static constexpr std::size_t kMostResolutions = 8;  // Leaves room for later releases.
+  static constexpr std::uint64_t kLastTime = std::uint64_t{1} << 53;
+
+  std::uint64_t time = 0;  // The present in milliseconds, by the clock of the history.
+  std::vector<HistoryResolution> resolutions{};
+
+  void fields(auto& f) { f.number(time, kLastTime).list(resolutions, kMostResolutions); }
+};
+
+struct ReadQueueHistory {
+  static constexpr Kind kKind{132};
+  static constexpr Server kServer = Server::kAnyStore;
+  static constexpr Action kAction = Action::kRead;
+  static constexpr Need kNeeds{Feature::kQueueHistory, "stores no history"};
+  using Answer = Bytes;  // A QueueHistory.
+  NodeId node{};         // Zero means any node with a store.
+  std::string queue{};   // Empty means all queues together.
+
+  NodeId addressee() const { return node; }
+  void fields(auto& f) { f.id(node).text(queue, limits::kQueueNameBytes); }
 };
 
 // The traffic between the answering node and one node, which may be the answering node itself.

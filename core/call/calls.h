@@ -45,7 +45,7 @@ using Any =
                  Transact, Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver, ChangeSchedule,
                  ViewSchedules, FindIds, ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics,
                  Revoke, Reload, PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity,
-                 ViewReplica, ChangeReplicas, ReadParts, FindWaits, PutOutcomes>;
+                 ViewReplica, ChangeReplicas, ReadParts, FindWaits, PutOutcomes, ReadQueueHistory>;
 
 // Whether a node of release 0.1 would leave the call unanswered, and the error to return instead.
 bool needs_queues(const Any& call);

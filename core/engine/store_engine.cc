@@ -68,7 +68,8 @@ Result<void> StoreEngine::open(const Snapshot& store) {
       .map([&] { jobs_.publish_alarms(); })
       .and_then([&] { return transfer_.open(store); })
       .map([&] { workflows_.open(); })
-      .and_then([&] { return schedules_.open(store); });
+      .and_then([&] { return schedules_.open(store); })
+      .map([&] { history_.open(store); });
 }
 
 // --- Calls.
@@ -93,7 +94,7 @@ bool StoreEngine::hold(Ticket ticket, call::Any& call) {
 
 template <typename Use>
 void StoreEngine::with_services(const Use& use) {
-  use(settings_, queues_, jobs_, durables_, transfer_, workflows_, schedules_);
+  use(settings_, queues_, jobs_, durables_, transfer_, workflows_, schedules_, history_);
 }
 
 void StoreEngine::serve(Ticket ticket, call::Any& call) {
@@ -245,6 +246,7 @@ void StoreEngine::end_turn(bool can_send) {
   parts_.for_adds.end_turn(turn_);
   jobs_.end_turn();
   parts_.settings.end_turn(turn_);
+  history_.end_turn();
 }
 
 MonoTime StoreEngine::next_timer(const Now& now) const {
@@ -267,6 +269,7 @@ bool StoreEngine::relayed() const {
 void StoreEngine::leave() {
   transfer_.warn_of_stranded_jobs();
   parts_.relay->leave(turn_);
+  history_.leave();
 }
 
 void StoreEngine::metrics(MetricList& out) const {

@@ -12,6 +12,7 @@
 #include "core/engine/backlog_service.h"
 #include "core/engine/durable_service.h"
 #include "core/engine/generation_service.h"
+#include "core/engine/history/history_service.h"
 #include "core/engine/job_service.h"
 #include "core/engine/queue_service.h"
 #include "core/engine/schedule_service.h"
@@ -77,6 +78,7 @@ class StoreEngine final : public StorePort {
   // Call after a turn's inputs. With `can_send`, the first commit is synced, so messages leave.
   void end_turn(bool can_send);
   MonoTime next_timer(const Now& now) const;
+  MonoTime next_sample() const { return history_.next_sample(); }
 
   // --- Closing. The Peer describes these.
   void stop_consuming() { backlog_.tell_backlog(); }
@@ -109,6 +111,7 @@ class StoreEngine final : public StorePort {
   TransferService transfer_{parts_};
   WorkflowService workflows_{parts_};
   ScheduleService schedules_{parts_};
+  HistoryService history_{parts_};
 };
 
 }  // namespace headrace

@@ -257,7 +257,9 @@ MonoTime Peer::next_timer(const Now& now) const {
                    engine_ ? engine_->next_timer(now) : kNever});
 }
 
-MonoTime Peer::next_sample() const { return std::min(activity_.next_sample(), progress_->next_look()); }
+MonoTime Peer::next_sample() const {
+  return std::min({activity_.next_sample(), progress_->next_look(), engine_ ? engine_->next_sample() : kNever});
+}
 
 // --- What it knows.
 

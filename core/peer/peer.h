@@ -113,8 +113,8 @@ class Peer final : private NodePort {
   // --- Once after the inputs of a turn.
   TurnOutput end_turn(const Now& now);
   MonoTime next_timer(const Now& now) const;
-  // The ActivityLog or the ProgressWatch needs a turn at this time. It is no timer, because the protocol does not
-  // depend on it.
+  // The ActivityLog, the stored history or the ProgressWatch needs a turn at this time. It is no timer, because the
+  // protocol does not depend on it.
   MonoTime next_sample() const;
 
   // --- What it knows.

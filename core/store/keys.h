@@ -17,6 +17,7 @@ namespace headrace::keys {
 
 enum class Space : char {
   kErrors = 'E',      // job number
+  kHistory = 'H',     // see core/engine/history
   kContents = 'J',    // number of the first job in the row
   kRetained = 'K',    // topic
   kLane = 'L',        // lane number

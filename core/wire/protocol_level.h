@@ -44,6 +44,7 @@ enum class Feature : std::uint8_t {
   kStoreMoves = 4,       // An owner heeds held places, and takes failed jobs and durable events.
   kOutboxForwards = 4,
   kScheduleMoves = 4,
+  kQueueHistory = 4,
   kJobCredentials = 4,  // An owner records the credential that has added a job.
   kJobHeaders = 4,
   kLargeOutputs = 4,  // A job may add as many jobs and events as a transaction.

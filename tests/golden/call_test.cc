@@ -155,6 +155,9 @@ TEST_CASE("A node's history and activity have the bytes of the specification") {
   CHECK(check_call("call_read_history", call::ReadHistory{kTwo}).node == kTwo);
   const call::NodeHistory history{{{Millis{300}, 1, 2, 3, 4, 5, {6, 7, 8}}}};
   CHECK(to_hex(call::to_bytes(history)) == to_hex(golden("history_body")));
+  CHECK(check_call("call_read_queue_history", call::ReadQueueHistory{kTwo, "q"}).queue == "q");
+  const call::QueueHistory stored{30'000, {{Millis{10'000}, {{2, 1, {3, 4, 5, 6, 7}}}}}};
+  CHECK(to_hex(call::to_bytes(stored)) == to_hex(golden("queue_history_body")));
   CHECK(check_call("call_read_activity", call::ReadActivity{kTwo, true}).topics);
   const call::NodeActivity activity{
       Millis{300}, {{kTwo, 1, 2, 3, 4, 5}}, {{"a", {4, 5, 6}, {1, 2, 3}}}, "\x90", 7};

@@ -1,4 +1,4 @@
-// The routes that show what the nodes have counted: the last hour, the links and the topics.
+// The routes that show what the nodes have counted: the links and the topics.
 #include <algorithm>
 #include <chrono>
 #include <map>
@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/call/activity_calls.h"
 #include "core/call/event_row.h"
 #include "core/wire/protocol_level.h"
-#include "tools/console/history_series.h"
 #include "tools/console/member_answers.h"
 #include "tools/console/routes.h"
 
@@ -19,40 +19,9 @@ namespace {
 
 WallTime activity_time() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
 
-// A member that was silent only because its disk hangs has a report, and answers these calls.
-control::FanOut activity_fan_out(const Request& request) {
-  return {request.target(), request.timeout(), control::FanOut::Timeout::kStrict};
-}
-
 // A node that has just started would report a huge rate for its first event.
 double recent_rate(std::uint64_t count, Millis span) {
   return static_cast<double>(count) / std::max(std::chrono::duration<double>(span).count(), 1.0);
-}
-
-Result<Json> answer_history(const Request& request) {
-  const auto step = request.duration("step").value().value_or(Millis{60'000});
-  if (!std::set<Millis::rep>{10'000, 30'000, 60'000, 300'000}.contains(step.count()))
-    return fail(Code::kInvalid, "invalid parameter step: use 10, 30, 60 or 300 seconds");
-  const auto survey = request.survey().value();
-  const auto now = activity_time();
-  auto nodes = activity_fan_out(request);
-  auto all = collect_answers<call::NodeHistory>(nodes, *survey, call::ReadHistory{});
-  HistorySeries series(now, std::chrono::floor<std::chrono::seconds>(step));
-  Json partial = Json::array();
-  for (const auto& [member, history] : all.answers) {
-    series.add(history);
-    if (!member->has_store || history.samples.empty()) continue;
-    const WallTime since = now - history.samples.front().age;
-    if (since <= series.start()) continue;
-    partial.push_back({{"id", member->id.hex()},
-                       {"name", display_name(*member)},
-                       {"since", format_rfc3339(since)}});
-  }
-  Json answer = series.json();
-  answer["time"] = format_rfc3339(now);
-  answer["partial"] = std::move(partial);
-  answer["missing"] = std::move(all.missing);
-  return answer;
 }
 
 Json consumer_windows_json(const std::vector<QueueConsumer>& consumers) {
@@ -250,7 +219,6 @@ Result<Json> answer_topics(const Request& request) {
 }  // namespace
 
 void add_activity_routes(Routes& routes) {
-  routes.get("/api/history", {"step"}, answer_history);
   routes.get("/api/cluster", {}, answer_cluster);
   routes.get("/api/topics", {}, answer_topics);
 }

@@ -10,6 +10,7 @@
 #include "tools/cli/daemon/daemon_signals.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
+#include "tools/console/periodic_thread.h"
 #include "tools/console/site.h"
 
 namespace headrace::cli {
@@ -131,6 +132,13 @@ Result<void> serve_console(const Options& options) {
       access->listen, [&site](const daemon::HttpRequest& http) { return site.respond(http); },
       console::Site::http_options());
   if (!server) return fail(server.error().code, "option --http: " + server.error().message);
+  console::PeriodicThread slow_tasks;
+  auto started = slow_tasks.start("hr-refresh", std::chrono::minutes{1}, [&] {
+    const auto current = link.session();
+    if (!current) return;
+    for (const auto& task : routes.slow_tasks) task({Json::object(), *current, cache});
+  });
+  if (!started) return started;
   print_console_address(options, (*server)->url(), *access);
 
   while (signals.next(Millis{1000}) != DaemonSignals::Wish::kEnd) {

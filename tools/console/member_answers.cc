@@ -4,14 +4,15 @@
 #include <string>
 
 namespace headrace::console {
-namespace {
+
+control::FanOut activity_fan_out(const Request& request) {
+  return {request.target(), request.timeout(), control::FanOut::Timeout::kStrict};
+}
 
 Json missing_member_json(const NodeId& id, const std::string& name, const char* reason,
                          const std::string& message) {
   return {{"id", id.hex()}, {"name", name}, {"reason", reason}, {"message", message}};
 }
-
-}  // namespace
 
 Json unasked_members(const status::Survey& survey) {
   Json missing = Json::array();

@@ -1,6 +1,7 @@
 // Collects the members' answers to one question, and notes whose answer is missing and why.
 #pragma once
 
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,11 @@ struct MemberAnswers {
   Json missing = Json::array();                           // As the routes send it.
 };
 
+// Also asks a member that was silent only because its disk hangs, since that member has a report.
+control::FanOut activity_fan_out(const Request& request);
+
+Json missing_member_json(const NodeId& id, const std::string& name, const char* reason,
+                         const std::string& message);
 // The offline owners, and the live members that cannot be asked for their activity.
 Json unasked_members(const status::Survey& survey);
 // Adds nothing for a worker that has gone since the survey.

@@ -56,9 +56,15 @@ struct Routes {
   }
   // Runs `task` about once a second, also while no page is open. The task must not block.
   void every_second(std::function<void()> task) { tasks.push_back(std::move(task)); }
+  // Runs `task` at the start and then once a minute, while the console's node answers. The task may
+  // wait for calls.
+  void every_minute(std::function<void(const Request&)> task) {
+    slow_tasks.push_back(std::move(task));
+  }
 
   std::map<std::string, Route> by_path;  // A path has one method.
   std::vector<std::function<void()>> tasks;
+  std::vector<std::function<void(const Request&)>> slow_tasks;
 
  private:
   void add(std::string path, Route route) { by_path.emplace(std::move(path), std::move(route)); }
@@ -69,6 +75,7 @@ Routes all_routes();
 // Each subject has one file of routes.
 void add_status_routes(Routes& routes);
 void add_activity_routes(Routes& routes);
+void add_history_routes(Routes& routes);
 void add_host_routes(Routes& routes);
 void add_tail_routes(Routes& routes);
 void add_job_routes(Routes& routes);

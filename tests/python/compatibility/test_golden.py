@@ -240,6 +240,8 @@ EXPECTED = {
     ],
     "call_read_history": [[128, 5, TWO]],
     "history_body": [[[[300, 1, 2, 3, 4, 5, 6, 7, 8]]]],
+    "call_read_queue_history": [[132, 5, TWO, "q"]],
+    "queue_history_body": [[30000, [[10000, [[2, 1, [3, 4, 5, 6, 7]]]]]]],
     "call_read_activity": [[129, 5, TWO, True]],
     "activity_body": [[300, [[TWO, 1, 2, 3, 4, 5]], [["a", [4, 5, 6], [1, 2, 3]]], b"\x90", 7]],
     "call_read_report": [[127, 5, TWO]],

@@ -63,6 +63,17 @@ def test_a_node_of_a_release_with_a_console_is_shown_in_full(node, tmp_path, rel
                 assert server.get("queues")["older_owners"] == []
 
 
+def test_release_0_3_opens_a_store_with_a_history_and_keeps_it(node, tmp_path):
+    with headrace.Node(name="old", data=tmp_path / "old") as first:
+        first.consume("work", lambda job: None)
+        first.jobs.add("work").result(PATIENCE)
+    code = 'assert node.jobs.count(state="SUCCEEDED") == 1'
+    with released_node("0.3.0", tmp_path, node, code), Server(node) as server:
+        server.wait("history", lambda week: reasons(week) == {"old": "released"}, range="7d")
+    with headrace.Node(name="old", data=tmp_path / "old") as again, Server(again) as server:
+        server.wait("history", lambda week: sum(filter(None, week["succeeded"])) == 1, range="7d")
+
+
 @pytest.mark.parametrize("release", ["0.1", "0.2"])
 def test_an_owner_of_an_earlier_release_is_searched_or_named(
     node: headrace.Node, tmp_path: Path, release: str

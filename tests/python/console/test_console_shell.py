@@ -152,13 +152,14 @@ def test_a_trouble_links_to_its_cause_and_every_section_fits_a_phone(ui, console
 @pytest.mark.ci
 def test_the_charts_of_an_older_cluster_have_a_point_for_each_minute(ui, console):
     # The hour ends at 07:00:20, so the last minute has two points of 10 s.
-    history = {"start": "2027-01-01T06:00:20Z", "step": 10, "partial": []}
+    history = {"start": "2027-01-01T06:00:20Z", "step": 10}
+    history |= {"partial": [], "gaps": [], "last_known": []}
     history |= {"succeeded": [1] * 360, "failed": [None] * 360, "waiting": list(range(360))}
     history["missing"] = [{"name": MARKUP, "reason": "released"}]
     page = ui.open(console, "/nowhere", timezone_id="UTC")
     page.route("**/api/history*", lambda route: route.fulfill(json=history))
     ui.go(page, "/")
-    ui.shows_as_text(page, "Jobs in the last hour", f"{MARKUP} (release 0.1 or 0.2)", "no history")
+    ui.shows_as_text(page, "Jobs in the last hour", f"{MARKUP} (older release)", "no history")
     await_charts(page)
     succeeded, failed, waiting = page.evaluate(
         "Object.values(Chart.instances).map(({data}) => [...data.datasets[0].data])"

@@ -3,7 +3,7 @@
 
 #include "core/peer/activity_log.h"
 #include "core/topic/topic_counters.h"
-#include "tests/unit/peer/peer_world.h"
+#include "tests/unit/peer/job_world.h"
 
 namespace headrace {
 namespace {
@@ -98,6 +98,36 @@ TEST_CASE("a node samples its jobs without being asked") {
   REQUIRE(history.samples.size() >= 4);
   CHECK(history.samples.front().waiting == 0);
   CHECK(history.samples.at(history.samples.size() - 2).waiting == 1);
+}
+
+TEST_CASE("an owner stores the counts of each queue, and writes nothing for them while idle") {
+  JobWorld w;
+  const auto totals = [&](const std::string& queue) {
+    call::QueueHistory history;
+    REQUIRE(call::from_bytes(w.request(call::ReadQueueHistory{.queue = queue}).value(), history));
+    call::HistoryCounts sum;
+    for (const auto& span : history.resolutions.at(0).spans) sum.append(span.counts);
+    return sum;
+  };
+  const auto idle_commits = [&] {
+    for (int second = 0; second < 30; ++second) w.advance(Millis{1'000});
+    const auto before = w.owner.synced;
+    for (int second = 0; second < 60; ++second) w.advance(Millis{1'000});
+    return w.owner.synced - before;
+  };
+  w.meet();
+  w.set({{"suspended", true}}, "held");
+  NewJob held = new_job();
+  held.extras.edit().queue = "held";
+  w.add_jobs(3, held);
+  w.add_jobs(1);
+  w.finish(w.worker(), 0);
+  CHECK(idle_commits() == 0);
+  REQUIRE(w.restart(w.owner));
+  CHECK(idle_commits() == 0);
+  CHECK(totals("") == call::HistoryCounts{.succeeded = 1, .waiting = 3});
+  CHECK(totals("default") == call::HistoryCounts{.succeeded = 1});
+  CHECK(totals("held") == call::HistoryCounts{.waiting = 3});
 }
 
 }  // namespace headrace

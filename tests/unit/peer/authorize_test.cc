@@ -144,6 +144,7 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::ReadActivity{}, "nva"},
       {call::ReadHistory{}, "nva"},
       {call::ReadMetrics{}, "nva"},
+      {call::ReadQueueHistory{}, "nva"},
       {call::ReadQueueMetrics{}, "nva"},
       {call::ReadParts{}, "nva"},
       {call::ReadReport{}, "nva"},

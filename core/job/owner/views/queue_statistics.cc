@@ -201,6 +201,11 @@ void QueueStatistics::measure_oldest(Turn& turn, const std::shared_ptr<Scrape>& 
   });
 }
 
+std::uint64_t QueueStatistics::queued(const Queue& queue) const {
+  const auto* rerouted = rerouted_.of(queue);
+  return queue.waiting + (rerouted != nullptr ? rerouted->size() : 0);
+}
+
 void QueueStatistics::end_scrape_step(const Now& now, Scrape& scrape) {
   if (--scrape.open > 0) return;
   call::QueueMetrics metrics;
@@ -208,8 +213,7 @@ void QueueStatistics::end_scrape_step(const Now& now, Scrape& scrape) {
   for (const auto& [name, spec] : queues_.table()->all()) {
     if (metrics.queues.size() == limits::kMetricQueues) break;
     const Queue& queue = queues_.of(spec);
-    const auto* rerouted = rerouted_.of(queue);
-    const auto queued = queue.waiting + (rerouted != nullptr ? rerouted->size() : 0);
+    const auto queued = this->queued(queue);
     const Micros oldest = queued > 0 ? queue.oldest_wait : Micros{0};
     metrics.queues.push_back({.name = name,
                               .suspended = spec.suspended,

@@ -37,6 +37,7 @@ class QueueStatistics final {
   using Measured = std::function<void(call::QueueMetrics metrics)>;
   void measure_queues(Turn& turn, Measured done);
 
+  std::uint64_t queued(const Queue& queue) const;
   call::WorkflowReport workflows() { return report_workflows(storage_.workflows(), queues_); }
 
   // These two set JobInfo::why. The second one is for the results of a search.

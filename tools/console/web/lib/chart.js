@@ -1,7 +1,7 @@
 // Charts over time. Chart.js is loaded when the first chart appears, so it delays no page.
 
 import { h, redraw } from "./dom.js";
-import { clock, count } from "./format.js";
+import { clock, count, dateTime } from "./format.js";
 
 /**
  * @typedef {object} ChartOptions
@@ -9,12 +9,35 @@ import { clock, count } from "./format.js";
  * @property {"bar" | "line"} type Bars for counts in an interval, lines for levels.
  * @property {number[]} times Evenly spaced, in milliseconds.
  * @property {(number | null)[]} values One for each time. An unknown value is null.
+ * @property {boolean[]} incomplete One for each time. These times are shaded.
  * @property {string} name Stands before a value in the tooltip.
  * @property {import("./ui.js").Tone} tone
  */
 
 const LIBRARY = "../vendor/chart.js";
 const COMPACT = new Intl.NumberFormat("en-US", { notation: "compact" });
+const WEEKDAY = new Intl.DateTimeFormat("en-US", { weekday: "short" });
+const MINUTE = 60_000;
+const DAY = 1440 * MINUTE;
+// The axis uses the first of these distances that gives fewer than eight labels.
+const LABEL_PERIODS = [3 * MINUTE, 15 * MINUTE, DAY / 4, DAY];
+
+// A plugin of Chart.js, which shades the incomplete times.
+const SHADING = {
+  id: "shading",
+  /** @type {(chart: any, args: unknown, options: {at: boolean[], colour: string}) => void} */
+  beforeDraw({ ctx, chartArea: { left, right, top, height }, scales: { x } }, _, { at, colour }) {
+    const half = (x.getPixelForValue(1) - x.getPixelForValue(0)) / 2;
+    ctx.save();
+    ctx.fillStyle = colour;
+    at.forEach((shaded, index) => {
+      const from = Math.round(Math.max(x.getPixelForValue(index) - half, left));
+      const to = Math.round(Math.min(x.getPixelForValue(index) + half, right));
+      if (shaded) ctx.fillRect(from, top, to - from, height);
+    });
+    ctx.restore();
+  },
+};
 
 /** @type {Promise<unknown> | undefined} */
 let library;
@@ -53,7 +76,8 @@ function draw(canvas, options) {
   Chart.defaults.font.size = 11;
   const wanted = { data: data(options, colour), options: appearance(options, colour) };
   if (known) Object.assign(known.chart, wanted).update();
-  const instance = known?.chart ?? new Chart(canvas, { type: options.type, ...wanted });
+  const instance = known?.chart ??
+    new Chart(canvas, { type: options.type, plugins: [SHADING], ...wanted });
   charts.set(canvas, { chart: instance, drawn });
 }
 
@@ -63,16 +87,17 @@ function draw(canvas, options) {
  */
 function data({ type, times, values, name, tone }, colour) {
   /** @type {(value: unknown, index: number) => number} */
-  const dot = (_, index) => (index === times.length - 1 ? 2 : 0);
+  const dot = (_, index) => ((values[index + 1] ?? null) === null ? 2 : 0);
+  const isLong = times[times.length - 1] - times[0] > DAY / 2;
   return {
-    labels: times.map(clock),
+    labels: times.map(isLong ? dateTime : clock),
     datasets: [{
       label: name,
       data: [...values],
       borderColor: colour(`${tone}-fill`),
       backgroundColor: colour(`${tone}-fill`) + (type === "line" ? "22" : ""),
       ...(type === "line"
-        // The dot on the newest value keeps a line of one point visible.
+        // The dot at the end of a line keeps a line of one point visible.
         ? { fill: true, borderWidth: 1.5, pointRadius: values.map(dot), clip: false }
         : { categoryPercentage: 1, barPercentage: 0.75 }),
     }],
@@ -83,14 +108,19 @@ function data({ type, times, values, name, tone }, colour) {
  * @param {ChartOptions} options
  * @param {(name: string) => string} colour
  */
-function appearance({ times }, colour) {
-  // The axis has a label every 15 minutes, or every 3 minutes if the chart is short.
-  const period = (times[times.length - 1] - times[0] > 1_200_000 ? 15 : 3) * 60_000;
-  const periodOf = (/** @type {number} */ index) => Math.floor(times[index] / period);
-  const timeLabel = (/** @type {number} */ index) =>
-    index > 0 && periodOf(index) !== periodOf(index - 1)
-      ? clock(periodOf(index) * period).slice(0, 5)
-      : null;
+function appearance({ times, incomplete }, colour) {
+  const length = times[times.length - 1] - times[0];
+  const period = LABEL_PERIODS.find((one) => length < 8 * one) ?? DAY;
+  // Labels stand at round times of the browser's time zone.
+  const offset = (/** @type {number} */ index) =>
+    new Date(times[index]).getTimezoneOffset() * MINUTE;
+  const periodOf = (/** @type {number} */ index) =>
+    Math.floor((times[index] - offset(index)) / period);
+  const timeLabel = (/** @type {number} */ index) => {
+    if (index === 0 || periodOf(index) === periodOf(index - 1)) return null;
+    const time = periodOf(index) * period + offset(index);
+    return period === DAY ? WEEKDAY.format(time) : clock(time).slice(0, 5);
+  };
   const color = colour("muted");
   return {
     animation: false,
@@ -114,13 +144,17 @@ function appearance({ times }, colour) {
     },
     plugins: {
       legend: { display: false },
+      shading: { at: incomplete, colour: colour("warning-soft") },
       tooltip: {
         backgroundColor: colour("text"),
         titleColor: colour("surface"),
         bodyColor: colour("surface"),
+        footerColor: colour("surface"),
         displayColors: false,
         callbacks: {
           label: (/** @type {any} */ item) => `${item.dataset.label}: ${count(item.raw)}`,
+          footer: (/** @type {any[]} */ [item]) =>
+            (incomplete[item?.dataIndex] ? "Incomplete" : ""),
         },
       },
     },

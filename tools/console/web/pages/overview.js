@@ -1,15 +1,14 @@
-// The first page: the cluster's troubles, its last hour, its hosts and its queues.
+// The first page: the cluster's troubles, its history, its hosts and its queues.
 
 import { button } from "../lib/actions.js";
-import { chart } from "../lib/chart.js";
 import { h } from "../lib/dom.js";
 import { NONE, age, count, plural, size } from "../lib/format.js";
-import { icon } from "../lib/icons.js";
+import { historyCard } from "../lib/history.js";
 import { href } from "../lib/links.js";
 import { replicaSets } from "../lib/replicas.js";
 import { lost } from "../lib/session.js";
 import { table } from "../lib/table.js";
-import { exactTime, figure, link, muted, text } from "../lib/text.js";
+import { figure, link, muted } from "../lib/text.js";
 import {
   badge, card, columns, empty, loaded, meter, notice, pageHeader, stateBadge, stats,
 } from "../lib/ui.js";
@@ -19,24 +18,13 @@ import { troubleItem } from "./troubles.js";
 /** @typedef {import("../lib/session.js").Trouble} Trouble */
 /** @typedef {import("../lib/session.js").HostStatus} HostStatus */
 /** @typedef {import("../lib/session.js").QueueStatus} QueueStatus */
-/**
- * @typedef {object} History
- * @property {string} start
- * @property {(number | null)[]} succeeded
- * @property {(number | null)[]} failed
- * @property {(number | null)[]} waiting
- * @property {{name: string, reason: string}[]} missing
- * @property {{name: string, since: string}[]} partial
- */
 
 const FIRST_TROUBLES = 5;
 const MOST_ROWS = 8;
-const STEP_SECONDS = 10;
-const POINTS = 60;
 
 /** @param {import("../lib/page.js").Page} page */
 export default function overview(page) {
-  const history = page.poll("/api/history", { step: STEP_SECONDS });
+  const history = historyCard(page);
   const shown = { allTroubles: false };
   return () => [
     pageHeader({
@@ -46,7 +34,7 @@ export default function overview(page) {
     loaded(page.status, (status) => [
       troubles(status.troubles, shown),
       totals(status),
-      loaded(history, charts),
+      history(),
       replicaSets(status.replica_sets),
       columns(hosts(status.hosts), queues(status.queues, status.durable_events.complete)),
       notes(status.notes),
@@ -125,77 +113,6 @@ function totals({ hosts: allHosts, queues: all, durable_events: durable, schedul
         : `${count(schedules.suspended)} suspended`,
     },
   ]);
-}
-
-/** @param {History} history */
-function gaps({ missing, partial }) {
-  /** @type {Record<string, string>} */
-  const reasons = { offline: "offline", silent: "no answer", released: "release 0.1 or 0.2" };
-  /** @type {<T>(items: T[], show: (item: T) => import("../lib/dom.js").Child) => any} */
-  const list = (items, show) => [
-    items.slice(0, 3).map((item, index) => [index > 0 && ", ", show(item)]),
-    items.length > 3 && ` and ${items.length - 3} more`,
-  ];
-  return (missing.length > 0 || partial.length > 0) && h("p.muted.small.chart-gaps", null,
-    icon("info"),
-    missing.length > 0 && [" The charts lack the jobs of ",
-      list(missing, ({ name, reason }) => [text(name), ` (${reasons[reason] ?? reason})`]), "."],
-    partial.length > 0 && [" A node's history begins when the node starts: ",
-      list(partial, ({ name, since }) => [text(name), " at ", exactTime(since)]), "."]);
-}
-
-/**
- * Joins the last `POINTS * width` values into POINTS points.
- * @param {(number | null)[]} values
- * @param {number} width
- * @param {number} unfinished How many values the last point still lacks.
- * @param {(known: number[]) => number} join
- */
-function joined(values, width, unfinished, join) {
-  const first = values.length + unfinished - POINTS * width;
-  return Array.from({ length: POINTS }, (_, index) => {
-    const part = values.slice(first + index * width, first + (index + 1) * width);
-    const known = part.flatMap((value) => value ?? []);
-    return known.length > 0 ? join(known) : null;
-  });
-}
-
-/** @param {History} history */
-function charts(history) {
-  // A cluster that has just started would fill only the edge of an hour, so its charts zoom in.
-  const young = history.waiting.slice(0, -POINTS).every((value) => value === null);
-  const [width, span] = young ? [1, "10 minutes"] : [60 / STEP_SECONDS, "hour"];
-  // Points begin at whole minutes, so that the bars keep their height as time passes.
-  const step = STEP_SECONDS * 1000;
-  const end = Math.round(Date.parse(history.start) / step) + history.waiting.length;
-  const unfinished = (width - (end % width)) % width;
-  const times = Array.from({ length: POINTS }, (_, index) =>
-    (end + unfinished - (POINTS - index) * width) * step);
-  /**
-   * @param {string} title
-   * @param {"bar" | "line"} type
-   * @param {import("../lib/ui.js").Tone} tone
-   * @param {(number | null)[]} values
-   */
-  const panel = (title, type, tone, values) => {
-    const known = values.some((value) => value !== null);
-    const note = !known ? "no history" : type === "bar"
-      ? `${count(sum(values, (value) => value))} in total`
-      : `${count(values.at(-1))} now`;
-    const points = joined(values, width, unfinished, (part) =>
-      (type === "bar" ? sum(part, (value) => value) : part[part.length - 1]));
-    const label = `${title} in the last ${span}: ${note}`;
-    return h("div", null,
-      h("div.row", null, h("h3", null, title), h("span.card-note", null, note)),
-      chart({ label, type, times, values: points, name: title, tone }));
-  };
-  const note = `Each bar is ${young ? `${STEP_SECONDS} seconds` : "one minute"}.`;
-  return card({ title: `Jobs in the last ${span}`, note },
-    h("div.charts", null,
-      panel("Succeeded", "bar", "ok", history.succeeded),
-      panel("Failed", "bar", "critical", history.failed),
-      panel("Waiting", "line", "active", history.waiting)),
-    gaps(history));
 }
 
 /**

@@ -3,6 +3,7 @@
 import { actionButton } from "../lib/actions.js";
 import { h } from "../lib/dom.js";
 import { age, count, json, plural, sentence } from "../lib/format.js";
+import { historyCard } from "../lib/history.js";
 import { href } from "../lib/links.js";
 import { table } from "../lib/table.js";
 import { clipped, code, figure, link, relativeTime, text } from "../lib/text.js";
@@ -94,13 +95,17 @@ function partsCard(title, parts, cell) {
     card({ title: label }, table({ label, rows, key: (part) => part.name, columns }));
 }
 
-/** @param {Figures} queue */
-function content(queue) {
+/**
+ * @param {Figures} queue
+ * @param {import("../lib/dom.js").Child} history
+ */
+function content(queue, history) {
   const options = Object.entries({ ...queue.options, type: queue.type });
   return [
     missingFigures(queue),
     queue.why && notice("info", "Jobs are waiting: ", sentence(queue.why)),
     headline(queue),
+    history,
     card({ title: "Consumers" }, consumerTable(queue)),
     partsCard("Topic", queue.topics, ({ name }) =>
       (name === "(others)" ? name : link(name, "/jobs", { queue: queue.name, topic: name }))),
@@ -115,6 +120,7 @@ function content(queue) {
 export default function queue(page) {
   const name = page.param("name");
   const found = page.poll("/api/queue", { name });
+  const history = historyCard(page, name);
   return () => [
     pageHeader({
       title: name || "Queue", parent: { label: "Queues", href: href("/queues") },
@@ -123,6 +129,8 @@ export default function queue(page) {
         ["Home node: ", link(found.data.home, "/host", { name: found.data.home })],
       actions: found.data && [actionButton(editLimits(name)), suspendButton(found.data)],
     }),
-    loaded(found, content),
+    loaded(found, (data) => content(data, history())),
+    // The charts matter most while no owner node can describe the queue.
+    name && !found.data && found.error && found.error.status !== 404 && history(),
   ];
 }
