@@ -173,5 +173,7 @@ def merge_job_options(base: Mapping[str, Any], changes: Mapping[str, Any]) -> di
         for name, value in {**base, **changes}.items()
         if value is not None
     }
-    _native._row_options(merged)
+    checked = _native._row_options(merged)
+    if "headers" in merged:  # A copy, because the caller may reuse its dict.
+        merged["headers"] = checked.get("headers", {})
     return merged

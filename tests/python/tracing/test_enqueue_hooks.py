@@ -102,3 +102,10 @@ def test_a_wrong_hook_is_refused(app):
         app.around_enqueue(later)
     with pytest.raises(TypeError, match=r"must take the arguments \(topic, count, headers\)"):
         app.around_enqueue(lambda headers: None)
+
+
+def test_using_copies_the_headers(app, node):
+    headers = {"a": "1"}
+    task = app.task(lambda: None, name="work").using(headers=headers)
+    headers["a"] = "2"
+    assert node.jobs.get(task.enqueue().id).headers == {"a": "1"}
