@@ -57,6 +57,7 @@ inline constexpr Need kNeedsRemoteOutbox{Feature::kRemoteOutbox,
                                          /*only_to_forward=*/true};
 inline constexpr Need kNeedsOutboxForwards{Feature::kOutboxForwards,
                                            "cannot forward durable events"};
+inline constexpr Need kNeedsReplays{Feature::kReplays, "cannot replay durable events"};
 
 struct ViewOutbox {
   static constexpr Kind kKind{112};
@@ -77,12 +78,21 @@ struct ViewOutbox {
   }
 };
 
+// The answer to a replay.
+struct ReplayReport {
+  std::uint64_t count = 0;
+  std::optional<WallTime> oldest{};  // When the oldest of all kept events was published.
+  std::uint64_t damaged = 0;         // Kept events that could not be read.
+
+  void fields(auto& f) { f.number(count).time(oldest).number(damaged); }
+};
+
 struct ChangeOutbox {
   static constexpr Kind kKind{113};
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
-  using Answer = Bytes;  // a number
+  using Answer = Bytes;  // A number, or for kReplay a ReplayReport.
   enum class How : std::uint8_t {
     kNudge,
     kStart,
@@ -95,27 +105,31 @@ struct ChangeOutbox {
     kResume,
     kDrop,
     kRemove,
-    kForward
+    kForward,
+    kReplay
   };
   bool repeat = false;
   How how = How::kNudge;
   std::string destination{};
-  std::optional<EventId> id{};
+  std::optional<EventId> id{};  // For kReplay, a new ID by which the node recognizes a repeat.
   NodeId at{};  // The node whose outbox is meant. Zero means the caller's owner node.
   // kRetry and kDiscard take at most this many rows of each destination, oldest first. Zero means
   // all rows. A node of release 0.2 ignores the field.
   std::uint64_t most = 0;
-  std::string to{};  // The stream that gets the rows of kForward.
+  std::string to{};                 // The stream that gets the rows of kForward.
+  std::optional<WallTime> since{};  // kReplay takes the events that were published from then on.
 
   NodeId addressee() const { return at; }
   const Need* needs() const {
     if (how == How::kForward) return &kNeedsOutboxForwards;
+    if (how == How::kReplay) return &kNeedsReplays;
     return at.is_zero() ? nullptr : &kNeedsRemoteOutbox;
   }
   void fields(auto& f) {
-    f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kForward));
+    f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kReplay));
     f.text(destination, limits::kTopicBytes).id(id);
     f.later(at, NodeId{}).later(most, std::uint64_t{0}).later(to, Bytes{});
+    f.later_if(since.has_value(), [&] { f.time(since); });
   }
 };
 

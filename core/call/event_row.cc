@@ -19,6 +19,8 @@ Result<void> check_published(const EventRow& event) {
     return fail(Code::kForbidden, "only Headrace publishes to $sys and below; use another topic");
   if (event.has(EventRow::kLocal) && event.has(EventRow::kRetain))
     return fail(Code::kInvalid, "a `local` event can't be retained, since others would get it");
+  if (event.has(EventRow::kReplayed))
+    return fail(Code::kInvalid, "a new event cannot be marked as replayed");
   if (event.payload.size() <= limits::kDurablePayloadBytes) return {};
   return fail(Code::kInvalid, "the payload of a durable event has " +
                                   std::to_string(event.payload.size()) + " bytes; the limit is " +

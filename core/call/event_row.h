@@ -28,9 +28,10 @@ struct EventRow {
     kAgain = 1,  // The event was DEAD, and is being retried.
     kRetain = 2,
     kLocal = 4,
-    kPlain = 8,    // The event was published as best effort.
-    kChosen = 16,  // The destination's `where` has matched, and a changed `where` is ignored.
-    kNamed = 32,   // The caller chose the ID. Set only in the publishing call.
+    kPlain = 8,      // The event was published as best effort.
+    kChosen = 16,    // The destination's `where` has matched, and a changed `where` is ignored.
+    kNamed = 32,     // The caller chose the ID. Set only in the publishing call.
+    kReplayed = 64,  // A copy of a SENT row, which is not kept a second time.
   };
   static constexpr std::size_t kFixedBytes = 49;
 
@@ -52,6 +53,7 @@ struct EventRow {
   // These functions need a row of at least kFixedBytes.
   static EventId id_of(BytesView row) { return EventId::from_raw(row.substr(0, 16)); }
   static bool is_again(BytesView row) { return (row[16] & kAgain) != 0; }
+  static bool is_replayed(BytesView row) { return (row[16] & kReplayed) != 0; }
   static void set(Bytes& row, Flag flag, bool on = true) {
     row[16] = static_cast<char>(on ? row[16] | flag : row[16] & ~flag);
   }

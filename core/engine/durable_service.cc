@@ -167,9 +167,17 @@ void DurableService::serve(Ticket ticket, call::ChangeOutbox& call) {
   if (call.how == call::ChangeOutbox::How::kRemove)
     return parts_.waiting.add(Awaits::kRecords, ticket, std::move(call));
   pending_calls_.set_deadline(ticket, kNever);
-  const auto answer = [this, ticket](Turn& turn, const Result<std::uint64_t>& count) {
+  const auto answer_after_sync = [this, ticket](Turn& turn, Result<Bytes> body) {
     meta::touch(turn.batch(Level::kDisk));
-    router_.close_call(ticket, count.map(counted), turn.after(Level::kDisk));
+    router_.close_call(ticket, std::move(body), turn.after(Level::kDisk));
+  };
+  if (call.how == call::ChangeOutbox::How::kReplay) {
+    return parts_.relay->replay(turn_, call, [=](Turn& turn, Result<call::ReplayReport> report) {
+      answer_after_sync(turn, report.map([](auto& one) { return call::to_bytes(one); }));
+    });
+  }
+  const auto answer = [=](Turn& turn, const Result<std::uint64_t>& count) {
+    answer_after_sync(turn, count.map(counted));
   };
   // A second sweep would take further rows. The refusal also waits for the sync, so it cannot
   // overtake the answer to the first call.

@@ -73,7 +73,67 @@ bool Inbox::record_outcome(Turn& turn) {
   return true;
 }
 
+void Inbox::replay(Turn& turn, const EventId& id, WallTime since, Replayed done) {
+  if (id != head().replay.id) {
+    if (head().replay.runs())
+      return done(turn, fail(Code::kInUse, label() + " is still queueing an earlier replay"));
+    answer_replay(turn, head().replay.report);
+    change(turn, Level::kDisk).replay = {id, since, head().purged, head().done};
+  }
+  replay_callers_.push_back(std::move(done));
+  wake();
+}
+
+void Inbox::set_room(bool room) {
+  if (std::exchange(room_, room) != room) wake();
+}
+
+void Inbox::continue_replay(Turn& turn) {
+  const Head::Replay& replay = head().replay;
+  if (!replay.runs()) return answer_replay(turn, replay.report);
+  if (reads_replay_ || !room_) return;
+  reads_replay_ = true;
+  look(turn, RowState::kSent, replay.after, [this, id = replay.id](Turn& later, Result<Page> page) {
+    reads_replay_ = false;
+    wake();
+    if (id != head().replay.id || !head().replay.runs()) return;
+    if (page) return replay_page(later, *page);
+    Head::Replay& failed = change(later, Level::kDisk).replay;
+    const auto why = "the replay of " + label() + " has ended after " +
+                     std::to_string(failed.report.count) + " events: " + page.error().message;
+    failed = {};
+    later.found_damage();
+    later.note(LogCode::warning("durable.replay_failed"), why);
+    answer_replay(later, fail(Code::kStore, why));
+  });
+}
+
+void Inbox::replay_page(Turn& turn, Page& page) {
+  Head::Replay& replay = change(turn, Level::kDisk).replay;
+  call::ReplayReport& report = replay.report;
+  for (ArchivedRow& one : page.rows) {
+    if (one.number > replay.last) break;
+    const auto event = one.damaged ? std::nullopt : EventRow::read(one.row);
+    if (!event) {
+      turn.found_damage();
+      ++report.damaged;
+      continue;
+    }
+    report.oldest = std::min(report.oldest.value_or(event->time), event->time);
+    if (event->time < replay.since) continue;
+    EventRow::set(one.row, EventRow::kReplayed);
+    append(turn, one.row);
+    ++report.count;
+  }
+  replay.after = page.next != 0 ? page.next : replay.last;
+}
+
+void Inbox::answer_replay(Turn& turn, const Result<call::ReplayReport>& report) {
+  for (const Replayed& done : std::exchange(replay_callers_, {})) done(turn, report);
+}
+
 void Inbox::move(Turn& turn) {
+  continue_replay(turn);
   if (busy() && !record_outcome(turn)) return;
   if (head().front.doomed) {
     if (row(head().done + 1).empty()) return;

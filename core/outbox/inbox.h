@@ -3,6 +3,9 @@
 // The callback gets as many rows at a time as it has shown that it finishes quickly. The batch is
 // recorded first. After a crash, its rows are delivered one by one, and a row that crashes the
 // process repeatedly becomes DEAD.
+//
+// A replay appends copies of the kept SENT rows, one page in a turn. Its position is in the head,
+// which commits together with the copies. So a restart neither loses nor repeats a copy.
 #pragma once
 
 #include "core/outbox/line.h"
@@ -25,17 +28,29 @@ class Inbox final : public Line {
   void handled(std::uint64_t count, std::optional<std::string> error, bool give_up = false);
   bool busy() const { return first_ != 0; }
 
+  // Calls `done` when all copies are appended. Report that only after the turn's sync. A call with
+  // the ID of the last replay gets that replay's report. kInUse: another replay is in progress.
+  using Replayed = std::function<void(Turn&, const Result<call::ReplayReport>&)>;
+  void replay(Turn& turn, const EventId& id, WallTime since, Replayed done);
+  void set_room(bool room);  // A replay waits while the disk is full.
+
   void invariants() const;  // Includes the invariants of Line.
 
  private:
   void move(Turn& turn) override;
   bool record_outcome(Turn& turn);
+  void continue_replay(Turn& turn);
+  void replay_page(Turn& turn, Page& page);
+  void answer_replay(Turn& turn, const Result<call::ReplayReport>& report);
 
   Number first_ = 0;  // The first row that the callback has, or 0.
   std::optional<std::uint64_t> handled_;
   std::optional<std::string> error_;
   bool give_up_ = false;
   std::uint64_t at_once_ = 1;
+  bool room_ = true;
+  bool reads_replay_ = false;
+  std::vector<Replayed> replay_callers_;
 };
 
 }  // namespace headrace::outbox

@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "core/call/event_row.h"
 #include "core/store/quarantine.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/messages.h"
@@ -192,7 +193,8 @@ void Line::advance(Turn& turn, Number done) {
 }
 
 void Line::pass(Turn& turn, RowState as) {
-  if (as == RowState::kDead || options_.keep_sent > Millis{0})
+  if (as == RowState::kDead ||
+      (options_.keep_sent > Millis{0} && !EventRow::is_replayed(row(head_.done + 1))))
     shelve(turn, as, row(head_.done + 1));
   if (as == RowState::kDead) {
     ++untold_[kBecameDead];
@@ -315,6 +317,7 @@ void Line::nudge() {
 std::uint64_t Line::drop(Turn& turn) {
   const auto count = pending();
   if (count > 0) change(turn, Level::kDisk).drop_to = head_.tail;
+  if (head_.replay.runs()) change(turn, Level::kDisk).replay.last = head_.replay.after;
   wake();
   return count;
 }

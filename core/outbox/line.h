@@ -31,7 +31,7 @@ class Line {
   void set_bound(Number last, const char* why = "");
   void pause(Turn& turn, bool paused);
   virtual void nudge();                     // Retries now instead of after the backoff.
-  std::uint64_t drop(Turn& turn);           // Drops all pending rows.
+  std::uint64_t drop(Turn& turn);           // Drops all pending rows, and ends a replay.
   void part_with(Turn& turn, Number last);  // Another line has taken the rows up to `last`.
 
   // Sets the registration's generation. A newer generation drops the old rows and ends a pause.

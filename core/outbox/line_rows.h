@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/call/durable_calls.h"
 #include "core/call/fields.h"
 #include "core/store/record.h"
 #include "core/store/store.h"
@@ -93,10 +94,21 @@ struct Head {
       f.number(running_to).number(alone_to).number(evaluated).flag(spent).time(last_yes);
     }
   } inbox{};
+  // The last replay of an inbox. It copies SENT rows to the end of the pending rows.
+  struct Replay {
+    EventId id{};
+    WallTime since{};
+    Number after = 0, last = 0;  // The SENT rows that remain to be read.
+    call::ReplayReport report{};
+
+    bool runs() const { return after < last; }
+    void fields(auto& f) { f.id(id).time(since).number(after).number(last).one(report); }
+  } replay{};
 
   void fields(auto& f) {
     f.number(tail, kLastNumber).number(done, tail).number(drop_to, tail).number(purged, done);
     f.number(bytes).flag(paused).one(front).one(counts).one(stream).one(inbox).number(generation);
+    f.later_if(!replay.id.is_zero(), [&] { f.one(replay); });
   }
 };
 

@@ -90,6 +90,7 @@ bool Line::sweep_one(Turn& turn, Sweep& sweep, ArchivedRow& row) {
   const bool purges = sweep.how == Sweep::How::kPurge;
   if (row.number > sweep.last && row.number <= kAdoptedRows) return head_.stream.adopted > 0;
   if (!purges && row.number <= held_dead_) return true;
+  if (purges && head_.replay.runs() && row.number > head_.replay.after) return false;
   if ((sweep.most > 0 && sweep.count == sweep.most) ||
       (purges && row.stamp >= lines_.time(turn.mono) - options_.keep_sent))
     return false;

@@ -103,6 +103,7 @@ void Relay::set_conditions(const Conditions& conditions) {
       stream->meet(there_.contains(to.first), conditions.held);
   }
   unrouted_->set_bound(conditions.routes() ? kLastNumber : 0);
+  for (const auto& [name, inbox] : inboxes_) inbox->set_room(conditions.room);
   marks_.tell_all();
 }
 

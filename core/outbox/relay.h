@@ -115,7 +115,9 @@ class Relay final : private Marks::Taker {
   void count_links(call::LinkTotals& links) const;
   TopicCounters& topics() { return topics_; }  // Counts the durable events that inboxes accept.
   void look(Turn& turn, const call::ViewOutbox& call, std::function<void(Result<Bytes>)> seen);
-  void change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done);  // Except kRemove.
+  // Except kRemove and kReplay.
+  void change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done);
+  void replay(Turn& turn, const call::ChangeOutbox& call, Inbox::Replayed done);
 
   void end_turn(Turn& turn);
   MonoTime next_timer() const;

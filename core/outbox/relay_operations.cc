@@ -118,6 +118,20 @@ void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted don
   counted(turn, 0);
 }
 
+// `call.destination` is the name of one of this node's own registrations.
+void Relay::replay(Turn& turn, const call::ChangeOutbox& call, Inbox::Replayed done) {
+  if (!call.since || !call.id || call.id->is_zero())
+    return done(turn, fail(Code::kInvalid, "a replay needs a time and an ID"));
+  if (registrations_.find(config_.self, call.destination) == nullptr)
+    return done(turn, fail(no_such_destination(call.destination, config_.name)));
+  Inbox& own = inbox(call.destination);
+  if (!conditions_.room && own.head().replay.id != call.id) {
+    return done(
+        turn, fail(Code::kFull, "the disk of node " + config_.name + " is full; free some space"));
+  }
+  own.replay(turn, *call.id, *call.since, std::move(done));
+}
+
 void Relay::begin_pass(Line::Counted done) {
   Pass& pass = passes_.emplace_back(Pass{{}, 0, std::move(done)});
   for (const auto& [to, stream] : streams_) {

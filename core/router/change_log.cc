@@ -74,8 +74,9 @@ struct ChangeText {
     if (call.how == call::ChangeOutbox::How::kNudge) return {};
     return verb(call.how, std::array{"", "start relaying", "stop relaying", "relay", "purge",
                                      "retry", "discard", "pause", "resume", "drop",
-                                     "remove the registration of", "forward"}) +
-           (call.id ? " the durable event " + call.id->hex() : " durable events") +
+                                     "remove the registration of", "forward", "replay"}) +
+           (call.id && !call.since ? " the durable event " + call.id->hex() : " durable events") +
+           (call.since ? " since " + format_rfc3339(*call.since) : "") +
            (call.destination.empty() ? "" : " for " + call.destination) +
            (call.to.empty() ? "" : " to " + fit_text(call.to, limits::kTopicBytes));
   }

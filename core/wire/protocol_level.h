@@ -50,6 +50,8 @@ enum class Feature : std::uint8_t {
   kLargeOutputs = 4,  // A job may add as many jobs and events as a transaction.
   kWorkflows = 4,     // An owner stores workflows, and a consumer can read a job's parts.
   kJobKills = 4,      // An owner orders the kill of a stopped job.
+  kJobChanges = 4,    // An owner changes the priority and the due time of waiting jobs.
+  kReplays = 4,       // An inbox delivers its kept events again.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

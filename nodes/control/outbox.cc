@@ -1,5 +1,8 @@
 #include "headrace/outbox.h"
 
+#include <map>
+
+#include "core/base/utf8.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "nodes/control/outbox_at.h"
@@ -37,6 +40,24 @@ Result<std::uint64_t> change_named(const control::Line& ask, OutboxChange how,
   if (destination.empty())
     return fail(Code::kInvalid, "name a destination: NAME, NAME@NODE or NAME/inbox");
   return change_outbox(ask, how, destination);
+}
+
+// Returns an entry whose `node` has the registration.
+Result<DestinationInfo> find_registration(const control::Line& ask, const std::string& name) {
+  if (name.empty()) return fail(Code::kInvalid, "name a durable registration: NAME or NAME@NODE");
+  auto info = control::outbox_info(ask, {}, name);
+  if (!info) return fail(info.error());
+  std::map<NodeId, DestinationInfo> by_node;
+  for (DestinationInfo& one : info->destinations) {
+    if (!one.topic.empty()) by_node.emplace(one.node, one);
+  }
+  if (by_node.size() == 1) return by_node.begin()->second;
+  if (by_node.empty())
+    return fail(Code::kNotFound, "there is no durable registration " + shown(name));
+  auto why = shown(name) + " is registered at several nodes; name one:";
+  for (const auto& [node, one] : by_node)
+    why += ' ' + one.name + '@' + one.node_name + " (@" + node.hex() + ')';
+  return fail(Code::kInvalid, why);
 }
 
 void uncounted(std::uint64_t) {}
@@ -111,6 +132,23 @@ Result<std::uint64_t> Outbox::forward(const std::string& from, const std::string
   return control::ask_outbox_change({target_, timeout_}, {.how = OutboxChange::kForward,
                                                           .destination = from,
                                                           .to = fit_text(to, limits::kTopicBytes)});
+}
+Result<Replayed> Outbox::replay(const std::string& registration, WallTime since) const {
+  const control::Line ask{target_, timeout_};
+  const auto found = find_registration(ask, registration);
+  if (!found) return fail(found.error());
+  const auto target = target_.lock();
+  if (!target) return fail(Code::kClosed, "the node is closed");
+  const auto body = ask(call::ChangeOutbox{.how = OutboxChange::kReplay,
+                                           .destination = found->name,
+                                           .id = target->id_of({}),
+                                           .at = found->node,
+                                           .since = since});
+  if (!body) return fail(body.error());
+  call::ReplayReport report;
+  if (!call::from_bytes(*body, report))
+    return fail(Code::kProtocol, "the node's answer cannot be read");
+  return Replayed{report.count, report.oldest, report.damaged};
 }
 Result<std::uint64_t> Outbox::purge_once() const {
   return change_outbox({target_, timeout_}, OutboxChange::kPurgeOnce);

@@ -52,6 +52,8 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
        call::ChangeOutbox{false, call::ChangeOutbox::How::kDiscard, "b", {}, kOne, 7});
   same("call_forward_outbox",
        call::ChangeOutbox{false, call::ChangeOutbox::How::kForward, "b", {}, kOne, 0, "c"});
+  same("call_replay_outbox", call::ChangeOutbox{false, call::ChangeOutbox::How::kReplay, "b",
+                                                kEvent, kOne, 0, "", WallTime{Micros{9}}});
 }
 
 }  // namespace headrace::wire

@@ -43,7 +43,7 @@ SUBJECTS = {
     "Schedules": """Schedules ScheduleOptions Node.schedule HandlerOptions Schedule ScheduleInfo
         ScheduleCounts ScheduleOutcome Firing Declarer""",
     "Durable events": """Durable Stored Node.transaction Transaction EventOptions Committed Outbox
-        OutboxInfo DestinationInfo OutboxRow""",
+        OutboxInfo DestinationInfo OutboxRow Replayed""",
     "Database outbox": """schema create publish add add_workflow lookup first_time purge acreate
         apublish aadd aadd_workflow alookup afirst_time apurge JobStatus Node.relay Relay TABLE
         outbox_tables""",

@@ -80,6 +80,12 @@ std::uint64_t forward_events(const OutboxObject& self, py::handle source, py::ha
                                      std::string(to_text(target, "target")));
 }
 
+py::object replay_events(const OutboxObject& self, py::handle registration, py::handle since) {
+  const auto [count, oldest, damaged] = of_outbox<&Outbox::replay>(
+      self, std::string(to_text(registration, "registration")), to_time(since, "since"));
+  return durable_types().attr("Replayed")(count, oldest ? from_time(*oldest) : py::none(), damaged);
+}
+
 py::object outbox_info(const OutboxObject& self, py::handle destination) {
   return durable_types().attr("outbox_info")(
       from_value(headrace::to_value(of_destination<&Outbox::info>(self, destination))));
@@ -182,6 +188,7 @@ void bind_durable(py::module_& module) {
       .def("discard", of_dead<&Outbox::discard>, any, id)
       .def("drop", of_destination<&Outbox::drop>, one)
       .def("forward", forward_events, py::arg("source"), py::arg("target"))
+      .def("replay", replay_events, py::arg("registration"), py::arg("since"))
       .def("pause", of_destination<&Outbox::pause>, one)
       .def("resume", of_destination<&Outbox::resume>, one)
       .def("remove", of_destination<&Outbox::remove>, one)

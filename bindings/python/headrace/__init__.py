@@ -78,6 +78,7 @@ if TYPE_CHECKING:
         Durable,
         OutboxInfo,
         OutboxRow,
+        Replayed,
         Stored,
         Transaction,
     )
@@ -116,7 +117,8 @@ if TYPE_CHECKING:
 
 _LAZY = {
     "_connect": "connect",
-    "_durable": "Committed DestinationInfo Durable OutboxInfo OutboxRow Stored Transaction",
+    "_durable": "Committed DestinationInfo Durable OutboxInfo OutboxRow Replayed Stored "
+    "Transaction",
     "_evaluator": "Evaluator",
     "_job_context": "current_job",
     "_outcome": "Cancel GiveUp HandBack Retry",
@@ -218,6 +220,7 @@ __all__ = [
     "Queues",
     "Registration",
     "RegistrationInfo",
+    "Replayed",
     "ReplicaInfo",
     "ReplicaSetInfo",
     "Replicas",

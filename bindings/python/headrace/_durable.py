@@ -43,7 +43,7 @@ class Durable:
     freeze: bool = False
     """Pauses delivery after a `DEAD` event, until `Outbox.resume()`."""
     keep_sent: Seconds | None = 0
-    """How long delivered events stay visible as `SENT`."""
+    """How long delivered events stay visible as `SENT`, and can be replayed."""
 
 
 class EventOptions(TypedDict, total=False):
@@ -70,6 +70,17 @@ class Stored(NamedTuple):
     """`False` if the node may still find more destinations, for example just after its start."""
     repeated: bool
     """Whether the ID was already known, so that nothing new was stored."""
+
+
+class Replayed(NamedTuple):
+    """The result of `Outbox.replay()`."""
+
+    events: int
+    """The number of events that will be delivered again."""
+    oldest: datetime | None
+    """When the oldest kept event was published, or `None` if no event was kept."""
+    damaged: int
+    """The number of kept events that were left out, because they could not be read."""
 
 
 class Committed(NamedTuple):

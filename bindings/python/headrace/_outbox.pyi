@@ -1,8 +1,9 @@
 """The node's outbox of durable events. At run time this class is in `_headrace`."""
 
+from datetime import datetime
 from typing import final
 
-from ._durable import OutboxInfo, OutboxRow
+from ._durable import OutboxInfo, OutboxRow, Replayed
 
 @final
 class Outbox:
@@ -50,6 +51,15 @@ class Outbox:
         Both are written `NAME@NODE`, and their registrations need the same name and topic. Entries
         that were stored for both streams are not moved, but deleted from `source`. Raises `InUse`
         if the receiver of `source` is online and its stream is not paused.
+        """
+
+    def replay(self, registration: str, since: datetime) -> Replayed:
+        """Delivers the handled events that were published at or after `since` again, in order.
+
+        `registration` is `NAME` or `NAME@NODE`, and may be on any node. Only the events that its
+        `keep_sent` has kept can be replayed, so compare `oldest` in the result with `since`. The
+        call returns when the events have joined the end of the inbox. After `OutcomeUnknown`, the
+        replay may go on, also through a restart.
         """
 
     def pause(self, destination: str) -> None:

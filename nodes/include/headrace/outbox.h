@@ -58,6 +58,15 @@ class Transaction {
   std::optional<Committed> committed_;
 };
 
+// The result of Outbox::replay().
+struct Replayed {
+  std::uint64_t count = 0;  // The events that will be delivered again.
+  // When the oldest kept event was published. Empty if no event was kept. If this time is later than
+  // the time that you asked for, earlier events may have existed.
+  std::optional<WallTime> oldest{};
+  std::uint64_t damaged = 0;  // Kept events that were left out, because they could not be read.
+};
+
 // Inspects and controls the durable events that a node keeps, or that its owner node keeps if it
 // has no store. Get one from Node::outbox() or Client::outbox(). Every function blocks, for up to
 // 30 s per answer by default. A row is one stored event for one destination (an outbox entry).
@@ -89,6 +98,11 @@ class Outbox {
   // returns their number. Rows that were routed to both streams are only deleted from `from`.
   // kInvalid: the registrations differ in name or topic. kInUse: `from` is delivering its rows.
   Result<std::uint64_t> forward(const std::string& from, const std::string& to) const;
+  // Delivers the handled events that were published at or after `since` again, in their order, as
+  // far as DurableOptions::keep_sent has kept them. The registration may be on any node. Returns
+  // when the events have joined the end of its inbox. After kOutcomeUnknown the replay may go on,
+  // also through a restart. kInvalid: several nodes have this name, so give NAME@NODE.
+  Result<Replayed> replay(const std::string& registration, WallTime since) const;
   Result<std::uint64_t> purge_once() const;  // Deletes SENT rows older than `keep_sent`.
   // Sends the pending rows now, even after stop(), as far as the destinations accept them.
   Result<std::uint64_t> relay_once() const;

@@ -382,6 +382,7 @@ EXPECTED = {
     "call_view_outbox_at": [[112, 5, "b", 2, None, 3, 9, ONE]],
     "call_change_outbox_at": [[113, 5, False, 6, "b", None, ONE, 7]],
     "call_forward_outbox": [[113, 5, False, 11, "b", None, ONE, 0, b"c"]],
+    "call_replay_outbox": [[113, 5, False, 12, "b", EVENT, ONE, 0, b"", 9]],
     "call_change_outbox": [[113, 5, False, 5, "b", EVENT]],
     "job_fence": [[50, 7, "q"]],
     "call_move_queue": [[114, 5, ONE, "q", TWO, True]],

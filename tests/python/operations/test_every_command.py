@@ -142,6 +142,7 @@ ROWS = [
     Row("outbox show", "$id billing", STORED_EVENT, before="pub order --durable --id $id"),
     Row("outbox retry", "", "retried"),
     Row("outbox discard", "--yes", "discarded"),
+    Row("outbox replay", "audit --since 1h", "replayed oldest damaged", codes=(1,), wide=True),
     Row("outbox pause", "billing", "paused"),
     Row("outbox resume", "audit", "resumed"),
     Row("outbox drop", "billing --yes", "dropped"),

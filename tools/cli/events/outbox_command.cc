@@ -307,6 +307,53 @@ int run_outbox_forward(const Arguments& arguments) {
                    client->outbox().forward(options.text("from"), options.text("to")));
 }
 
+// Returns the exit code, which is a failure if nothing was kept or a kept event is damaged.
+int tell_replay(const Options& options, const std::string& name, WallTime since,
+                const Replayed& replayed) {
+  const auto& [count, oldest, damaged] = replayed;
+  const Json json{{"replayed", count},
+                  {"oldest", oldest ? Json(format_rfc3339(*oldest)) : Json()},
+                  {"damaged", damaged}};
+  std::cout << (options.json() ? line(json) : "replayed " + std::to_string(count)) << '\n';
+  if (damaged > 0) {
+    print_warning(std::to_string(damaged) + " kept events are damaged and were left out");
+  } else if (!oldest) {
+    print_warning(shown(name) +
+                  " has kept no handled events; its option keep_sent says how long it keeps them, "
+                  "and is 0 by default");
+  }
+  if (oldest > since) {
+    print_warning("the kept events begin at " + format_rfc3339(*oldest) + ", which is after " +
+                  format_rfc3339(since) + "; any earlier events were not kept");
+  }
+  return oldest && damaged == 0 ? kDone : kFailure;
+}
+
+int run_outbox_replay(const Arguments& arguments) {
+  Options options(
+      "outbox replay", "NAME --since TIME|AGE [OPTION...]",
+      "Deliver handled events again, for example after you have repaired their subscriber. NAME is "
+      "a durable registration on any node. If several nodes have that name, write NAME@NODE.\n\n"
+      "A registration keeps handled events only with the option keep_sent. The events keep their "
+      "IDs and their order, and follow the events that already wait. The exit code is 1 if no "
+      "event was kept.");
+  options.example("headrace outbox replay billing --since 2h");
+  options.positional("name");
+  options.add()("since", text_value("TIME|AGE"),
+                "Events published at or after a time in UTC, such as 2026-11-30T12:00, or within "
+                "an age, such as 2h.");
+  options.reaches_node();
+  if (const auto code = options.parse(arguments)) return *code;
+  if (!options.has("since")) return options.wrong("give --since with a time or an age, such as 2h");
+  const auto since = time_or_age(options.text("since"));
+  if (!since) return options.wrong(since.error().message);
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  const auto replayed = client->outbox().replay(options.text("name"), *since);
+  if (!replayed) return ended(options, replayed.error());
+  return tell_replay(options, options.text("name"), *since, *replayed);
+}
+
 Command deed_command(
     Deed deed, const std::function<int(const Options&, const Outbox&, const RowFilter&)>& act) {
   const auto run = [=](const Arguments& arguments) {
@@ -372,6 +419,7 @@ int run_outbox(const Arguments& arguments) {
             "retried"),
        deed("discard", &Outbox::discard, "delete dead letters permanently", "discarded",
             "erase the DEAD rows of "),
+       {"replay", "deliver handled events again", run_outbox_replay},
        deed("pause", &Outbox::pause, "pause delivery to a destination", "paused"),
        deed("resume", &Outbox::resume, "continue delivery after a pause or a dead letter",
             "resumed"),

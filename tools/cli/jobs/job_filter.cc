@@ -23,6 +23,8 @@ constexpr std::array kFilterOptions{"state",        "topic",         "queue",  "
                                     "min-attempts", "max-attempts",  "failed", "not-retried",
                                     "worker",       "by-credential", "tenant"};
 
+}  // namespace
+
 Result<WallTime> time_or_age(const std::string& text) {
   if (const auto age = parse_duration(text))
     return std::chrono::floor<Micros>(std::chrono::system_clock::now()) - *age;
@@ -32,8 +34,6 @@ Result<WallTime> time_or_age(const std::string& text) {
       shown(text) +
           " is neither a time (such as 2026-11-30 or 2026-11-30T12:00) nor an age (such as 2h)");
 }
-
-}  // namespace
 
 Result<void> read_states(const std::vector<std::string>& lists, JobFilter& filter) {
   for (const auto& list : lists) {

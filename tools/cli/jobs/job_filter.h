@@ -10,6 +10,8 @@ namespace headrace::cli {
 void declare_filter(Options& options);
 bool narrows(const Options& options);  // Whether any filter option was given.
 Result<JobFilter> filter_of(const Options& options);
+// Reads a time in UTC, or an age such as 2h. kInvalid.
+Result<WallTime> time_or_age(const std::string& text);
 // Sets the filter's states from lists such as "queued,active" or "failed". kInvalid.
 Result<void> read_states(const std::vector<std::string>& lists, JobFilter& filter);
 

@@ -25,6 +25,7 @@ class Outbox:
     discard = pooled(_headrace.Outbox.discard)
     drop = pooled(_headrace.Outbox.drop)
     forward = pooled(_headrace.Outbox.forward)
+    replay = pooled(_headrace.Outbox.replay)
     pause = pooled(_headrace.Outbox.pause)
     resume = pooled(_headrace.Outbox.resume)
     remove = pooled(_headrace.Outbox.remove)
