@@ -111,6 +111,8 @@ struct WaitJob {
 };
 
 inline constexpr Need kNeedsJobKills{Feature::kJobKills, "cannot kill jobs"};
+inline constexpr Need kNeedsJobChanges{Feature::kJobChanges,
+                                       "cannot change the priority or the delay of jobs"};
 
 // Every change is idempotent.
 struct ChangeJobs {
@@ -119,20 +121,28 @@ struct ChangeJobs {
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
   using Answer = ChangedJobs;
-  enum class How : std::uint8_t { kStop, kDrop, kDropWaiting, kErase, kRetry };
+  enum class How : std::uint8_t { kStop, kDrop, kDropWaiting, kErase, kRetry, kAmend };
   NodeId owner{};
   How how = How::kStop;
   std::vector<std::uint64_t> numbers{};
   std::optional<std::uint64_t> kill_after{};  // With kStop: see StopOptions. In milliseconds.
+  // With kAmend: see JobChange.
+  std::optional<std::uint8_t> priority{};
+  bool run_now = false;
 
-  const Need* needs() const { return kill_after ? &kNeedsJobKills : nullptr; }
+  const Need* needs() const {
+    if (how == How::kAmend) return &kNeedsJobChanges;
+    return kill_after ? &kNeedsJobKills : nullptr;
+  }
   NodeId addressee() const { return owner; }
   template <typename Fields>
   void fields(Fields& f) {
     f.id(owner)
-        .number(how, static_cast<std::uint64_t>(How::kRetry))
+        .number(how, static_cast<std::uint64_t>(How::kAmend))
         .numbers(numbers, limits::kChangedJobs, UINT64_MAX);
     f.later_if(kill_after.has_value(), [&] { f.number_or_nil(kill_after); });
+    later_priority(f, priority);
+    f.later(run_now, false);
   }
 };
 

@@ -98,4 +98,14 @@ Level weakest_level(const std::vector<NewJob>& jobs);
 // kInvalid: an invalid topic, selector or name, or a limit above what one answer can hold.
 Result<void> check_filter(const JobFilter& filter);
 
+namespace call {
+
+// Appends an optional priority to a list of fields, as the priority plus one, or 0 for none.
+void later_priority(auto& f, std::optional<std::uint8_t>& priority) {
+  unsigned coded = priority ? *priority + 1U : 0U;
+  f.later_if(coded != 0, [&] { f.number(coded, 10); });
+  if (coded != 0 && !priority) priority = static_cast<std::uint8_t>(coded - 1);
+}
+
+}  // namespace call
 }  // namespace headrace

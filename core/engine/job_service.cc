@@ -100,10 +100,12 @@ void JobService::serve(Ticket ticket, call::FindJobs& call) {
 
 void JobService::serve(Ticket ticket, call::ChangeJobs& call) {
   pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
-  parts_.owner->changer().change(turn_, call, adder_of(pending_calls_.at(ticket).caller),
-                                 [this, ticket](ChangedJobs changed, const After& after) {
-                                   router_.close_call(ticket, std::move(changed), after);
-                                 });
+  const auto answer = [this, ticket](ChangedJobs changed, const After& after) {
+    router_.close_call(ticket, std::move(changed), after);
+  };
+  if (call.how == call::ChangeJobs::How::kAmend)
+    return parts_.owner->amender().amend(turn_, std::move(call), answer);
+  parts_.owner->changer().change(turn_, call, adder_of(pending_calls_.at(ticket).caller), answer);
 }
 
 void JobService::serve(Ticket ticket, call::WaitJob& call) {

@@ -272,6 +272,9 @@ void ActiveJobs::dispatch_invariants(std::uint64_t number, const ActiveJob& acti
   HEADRACE_INVARIANT(
       std::ranges::count_if(job.delivery_log->entries, &JobDelivery::counted) <= job.attempts,
       "Each logged delivery that counts is one of the job's failed attempts.");
+  const Lane& lane = queues_.lane(job.lane);
+  HEADRACE_INVARIANT(lane.running > 0 && (lane.topic.empty() || lane.priority == job.priority),
+                     "An active job counts in its lane, and has that lane's priority.");
   const bool detached = active.stage == ActiveJob::Stage::kDetached;
   HEADRACE_INVARIANT(detached == (active.window == nullptr),
                      "A dispatch has a window unless it is detached.");

@@ -56,6 +56,10 @@ std::size_t Job::memory() const {
 void Job::drop_bulk() {
   if (!stored()) return;
   Bytes().swap(payload);
+  drop_large_params();
+}
+
+void Job::drop_large_params() {
   params_dropped |= params.size() > limits::kToldParams;
   if (params_dropped) Bytes().swap(params);
 }
@@ -161,7 +165,7 @@ bool decode_contents(BytesView body, Job& job) {
   } else {
     call::Get::whole(in, job.extras.edit());
   }
-  job.priority = static_cast<std::uint8_t>(in.u64(9));
+  job.priority = job.extended->priority.value_or(static_cast<std::uint8_t>(in.u64(9)));
   job.level = static_cast<Level>(in.u64(static_cast<std::uint64_t>(Level::kOs)));
   job.max_attempts = in.u32();
   job.added = in.time();

@@ -96,6 +96,8 @@ struct ExtendedState {
   TransferState travel{};
   std::vector<std::uint64_t> tried{};  // The workers that cannot run the job (see ReroutedJobs).
   std::string worker{}, host{};  // For a job that failed, the names of its last node and host.
+  // Replaces the priority in the job's contents, which cannot be rewritten.
+  std::optional<std::uint8_t> priority{};
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -120,6 +122,7 @@ struct ExtendedState {
     f.later(was_tried, false);
     if (was_tried) f.numbers(tried, limits::kTriedWorkers, UINT64_MAX);
     f.later_if(kill_at.has_value(), [&] { f.time(kill_at); });
+    call::later_priority(f, priority);
   }
 };
 
@@ -219,6 +222,7 @@ struct Job : Standing {
   }
   std::size_t memory() const;
   void drop_bulk();  // Frees the payload and large params of a stored job.
+  void drop_large_params();
   // Prefetches the job into the CPU cache. Thousands of jobs are in flight, which is more than that
   // cache holds. They are mostly handled in the order of their numbers, so code that handles one
   // job warms the job that is kWarmAhead numbers further on.
@@ -236,6 +240,7 @@ void encode_standing(Bytes& out, const Standing& standing, BytesView tail);
 void encode_contents(Bytes& out, const Job& job);
 void encode_errors(Bytes& out, const Job& job);
 // Each fills in its part, which must have default values. Returns false if `body` is malformed.
+// Decode a job's standing before its contents.
 bool decode_standing(BytesView body, Standing& standing, BytesView& tail);
 bool decode_contents(BytesView body, Job& job);
 bool decode_errors(BytesView body, Job& job);

@@ -37,9 +37,12 @@ struct ChangeText {
   }
   std::string operator()(const call::ChangeJobs& call) const {
     const auto count = call.numbers.size();
-    return verb(call.how, std::array{"stop ", "remove ", "remove ", "erase ", "retry "}) +
+    return verb(call.how,
+                std::array{"stop ", "remove ", "remove ", "erase ", "retry ", "change "}) +
            std::to_string(count) + (count == 1 ? " job" : " jobs") +
            (call.owner.is_zero() ? "" : " of " + name_of(call.owner)) +
+           (call.priority ? ", priority " + std::to_string(*call.priority) : "") +
+           (call.run_now ? ", run now" : "") +
            (call.kill_after ? ", with a kill after " + std::to_string(*call.kill_after) + " ms"
                             : "");
   }

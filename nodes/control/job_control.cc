@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "core/base/utf8.h"
+#include "core/job/owner/tables/outgoing_jobs.h"
 #include "nodes/control/fan_out_calls.h"
 #include "nodes/control/owners.h"
 #include "nodes/control/workflow_changes.h"
@@ -56,10 +57,18 @@ void merge_pages(std::map<std::uint64_t, std::deque<JobInfo>> pages, const JobFi
 
 How to_remove(const JobInfo& job) { return is_terminal(job.state) ? How::kErase : How::kDrop; }
 
+// Whether the job, as it was reported, should have taken the change.
+bool applies_to(const JobInfo& job, const control::ChangeOptions& options) {
+  const auto* change = std::get_if<JobChange>(&options);
+  if (change == nullptr) return !is_terminal(job.state);
+  if (job.state != JobState::kDelayed) return job.state == JobState::kQueued;
+  return change->priority || !job.parts;
+}
+
 // Asks anew where the job has ended or changed its owner meanwhile, or is about to.
 Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
                                const std::function<How(const JobInfo&)>& how,
-                               const StopOptions& stop = {}) {
+                               const control::ChangeOptions& options = {}) {
   const auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
   for (bool first = true;; first = false) {
     const auto job = ask(call::GetJob{id});
@@ -72,16 +81,16 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
     const bool retries = how(*job) == How::kRetry;
     if (auto good = retries ? control::retry_parts(ask, {&*job}) : Result<void>{}; !good)
       return fail(good.error());
-    auto changed = control::ask_change(ask, {job->owner, how(*job), {job->number}}, stop);
+    auto changed = control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
     if (!changed) return changed;
     const bool refused = changed->refused > 0;
     if (const auto& roots = changed->open_workflows; !roots.empty())
-      return control::stop_workflows(ask, {roots.begin(), roots.end()}, stop).map([&] {
-        return *changed;
-      });
+      return control::stop_workflows(ask, {roots.begin(), roots.end()},
+                                     std::get<StopOptions>(options))
+          .map([&] { return *changed; });
     if (changed->count > 0) return changed;
     const bool passes =
-        refused ? changed->why.code == Code::kUnreachable : !is_terminal(job->state);
+        refused ? changed->why.code == Code::kUnreachable : applies_to(*job, options);
     if (!passes || (!first && runtime::mono_now() >= deadline) || runtime::interrupted())
       return refused ? fail(changed->why) : changed;
     std::this_thread::sleep_for(Millis{first ? 0 : 20});
@@ -91,6 +100,39 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
 Result<void> check_stop(const StopOptions& options) {
   if (options.kill_after.value_or(Millis{0}) >= Millis{0}) return {};
   return fail(Code::kInvalid, "kill_after is negative; give 0 or a longer time");
+}
+
+Result<void> check_change(const JobChange& change) {
+  if (!change.priority && !change.run_now)
+    return fail(Code::kInvalid, "the change is empty; give a priority, or set run_now");
+  if (const int priority = change.priority.value_or(0); priority < 0 || priority > 9)
+    return fail(Code::kInvalid, "priority " + std::to_string(priority) + ": give 0 to 9");
+  return {};
+}
+
+// A pass over several owners misses the jobs that move between them meanwhile, and an owner refuses
+// the jobs that it has sent. Further passes take these jobs, and add them to `tally`.
+Result<JobTally> change_moved_jobs(const Line& ask, const JobFilter& filter,
+                                   const JobChange& change, JobTally tally) {
+  constexpr Millis kLongestPause{1000};
+  const auto choose = [&](const JobInfo& job) {
+    const bool differs = change.priority.value_or(job.priority) != job.priority ||
+                         (change.run_now && job.state == JobState::kDelayed && !job.parts);
+    return differs ? std::optional(How::kAmend) : std::nullopt;
+  };
+  const auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
+  for (Millis pause{20};; pause = std::min(2 * pause, kLongestPause)) {
+    auto pass = control::change_all(ask, filter, choose, control::Scope::kJobs, change);
+    if (!pass) {
+      return fail(Code::kOutcomeUnknown, "failed after changing at least " +
+                                             std::to_string(tally.count) +
+                                             " jobs: " + pass.error().message);
+    }
+    pass->count += tally.count;
+    tally = std::move(*pass);
+    if (!tally.why.ends_with(job::kIsSent) || runtime::mono_now() >= deadline) return tally;
+    std::this_thread::sleep_for(pause);
+  }
 }
 
 JobFilter with_usual_states(JobFilter filter, std::vector<JobState> states) {
@@ -225,6 +267,29 @@ Result<JobTally> JobControl::retry_all(const JobFilter& filter, Millis timeout) 
                              [](const JobInfo& job) {
                                return job.retried_as ? std::nullopt : std::optional(How::kRetry);
                              });
+}
+
+Result<bool> JobControl::change(JobId id, const JobChange& change, Millis timeout) {
+  if (auto good = check_change(change); !good) return fail(good.error());
+  const auto how = [](const JobInfo&) { return How::kAmend; };
+  return change_one({target_, timeout}, id, how, change).map([](const ChangedJobs& changed) {
+    return changed.count > 0;
+  });
+}
+
+Result<JobTally> JobControl::change_all(const JobFilter& filter, const JobChange& change,
+                                        Millis timeout) {
+  if (auto good = check_change(change); !good) return fail(good.error());
+  const Line ask{target_, timeout};
+  std::vector states{JobState::kDelayed};
+  if (change.priority) states.push_back(JobState::kQueued);
+  const auto selected = with_usual_states(filter, std::move(states));
+  const auto choose = [](const JobInfo& job) {
+    return is_terminal(job.state) ? std::nullopt : std::optional(How::kAmend);
+  };
+  auto tally = control::change_all(ask, selected, choose, control::Scope::kJobs, change);
+  if (!tally || !(filter.everywhere || filter.cluster_queues)) return tally;
+  return change_moved_jobs(ask, selected, change, std::move(*tally));
 }
 
 }  // namespace headrace

@@ -165,7 +165,8 @@ Result<Uncovered> with_cluster_queues(FanOut& nodes, const OwnerSearch& search, 
 
 // `roots` gets the workflows that the caller must stop afterwards.
 Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
-                         JobTally& tally, std::set<JobId>& roots, const StopOptions& stop = {}) {
+                         JobTally& tally, std::set<JobId>& roots,
+                         const ChangeOptions& options = {}) {
   std::map<How, std::vector<std::uint64_t>> numbers;
   std::vector<const JobInfo*> retried;
   for (const auto& job : jobs) {
@@ -176,7 +177,11 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
   }
   if (auto good = retry_parts(ask, retried); !good) return good;
   for (auto& [how, those] : numbers) {
-    const auto changed = ask_change(ask, {jobs.front().owner, how, std::move(those)}, stop);
+    const auto count = those.size();
+    auto changed = ask_change(ask, {jobs.front().owner, how, std::move(those)}, options);
+    // The owner has just answered the search, so it must not count as offline if it is too old.
+    if (!changed && changed.error().code == Code::kUnreachable && how == How::kAmend)
+      changed = ChangedJobs{.refused = count, .why = changed.error()};
     if (!changed) return fail(changed.error());
     tally.count += changed->count;
     tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
@@ -255,7 +260,14 @@ Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search) {
   return Uncovered{away_among(std::move(view->owners))};
 }
 
-Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call, const StopOptions& stop) {
+Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call,
+                               const ChangeOptions& options) {
+  if (const auto* change = std::get_if<JobChange>(&options)) {
+    if (change->priority) call.priority = static_cast<std::uint8_t>(*change->priority);
+    call.run_now = change->run_now;
+    return ask(std::move(call));
+  }
+  const auto& stop = std::get<StopOptions>(options);
   if (stop.kill_after) call.kill_after = static_cast<std::uint64_t>(stop.kill_after->count());
   auto changed = ask(std::move(call));
   // A node forwards the call to an older owner if it does not know that owner's release yet.
@@ -276,7 +288,7 @@ Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, cons
 }
 
 Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope,
-                            const StopOptions& stop) {
+                            const ChangeOptions& options) {
   filter.limit = limits::kChangedJobs;
   filter.newest = false;
   if (auto good = check_filter(filter); !good) return fail(good.error());
@@ -301,7 +313,7 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
       // Otherwise retried jobs that fail at once would keep the loop going.
       query.below = std::min(query.below, page->end);
       auto changed = find_open_workflows(ask, page->jobs, ended, roots).and_then([&] {
-        return change_jobs(ask, page->jobs, choose_selected, tally, roots, stop);
+        return change_jobs(ask, page->jobs, choose_selected, tally, roots, options);
       });
       if (!changed || page->jobs.size() < filter.limit) return changed;
     }
@@ -310,7 +322,7 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
   FanOut nodes(ask.target, ask.timeout);
   auto uncovered = search_owners(nodes, search);
   if (uncovered && scope == Scope::kWorkflows) {
-    if (auto stopped = stop_workflows(ask, roots, stop); !stopped)
+    if (auto stopped = stop_workflows(ask, roots, std::get<StopOptions>(options)); !stopped)
       uncovered = fail(stopped.error());
   }
   if (!uncovered && tally.count == 0) return fail(uncovered.error());

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <functional>
+#include <variant>
 
+#include "headrace/job_control.h"
 #include "nodes/control/fan_out.h"
 
 namespace headrace::control {
@@ -36,8 +38,10 @@ struct OwnerSearch {
 Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search);
 
 using How = call::ChangeJobs::How;
-// Sends `call` together with the options of a stop. Fails if the owner has ignored the options.
-Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call, const StopOptions& stop);
+using ChangeOptions = std::variant<StopOptions, JobChange>;
+// Sends `call` together with its options. Fails if the owner has ignored the options.
+Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call,
+                               const ChangeOptions& options);
 // Returns the change for a job, or nothing to leave the job as it is.
 using Choose = std::function<std::optional<How>(const JobInfo& job)>;
 // kWorkflows is for changes that end jobs. It also stops the other jobs of each workflow whose root
@@ -47,7 +51,7 @@ enum class Scope : std::uint8_t { kWorkflows, kJobs };
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally, const StopOptions& stop = {});
 Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose,
-                            Scope scope = Scope::kJobs, const StopOptions& stop = {});
+                            Scope scope = Scope::kJobs, const ChangeOptions& options = {});
 
 // kNotFound if no job was `found` and the filter's queue does not exist. A queue that was removed
 // may still have finished jobs.

@@ -68,6 +68,8 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
   };
   same("call_change_jobs", call::ChangeJobs{kOne, call::ChangeJobs::How::kRetry, {30, 31}});
   same("call_change_jobs_kill", call::ChangeJobs{kOne, call::ChangeJobs::How::kStop, {30}, 0});
+  same("call_change_jobs_amend",
+       call::ChangeJobs{kOne, call::ChangeJobs::How::kAmend, {30}, {}, 9, true});
   same("call_change_queue",
        call::ChangeQueue{
            ChangeId::from_raw(kJob.raw()), call::ChangeQueue::How::kAmend, "q", {{"k", 1}}});

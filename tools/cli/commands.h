@@ -25,6 +25,7 @@ int run_job_count(const Arguments& arguments);
 int run_job_stop(const Arguments& arguments);
 int run_job_remove(const Arguments& arguments);
 int run_job_retry(const Arguments& arguments);
+int run_job_change(const Arguments& arguments);
 int run_job_run(const Arguments& arguments);
 int run_job_log(const Arguments& arguments);
 int run_worker(const Arguments& arguments);

@@ -33,7 +33,7 @@ struct Scenario {
   double slow = 0.05, hanging = 0;  // a slow one takes seconds
   double quick = 0;  // Jobs that take microseconds. With these, there are many keys and a small concurrency.
   double keyed = 0, poison = 0, expiring = 0;
-  unsigned operations = 0;  // queues that are changed, jobs that are stopped
+  unsigned operations = 0;  // queues that are changed, jobs that are stopped or changed
 
   // What programs do with events: registrations that come and go, and events, so many together.
   unsigned events = 0;

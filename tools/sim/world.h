@@ -74,6 +74,7 @@ class World final {
   ParamSet plan_options();
   void set_queue(ParamSet options);
   void stop_some_job();
+  void change_some_jobs();
   void plan_operations();
 
   // workload_travel.cc

@@ -29,11 +29,11 @@ _Method = Callable[..., Any]
 
 _WAITING_METHODS = {
     "Client": "__exit__ close members metrics publish request request_all subscribe",
-    "JobHandle": "info result",
-    "Jobs": "add add_workflow count find get handle parts payload remove retry stop",
+    "JobHandle": "change info result",
+    "Jobs": "add add_workflow change count find get handle parts payload remove retry stop",
     "Node": "__exit__ close hand_over metrics request request_all wait_listener wait_ready",
     "Outbox": "discard drop forward info is_running nudge pause purge_once relay_once remove "
-    "resume retry rows start stop",
+    "replay resume retry rows start stop",
     "Queue": "cancel_move drain info move purge remove resume set suspend",
     "Queues": "__iter__ info resume_node suspend_node",
     "Registration": "unregister",

@@ -194,6 +194,11 @@ class JobHandle:
     def stop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
         """Stops the job, like `Jobs.stop()`."""
 
+    def change(
+        self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
+    ) -> bool:
+        """Sets the job's priority or ends its delay, like `Jobs.change()`."""
+
     def future(self) -> Future[Any]:
         """Returns a future of `result()`, which needs no thread of its own.
 
@@ -344,6 +349,35 @@ class Jobs:
         *,
         timeout: Seconds = 30.0,
         kill_after: Seconds | None = None,
+        **filter: Unpack[JobFilter],
+    ) -> Tally: ...
+    @overload
+    def change(
+        self,
+        id: str,
+        timeout: Seconds = 30.0,
+        *,
+        priority: int | None = None,
+        run_now: bool = False,
+    ) -> bool:
+        """Changes one waiting job by its ID, or all waiting jobs that match a `JobFilter`.
+
+        With an ID, returns `False` if the job is not `QUEUED` or `DELAYED`.
+
+        Args:
+            priority: The new priority, from 0 to 9. The jobs of one key keep their order.
+            run_now: Ends a delay, or the backoff before a retry. A parent in a workflow goes on
+                waiting for its parts.
+        """
+
+    @overload
+    def change(
+        self,
+        id: None = None,
+        *,
+        timeout: Seconds = 30.0,
+        priority: int | None = None,
+        run_now: bool = False,
         **filter: Unpack[JobFilter],
     ) -> Tally: ...
     @overload

@@ -140,6 +140,24 @@ py::object stop_jobs(const JobsObject& self, const py::object& id, const py::obj
   return to_tally(waiting([&] { return jobs.stop_all(filter, options, wait); }));
 }
 
+JobChange to_job_change(py::handle priority, py::handle run_now) {
+  JobChange change{.run_now = to_switch(run_now, "run_now")};
+  if (!priority.is_none()) change.priority = static_cast<int>(to_int(priority, "priority", 0, 9));
+  return change;
+}
+
+py::object change_waiting_jobs(const JobsObject& self, const py::object& id,
+                               const py::object& timeout, const py::object& priority,
+                               const py::object& run_now, const py::kwargs& criteria) {
+  require_id_or_filter(id, criteria);
+  const auto wait = to_millis(timeout, "timeout");
+  if (!id.is_none()) return change_job(*self.host, to_job_id(id), priority, run_now, wait);
+  JobControl jobs = self.host->jobs();
+  const auto filter = to_filter(criteria);
+  const auto change = to_job_change(priority, run_now);
+  return to_tally(waiting([&] { return jobs.change_all(filter, change, wait); }));
+}
+
 py::object remove_job(Host& host, JobId id, Millis wait) {
   auto jobs = host.jobs();
   waiting([&] { return jobs.remove(id, wait); });
@@ -175,6 +193,12 @@ py::object stop_job(Host& host, JobId id, py::handle kill_after, Millis wait) {
   return py::bool_(waiting([&] { return jobs.stop(id, options, wait); }));
 }
 
+py::object change_job(Host& host, JobId id, py::handle priority, py::handle run_now, Millis wait) {
+  auto jobs = host.jobs();
+  const auto change = to_job_change(priority, run_now);
+  return py::bool_(waiting([&] { return jobs.change(id, change, wait); }));
+}
+
 py::module_ reports() { return py::module_::import("headrace._reports"); }
 
 py::object to_tally(const JobTally& tally) {
@@ -193,6 +217,8 @@ void bind_job_control(py::class_<JobsObject>& jobs) {
            py::arg("newest") = false, py::arg("after") = py::none())
       .def("count", for_all<&Jobs::count>, py::kw_only(), timeout)
       .def("stop", stop_jobs, id, timeout, py::kw_only(), py::arg("kill_after") = py::none())
+      .def("change", change_waiting_jobs, id, timeout, py::kw_only(),
+           py::arg("priority") = py::none(), py::arg("run_now") = false)
       .def("remove", change_jobs<remove_job, &Jobs::remove_all>, id, timeout)
       .def("retry", change_jobs<retry_job, &Jobs::retry_all>, id, timeout);
 }

@@ -47,6 +47,11 @@ py::object stop_of(const HandleObject& object, const py::object& timeout, const 
   return stop_job(*object.host, object.id, kill_after, to_millis(timeout, "timeout"));
 }
 
+py::object change_of(const HandleObject& object, const py::object& timeout,
+                     const py::object& priority, const py::object& run_now) {
+  return change_job(*object.host, object.id, priority, run_now, to_millis(timeout, "timeout"));
+}
+
 py::object info_later(const HandleObject& object, const py::object& timeout) {
   return get_later(*object.host, object.id, timeout);
 }
@@ -62,6 +67,8 @@ void bind_handle(py::module_& module) {
       .def("result", result_of, py::arg("timeout") = py::none())
       .def("future", result_future)
       .def("stop", stop_of, py::arg("timeout") = 30.0, py::kw_only(), py::arg("kill_after") = py::none())
+      .def("change", change_of, py::arg("timeout") = 30.0, py::kw_only(),
+           py::arg("priority") = py::none(), py::arg("run_now") = false)
       .def("_info_later", info_later, py::arg("timeout") = 5.0)
       .def("__repr__", [](const HandleObject& job) {
         return "<headrace.JobHandle " + job.id.hex() + " " +

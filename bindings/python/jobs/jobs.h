@@ -27,6 +27,7 @@ py::object to_job_info(JobInfo info);
 py::object to_result(const JobInfo& ended);  // raises JobFailed
 
 py::object stop_job(Host& host, JobId id, py::handle kill_after, Millis wait);
+py::object change_job(Host& host, JobId id, py::handle priority, py::handle run_now, Millis wait);
 
 JobId to_job_id(py::handle object);
 std::vector<std::string> one_or_many(py::handle texts, const char* what);

@@ -11,6 +11,7 @@
 
 #include "core/base/metric_list.h"
 #include "core/job/owner/lifecycle/failure_hooks.h"
+#include "core/job/owner/lifecycle/job_amender.h"
 #include "core/job/owner/lifecycle/job_changer.h"
 #include "core/job/owner/lifecycle/parent_decider.h"
 #include "core/job/owner/lifecycle/place_lender.h"
@@ -43,6 +44,7 @@ class JobOwner final {
   // --- The parts that callers use.
   JobAdmission& admission() { return admission_; }
   JobOutcomes& outcomes() { return outcomes_; }
+  JobAmender& amender() { return amender_; }
   JobChanger& changer() { return changer_; }
   JobNotifier& notifier() { return notifier_; }
   HealthMonitor& health() { return health_; }
@@ -113,6 +115,7 @@ class JobOwner final {
   JobOutcomes outcomes_{random_, storage_, queues_, active_, waiting_, nodes_, notifier_, finisher_, requeuer_, admission_};
   JobChanger changer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_, requeuer_, admission_, nodes_};
   ParentDecider decider_{storage_, queues_, fetcher_, waiting_, finisher_};
+  JobAmender amender_{storage_, queues_, dispatcher_, fetcher_, waiting_};
   PlaceLender lender_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, nodes_, finisher_, sender_};
   HealthMonitor health_{storage_, queues_, dispatcher_, nodes_, requeuer_};
   RunReports reports_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, notifier_};

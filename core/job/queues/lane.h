@@ -93,9 +93,10 @@ struct Queue {
   bool departs = false;         // The queue is halted only so that its jobs can leave.
   PlacesElsewhere elsewhere{};
   std::size_t lane_sets = 0;
-  std::size_t grouped = 0;   // The number of lanes that are in groups.
-  std::size_t outdated = 0;  // Lanes that may be in the wrong group. No job starts meanwhile.
-  std::uint64_t layout = 0;  // Changes whenever the lanes must be grouped or indexed again.
+  std::size_t grouped = 0;       // The number of lanes that are in groups.
+  std::size_t outdated = 0;      // Lanes that may be in the wrong group. No job starts meanwhile.
+  std::uint64_t layout = 0;      // Changes whenever the lanes must be grouped or indexed again.
+  std::uint64_t lane_moves = 0;  // Changes whenever waiting jobs move between its lanes.
   std::map<std::string, Group, std::less<>> groups{};
   std::set<ReadySetNumber> ready_sets{};
   MonoTime paid = MonoTime::min();  // The starts that the rate allows are used up until then.

@@ -32,6 +32,9 @@ PackOrder::Step PackOrder::advance(Queues& queues, const Queue& queue, std::uint
 
 // Returns true when all lanes are listed.
 bool PackOrder::list_some(Queues& queues, const Queue& queue) {
+  // A job that has changed its lane meanwhile would be listed twice, or not at all.
+  if (std::exchange(lane_moves_, queue.lane_moves) != queue.lane_moves)
+    enter(Stage::kListing, end_);
   for (std::size_t work = 0; next_ < queues.lane_numbers(); ++next_, ++work) {
     if (work >= kListedInTurn) return false;
     const Lane* lane = queues.find(static_cast<LaneNumber>(next_));

@@ -47,6 +47,7 @@ class PackOrder final {
   Stage stage_ = Stage::kNew;
   // Job numbers. While listing, `next_` is a lane number. In stage 2, both index `places_`.
   std::uint64_t next_ = 0, end_ = 0;
+  std::uint64_t lane_moves_ = 0;  // Queue::lane_moves when the listing began.
   std::shared_ptr<std::vector<Place>> places_;
 };
 

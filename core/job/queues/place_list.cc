@@ -116,9 +116,65 @@ void PlaceList::remove(std::uint64_t job) {
   }
 }
 
-// Takes time for each run and each mark, not for each job.
-void PlaceList::repack() {
+std::vector<Place> PlaceList::extract(std::set<std::uint64_t> jobs) {
+  HEADRACE_CHECK(jobs.size() <= size_);
+  std::vector<Place> places;
+  while (!jobs.empty() && jobs.erase(front().job) > 0) places.push_back(pop());
+  if (jobs.empty()) return places;
+  if (!odd_->removed.empty()) repack();
+  const auto expected = places.size() + jobs.size();
+  size_ -= jobs.size();
+  odd_.edit().removed = std::move(jobs);
+  repack(&places);
+  HEADRACE_CHECK(places.size() == expected);
+  return places;
+}
+
+void PlaceList::merge(std::vector<Place> places) {
+  std::ranges::sort(places);
+  std::erase_if(places, [this](const Place& place) {
+    const bool is_ahead =
+        place.place < place.job || (!odd_->back.empty() && place < *odd_->back.rbegin());
+    if (is_ahead) put_back(place);
+    return is_ahead;
+  });
+  if (!places.empty() && places.front().place <= last_place_) return merge_packed(places);
+  for (const Place& place : places) push(place);
+}
+
+// `places` are sorted. Takes time for each run and each new place, not for each job.
+void PlaceList::merge_packed(std::span<const Place> places) {
+  if (!odd_->removed.empty()) repack();
+  PlaceList merged;
+  auto next = places.begin();
+  for (Position at = front_; at.run < bytes_.size(); at.passed = 0) {
+    const Run run = read(at.run);
+    const auto job_at = [&](std::uint64_t place) { return Place{place, place - run.behind}; };
+    auto first = at.place + run.step;  // The place of the first job that is not copied yet.
+    auto left = run.count - at.passed;
+    at.place += run.step * left;
+    for (; next != places.end() && *next < job_at(at.place); ++next) {
+      auto before = next->place > first ? (next->place - first + run.step - 1) / run.step : 0;
+      if (job_at(first + before * run.step) < *next) ++before;
+      merged.append(job_at(first), run.step, before);
+      merged.append(*next, 0, 1);
+      first += before * run.step;
+      left -= before;
+    }
+    merged.append(job_at(first), run.step, left);
+  }
+  for (; next != places.end(); ++next) merged.append(*next, 0, 1);
+  merged.odd_ = std::move(odd_);
+  merged.size_ = size_ + places.size();
+  *this = std::move(merged);
+}
+
+// Takes time for each run and each mark, not for each job. `dropped` gets the marked jobs.
+void PlaceList::repack(std::vector<Place>* dropped) {
   auto [back, removed] = std::move(odd_.edit());
+  for (const Place& place : back) {
+    if (dropped != nullptr && removed.contains(place.job)) dropped->push_back(place);
+  }
   std::erase_if(back, [&marks = removed](const Place& place) { return marks.contains(place.job); });
   PlaceList packed;
   for (Position at = front_; at.run < bytes_.size(); at.passed = 0) {
@@ -132,6 +188,7 @@ void PlaceList::repack() {
       // A job of another run can have a number between two jobs of this run.
       if (*mark < next || (*mark - next) % step != 0) continue;
       const auto before = (*mark - next) / step;
+      if (dropped != nullptr) dropped->push_back({*mark + run.behind, *mark});
       packed.append({next + run.behind, next}, step, before);
       left -= before + 1;
       next = *mark + step;

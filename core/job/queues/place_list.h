@@ -8,6 +8,7 @@
 #include <compare>
 #include <cstdint>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "core/base/rare.h"
@@ -53,6 +54,10 @@ class PlaceList final {
   // The job must be in the list. It is marked as removed, and the list is repacked once the marks
   // take more memory than the list itself.
   void remove(std::uint64_t job);
+  // These two move jobs between lists. Unless the jobs leave at the front and arrive at the end,
+  // each call rewrites the list, so pass many jobs at once. All `jobs` must be in the list.
+  std::vector<Place> extract(std::set<std::uint64_t> jobs);
+  void merge(std::vector<Place> places);  // Each job goes to the position of its place.
 
   std::uint64_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
@@ -73,7 +78,8 @@ class PlaceList final {
   void append(Run run);
 
   Place take_first();
-  void repack();
+  void repack(std::vector<Place>* dropped = nullptr);
+  void merge_packed(std::span<const Place> places);
   void unmark(std::uint64_t job);
 
   // The exceptions to the packed order: jobs that were put back, and jobs that were removed.

@@ -187,17 +187,17 @@ Lane& Queues::admit(const LaneName& name) {
   return *lane;
 }
 
-void Queues::came(Lane& lane) {
-  ++waiting_;
-  ++lane.lane_set.waiting;
-  ++lane.queue->waiting;
+void Queues::came(Lane& lane, std::uint64_t jobs) {
+  waiting_ += jobs;
+  lane.lane_set.waiting += jobs;
+  lane.queue->waiting += jobs;
   changed(lane);
 }
 
-void Queues::went(Lane& lane) {
-  --waiting_;
-  --lane.lane_set.waiting;
-  --lane.queue->waiting;
+void Queues::went(Lane& lane, std::uint64_t jobs) {
+  waiting_ -= jobs;
+  lane.lane_set.waiting -= jobs;
+  lane.queue->waiting -= jobs;
   changed(lane);
 }
 
@@ -214,6 +214,15 @@ void Queues::push_ahead(Lane& lane, const Place& place) {
 void Queues::remove(Lane& lane, std::uint64_t job) {
   lane.waiting.remove(job);
   went(lane);
+}
+
+void Queues::move_waiting(Lane& from, Lane& to, std::set<std::uint64_t> jobs) {
+  const auto count = jobs.size();
+  auto places = from.waiting.extract(std::move(jobs));
+  went(from, count);
+  to.waiting.merge(std::move(places));
+  came(to, count);
+  ++to.queue->lane_moves;
 }
 
 Place Queues::start(Lane& lane) {
@@ -268,10 +277,14 @@ void Queues::end_pause(Lane& lane, std::optional<Place> last) {
 }
 
 void Queues::finish(Lane& lane) {
+  ++lane.queue->departed;
+  leave(lane);
+}
+
+void Queues::leave(Lane& lane) {
   HEADRACE_CHECK(lane.unfinished > lane.running + lane.pausing + lane.waiting.size());
   --lane.lane_set.unfinished;
   --lane.queue->unfinished;
-  ++lane.queue->departed;
   if (--lane.unfinished == 0) idle_.insert(lane.number);
 }
 

@@ -71,6 +71,10 @@ class Queues final {
   // With `last`, the job waits at that place, or at the front of a strict lane.
   void end_pause(Lane& lane, std::optional<Place> last = {});
   void finish(Lane& lane);
+  // These two give admitted jobs another lane. Call admit() for the new lane and leave() for the
+  // old lane, once for each job. move_waiting() moves the jobs that wait, and keeps their places.
+  void leave(Lane& lane);
+  void move_waiting(Lane& from, Lane& to, std::set<std::uint64_t> jobs);
   // These two count the admitted jobs that wait for their parts.
   static void add_parent(Lane& lane) { ++lane.lane_set.parents, ++lane.queue->parents; }
   static void remove_parent(Lane& lane) { --lane.lane_set.parents, --lane.queue->parents; }
@@ -137,8 +141,8 @@ class Queues final {
   LanesByHash& shard(std::size_t hash) { return by_hash_[hash % by_hash_.size()]; }
   void regroup(Lane& lane);
   void leave_group(Lane& lane);
-  void came(Lane& lane);  // A job has begun to wait in the lane.
-  void went(Lane& lane);
+  void came(Lane& lane, std::uint64_t jobs = 1);  // Jobs have begun to wait in the lane.
+  void went(Lane& lane, std::uint64_t jobs = 1);
   void enter_found();
 
   // queues_sweep.cc

@@ -1,9 +1,10 @@
 // ReadAhead: the cache of waiting jobs. Jobs that were just added stay in memory for a while, and
 // other jobs are read before they are due for dispatch. Each of the two pools evicts its oldest.
 //
-// One read of about limits::kReadBytes is in progress at a time. A waiting job can only end, and no
-// job starts before it is cached. So a read need not wait for commits. An early read finds no job,
-// or finds the job's previous dispatch or wait, and leaves that job for a later read. One thread.
+// One read of about limits::kReadBytes is in progress at a time. A waiting job rarely changes, and
+// no job starts before it is cached. So a read waits for commits only after wait_for_commits(). An
+// early read finds no job, or finds the job's previous dispatch or wait, and leaves that job for a
+// later read. One thread.
 #pragma once
 
 #include <deque>

@@ -10,7 +10,7 @@
 //
 // The rules for threads and errors in headrace/node.h apply. Every function blocks. `timeout`
 // applies to each answer from a node, and one call may need many answers. A change is on disk when
-// the call returns. After kOutcomeUnknown, you can safely repeat stop() and retry().
+// the call returns. After kOutcomeUnknown, you can safely repeat stop(), retry() and change().
 #pragma once
 
 #include <memory>
@@ -21,6 +21,12 @@
 namespace headrace {
 
 class CallTarget;
+
+// What JobControl::change() does to a waiting job. Set at least one member.
+struct JobChange {
+  std::optional<int> priority{};  // 0 to 9. The job keeps its place among the jobs of its key.
+  bool run_now = false;           // Ends a delay, or the backoff before a retry.
+};
 
 class JobControl {
  public:
@@ -68,6 +74,16 @@ class JobControl {
   Result<JobTally> stop_all(const JobFilter& filter, const StopOptions& options, Millis timeout);
   Result<JobTally> remove_all(const JobFilter& filter, Millis timeout = Millis{30000});
   Result<JobTally> retry_all(const JobFilter& filter, Millis timeout = Millis{30000});
+
+  // Changes a job that is QUEUED or DELAYED, and returns false for any other job. A parent that
+  // waits for its parts ignores `run_now`, so the result is false unless it gets a priority.
+  // kUnreachable: the owner or a forwarding node runs an older release.
+  Result<bool> change(JobId id, const JobChange& change, Millis timeout = Millis{30000});
+  // The same for all matching jobs. If the filter has no state, a change without a priority selects
+  // only DELAYED jobs. The jobs of an older owner count as refused. So do jobs that are still on
+  // their way to another owner after `timeout`.
+  Result<JobTally> change_all(const JobFilter& filter, const JobChange& change,
+                              Millis timeout = Millis{30000});
 
  protected:
   std::shared_ptr<CallTarget> lock_target() const { return target_.lock(); }

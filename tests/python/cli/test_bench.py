@@ -99,6 +99,16 @@ def test_the_cost_of_tracing_is_measured() -> None:
     assert min(figures[f"{name}_runs_per_s"] for name in ("task", "sdk", "traced")) > 0
 
 
+@pytest.mark.ci
+def test_changes_of_many_jobs_are_measured() -> None:
+    done = bench("--count", "1500", "--keys", "7", "--json", what="changes")
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    assert (figures["count"], figures["keys"]) == (1500, 7)
+    assert figures["half_s"] > 0 and figures["all_s"] > 0 and figures["longest_pause_ms"] >= 5
+    assert "count 0" in bench("--count", "0", what="changes").stderr
+
+
 SMALL_WORKFLOW = ["--count", "50", "--rounds", "1", "--json"]
 
 

@@ -361,6 +361,7 @@ EXPECTED = {
     "job_terms_body": [[True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None]]],
     "call_change_jobs": [[107, 5, ONE, 4, [30, 31]]],
     "call_change_jobs_kill": [[107, 5, ONE, 0, [30], 0]],
+    "call_change_jobs_amend": [[107, 5, ONE, 5, [30], None, 10, True]],
     "call_change_queue": [[108, 5, JOB, 1, "q", PARAMS]],
     "call_view_queues": [[109, 5, 1, ONE, "q"]],
     "stream_open": [[60, 7, "b", 1, 4, [8, [7, 2], [7, 4], 2, [[7, 4, 3]]], 0]],

@@ -55,6 +55,37 @@ TEST_CASE("Delayed jobs and a job that waits for its retry keep their places at 
   CHECK(w.run(worker, 5, 1) == std::vector{failed, before, woken, after, late});
 }
 
+TEST_CASE("A job that gets a new priority at any step of a move keeps its place") {
+  const int step_of_change = GENERATE(range(0, 4));
+  const bool reads_swap = GENERATE(false, true);
+  CAPTURE(step_of_change, reads_swap);
+  TravelWorld w;
+  TestPeer& worker = w.worker();
+  w.share({{"type", "ordered"}, {"suspended", true}});
+  const auto ids = w.add_jobs(3);
+  const call::ChangeJobs amend{
+      .how = call::ChangeJobs::How::kAmend, .numbers = {w.info(ids[0]).number}, .priority = 9};
+  w.owner.reads_stand_still = true;
+  w.begin_move(w.owner, w.other);
+  CallNumber call = 0;
+  for (int step = 0; step < 8; ++step) {
+    if (step == step_of_change) call = w.begin(w.owner, amend);
+    w.advance(Millis{100});
+    // All reads see the same state. In step 1, these are the reads for the change and the move.
+    std::vector<Continuation> ends;
+    for (auto& read : std::exchange(w.owner.reads, {}))
+      ends.insert(reads_swap ? ends.begin() : ends.end(), read.task(**w.owner.store.snapshot()));
+    for (auto& end : ends) w.owner.peer->on_read(w.now, std::move(end));
+  }
+  w.owner.reads_stand_still = false;
+  REQUIRE(w.until([&] { return w.is_home(w.other); }));
+  const bool changed = std::get<ChangedJobs>(w.owner.answers.at(call).value()).count == 1;
+  CHECK(changed == (step_of_change == 0 || (step_of_change == 1 && !reads_swap)));
+  CHECK(w.info(ids[0]).priority == (changed ? 9 : 4));
+  w.set({{"suspended", false}});
+  CHECK(w.run(worker, 3) == ids);
+}
+
 TEST_CASE("A job that was handed back has started, and does not take its unique key again") {
   TravelWorld w;
   TestPeer& worker = w.worker();

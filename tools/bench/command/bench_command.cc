@@ -6,6 +6,7 @@
 
 #include "tools/bench/jobs/backlog.h"
 #include "tools/bench/command/bench_all.h"
+#include "tools/bench/command/bench_changes.h"
 #include "tools/bench/command/bench_console.h"
 #include "tools/bench/command/bench_jobs.h"
 #include "tools/bench/command/bench_options.h"
@@ -449,6 +450,7 @@ const std::vector<cli::Command>& benches() {
       {"tasks", "Python tasks per second", run_tasks},
       {"workflows", "a workflow with many parts, beside plain jobs or Celery", run_workflows_bench},
       {"backlog", "the cost of many waiting jobs", run_backlog},
+      {"changes", "the cost of changing the priority of many jobs", run_changes_bench},
       {"travel", "jobs that move between owner nodes", run_travel},
       {"replicas", "the speed of a replica set, and its failover", run_replicas_bench},
       {"schedules", "the cost of many schedules, and how late they fire", run_schedules},

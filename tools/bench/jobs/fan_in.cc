@@ -1,11 +1,10 @@
 #include "tools/bench/jobs/fan_in.h"
 
-#include <algorithm>
 #include <thread>
 
 #include "headrace/client.h"
-#include "nodes/client/connection.h"
 #include "tools/bench/jobs/jobs_roles.h"
+#include "tools/bench/jobs/pause_probe.h"
 #include "tools/bench/must.h"
 #include "tools/bench/scratch.h"
 
@@ -13,8 +12,6 @@ namespace headrace::bench {
 namespace {
 
 constexpr const char* kFanInRoot = "bench.root";
-// More frequent probes would take processor time from the measured jobs.
-constexpr Millis kFanInProbeEvery{5};
 
 JobOutcome count_successful_parts(RunningJob& root) {
   const PartReader reader = root.part_reader();
@@ -42,20 +39,6 @@ void await_fan_in(Client& client, const JobId& root, std::uint64_t parts) {
   throw std::runtime_error("the root has not seen a success of every part: " + ended.error);
 }
 
-// Returns the longest time between two answers, in milliseconds.
-Result<double> probe_loop(const Client& client, const std::stop_token& stop) {
-  std::int64_t longest = 0;
-  auto last = now_ns();
-  do {
-    std::this_thread::sleep_for(kFanInProbeEvery);
-    const auto answer = ask(*client::connection_of(client), call::Hello{}, kStart);
-    if (!answer) return fail(answer.error());
-    const auto before = std::exchange(last, now_ns());
-    longest = std::max(longest, last - before);
-  } while (!stop.stop_requested());
-  return static_cast<double>(longest) / 1e6;
-}
-
 FanInResult lead_fan_in(JobsBoard& board, const JobsOptions& options) {
   Node merger = must(join(board.owner));
   const Consumer consumer = must(merger.consume(kFanInRoot, count_successful_parts));
@@ -66,16 +49,12 @@ FanInResult lead_fan_in(JobsBoard& board, const JobsOptions& options) {
   const auto began = now_ns();
   const JobId root = must(client.add_workflow(fan_in_of(options.count, options), kCase)).id;
   result.add_s = elapsed(began);
-  Result<double> pause;
-  {
-    const std::jthread probe(
-        [&](const std::stop_token& stop) { pause = probe_loop(client, stop); });
+  result.longest_pause_ms = must(longest_pause_during(client, [&] {
     await_fan_in(client, root, options.count);
     result.total_s = elapsed(began);
     // The owner now erases the outcomes, which is much less work than running the parts.
     std::this_thread::sleep_for(std::chrono::duration<double>(result.total_s / 2));
-  }
-  result.longest_pause_ms = must(std::move(pause));
+  }));
   return result;
 }
 

@@ -1,4 +1,4 @@
-// `headrace job count|stop|remove|retry`, for one job or for all jobs that match a filter.
+// `headrace job count|stop|remove|retry|change`, for one job or for all jobs that match a filter.
 #include <functional>
 #include <iostream>
 
@@ -14,7 +14,7 @@ namespace {
 
 constexpr Millis kOwnersAnswer{30000};
 
-struct JobChange {
+struct ChangeCommand {
   std::string verb, done, summary;
   std::function<Result<JobId>(Client& client, JobId id)> one;  // Returns the ID to print.
   std::function<Result<JobTally>(JobControl jobs, const JobFilter& filter)> all;
@@ -27,7 +27,7 @@ struct JobChange {
   bool retries() const { return verb == "retry"; }
 };
 
-int change_by_id(const Options& options, Client& client, const JobChange& change) {
+int change_by_id(const Options& options, Client& client, const ChangeCommand& change) {
   auto nodes = job_fan_out(client);
   int code = kDone;
   for (const auto& text : options.all("id")) {
@@ -52,11 +52,13 @@ int tell_filter_tally(const Options& options, const JobFilter& filter,
   return unasked && tally && tally->refused == 0 ? kDone : code;
 }
 
-int change_by_filter(const Options& options, Client& client, const JobChange& change,
+int change_by_filter(const Options& options, Client& client, const ChangeCommand& change,
                      JobFilter filter) {
   if (!options.has("state") && !filter.failed) filter.states = change.usual_states;
+  if (!options.has("state") && options.has("run-now") && !options.has("priority"))
+    std::erase(filter.states, JobState::kQueued);
   // A command that destroys work reaches other nodes only with --everywhere.
-  filter.cluster_queues = change.retries();
+  filter.cluster_queues = change.retries() || change.verb == "change";
   const auto tell = [&](Result<JobTally> tally) {
     if (tally && !filter.cluster_queues && !filter.everywhere)
       tally->partial = has_other_owners(client);
@@ -74,7 +76,7 @@ int change_by_filter(const Options& options, Client& client, const JobChange& ch
   return tell(change.all(client.jobs(), filter));
 }
 
-int run_change(const Arguments& arguments, const JobChange& change) {
+int run_change(const Arguments& arguments, const ChangeCommand& change) {
   Options options("job " + change.verb, "ID... | OPTION...", change.summary);
   options.rest("id");
   if (change.declare) change.declare(options);
@@ -140,6 +142,19 @@ Result<JobId> retry_one(Client& client, JobId id) {
                "` continues the workflow");
   }
   return copy;
+}
+
+Result<JobId> change_waiting_job(Client& client, JobId id, const JobChange& change) {
+  const auto changed = client.jobs().change(id, change);
+  if (!changed) return fail(changed.error());
+  if (*changed) return id;
+  const auto job = client.get(id);
+  if (!job) return fail(job.error());
+  if (job->state == JobState::kDelayed && job->parts)
+    return fail(Code::kJobFailed,
+                "job " + id.hex() + " waits for its parts, and cannot run before");
+  return fail(Code::kJobFailed, "job " + id.hex() + " is " + std::string(to_string(job->state)) +
+                                    ", and only a waiting job can be changed");
 }
 
 }  // namespace
@@ -210,6 +225,38 @@ int run_job_retry(const Arguments& arguments) {
        [](JobControl jobs, const JobFilter& filter) { return jobs.retry_all(filter); },
        {JobState::kGivenUp},
        {"headrace job retry 3fa1c07e", "headrace job retry --failed --worker cedar --everywhere"}});
+}
+
+int run_job_change(const Arguments& arguments) {
+  JobChange how;
+  const auto declare = [](Options& options) {
+    options.add()("priority", number_value(), "Set the priority, from 0 to 9. 9 runs first.");
+    options.add()("run-now", "End a delay, or the backoff before a retry.");
+  };
+  const auto read = [&how](const Options& options) -> Result<void> {
+    how.run_now = options.has("run-now");
+    if (options.has("priority")) {
+      return options.number("priority", 0, 9).map([&](auto priority) {
+        how.priority = static_cast<int>(priority);
+      });
+    }
+    if (how.run_now) return {};
+    return fail(Code::kInvalid, "give --priority, --run-now or both");
+  };
+  return run_change(
+      arguments,
+      {"change",
+       "changed",
+       "Set the priority of waiting jobs, or run delayed jobs now. The jobs of one ordering key "
+       "keep their order, and a parent in a workflow goes on waiting for its parts.\n\n"
+       "Without --state, the options select QUEUED and DELAYED jobs, or with only --run-now "
+       "DELAYED jobs. They cover the jobs that this node owns and the jobs of all cluster queues.",
+       [&how](Client& client, JobId id) { return change_waiting_job(client, id, how); },
+       [&how](JobControl jobs, const JobFilter& filter) { return jobs.change_all(filter, how); },
+       {JobState::kQueued, JobState::kDelayed},
+       {"headrace job change 3fa1c07e --run-now", "headrace job change --tag intro --priority 9"},
+       declare,
+       read});
 }
 
 int run_job_count(const Arguments& arguments) {

@@ -15,6 +15,7 @@ int run_job(const Arguments& arguments) {
 {"stop", "stop waiting or running jobs", run_job_stop, {"cancel"}},
 {"remove", "delete finished jobs, or drop unfinished jobs", run_job_remove},
 {"retry", "run finished jobs again", run_job_retry},
+{"change", "set the priority of waiting jobs, or run delayed jobs now", run_job_change},
 {"run", "be a worker that runs a command for each job", run_job_run}},
 arguments, {"headrace job add render frame:=7 --tag intro", "headrace job list --failed --everywhere"});
 }

@@ -1,4 +1,5 @@
 // What the operators of a simulated world do to its queues and jobs.
+#include <algorithm>
 #include <array>
 
 #include "tools/sim/world.h"
@@ -48,6 +49,24 @@ void World::stop_some_job() {
   });
 }
 
+// From any machine. The jobs may have started, finished or left when the call arrives.
+void World::change_some_jobs() {
+  const Machine& owner = machine(some(0, scenario_.owners - 1));
+  call::ChangeJobs change{.owner = owner.id(), .how = call::ChangeJobs::How::kAmend};
+  for (const auto& [number, row] : owner.shadow().synced().jobs) {
+    if (!is_terminal(row.state)) change.numbers.push_back(number);
+  }
+  std::ranges::sort(change.numbers);
+  const double share = random_.unit();
+  std::erase_if(change.numbers, [&](std::uint64_t) { return !random_.chance(share); });
+  change.numbers.resize(std::min(change.numbers.size(), limits::kChangedJobs));
+  change.run_now = random_.chance(0.3);
+  if (!change.run_now || random_.chance(0.5))
+    change.priority = static_cast<std::uint8_t>(random_.below(10));
+  if (Machine& at = machine(some(0, scenario_.nodes - 1)); at.up())
+    at.request(std::move(change), [](const auto&) {});
+}
+
 void World::plan_operations() {
   if (scenario_.standstills) return;
   if (scenario_.operations == 0 && scenario_.changes == 0 && !travels() && random_.chance(0.3)) {
@@ -57,6 +76,9 @@ void World::plan_operations() {
     events_.at(moment(),
                [this] { random_.chance(0.25) ? set_queue(plan_options()) : stop_some_job(); });
   }
+  constexpr unsigned kChanges = 30;
+  for (unsigned i = 0; i < kChanges && (scenario_.operations > 0 || travels()); ++i)
+    events_.at(moment(), [this] { change_some_jobs(); });
 }
 
 }  // namespace headrace::sim

@@ -108,6 +108,23 @@ class TaskHandle(Generic[R_co]):
 
         return await blocking(self._job.stop, timeout, kill_after)
 
+    def change(
+        self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
+    ) -> bool:
+        """Sets the job's priority or ends its delay, like `Jobs.change()`.
+
+        Returns `False` if the job is not waiting. Raises `NotFound` as `stop()` does.
+        """
+        return self._job.change(timeout, priority, run_now)
+
+    async def achange(
+        self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
+    ) -> bool:
+        """The async form of `change()`."""
+        from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
+
+        return await blocking(self._job.change, timeout, priority, run_now)
+
     def _decode(self, plain: Any, signature: Signature | None) -> R_co:
         result: R_co = plain if signature is None else signature.decode_result(plain)
         return result

@@ -31,6 +31,7 @@ class JobRef(Protocol):
     def info(self, timeout: Seconds) -> TaskInfo: ...
     async def ainfo(self, timeout: Seconds) -> TaskInfo: ...
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool: ...
+    def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool: ...
 
 
 class StoredJob:
@@ -65,6 +66,10 @@ class StoredJob:
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
         return self._source.client.jobs.stop(self.id, timeout, kill_after=kill_after)
 
+    def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
+        jobs = self._source.client.jobs
+        return jobs.change(self.id, timeout, priority=priority, run_now=run_now)
+
     def _find(self) -> JobHandle:
         if self._handle is None:
             self._handle = self._source.client.jobs.handle(self.id)
@@ -97,6 +102,9 @@ class FollowUpJob:
 
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
         return self._job.stop(timeout, kill_after)
+
+    def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
+        return self._job.change(timeout, priority, run_now)
 
     def _in_parent(self) -> bool:
         current = running.get()

@@ -148,6 +148,9 @@ class OutboxJob:
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
         return StoredJob(self._source, self.id).stop(timeout, kill_after)
 
+    def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
+        return StoredJob(self._source, self.id).change(timeout, priority, run_now)
+
     # A wait reads the table only to notice that the job will never arrive. The wait therefore
     # continues if the connection has been closed, or if only one of the two is async.
 

@@ -171,6 +171,12 @@ class JobHandle:
         """Stops the job, like `headrace.Jobs.stop()`."""
         return await blocking(self._sync.stop, timeout, kill_after=kill_after)
 
+    async def change(
+        self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
+    ) -> bool:
+        """Sets the job's priority or ends its delay, like `headrace.Jobs.change()`."""
+        return await blocking(self._sync.change, timeout, priority=priority, run_now=run_now)
+
 
 class Jobs:
     """The async form of `headrace.Jobs`. Instead of `submit()`, run several `add()` at once."""
@@ -241,6 +247,28 @@ class Jobs:
     async def stop(self, *args: Any, **kwargs: Any) -> Any:
         """Stops jobs like `headrace.Jobs.stop()`, which cancels their `async def` handlers."""
         return await blocking(self._sync.stop, *args, **kwargs)
+
+    @overload
+    async def change(
+        self,
+        id: str,
+        timeout: Seconds = 30.0,
+        *,
+        priority: int | None = None,
+        run_now: bool = False,
+    ) -> bool: ...
+    @overload
+    async def change(
+        self,
+        *,
+        timeout: Seconds = 30.0,
+        priority: int | None = None,
+        run_now: bool = False,
+        **filter: Unpack[JobFilter],
+    ) -> Tally: ...
+    async def change(self, *args: Any, **kwargs: Any) -> Any:
+        """Changes waiting jobs like `headrace.Jobs.change()`."""
+        return await blocking(self._sync.change, *args, **kwargs)
 
     @overload
     async def remove(self, id: str, timeout: Seconds = 30.0) -> None: ...

@@ -106,6 +106,27 @@ class CollectedJobs:
         jobs = [job for job in self._matching(filter) if job._finished is None]
         return _plus(outcome, sum(self._store.stop(job, "STOPPED") for job in jobs))
 
+    def change(
+        self,
+        id: str | None = None,
+        timeout: Seconds = 30.0,
+        *,
+        priority: int | None = None,
+        run_now: bool = False,
+        **filter: Any,
+    ) -> Any:
+        if not filter and (job := self._collected(id)):
+            return self._store.change(job, priority, run_now)
+        outcome = self._real.change(id, timeout, priority=priority, run_now=run_now, **filter)
+        if id is not None:
+            return outcome
+        jobs = self._matching(filter)
+        if priority is None:
+            jobs = [
+                job for job in jobs if job.options.get("delay") or job.options.get("not_before")
+            ]
+        return _plus(outcome, sum(self._store.change(job, priority, run_now) for job in jobs))
+
     def remove(self, id: str | None = None, timeout: Seconds = 30.0, **filter: Any) -> Any:
         if not filter and (job := self._collected(id)):
             return self._store.remove(job)
@@ -225,6 +246,9 @@ class _Info:
         } | {
             "queue": job.options.get("queue") or "default",
             "unique": job.options.get("unique"),
+            "priority": unchanging.priority
+            if (own := job.options.get("priority")) is None
+            else own,
             "level": job.options.get("level") or "disk",
             "result": as_stored(job._result),
             "error": job.error or "",
@@ -249,7 +273,7 @@ class _Info:
 
 
 class _Handle:
-    """Has the ID, `info()`, `result()` and `stop()` of JobHandle."""
+    """Has the ID, `info()`, `result()`, `stop()` and `change()` of JobHandle."""
 
     existed = False
 
@@ -266,3 +290,8 @@ class _Handle:
 
     def stop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
         return self._job.stop(timeout, kill_after)
+
+    def change(
+        self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
+    ) -> bool:
+        return self._job.change(timeout, priority, run_now)

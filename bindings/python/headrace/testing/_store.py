@@ -85,6 +85,21 @@ class MemoryStore:
                     self._finish(each, each._stop_as)
             return True
 
+    def change(self, job: QueuedJob, priority: int | None, run_now: bool) -> bool:
+        """Only records the change, because a test runs its jobs in order and without delays."""
+        if priority not in range(10) and not (priority is None and run_now):
+            raise Invalid("give a priority from 0 to 9, or set run_now")
+        with self._lock:
+            waits_for_parts = job.id in self._waiting
+            if job.state not in ("QUEUED", "DELAYED") or (waits_for_parts and priority is None):
+                return False
+            if priority is not None:
+                job.options["priority"] = priority
+            if run_now and not waits_for_parts:
+                job.options.pop("delay", None)
+                job.options.pop("not_before", None)
+            return True
+
     def remove(self, job: QueuedJob) -> None:
         with self._lock:
             if job._finished is None:

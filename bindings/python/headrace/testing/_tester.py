@@ -196,6 +196,9 @@ class _MemoryJob:
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
         return self._store.stop(self._store.get(self.id), "STOPPED", kill_after)
 
+    def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
+        return self._store.change(self._store.get(self.id), priority, run_now)
+
 
 def _runnable_jobs(root: QueuedJob) -> Iterator[QueuedJob]:
     """Yields `root` and the jobs that it waits for, as the caller's runs make them ready."""

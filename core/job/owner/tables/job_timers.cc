@@ -67,6 +67,27 @@ bool JobTimers::cancel(const Standing& job) {
   return true;
 }
 
+bool JobTimers::set_lane(const Now& now, Job& job, Lane& to) {
+  const auto at = aside_.find(job.number);
+  const auto aside = at != aside_.end() ? std::optional(at->second) : std::nullopt;
+  const bool had_timer = cancel(job);
+  job.lane = to.number;
+  if (!had_timer) return false;
+  if (aside ? aside->pause : job.pauses()) queues_.pause(to);
+  aside ? hold_until(now, {aside->due, job.number, to.number, aside->pause})
+        : delay(now, job, job.stored());
+  return true;
+}
+
+// A job whose timer has fired looks delayed again if the wall clock was set back afterwards.
+void JobTimers::end_delay(const Now& now, Job& job) {
+  const auto [set, due] = timer_of(job);
+  const bool had_timer = !is_set_aside(job.number) && set.remove(job.number, due);
+  job.due = now.wall;
+  job.stamp = storage_.time(now);
+  if (had_timer) delay(now, job, job.stored());
+}
+
 void JobTimers::watch_expiry(const Now& now, const Standing& job, bool stored) {
   if (const auto& expires = job.extended->expires)
     expiring_.add({expires->time_since_epoch(), job.number}, stored, time_of(expiring_, now));

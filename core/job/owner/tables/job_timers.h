@@ -23,6 +23,10 @@ class JobTimers final {
   // Puts a new job into its lane. A job of an order first waits for the overdue jobs.
   void enqueue(const Now& now, const Standing& job, Lane& lane);
   bool cancel(const Standing& job);  // False if the job had no timer.
+  // Gives the job the lane `to`, and moves its timer there. False if the job has no timer.
+  bool set_lane(const Now& now, Job& job, Lane& to);
+  // Makes a delayed job due, as if its time had come. The caller must write the job.
+  void end_delay(const Now& now, Job& job);
   // Whether the job waits for a timer that its record does not show.
   bool is_set_aside(std::uint64_t number) const { return aside_.contains(number); }
 

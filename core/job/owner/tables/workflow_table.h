@@ -54,6 +54,7 @@ class WorkflowTable final {
   // The job has returned a workflow, and has a new wait key.
   void on_new_wait(const Job& job);
   void on_wait_ended(std::uint64_t number);
+  void on_new_lane(const Standing& parent) { parents_.at(parent.number).lane = parent.lane; }
   // The job has left the history, so the outcomes of its parts are erased.
   void on_removed(std::uint64_t number) { remove_parent(number, true); }
 

@@ -99,7 +99,7 @@ bool JobExporter::awaits_absent_job(const Queue& queue) const {
 void JobExporter::pack(Turn& turn, TransferSelection wanted, Packed done) {
   HEADRACE_CHECK(!fetcher_.is_tracking());
   fetcher_.begin_tracking();
-  const auto packing = std::make_shared<TransferSelection>(std::move(wanted));
+  const auto packing = std::make_shared<TransferSelection>(wanted);
   const auto view = storage_.viewpoint(turn);
   std::vector<std::uint64_t> segments;
   if (packing->listed.empty()) {
@@ -107,13 +107,18 @@ void JobExporter::pack(Turn& turn, TransferSelection wanted, Packed done) {
   } else {
     begin_listed(*packing, view);
   }
-  turn.read([this, packing, view, segments = std::move(segments),
+  turn.read([this, packing, view, segments = std::move(segments), wanted = std::move(wanted),
              done = std::move(done)](const Snapshot& store) -> Continuation {
-    return [this, packing, done, read = packing->read(store, segments, view)](Turn& later) {
-      const auto changed = fetcher_.end_tracking();
+    return [this, packing, wanted, done, read = packing->read(store, segments, view)](Turn& later) {
+      const auto tracked = fetcher_.end_tracking();
       if (!read) later.found_damage();
       if (!read) return done(later, fail(read.error()));
-      drop_outdated(later, *packing, changed);
+      // Leaving out a job that still waits would let the later jobs of its key pass it.
+      const auto is_amended = [&](const PackedJob& one) {
+        return tracked.amended.contains(one.job->number);
+      };
+      if (std::ranges::any_of(packing->jobs, is_amended)) return pack(later, wanted, done);
+      drop_outdated(later, *packing, tracked.changed);
       done(later, std::move(*packing));
     };
   });
