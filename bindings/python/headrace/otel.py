@@ -15,10 +15,10 @@ from typing import Any, Literal
 
 try:
     from opentelemetry import context, propagate, trace
-except ModuleNotFoundError as error:
+except ModuleNotFoundError:
     raise ModuleNotFoundError(
-        "headrace.otel needs the package opentelemetry-api; install headrace[otel]", name=error.name
-    ) from error
+        "headrace.otel needs the package opentelemetry-api; install headrace[otel]"
+    ) from None
 
 from . import __version__, _failure, _log
 from ._headrace import Invalid, RunningJob

@@ -17,10 +17,10 @@ try:
     import sentry_sdk
     from sentry_sdk.integrations import Integration
     from sentry_sdk.scope import Scope, global_event_processors, use_isolation_scope, use_scope
-except ModuleNotFoundError as error:
+except ModuleNotFoundError:
     raise ModuleNotFoundError(
-        "headrace.sentry needs the package sentry-sdk; install headrace[sentry]", name=error.name
-    ) from error
+        "headrace.sentry needs the package sentry-sdk; install headrace[sentry]"
+    ) from None
 
 from . import _failure
 from ._headrace import RunningJob
