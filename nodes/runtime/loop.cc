@@ -12,6 +12,7 @@ namespace headrace::runtime {
 namespace {
 
 constexpr Millis kHeldUp{500};         // later than that it was not the others who were silent
+constexpr Millis kSlowIteration{50};
 constexpr unsigned kTicksPutOff = 20;  // turns for which a flood of frames may delay the timers
 constexpr Millis kOwnerAnswers{30'000};  // for the adds of a node without a store
 constexpr Millis kConditionEvery{10};  // conditions may depend on other threads
@@ -117,6 +118,7 @@ bool Loop::run_lone(std::unique_lock<std::mutex>& held) {
 
 void Loop::wait_for_input() {
   slept_at_ = mono_now();
+  if (slept_at_ - now_.mono > kSlowIteration) ++slow_iterations_;
   if (const auto took = slept_at_ - now_.mono; peer_ && took > kHeldUp) {
     now_ = now();
     peer_->held_up(now_, took);
@@ -301,6 +303,8 @@ void Loop::tick() {
 }
 
 void Loop::metrics(MetricList& out) const {
+  out.counter("headrace_loop_slow_iterations_total", slow_iterations_,
+              "Iterations of the event loop that took more than 50 ms and delayed all other work.");
   parts_.transport.metrics(out);
   parts_.plane.metrics(out);
   parts_.board.metrics(out);

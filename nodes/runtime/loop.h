@@ -268,6 +268,7 @@ class Loop final : private transport::TransportEvents {
   bool again_ = false;  // there is something to do already: no wait
   bool lent_ = false;   // to a callback, after which the loop goes on without being woken
   unsigned ticks_put_off_ = 0;
+  std::uint64_t slow_iterations_ = 0;
   bool members_changed_ = true;
   MonoTime show_members_at_{};
   MemberNews member_news_;

@@ -121,6 +121,7 @@ def test_a_workflow_is_measured_beside_plain_jobs() -> None:
     assert figures["ratio"] == pytest.approx(50 / figures["total_s"] / figures["baseline_per_s"])
     assert 0 < figures["add_s"] < figures["total_s"]
     assert figures["longest_pause_ms"] >= 5 and figures["rss_mb"] > 0
+    assert figures["slow_iterations"] >= 0
     assert "count 120000" in bench("--count", "120000", what="workflows").stderr
     assert "--celery needs --python" in bench("--celery", what="workflows").stderr
 

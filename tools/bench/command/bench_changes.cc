@@ -21,7 +21,8 @@ int run_changes_bench(const cli::Arguments& arguments) {
   given.directory = options.text("dir");
   return finish(options, reader, checked(given), measure_changes,
                 "longest_pause_ms is the longest time between two answers of the owner to a\n"
-                "probe every 5 ms. No iteration of its loop took longer.\n");
+                "probe every 5 ms. No iteration of its loop took longer. slow_iterations is\n"
+                "the number of iterations above 50 ms, as the owner has counted them.\n");
 }
 
 }  // namespace headrace::bench

@@ -12,7 +12,7 @@ constexpr std::string_view kHowToReadWorkflows =
     "The rates are medians of the rounds, and ratio is parts_per_s / baseline_per_s.\n"
     "longest_pause_ms, for C++, is the longest time in any round between two answers\n"
     "of the owner to a probe every 5 ms, after the add. No iteration of its loop took\n"
-    "longer.\n";
+    "longer. slow_iterations counts those above 50 ms, in the worst round.\n";
 
 }  // namespace
 

@@ -5,7 +5,6 @@
 #include "core/base/random.h"
 #include "tools/bench/command/in_range.h"
 #include "tools/bench/jobs/jobs_roles.h"
-#include "tools/bench/jobs/pause_probe.h"
 #include "tools/bench/must.h"
 #include "tools/bench/scratch.h"
 
@@ -44,7 +43,7 @@ ChangesResult lead_changes(const std::string& endpoint, const ChangesOptions& op
   const Client prober = must(Client::connect({.endpoint = endpoint}));
   const auto chosen = add_jobs_to_change(client, options);
   ChangesResult result;
-  result.longest_pause_ms = must(longest_pause_during(prober, [&] {
+  result.pauses = must(pauses_during(prober, [&] {
     result.half_s = time_change(client, {.where = "half = 1"}, chosen);
     result.all_s = time_change(client, {}, options.count);
   }));
@@ -83,7 +82,8 @@ nlohmann::json to_json(const ChangesOptions& options, const ChangesResult& resul
           {"keys", options.keys},
           {"half_s", result.half_s},
           {"all_s", result.all_s},
-          {"longest_pause_ms", result.longest_pause_ms}};
+          {"longest_pause_ms", result.pauses.longest_ms},
+          {"slow_iterations", result.pauses.slow_iterations}};
 }
 
 }  // namespace headrace::bench

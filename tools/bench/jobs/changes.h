@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <nlohmann/json_fwd.hpp>
 
+#include "tools/bench/jobs/pause_probe.h"
 #include "tools/bench/process.h"
 
 namespace headrace::bench {
@@ -22,7 +23,7 @@ struct ChangesOptions {
 
 struct ChangesResult {
   double half_s = 0, all_s = 0;
-  double longest_pause_ms = 0;  // During both changes.
+  LoopPauses pauses{};  // During both changes.
 };
 
 Result<ChangesOptions> checked(ChangesOptions options);

@@ -4,7 +4,6 @@
 
 #include "headrace/client.h"
 #include "tools/bench/jobs/jobs_roles.h"
-#include "tools/bench/jobs/pause_probe.h"
 #include "tools/bench/must.h"
 #include "tools/bench/scratch.h"
 
@@ -49,7 +48,7 @@ FanInResult lead_fan_in(JobsBoard& board, const JobsOptions& options) {
   const auto began = now_ns();
   const JobId root = must(client.add_workflow(fan_in_of(options.count, options), kCase)).id;
   result.add_s = elapsed(began);
-  result.longest_pause_ms = must(longest_pause_during(client, [&] {
+  result.pauses = must(pauses_during(client, [&] {
     await_fan_in(client, root, options.count);
     result.total_s = elapsed(began);
     // The owner now erases the outcomes, which is much less work than running the parts.

@@ -5,16 +5,15 @@
 #pragma once
 
 #include "tools/bench/jobs/jobs.h"
+#include "tools/bench/jobs/pause_probe.h"
 
 namespace headrace::bench {
 
 struct FanInResult {
-  double total_s = 0;  // From building the workflow to the root's result.
-  double add_s = 0;    // From building the workflow to its acknowledgement.
-  // The longest time between two answers of the owner's loop to a probe, from the acknowledgement
-  // until the outcomes are erased. No iteration of the loop has taken longer.
-  double longest_pause_ms = 0;
-  double rss_mb = 0;  // The peak of the owner.
+  double total_s = 0;   // From building the workflow to the root's result.
+  double add_s = 0;     // From building the workflow to its acknowledgement.
+  LoopPauses pauses{};  // From the acknowledgement until the outcomes are erased.
+  double rss_mb = 0;    // The peak of the owner.
 };
 
 // Fails unless the root has seen a success of every part.

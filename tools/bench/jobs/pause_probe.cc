@@ -26,16 +26,30 @@ Result<double> probe_loop(const Client& client, const std::stop_token& stop) {
   return static_cast<double>(longest) / 1e6;
 }
 
+Result<std::uint64_t> count_slow_iterations(const Client& client) {
+  const auto metrics = ask(*client::connection_of(client), call::ReadMetrics{}, kStart);
+  if (!metrics) return fail(metrics.error());
+  for (const Metric& metric : *metrics) {
+    if (metric.name == "headrace_loop_slow_iterations_total") return metric.value;
+  }
+  return fail(Code::kInternal, "the node does not count its slow iterations");
+}
+
 }  // namespace
 
-Result<double> longest_pause_during(const Client& client, const std::function<void()>& work) {
+Result<LoopPauses> pauses_during(const Client& client, const std::function<void()>& work) {
+  const auto before = count_slow_iterations(client);
+  if (!before) return fail(before.error());
   Result<double> pause;
   {
     const std::jthread probe(
         [&](const std::stop_token& stop) { pause = probe_loop(client, stop); });
     work();
   }
-  return pause;
+  if (!pause) return fail(pause.error());
+  return count_slow_iterations(client).map([&](std::uint64_t after) {
+    return LoopPauses{*pause, after - *before};
+  });
 }
 
 }  // namespace headrace::bench

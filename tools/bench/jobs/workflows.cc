@@ -32,7 +32,8 @@ Result<void> sample_native_workflow(const WorkflowsOptions& options, WorkflowSam
   samples["parts_per_s"].push_back(options.count / workflow->total_s);
   samples["total_s"].push_back(workflow->total_s);
   samples["add_s"].push_back(workflow->add_s);
-  samples["longest_pause_ms"].push_back(workflow->longest_pause_ms);
+  samples["longest_pause_ms"].push_back(workflow->pauses.longest_ms);
+  samples["slow_iterations"].push_back(static_cast<double>(workflow->pauses.slow_iterations));
   samples["rss_mb"].push_back(workflow->rss_mb);
   return measure_adds_and_runs(jobs, {}).map(
       [&](double rate) { samples["baseline_per_s"].push_back(rate); });
@@ -72,8 +73,10 @@ Result<nlohmann::json> measure_workflows(const WorkflowsOptions& options,
     if (const auto taken = sample(options, samples); !taken) return fail(taken.error());
   }
   auto figures = nlohmann::json::object();
-  for (const auto& [name, values] : samples)
-    figures[name] = name == "longest_pause_ms" ? std::ranges::max(values) : median(values);
+  for (const auto& [name, values] : samples) {
+    const bool is_worst_case = name == "longest_pause_ms" || name == "slow_iterations";
+    figures[name] = is_worst_case ? std::ranges::max(values) : median(values);
+  }
   if (samples.contains("baseline_per_s"))
     figures["ratio"] = median(samples["parts_per_s"]) / median(samples["baseline_per_s"]);
   return figures;
