@@ -280,10 +280,11 @@ Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call,
 }
 
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
-                         JobTally& tally, const StopOptions& stop) {
+                         JobTally& tally, const ChangeOptions& options) {
   std::set<JobId> roots;
-  return change_jobs(ask, jobs, choose, tally, roots, stop).and_then([&] {
-    return stop_workflows(ask, roots, stop);
+  const auto* stop = std::get_if<StopOptions>(&options);
+  return change_jobs(ask, jobs, choose, tally, roots, options).and_then([&] {
+    return stop != nullptr ? stop_workflows(ask, roots, *stop) : Result<void>{};
   });
 }
 

@@ -49,7 +49,7 @@ using Choose = std::function<std::optional<How>(const JobInfo& job)>;
 enum class Scope : std::uint8_t { kWorkflows, kJobs };
 // Changes 1 to limits::kChangedJobs jobs of one owner node, and adds the outcome to `tally`.
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
-                         JobTally& tally, const StopOptions& stop = {});
+                         JobTally& tally, const ChangeOptions& options = {});
 Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose,
                             Scope scope = Scope::kJobs, const ChangeOptions& options = {});
 

@@ -36,6 +36,12 @@ std::vector<JobAction> all_job_actions() {
          return std::optional(is_terminal(job.state) ? How::kErase : How::kDrop);
        },
        any},
+      // A kill also applies to a job that ignores an earlier stop.
+      {"kill", [](const JobInfo&) { return std::optional(How::kStop); }, {kActive}},
+      {"priority", [](const JobInfo&) { return std::optional(How::kAmend); }, {kQueued, kDelayed}},
+      {"run_now",
+       [](const JobInfo& job) { return change_if(!job.parts, How::kAmend); },
+       {kDelayed}},
   };
 }
 
@@ -86,6 +92,7 @@ void add_to_selection(JobSelection& selection, const JobAction& action, const Jo
   batches.back().numbers.insert(job.number);
   ++selection.tally.count;
   ++selection.states[job.state];
+  if (*how == How::kAmend) return;
   if (*how == How::kRetry ? job.parts.has_value() : control::is_root_with_open_parts(job))
     ++selection.parents;
 }
@@ -178,7 +185,7 @@ JobSelection select_jobs(control::FanOut nodes, const JobAction& action,
 }
 
 Result<JobTally> change_batch(const control::Line& ask, const JobAction& action, JobFilter filter,
-                              const JobBatch& batch) {
+                              const JobBatch& batch, const control::ChangeOptions& options) {
   JobTally tally;
   if (!narrow_to_action(filter, action)) return tally;
   filter.limit = batch.numbers.size();
@@ -194,7 +201,8 @@ Result<JobTally> change_batch(const control::Line& ask, const JobAction& action,
     }
   }
   if (confirmed.empty()) return tally;
-  if (auto changed = control::change_page(ask, confirmed, action.choose, tally); !changed) {
+  if (auto changed = control::change_page(ask, confirmed, action.choose, tally, options);
+      !changed) {
     return fail(Code::kOutcomeUnknown, "failed after changing " + count_of(tally.count, "job") +
                                            ": " + changed.error().message);
   }

@@ -52,8 +52,8 @@ JobSelection select_jobs(control::FanOut nodes, const JobAction& action,
                          const std::set<JobId>& ids);
 
 // Changes the jobs of the batch that still match the filter, and to which the action still applies.
-// After any error but kOutcomeUnknown, no job has changed.
+// `options` must suit the action. After any error but kOutcomeUnknown, no job has changed.
 Result<JobTally> change_batch(const control::Line& ask, const JobAction& action, JobFilter filter,
-                              const JobBatch& batch);
+                              const JobBatch& batch, const control::ChangeOptions& options);
 
 }  // namespace headrace::console

@@ -50,12 +50,26 @@ Result<Json> select_requested_jobs(const Request& request) {
   return json;
 }
 
+Result<control::ChangeOptions> requested_options(const Request& request, std::string_view action) {
+  constexpr std::uint64_t kHighestPriority = 9;
+  if (request.has("kill_after") && action != "kill")
+    return fail(Code::kInvalid, "the parameter 'kill_after' needs the action kill");
+  if (request.has("priority") != (action == "priority"))
+    return fail(Code::kInvalid, "the action priority and the parameter 'priority' need each other");
+  if (action == "kill")
+    return StopOptions{request.duration("kill_after").value().value_or(Millis{0})};
+  if (action == "run_now") return JobChange{.run_now = true};
+  if (action != "priority") return StopOptions{};
+  return JobChange{static_cast<int>(request.number("priority", 0, 0, kHighestPriority).value())};
+}
+
 Result<Json> change_requested_batch(const Request& request) {
   const auto action = job_action_named(request.required("action").value()).value();
   const auto batch = JobBatch::parse(request.required("batch").value()).value();
+  const auto options = requested_options(request, action.name).value();
   const bool more = request.flag("more").value();
   const auto tally = change_batch({request.target(), kSelectionTimeout}, action,
-                                  requested_job_filter(request).value(), batch);
+                                  requested_job_filter(request).value(), batch, options);
   // Emptying the cache after each batch would restart the scans of all other pages again and again.
   if (!more || !tally) request.cache().clear();
   if (!tally) return fail(tally.error());
@@ -70,7 +84,8 @@ Result<Json> change_requested_batch(const Request& request) {
 void add_selection_routes(Routes& routes) {
   routes.post("/api/jobs/select", job_filter_names({"action", "ids"}), select_requested_jobs,
               Route::Renewal::kByHandler);
-  routes.post("/api/jobs/change", job_filter_names({"action", "batch", "more"}),
+  routes.post("/api/jobs/change",
+              job_filter_names({"action", "batch", "more", "kill_after", "priority"}),
               change_requested_batch, Route::Renewal::kByHandler);
 }
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import re
 import threading
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -15,10 +16,10 @@ from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
 from commands import say
 from consoles import PATIENCE, Receiver
 from durable_site import callbacks_raise
-from processes import Daemon
+from processes import Daemon, Program
 from waiting import wait_for
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.timeout(300)]
 
 
 def button(page: Any, name: str) -> Any:
@@ -27,6 +28,11 @@ def button(page: Any, name: str) -> Any:
 
 def tab(page: Any, label: str, count: int) -> Any:
     return page.get_by_role("link", name=re.compile(f"^{label} ?{count:,}$"))
+
+
+def tick(page: Any, *jobs: headrace.JobHandle) -> None:
+    for job in jobs:
+        page.get_by_label(f"Tick job …{job.id[-10:]}").check()
 
 
 def reports(ui: Ui, page: Any, *texts: str) -> None:
@@ -91,12 +97,7 @@ def test_ticked_rows_are_changed_and_show_their_run_time(ui: Ui, node: headrace.
         page = ui.open(ui.console(node.endpoint), "/jobs", viewport=NARROW)
         run_time = page.get_by_role("row", name="hangs").locator("[data-label='Run time']")
         ui.expect(run_time).to_have_text(re.compile(r"^[1-9]\d*\ss$"))
-
-        def tick(*jobs: headrace.JobHandle) -> None:
-            for job in jobs:
-                page.get_by_label(f"Tick job …{job.id[-10:]}").check()
-
-        tick(hangs, fails, waits)
+        tick(page, hangs, fails, waits)
         ui.fits(page)
         button(page, "Stop ticked").click()
         asks(ui, page, "1 queued, 1 active", "This leaves out 1 job.")
@@ -105,7 +106,7 @@ def test_ticked_rows_are_changed_and_show_their_run_time(ui: Ui, node: headrace.
         assert hangs.info().stopping and waits.info().state == "STOPPED"
     finally:
         release.set()
-    tick(fails, waits)
+    tick(page, fails, waits)
     button(page, "Retry ticked").click()
     ui.confirm(page, "Retry 2 jobs")
     ui.shows_as_text(page, "6 jobs")
@@ -116,6 +117,75 @@ def test_ticked_rows_are_changed_and_show_their_run_time(ui: Ui, node: headrace.
     ui.confirm(page, "Remove 5 jobs")
     reports(ui, page, "Removed 5 jobs.")
     assert [job.id for job in node.jobs.find(state="QUEUED")] == [spared.id]
+
+
+def test_waiting_jobs_get_a_priority_and_run_now(ui: Ui, node: headrace.Node) -> None:
+    jobs = one, ticked, rest = [node.jobs.add("render", delay=3600) for _ in range(3)]
+    page = ui.open(ui.console(node.endpoint), f"/job?id={one.id}")
+
+    def prioritize(label: str, priority: str, count: str) -> list[int]:
+        button(page, label).click()
+        page.get_by_label("New priority").select_option(priority)
+        ui.confirm(page, f"Set the priority of {count}")
+        return [job.info().priority for job in jobs]
+
+    def run_now(label: str) -> list[bool]:
+        button(page, label).click()
+        ui.confirm(page, "Run 1 job now")
+        return [job.info().state == "QUEUED" for job in jobs]
+
+    assert prioritize("Set the priority", "0", "1 job") == [0, 4, 4]
+    assert run_now("Run now") == [True, False, False]
+    ui.go(page, "/jobs")
+    ui.shows_as_text(page, "Priority 0")
+    tick(page, ticked)
+    assert prioritize("Set the priority of ticked", "9", "1 job") == [0, 9, 4]
+    tick(page, ticked)
+    assert run_now("Run ticked now") == [True, True, False]
+    assert prioritize("Set the priority of all", "7", "3 jobs") == [7, 7, 7]
+    assert run_now("Run all delayed now") == [True, True, True]
+    assert rest.info().not_before is None
+
+
+def test_jobs_that_ignore_a_stop_are_killed(ui: Ui, node: headrace.Node, tmp_path: Path) -> None:
+    release = threading.Event()
+    node.consume("thread", lambda job: release.wait(4 * PATIENCE))
+    jobs = row, one, ticked, _ = [node.jobs.add("shell") for _ in range(4)]
+    thread = node.jobs.add("thread")
+    script = 'trap "" TERM INT; touch "$HEADRACE_ID"; exec sleep 300'
+    worker = "job", "run", "shell", "--parallel", "4", "--node", node.endpoint
+    with Program(*worker, "--", "sh", "-c", script, cwd=tmp_path), ExitStack() as cleanup:
+        cleanup.callback(release.set)
+        wait_for(lambda: all((tmp_path / job.id).exists() for job in jobs), PATIENCE)
+        row.stop(kill_after=600)
+        page = ui.open(ui.console(node.endpoint), "/jobs")
+
+        def wait_until_stopped(count: int) -> None:
+            expected = [index < count for index in range(4)]
+            wait_for(lambda: [job.info().state == "STOPPED" for job in jobs] == expected, PATIENCE)
+
+        page.get_by_role("row", name="Stopping").get_by_role("button", name="Kill").click()
+        asks(ui, page, row.id[-10:])
+        ui.confirm(page, "Kill 1 job")
+        wait_until_stopped(1)
+        ui.go(page, f"/job?id={one.id}")
+        button(page, "Kill").click()
+        page.get_by_label("Kill", exact=True).select_option("After 1 min")
+        ui.confirm(page, "Kill 1 job")
+        assert (one.info().kill_at - one.info().started).total_seconds() >= 60
+        button(page, "Kill").click()
+        ui.confirm(page, "Kill 1 job")
+        wait_until_stopped(2)
+        ui.go(page, "/jobs")
+        tick(page, ticked)
+        button(page, "Kill ticked").click()
+        ui.confirm(page, "Kill 1 job")
+        wait_until_stopped(3)
+        button(page, "Kill all active").click()
+        ui.confirm(page, "Kill 2 jobs")
+        reports(ui, page, "Ordered the kill of 1 of 2 jobs.", "1 job could not be changed")
+        wait_until_stopped(4)
+        assert not thread.info().stopping
 
 
 def test_a_long_action_can_be_cancelled(ui: Ui, node: headrace.Node) -> None:
@@ -186,6 +256,7 @@ def test_the_buttons_of_remedies_end_the_troubles_of_jobs(ui: Ui, node: headrace
     viewer = ui.open(ui.console(node.endpoint, "--read-only"))
     ui.is_read_only(remedy(viewer, "is draining", "Resume the queue"))
     ui.is_read_only(remedy(viewer, "failed for good", "Remove the jobs"))
+    ui.pages.pop().context.close()
 
     remedy(page, "is draining", "Resume the queue").click()
     remedy(page, "max_length of 1", "Edit limits").click()
@@ -261,14 +332,27 @@ def test_only_a_known_command_gets_a_button(ui: Ui, node: headrace.Node) -> None
 
 
 def test_a_viewer_can_use_no_action(ui: Ui, node: headrace.Node) -> None:
+    release = threading.Event()
     node.consume("fails", give_up)
+    node.consume("hangs", lambda job: release.wait(4 * PATIENCE))
     node.jobs.add("fails")
-    node.jobs.add("idle", delay=3600)
-    page = ui.open(ui.console(node.endpoint, "--read-only"), "/queue?name=default")
-    ui.is_read_only(button(page, "Edit limits"))
-    ui.go(page, "/jobs")
-    for label in ["Retry all failed", "Stop all", "Remove all"]:
-        ui.is_read_only(button(page, label))
-    page.get_by_label("Tick all rows").check()
-    for label in ["Retry ticked", "Stop ticked", "Remove ticked"]:
-        ui.is_read_only(button(page, label))
+    active, delayed = node.jobs.add("hangs"), node.jobs.add("idle", delay=3600)
+    page = ui.open(ui.console(node.endpoint, "--read-only"), "/queues")
+    of_search = ["Run all delayed now", "Set the priority of all", "Retry all failed", "Stop all"]
+    try:
+        for route, labels in {
+            "/queue?name=default": ["Edit limits"],
+            f"/job?id={active.id}": ["Kill"],
+            f"/job?id={delayed.id}": ["Run now", "Set the priority"],
+            "/jobs": [*of_search, "Kill all active", "Remove all"],
+        }.items():
+            ui.go(page, route)
+            for label in labels:
+                ui.is_read_only(button(page, label))
+        page.get_by_label("Tick all rows").check()
+        buttons = page.locator("main").get_by_role("button", name=" ticked")
+        ui.expect(buttons).to_have_count(6)
+        for one in buttons.all():
+            ui.is_read_only(one)
+    finally:
+        release.set()

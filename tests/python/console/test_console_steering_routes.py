@@ -135,6 +135,16 @@ def test_only_the_last_batch_renews_the_answers_of_other_pages(
             {"action": "remove", "batch": ",".join([OWNER, *map(str, range(1, 1002))])},
             "invalid batch",
         ),
+        *(
+            ("jobs/change", {"batch": f"{OWNER},1", **body}, words)
+            for body, words in [
+                ({"action": "priority"}, "need each other"),
+                ({"action": "run_now", "priority": 1}, "need each other"),
+                ({"action": "priority", "priority": 10}, "from 0 to 9"),
+                ({"action": "stop", "kill_after": 1}, "needs the action kill"),
+                ({"action": "kill", "kill_after": -1}, "kill_after"),
+            ]
+        ),
         ("queue/limits", {"name": "default"}, "no limit was given"),
         ("queue/limits", {"name": "default", "rate": "fast"}, "option rate"),
         ("queue/limits", {"name": "default", "topics": "a"}, "unknown parameter 'topics'"),
@@ -170,6 +180,8 @@ def test_a_selection_outlasts_a_failover_and_a_restart_of_the_console(tmp_path: 
         cluster.primary(other_than=primary)
         cluster.run("job", "add", "idle", at=backup)
         with Server(backup) as server:
+            assert change(server, selection, action="priority", priority=0) == [2, 0, 0]
+            assert [job["priority"] for job in server.get("jobs")["jobs"]] == [4, 0, 0]
             assert change(server, selection, action="stop") == [2, 0, 0]
             assert states(server) == {"STOPPED": 2, "QUEUED": 1}
             assert server.get("queue", name="default")["options"] == {"concurrency": "3"}

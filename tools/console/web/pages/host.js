@@ -13,7 +13,8 @@ import { clipped, code, link, muted, text } from "../lib/text.js";
 import {
   card, empty, facts, loaded, notice, pageHeader, row, stateBadge, stats,
 } from "../lib/ui.js";
-import { jobCell, jobProgress, missingOwners, runTime, stopButton } from "./job_parts.js";
+import { jobCell, jobProgress, missingOwners, runTime } from "./job_parts.js";
+import { stopOrKillButton } from "./job_table.js";
 import { troubleItem } from "./troubles.js";
 
 /** @typedef {import("../lib/nodes.js").Cluster} Cluster */
@@ -122,7 +123,7 @@ function activeJobs({ host, active, missing }, nodes) {
       { title: "Run time", kind: "number", cell: runTime },
       { title: "Progress", cell: jobProgress },
       { title: "Last log line", kind: "text", cell: ({ log }) => log.map(clipped) },
-      { title: "Actions", kind: "actions", cell: stopButton },
+      { title: "Actions", kind: "actions", cell: stopOrKillButton },
     ],
     empty: empty("No active jobs", "Jobs appear here while the host's nodes run them."),
   }),

@@ -8,11 +8,12 @@ import { shared } from "../lib/session.js";
 import { block, chip, code, exactTime, jsonBlock, link, muted, relativeTime, text }
   from "../lib/text.js";
 import {
-  badge, card, columns, empty, facts, loaded, notice, pageHeader, row, stateBadge, timeline, toneOf,
+  card, columns, empty, facts, loaded, notice, pageHeader, row, stateBadge, timeline, toneOf,
 } from "../lib/ui.js";
+import { changeButton } from "./job_changes.js";
 import {
   hasFailed, isFinished, isWorkflowRoot, jobProgress, removeButton, retryButton, runTime,
-  stopButton, waitsForParts, workerOf,
+  stopButton, stoppingBadge, waitsForParts, workerOf,
 } from "./job_parts.js";
 import { partCounts, workflowCard } from "./job_workflow.js";
 
@@ -176,7 +177,12 @@ function logCard(job) {
  * @param {import("../lib/poll.js").Poll<any>} [workflow]
  */
 function content({ job, names }, workflow) {
-  const actions = !isFinished(job) ? stopButton(job) : [
+  const actions = !isFinished(job) ? [
+    !job.parts && changeButton("run_now", "Run now", job),
+    changeButton("priority", "Set the priority", job),
+    stopButton(job),
+    changeButton("kill", "Kill", job),
+  ] : [
     // The parts of a root that has expired keep running.
     isWorkflowRoot(job) && !job.retried_as && workflow?.data?.oldest && stopButton(job),
     !job.retried_as && retryButton(job, (id) => go("/job", { id })),
@@ -185,11 +191,11 @@ function content({ job, names }, workflow) {
   return [
     pageHeader({
       title: job.title ?? job.topic, parent: PARENT, actions,
-      badges: [stateBadge(job.state), job.stopping && badge("Stopping", "warning")],
+      badges: [stateBadge(job.state), stoppingBadge(job)],
     }),
     job.retried_as && notice("info",
       "This job was retried as ", link("a new job", "/job", { id: job.retried_as }), "."),
-    job.why && notice("info", "The job is waiting: ", sentence(job.why)),
+    job.why && notice("info", !job.kill_at && "The job is waiting: ", sentence(job.why)),
     job.probation && notice("warning",
       "The job has lost its worker twice and may be the cause, so it now runs in isolation."),
     workflow && workflowCard(job, workflow),

@@ -1,17 +1,17 @@
 // Changes many jobs at once. The console first selects the jobs, and the user confirms them. The
 // page then sends the selected jobs back in batches, so no other job can change.
 
-import { button, confirm, toast, withProgress } from "../lib/actions.js";
+import { actionButton, button, confirm, toast, withProgress } from "../lib/actions.js";
 import { ApiError, post } from "../lib/api.js";
 import { h, redraw } from "../lib/dom.js";
 import { count, plural, sentence } from "../lib/format.js";
 import { recountAll } from "../lib/poll.js";
 import { code, text } from "../lib/text.js";
 import { facts, notice, row, stateName } from "../lib/ui.js";
-import { FAILED_STATES, JOB_STATES, UNFINISHED_STATES } from "./job_parts.js";
+import { FAILED_STATES, JOB_STATES, UNFINISHED_STATES, named } from "./job_parts.js";
 
 /** @typedef {import("../lib/dom.js").Child} Child */
-/** @typedef {{filter: Record<string, string>} | {ids: string[]}} Scope */
+/** @typedef {{filter: Record<string, string>} | {ids: string[], name?: Child}} Scope */
 /** @typedef {{batch: string, count: number, owner: string}} Batch */
 /**
  * The answer of /api/jobs/select.
@@ -25,21 +25,46 @@ import { FAILED_STATES, JOB_STATES, UNFINISHED_STATES } from "./job_parts.js";
  * @property {string} ask The label of the button. JOBS stands for the jobs, here and in `done`.
  * @property {string} done
  * @property {string[]} states The states in which the change can apply.
- * @property {string[]} [usualStates] The states that a search without a state covers.
+ * @property {string[]} [usualStates] The states that a search of all states covers.
  * @property {string} applies To which jobs the change applies.
  * @property {string} effect
  * @property {string} [toParents] What happens to the workflows of selected parents.
  * @property {string} [toActive] What remains to happen to active jobs afterwards.
  * @property {boolean} [danger]
+ * @property {string} [only] The word for the jobs that it picks from a search of all states.
+ * @property {import("../lib/forms.js").Field} [field] What the user chooses. The first option is
+ *   the default.
  */
 
 const STOPS_LATER = "An active job stops when its handler returns.";
 const STOPS_WORKFLOWS = "All unfinished jobs of their workflows are stopped too.";
+/** @type {Record<string, string>} */
+const PRIORITIES = { 9: "9 (highest)", 4: "4 (usual)", 0: "0 (lowest)" };
+
+/** @param {string[][]} pairs */
+function choices(pairs) {
+  return pairs.map(([value, label]) => ({ value, label }));
+}
 
 /** @type {Record<string, Change>} */
 export const CHANGES = {
+  run_now: {
+    ask: "Run JOBS now", done: "Ended the delay of JOBS", states: ["DELAYED"], only: "delayed",
+    applies: "Only a delayed job can run now, and not a parent in a workflow.",
+    effect: "The jobs become queued, and start as soon as a worker has room.",
+  },
+  priority: {
+    ask: "Set the priority of JOBS", done: "Set the priority of JOBS",
+    states: ["QUEUED", "DELAYED"],
+    applies: "Only a queued or delayed job can get another priority.",
+    effect: "A higher priority starts first. Jobs with the same ordering key keep their order.",
+    field: {
+      name: "priority", label: "New priority",
+      options: choices([..."9876543210"].map((value) => [value, PRIORITIES[value] ?? value])),
+    },
+  },
   retry: {
-    ask: "Retry JOBS", done: "Retried JOBS", usualStates: FAILED_STATES,
+    ask: "Retry JOBS", done: "Retried JOBS", usualStates: FAILED_STATES, only: "failed",
     states: JOB_STATES.filter((state) => !UNFINISHED_STATES.includes(state)),
     applies: "A job can be retried once, after it has finished.",
     effect: "Each job is added again as a new job.",
@@ -50,6 +75,17 @@ export const CHANGES = {
     applies: "A job can be stopped once, before it has finished.",
     effect: "The jobs will not run again unless you retry them.",
     toParents: STOPS_WORKFLOWS, toActive: STOPS_LATER,
+  },
+  kill: {
+    ask: "Kill JOBS", done: "Ordered the kill of JOBS", states: ["ACTIVE"], only: "active",
+    applies: "Only an active job can be killed.", danger: true,
+    effect: "A killed job has no chance to clean up, and will not run again unless you retry it. " +
+      "Until the kill, the jobs are asked to stop.",
+    toParents: STOPS_WORKFLOWS,
+    field: {
+      name: "kill_after", label: "Kill",
+      options: choices([["0s", "At once"], ["10s", "After 10 s"], ["1m", "After 1 min"]]),
+    },
   },
   remove: {
     ask: "Remove JOBS", done: "Removed JOBS", states: JOB_STATES, danger: true,
@@ -99,7 +135,7 @@ function description(change, scope, selection) {
   return [
     h("p", null, change.effect, states.ACTIVE > 0 && change.toActive && ` ${change.toActive}`),
     facts([
-      ["Jobs", shares.join(", ")],
+      "ids" in scope && scope.name ? ["Job", scope.name] : ["Jobs", shares.join(", ")],
       "filter" in scope && conditions.length === 0 && ["Queues", "All queues of the cluster"],
       ...conditions.map(([name, value]) =>
         /** @type {[Child, Child]} */ ([FILTER_LABELS[name], code(value)])),
@@ -175,12 +211,15 @@ export async function changeJobs(action, scope, confirmed) {
   const paragraphs = (/** @type {Child[]} */ lines) =>
     lines.filter(Boolean).map((line) => h("p", null, line));
   if (selection.count === 0) {
-    toast("warning", paragraphs([`No job was changed. ${change.applies}`, ...omissions(selection)]));
+    const nothing = `No job was changed. ${change.applies}`;
+    toast("warning", paragraphs([nothing, ...omissions(selection)]));
     return;
   }
   const label = naming(change.ask, plural(selection.count, "job"));
+  const { field } = change;
   const values = await confirm({
-    title: `${label}?`, label, danger: change.danger,
+    title: `${label}?`, label, danger: change.danger, fields: field && [field],
+    values: field && { [field.name]: field.options?.[0].value ?? "" },
     body: description(change, "ids" in scope ? scope : { filter }, selection),
   });
   if (!values) return;
@@ -193,8 +232,21 @@ export async function changeJobs(action, scope, confirmed) {
   ].filter(Boolean);
   const share = sum.count === selection.count ? "" : `${count(sum.count)} of `;
   toast(problems.length > 0 ? "critical" : "ok", paragraphs([
-    [`${naming(change.done, share + plural(selection.count, "job"))}.`,
+    sum.count > 0 && [`${naming(change.done, share + plural(selection.count, "job"))}.`,
       selection.states.ACTIVE > 0 && change.toActive && ` ${change.toActive}`],
     ...problems,
   ]));
+}
+
+/**
+ * @param {string} action A key of CHANGES.
+ * @param {string} label
+ * @param {import("./job_parts.js").Job} job
+ */
+export function changeButton(action, label, job) {
+  const { states, danger } = CHANGES[action];
+  return states.includes(job.state) && actionButton({
+    label, subject: job.id, kind: danger ? "danger" : undefined,
+    run: () => changeJobs(action, { ids: [job.id], name: named(job) }),
+  });
 }

@@ -6,7 +6,7 @@ import { h } from "../lib/dom.js";
 import { age, count, duration, json, plural } from "../lib/format.js";
 import { now } from "../lib/session.js";
 import { clipped, link, muted, text } from "../lib/text.js";
-import { meter, notice } from "../lib/ui.js";
+import { badge, meter, notice } from "../lib/ui.js";
 
 /** @typedef {{name: string, unfinished: number | null}} Owner */
 /**
@@ -93,6 +93,11 @@ export function jobCell(job) {
 }
 
 /** @param {Job} job */
+export function stoppingBadge({ state, stopping }) {
+  return state === "ACTIVE" && stopping && badge("Stopping", "warning");
+}
+
+/** @param {Job} job */
 export function jobProgress({ progress }) {
   if (!progress) return null;
   const { done, total } = progress;
@@ -123,7 +128,7 @@ export function missingOwners(away) {
 }
 
 /** @param {Job} job */
-function named(job) {
+export function named(job) {
   return [text(job.title ?? job.topic), ` (ID …${job.id.slice(-10)})`];
 }
 

@@ -1,14 +1,26 @@
 // The table of jobs that the search and the page of a tag show.
 
+import { h } from "../lib/dom.js";
 import { table } from "../lib/table.js";
 import { clipped, link, muted, relativeTime, text } from "../lib/text.js";
 import { badge, stateBadge } from "../lib/ui.js";
+import { changeButton } from "./job_changes.js";
 import {
-  hasFailed, isFinished, jobCell, jobProgress, retryButton, runTime, stopButton, waitsForParts,
-  workerOf,
+  hasFailed, isFinished, jobCell, jobProgress, retryButton, runTime, stopButton, stoppingBadge,
+  waitsForParts, workerOf,
 } from "./job_parts.js";
 
 /** @typedef {import("./job_parts.js").Job} Job */
+
+const USUAL_PRIORITY = 4;
+
+/**
+ * A list offers the kill once the job has been asked to stop.
+ * @param {Job} job
+ */
+export function stopOrKillButton(job) {
+  return (job.stopping && changeButton("kill", "Kill", job)) || stopButton(job);
+}
 
 /** @param {Job} job */
 function latestNews(job) {
@@ -35,7 +47,11 @@ export function jobTable({ jobs, names }, empty, ticked) {
       { title: "Job", cell: jobCell },
       {
         title: "State",
-        cell: (job) => [stateBadge(job.state), job.retried_as && [" ", badge("Retried")]],
+        cell: (job) => [
+          stateBadge(job.state), " ", job.retried_as && badge("Retried"), stoppingBadge(job),
+          !isFinished(job) && job.priority !== USUAL_PRIORITY &&
+            h("div.muted.small", null, `Priority ${job.priority}`),
+        ],
       },
       {
         title: "Queue", optional: true,
@@ -49,7 +65,7 @@ export function jobTable({ jobs, names }, empty, ticked) {
         title: "Actions", kind: "actions",
         cell: (job) => (isFinished(job)
           ? hasFailed(job) && !job.retried_as && retryButton(job)
-          : stopButton(job)),
+          : stopOrKillButton(job)),
       },
     ],
   });

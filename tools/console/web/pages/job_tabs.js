@@ -54,7 +54,8 @@ export function stateTabs(search, counts) {
   return [
     tabs("State", main),
     divided && tabs("Final state", [
-      tab("Any", divided), ...statesOf(divided).map((one) => tab(stateName(one), one.toLowerCase())),
+      tab("Any", divided),
+      ...statesOf(divided).map((one) => tab(stateName(one), one.toLowerCase())),
     ]),
   ];
 }

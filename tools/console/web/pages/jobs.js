@@ -28,7 +28,8 @@ function selectorsOf({ params }) {
   return Object.entries(params ?? {}).flatMap(([name, value]) => {
     if (!/^[a-z_]\w*$/i.test(name)) return [];
     if (typeof value === "number") return `${name} = ${value}`;
-    return typeof value === "string" && /^[^'\\\n]{1,40}$/.test(value) ? `${name} = '${value}'` : [];
+    const isPlain = typeof value === "string" && /^[^'\\\n]{1,40}$/.test(value);
+    return isPlain ? `${name} = '${value}'` : [];
   });
 }
 
@@ -70,12 +71,14 @@ function toolbar(filter, present, listed, ticked) {
   const unlisted = ticked.size - rows.length;
   const states = rows.length > 0 && unlisted === 0 ? rows.map(({ state }) => state) : present;
   const buttons = Object.entries(CHANGES).map(([action, change]) => {
-    const narrowed = ticked.size === 0 && !filter.state && change.usualStates;
+    const ofAllStates = ticked.size === 0 && !filter.state;
+    const covered = (ofAllStates && change.usualStates) || change.states;
+    const all = ofAllStates && change.only ? `all ${change.only}` : "all";
     const run = () => (ticked.size > 0
       ? changeJobs(action, { ids: [...ticked] }, () => ticked.clear())
       : changeJobs(action, { filter }));
-    return (narrowed || change.states).some((state) => states.includes(state)) && actionButton({
-      label: naming(change.ask, ticked.size > 0 ? "ticked" : narrowed ? "all failed" : "all"),
+    return covered.some((state) => states.includes(state)) && actionButton({
+      label: naming(change.ask, ticked.size > 0 ? "ticked" : all),
       kind: change.danger ? "danger" : undefined, run,
     });
   });
