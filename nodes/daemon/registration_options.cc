@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/words.h"
 #include "core/event/registration.h"
 #include "core/selector/selector.h"
 
@@ -29,6 +30,7 @@ DurableOptions take_durability(KeyValues& settings) {
   DurableOptions options;
   options.max_attempts = static_cast<unsigned>(settings.number("attempts", kUnlimited, 1, kUnlimited));
   options.backoff = settings.seconds("backoff", options.backoff, Millis{1}, options.max_backoff);
+  options.keep_sent = settings.seconds("keep-sent", options.keep_sent, Millis{0}, kLongestDuration);
   return options;
 }
 

@@ -35,6 +35,7 @@ std::string register_add_description() {
   return text +
          "\nSettings for every action:\n"
          "  durable=NAME    Keep the events on disk until the action has succeeded.\n"
+         "  keep-sent=TIME  With durable=, keep handled events for `outbox replay`.\n"
          "  where=SELECTOR  Act only on the events that match.\n"
          "  phase=false     Invert the filter.\n"
          "  every=DURATION  Act on at most one event in this time.\n"
@@ -68,7 +69,7 @@ Json typed_setting(const std::string& key, const std::string& text) {
     if (const auto number = parse_size(text)) return *number;
   }
   if (is_one_of({"every", "timeout", "backoff", "delay", "unique-for", "time-limit",
-                 "soft-time-limit"})) {
+                 "soft-time-limit", "keep-sent"})) {
     if (const auto time = parse_duration(text)) return std::chrono::duration<double>(*time).count();
   }
   return text;
