@@ -35,6 +35,17 @@ def fail_job(job: headrace.RunningJob) -> None:
     raise headrace.GiveUp("no renderer")
 
 
+def test_an_action_handles_its_kept_events_again(daemon: Daemon) -> None:
+    register(daemon, "replayed", "log", "file=replayed", "durable=replayed", "keep-sent=1h")
+    log = pathlib.Path(daemon.data) / "log/replayed"
+    store(daemon, "replayed", 1)
+    wait_for(lambda: inbox(daemon, "replayed")["sent"] == 1)
+    assert (
+        run("outbox", "replay", "replayed", "--since", "1h", *at(daemon)).stdout == "replayed 1\n"
+    )
+    wait_for(lambda: [event["params"]["n"] for event in lines_of(log)] == [1, 1])
+
+
 def test_an_alarm_outlasts_its_daemon_and_the_mail_server(tmp_path: pathlib.Path) -> None:
     smtp = SmtpServer()
     config = tmp_path / "node.toml"
