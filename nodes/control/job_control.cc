@@ -113,9 +113,11 @@ Result<void> check_change(const JobChange& change) {
 // A pass over several owners misses the jobs that move between them meanwhile, and an owner refuses
 // the jobs that it has sent. Further passes take these jobs, and add them to `tally`.
 Result<JobTally> change_moved_jobs(const Line& ask, const JobFilter& filter,
-                                   const JobChange& change, JobTally tally) {
+                                   const JobChange& change, WallTime began, JobTally tally) {
   constexpr Millis kLongestPause{1000};
-  const auto choose = [&](const JobInfo& job) {
+  const auto choose = [&](const JobInfo& job) -> std::optional<How> {
+    // An earlier pass may have caused this delay: a job has run, and has failed or added this job.
+    if (change.run_now && job.started.value_or(job.added) >= began) return std::nullopt;
     const bool differs = change.priority.value_or(job.priority) != job.priority ||
                          (change.run_now && job.state == JobState::kDelayed && !job.parts);
     return differs ? std::optional(How::kAmend) : std::nullopt;
@@ -287,9 +289,10 @@ Result<JobTally> JobControl::change_all(const JobFilter& filter, const JobChange
   const auto choose = [](const JobInfo& job) {
     return is_terminal(job.state) ? std::nullopt : std::optional(How::kAmend);
   };
+  const WallTime began = runtime::wall_now();
   auto tally = control::change_all(ask, selected, choose, control::Scope::kJobs, change);
   if (!tally || !(filter.everywhere || filter.cluster_queues)) return tally;
-  return change_moved_jobs(ask, selected, change, std::move(*tally));
+  return change_moved_jobs(ask, selected, change, began, std::move(*tally));
 }
 
 }  // namespace headrace
