@@ -180,7 +180,9 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     const auto count = those.size();
     auto changed = ask_change(ask, {jobs.front().owner, how, std::move(those)}, options);
     // The owner has just answered the search, so it must not count as offline if it is too old.
-    if (!changed && changed.error().code == Code::kUnreachable && how == How::kAmend)
+    const auto* stop = std::get_if<StopOptions>(&options);
+    const bool needs_new_owner = stop == nullptr || stop->kill_after.has_value();
+    if (!changed && changed.error().code == Code::kUnreachable && needs_new_owner)
       changed = ChangedJobs{.refused = count, .why = changed.error()};
     if (!changed) return fail(changed.error());
     tally.count += changed->count;
