@@ -138,6 +138,11 @@ Result<std::unique_ptr<Action>> make_job(KeyValues& settings, const ActionPlace&
                     " would loop forever, because jobs publish events there; for an alarm, register " +
                     std::string(kJobAlarmTopic) + " with durable=NAME");
   }
+  if (place.options.durability.keep_sent > Millis{0}) {
+    return fail(Code::kInvalid,
+                "the action `job` takes no keep-sent, because it adds one job for each event and "
+                "a replay would add none; use `headrace job retry` instead");
+  }
   if (!place.node) return nullptr;
   return std::make_unique<JobAction>(*place.node, std::move(spec), retry, place.options.durable);
 }

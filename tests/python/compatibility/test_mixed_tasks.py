@@ -94,6 +94,8 @@ def test_a_kill_is_refused_at_a_released_owner_and_through_a_released_node(relea
             with pytest.raises(headrace.Unreachable, match="release 0.3, which cannot kill jobs"):
                 jobs.stop(job.id, kill_after=0)
             assert job.info().state == "QUEUED"
+        tally = new.jobs.stop(topic="work", everywhere=True, kill_after=0)
+        assert (tally.refused, tally.away) == (1, []) and "cannot kill jobs" in tally.why
 
 
 def test_a_released_worker_is_not_expected_to_kill(release, tmp_path):

@@ -44,6 +44,8 @@ def test_an_action_handles_its_kept_events_again(daemon: Daemon) -> None:
         run("outbox", "replay", "replayed", "--since", "1h", *at(daemon)).stdout == "replayed 1\n"
     )
     wait_for(lambda: [event["params"]["n"] for event in lines_of(log)] == [1, 1])
+    adding = ["register", "add", "x", "job", "to=y", "durable=z", "keep-sent=1h", *at(daemon)]
+    assert "job retry" in complaint(*adding, code=2)
 
 
 def test_an_alarm_outlasts_its_daemon_and_the_mail_server(tmp_path: pathlib.Path) -> None:
