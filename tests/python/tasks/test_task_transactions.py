@@ -11,6 +11,7 @@ from databases import only
 from processes import closed_port
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from task_support import working
+from waiting import wait_for
 
 
 def double(price: Decimal) -> Decimal:
@@ -98,6 +99,21 @@ def test_the_handle_of_a_duplicate_follows_the_earlier_job(app, node, db):
     with working(app, node), node.relay(db.url):
         assert second.result(30) == Decimal(2)
     assert second.info().id == first.id
+
+
+@only("sqlite3")
+def test_the_handle_of_a_duplicate_changes_and_stops_the_earlier_job(app, node, db):
+    task = app.task(double).using(unique="17")
+    first = task.enqueue(Decimal(1))
+    changer, stopper = task.using(db=db.own).enqueue_many([(Decimal(1),)] * 2)
+    db.own.commit()
+    with pytest.raises(headrace.NotFound):
+        stopper.stop()
+    with node.relay(db.url):
+        wait_for(lambda: db.sql("SELECT state FROM headrace_outbox") == [("DUPLICATE",)] * 2)
+    assert changer.change(priority=9) and stopper.stop()
+    info = node.jobs.get(first.id)
+    assert (info.priority, info.state) == (9, "STOPPED")
 
 
 @only("sqlite3")

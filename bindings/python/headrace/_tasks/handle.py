@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from .._headrace import Invalid, _to_seconds
+from .._headrace import Invalid, NotFound, _to_seconds
 from .._job_context import job_of_async_task
 from .._types import Seconds
 from .celery_names import missing_attribute
@@ -100,13 +101,11 @@ class TaskHandle(Generic[R_co]):
         Returns `False` if the job had already finished in another state. Raises `NotFound` if no
         node has the job, which includes a job whose state is still `"PENDING"`.
         """
-        return self._job.stop(timeout, kill_after)
+        return self._control(self._job.stop, timeout, kill_after)
 
     async def astop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
         """The async form of `stop()`."""
-        from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
-
-        return await blocking(self._job.stop, timeout, kill_after)
+        return await self._acontrol(self._job.stop, timeout, kill_after)
 
     def change(
         self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
@@ -115,15 +114,32 @@ class TaskHandle(Generic[R_co]):
 
         Returns `False` if the job is not waiting. Raises `NotFound` as `stop()` does.
         """
-        return self._job.change(timeout, priority, run_now)
+        return self._control(self._job.change, timeout, priority, run_now)
 
     async def achange(
         self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
     ) -> bool:
         """The async form of `change()`."""
+        return await self._acontrol(self._job.change, timeout, priority, run_now)
+
+    def _control(self, call: Callable[..., bool], *arguments: object) -> bool:
+        """An outbox row learns only from `info()` that it is the duplicate of another job."""
+        try:
+            return call(*arguments)
+        except NotFound:
+            with suppress(Exception):  # The row's connection may have been closed.
+                self.info()
+        return call(*arguments)
+
+    async def _acontrol(self, call: Callable[..., bool], *arguments: object) -> bool:
         from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
 
-        return await blocking(self._job.change, timeout, priority, run_now)
+        try:
+            return await blocking(call, *arguments)
+        except NotFound:
+            with suppress(Exception):
+                await self.ainfo()
+        return await blocking(call, *arguments)
 
     def _decode(self, plain: Any, signature: Signature | None) -> R_co:
         result: R_co = plain if signature is None else signature.decode_result(plain)

@@ -114,6 +114,7 @@ class OutboxJob:
 
     def __init__(self, source: ClientSource, table: str, id: str, db: object) -> None:
         self.id = id
+        self._stored_id = id  # It differs once the row is known to be a duplicate.
         self._source = source
         self._db = db
         self._find_row = partial(steps.find_job, table, id)
@@ -146,10 +147,10 @@ class OutboxJob:
         return await StoredJob(self._source, id).aresult(wait.left())
 
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
-        return StoredJob(self._source, self.id).stop(timeout, kill_after)
+        return StoredJob(self._source, self._stored_id).stop(timeout, kill_after)
 
     def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
-        return StoredJob(self._source, self.id).change(timeout, priority, run_now)
+        return StoredJob(self._source, self._stored_id).change(timeout, priority, run_now)
 
     # A wait reads the table only to notice that the job will never arrive. The wait therefore
     # continues if the connection has been closed, or if only one of the two is async.
@@ -190,7 +191,8 @@ class OutboxJob:
                     return StoredJob(self._source, self.id).info(timeout)
             return TaskInfo(self.id, "DEAD", error=error)
         # The error of a duplicate is the ID of the job that held the `unique` key.
-        return StoredJob(self._source, error if state == "DUPLICATE" else self.id).info(timeout)
+        self._stored_id = error if state == "DUPLICATE" else self.id
+        return StoredJob(self._source, self._stored_id).info(timeout)
 
 
 class _Arrival:
