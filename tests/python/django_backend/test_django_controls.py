@@ -1,8 +1,9 @@
-"""Default options, queues, templates, `retry_on` and failure hooks for Django's tasks."""
+"""Default options, queues, templates, `retry_on`, failure hooks and kills for Django's tasks."""
 
 import json
 
 from django_site import Site
+from waiting import wait_for
 
 
 def test_the_options_and_the_hook_apply_to_django_tasks(tmp_path):
@@ -46,6 +47,38 @@ def test_the_options_and_the_hook_apply_to_django_tasks(tmp_path):
         [1, {"order": 4, "customer": "d"}],
         [1, {}],
     ]
+
+
+def test_a_stopped_task_sends_one_final_signal_whether_it_is_killed_or_not(tmp_path):
+    site = Site(tmp_path)
+    site.options["IMPORTS"] = ["shop.kills"]
+    assert site.manage("migrate").returncode == 0
+    with site.worker("--threads=5", "--drain=10m") as worker:
+        stopped = site.run("""
+            from shop.kills import *
+
+            endings = "return", "raise", "hand_back"
+            results = [hold.enqueue("late", ending) for ending in endings]
+            results += [hold.enqueue("never"), ahold.enqueue(), hold.enqueue("neighbour")]
+            for result in results:
+                until(result, lambda _: "task_started Backend RUNNING" in sent(result))
+            for result in results[:-1]:
+                app.client.jobs.stop(result.id, kill_after=0)
+                print(result.id)
+        """).split()
+
+        def statuses(id):
+            lines = (tmp_path / id).read_text().splitlines()
+            return [line.split()[-1] for line in lines if "task_finished" in line]
+
+        # Three tasks end when their kill is due, but the neighbour still keeps the process alive.
+        for id in stopped[:4]:
+            worker.wait_for_log(f"job {id} at django.shop.kills.hold was stopped")
+        (tmp_path / "late").touch()
+        wait_for(lambda: all(map(statuses, stopped[:3])), 60)
+        (tmp_path / "neighbour").touch()
+        wait_for(lambda: statuses(stopped[3]), 60)
+    assert list(map(statuses, stopped)) == [["FAILED"]] * 5
 
 
 def test_the_checks_report_invalid_options(tmp_path):

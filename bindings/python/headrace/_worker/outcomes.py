@@ -35,6 +35,10 @@ class Run:
     def has_failed_job(self, info: JobInfo) -> bool:
         return info.state in ("GIVEN_UP", "ERROR") and self.is_latest(info)
 
+    def has_escaped_kill(self, info: JobInfo) -> bool:
+        """Whether a stopped handler has returned before its kill, which would leave an error."""
+        return any(one.outcome == "stopped" and not one.error for one in info.delivery_log[-1:])
+
 
 @dataclasses.dataclass(frozen=True, eq=False)
 class _Question:
@@ -137,6 +141,15 @@ class Outcomes:
     def follow(self, run: Run, killed_by: str | None = None, stack: str = "") -> None:
         """`killed_by` says why the run's handler has not returned."""
         self._watcher.watch(self._node, run, partial(self._report, run, killed_by, stack))
+
+    def follow_kill(self, run: Run, stack: str) -> None:
+        """Follows a stopped run whose kill is due. A handler that still returns reports itself."""
+
+        def report(info: JobInfo | None) -> None:
+            if info is not None and not run.has_escaped_kill(info):
+                self._report(run, "it was stopped, and its process was killed", stack, info)
+
+        self._watcher.watch(self._node, run, report)
 
     def close(self) -> None:
         self._watcher.close(_CLOSE_WITHIN)

@@ -177,7 +177,7 @@ class Process:
         stack = self._expect_kill(run)
         message = "job %s at %s was stopped, and still runs at the time of its kill; %s"
         _log.warning("worker.job_killed", message, run.job, run.topic, self._kill_plan + stack)
-        self._outcomes.follow(run, "it was stopped, and its process was killed", stack)
+        self._outcomes.follow_kill(run, stack)
 
     def _expect_kill(self, run: Run) -> str:
         """Notes that the child will be killed because of `run`. Returns the run's stack."""

@@ -93,9 +93,11 @@ class _Attempt:
                 raise JobFailed("it ran longer than its time limit")
             except JobFailed as error:
                 self.fail(error)
+        elif reason == "stopped":  # The owner discards the result.
+            self._finish_stopped()
         elif isinstance(value, Workflow):  # The job now waits, and no worker sees it finish.
             self._finish(Status.READY)
-        elif job._has_outputs or self._is_large or reason in ("stopped", "lost"):
+        elif job._has_outputs or self._is_large or reason == "lost":
             # The job may still fail.
             run = Run(job.id, job.topic, job.deliveries, self._worker)
             node = cast(Node, self._backend.app.client)
@@ -107,11 +109,8 @@ class _Attempt:
         self, run: Run, value: object, stop_reason: str | None, info: JobInfo | None
     ) -> None:
         """Without `info`, the owner no longer has the job, as in a queue with `keep=0`."""
-        if info is None and stop_reason in ("stopped", "lost"):
-            try:
-                raise JobFailed(f"the job was {stop_reason} before its task returned")
-            except JobFailed:  # Django's receiver logs the exception that is being handled.
-                self._finish(Status.FAILED if stop_reason == "stopped" else Status.READY)
+        if info is None and stop_reason == "lost":
+            self._finish(Status.READY)
         elif info is None or (info.state == "SUCCEEDED" and run.is_latest(info)):
             self._finish(Status.SUCCESSFUL, _return_value=value)
         # The parent process reports a failed job, unless the owner does not mark last attempts.
@@ -130,6 +129,10 @@ class _Attempt:
             return  # The process is about to be killed, so its parent calls report_failure().
         if reason == "soft_time_limit" and isinstance(cause, HandBack) and self._is_last():
             return  # The node fails the attempt, and the parent process reports the job's end.
+        if reason == "stopped":  # No attempt follows, whatever the exception is.
+            self._result.errors.append(_results.task_error(exception))
+            self._finish_stopped()
+            return
         if _is_requeued(cause, reason):
             self._finish(Status.READY)
             return
@@ -143,6 +146,13 @@ class _Attempt:
             self._finish(Status.READY)
             raise CannotRun(f"TypeError: {exception}") from exception
         self._finish(Status.FAILED if is_final else Status.READY)
+
+    def _finish_stopped(self) -> None:
+        try:
+            raise JobFailed("the job was stopped before its task returned")
+        except JobFailed as error:  # Django's receiver logs the exception that is being handled.
+            self._result.errors.append(_results.failure_without_exception(str(error)))
+            self._finish(Status.FAILED)
 
     def _is_last(self) -> bool:
         if self._job.is_last_attempt is not None:
