@@ -55,6 +55,11 @@ async def async_tree(root: int, depth: int) -> int:
     return most
 
 
+@app.task
+async def block_loop(name: str) -> None:
+    hold(name)
+
+
 @app.task(max_attempts=1)
 def part(does: str) -> None:
     if does == "raise":

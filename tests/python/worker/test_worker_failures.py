@@ -55,6 +55,16 @@ def test_failures_that_spare_the_process_are_errors(site):
         assert expected in only_error(site, job)
 
 
+def test_a_time_limit_that_passes_while_the_loop_is_blocked_is_an_error(site):
+    _, client = site.back_end(**APP)
+    client.jobs.add("site.block_loop", {"name": "blocker"})
+    site.started("blocker")
+    job = client.jobs.add("site.async_part", time_limit=0.1)
+    time.sleep(0.5)  # Only the worker's node knows when the limit has passed.
+    site.release("blocker")
+    assert "time limit" in only_error(site, job)
+
+
 @pytest.mark.parametrize(
     "options", [{}, pytest.param({"key": "k"}, marks=pytest.mark.long)], ids=["plain", "ordered"]
 )

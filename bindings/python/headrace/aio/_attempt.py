@@ -265,6 +265,7 @@ class Attempt:
                 )
 
     def _never_started(self, _: object) -> None:
+        self._log_time_limit(None)  # The limit can pass while another handler blocks the loop.
         self.runner.inbox.fail(self._ticket, None)
         self._finish()
 
