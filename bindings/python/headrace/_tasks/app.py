@@ -46,7 +46,7 @@ from .calls import CallEncoder, templates_of
 from .celery_names import missing_attribute
 from .enqueue_hooks import EnqueueHooks
 from .handle import TaskHandle
-from .hooks import Hook
+from .hooks import Hook, shared_job_hooks
 from .jobs import JobRef, StoredJob
 from .names import check_topic, choose_topic
 from .routes import DirectRoute, FollowUpRoute, Route
@@ -233,7 +233,8 @@ class Task(Generic[P, R_co]):
 
         Workers call this method. It is a handler that you can also pass to `Node.consume()`.
         """
-        call = self._runner.call_in_hooks if any(self._runner.hooks) else self._runner.call
+        has_hooks = self.app._job_hooks or shared_job_hooks
+        call = self._runner.call_in_hooks if has_hooks else self._runner.call
         if self._retry_filter is not None:
             return Context().run(self._retry_filter.call, call, self.function, job)
         return Context().run(call, self.function, job)
@@ -243,7 +244,8 @@ class Task(Generic[P, R_co]):
 
         It uses the caller's context, because an async consumer starts each job in an empty one.
         """
-        call = self._runner.acall_in_hooks if any(self._runner.hooks) else self._runner.acall
+        has_hooks = self.app._job_hooks or shared_job_hooks
+        call = self._runner.acall_in_hooks if has_hooks else self._runner.acall
         if self._retry_filter is not None:
             return await self._retry_filter.acall(call, self.function, job)
         return await call(self.function, job)
@@ -578,9 +580,6 @@ class App:
         return OutboxJob(self, self.table, id, db)
 
     def _route(self, db: object, now: bool) -> Route:
-        return self._enqueue_hooks.around(self._choose_route(db, now))
-
-    def _choose_route(self, db: object, now: bool) -> Route:
         """Chooses where a job goes: to the outbox table, to the running job, or to the node."""
         parent = None
         if db is None and not now and (current := running.get()) is not None:
@@ -589,9 +588,11 @@ class App:
             if self.endpoint in (None, app.endpoint) and not has_failed.get():
                 parent = job
         if App._interceptor is not None:
-            return App._interceptor.route(self, db, parent)
-        if db is not None:
+            route = App._interceptor.route(self, db, parent)
+        elif db is not None:
             from .outbox import OutboxRoute  # noqa: PLC0415 - the outbox is slow to import
 
-            return OutboxRoute(self, self.table, db)
-        return DirectRoute(self) if parent is None else FollowUpRoute(parent, self._find_job)
+            route = OutboxRoute(self, self.table, db)
+        else:
+            route = DirectRoute(self) if parent is None else FollowUpRoute(parent, self._find_job)
+        return self._enqueue_hooks.around(route)

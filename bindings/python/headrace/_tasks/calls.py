@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from .._headrace import Invalid
 from .._job_context import is_after_failure, mark_if_after_failure
 from .._task_options import may_have_templates
+from .._types import Params
 from .._values import Signature
 from .routes import Call, Options
 
@@ -29,7 +30,9 @@ class CallEncoder:
         return CallEncoder(self._signature, options, templates)
 
     def encode(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
-        params = mark_if_after_failure(self._signature.encode_arguments(args, kwargs))
+        params: Params = self._signature.encode_arguments(args, kwargs)
+        if is_after_failure.get():  # Every enqueue comes here, so the usual case saves a call.
+            params = mark_if_after_failure(params)
         if self.templates is None:
             return params, self._options
         return params, {**self._options, **self.templates.fill(args, kwargs)}

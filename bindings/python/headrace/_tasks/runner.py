@@ -43,7 +43,7 @@ class TaskRunner:
         self._app = app
         self._topic = topic
         self._signature = signature
-        self.hooks = shared_job_hooks, hooks  # Both lists may grow later.
+        self._hooks = shared_job_hooks, hooks  # Both lists may grow later.
         self._enqueue_hooks = enqueue_hooks
 
     def call(self, function: Callable[..., Any], job: RunningJob) -> Any:
@@ -61,7 +61,7 @@ class TaskRunner:
     def call_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
         running.set((job, self._app))
         with ExitStack() as stack:
-            for hook in chain(*self.hooks):
+            for hook in chain(*self._hooks):
                 if not hook.is_async:
                     hook.enter(stack, job)
                     stack.push(_note_failure)
@@ -70,7 +70,7 @@ class TaskRunner:
     async def acall_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
         running.set((job, self._app))
         async with AsyncExitStack() as stack:
-            for hook in chain(*self.hooks):
+            for hook in chain(*self._hooks):
                 await hook.aenter(stack, job)
                 stack.push(_note_failure)
             return await self.acall(function, job)
