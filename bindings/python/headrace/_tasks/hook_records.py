@@ -92,7 +92,7 @@ def _warn_of_stranded_jobs(hooks: Collection[str], node: Node) -> None:
                 _log.warning(
                     "task.hook_removed",
                     "the app no longer has the failure hook %s, whose jobs still wait (%d); give "
-                    "another hook this name=, or run `headrace job remove --topic %s`",
+                    "another hook this name=, or run `headrace job remove --topic %s --everywhere`",
                     hook,
                     waiting,
                     hook,
