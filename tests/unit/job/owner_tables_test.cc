@@ -132,7 +132,7 @@ TEST_CASE_METHOD(TableParts, "JobFetcher returns the copy that has changed durin
   REQUIRE(fetched);
   CHECK(fetched->attempts == (changes ? 4 : 0));
   CHECK_FALSE(fetcher.is_fetching(job->number));
-  CHECK(fetcher.end_tracking().contains(job->number) == changes);
+  CHECK(fetcher.end_tracking().changed.contains(job->number) == changes);
 }
 
 TEST_CASE_METHOD(TableParts, "JobTimers wakes a job and reports an expiry at their times") {

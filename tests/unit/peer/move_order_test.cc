@@ -75,7 +75,7 @@ TEST_CASE("A job that gets a new priority at any step of a move keeps its place"
     std::vector<Continuation> ends;
     for (auto& read : std::exchange(w.owner.reads, {}))
       ends.insert(reads_swap ? ends.begin() : ends.end(), read.task(**w.owner.store.snapshot()));
-    for (auto& end : ends) w.owner.peer->on_read(w.now, std::move(end));
+    for (const auto& end : ends) w.owner.peer->on_read(w.now, end);
   }
   w.owner.reads_stand_still = false;
   REQUIRE(w.until([&] { return w.is_home(w.other); }));
