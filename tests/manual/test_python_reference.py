@@ -2,6 +2,7 @@
 
 import builtins
 import collections.abc
+import contextlib
 import inspect
 import re
 import subprocess
@@ -88,8 +89,9 @@ def test_every_type_in_a_signature_or_table_is_explained():
     signatures = re.findall(r"```python\n((?:def|async|class) .*?)```", PAGE, re.S)
     cells = re.findall(r"^\| `\w+` \| `(.*?)` \|", PAGE, re.M)
     source = re.sub(r'"[^"]*"', "", "\n".join(signatures + cells))
-    standard = {*dir(builtins), *dir(typing), *dir(collections.abc)}
+    standard = {*dir(builtins), *dir(typing), *dir(collections.abc), *dir(contextlib)}
     standard |= {"Buffer", "Future", "PathLike", "R_co", "Self", "Unpack", "UUID", "ZoneInfo"}
     standard |= {"MetaData", "Table"}  # Of SQLAlchemy.
+    standard |= {"Span", "TracerProvider"}  # Of OpenTelemetry.
     explained = {title.rpartition(".")[2] for title in SECTIONS} | rows(PAGE)
     assert set(re.findall(r"\b_?[A-Z]\w+", source)) - standard - explained == set()
