@@ -21,6 +21,7 @@ void FileWatch::opened(const std::string& path, const std::string& link, MonoTim
   const File log = look_at(path_ + "-wal");
   in_doubt_ &= std::exchange(log_, log) == log;
   main_ = look_at(path_);
+  index_ = look_at(path_ + "-shm");
   link_ = link != path && look_at(link).is(main_) ? link : "";
   settled_ = log_.inode != 0 && log_.size == 0;
   still_since_ = now;
@@ -31,6 +32,8 @@ FileWatch::Change FileWatch::look(MonoTime now) {
   const File main = look_at(path_);
   const File log = look_at(path_ + "-wal");
   if (log_.inode != 0 && !log.is(log_)) return Change::kReplaced;
+  // A connection that keeps a deleted index of the log sees no commit of a newer connection.
+  if (index_.inode != 0 && !look_at(path_ + "-shm").is(index_)) return Change::kReplaced;
   const bool logged = std::exchange(log_, log) != log;
   if (!main.is(main_) || (!link_.empty() && !look_at(link_).is(main_))) return Change::kReplaced;
   if (logged) {

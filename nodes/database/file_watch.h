@@ -22,7 +22,7 @@ class FileWatch final {
     kNone,
     kWritten,      // The main file was written, for example by a commit or a checkpoint.
     kOverwritten,  // The main file was written, although the log had nothing to copy into it.
-    kReplaced,     // Either file was replaced or removed.
+    kReplaced,     // One of the files was replaced or removed.
   };
 
   // A connection has opened and read `path`. `link` is empty, or another path to that file.
@@ -57,7 +57,7 @@ class FileWatch final {
   static File look_at(const std::string& path);
 
   std::string path_, link_;
-  File main_, log_;                             // As last seen before any replacement.
+  File main_, log_, index_;                     // As last seen before any replacement.
   bool settled_ = false;                        // The main file contains all pages of the log.
   bool in_doubt_ = false, told_doubt_ = false;  // See take_doubt().
   MonoTime still_since_{};

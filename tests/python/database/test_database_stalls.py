@@ -136,6 +136,22 @@ def test_a_relay_follows_a_restore_that_removes_the_write_ahead_log(each, how):
     )
 
 
+def test_a_relay_follows_the_removal_of_the_index_of_the_write_ahead_log(each):
+    """A relay can reconnect after a restore has removed the log, and before it removes the index."""
+
+    @each(SQLITE)
+    def _(shop):
+        shop.create(journal="WAL")
+        relay = shop.relay()
+        shop.add(0)
+        relay.has(0)
+        shop.drained()
+        (shop.folder / "shop.db-shm").unlink()
+        wait_for(lambda: relay.said("replaced or removed"))
+        shop.add(1)
+        relay.has(0, 1)
+
+
 @pytest.mark.parametrize("how", ["rename", "copy", "backup API"])
 def test_a_restore_that_leaves_the_write_ahead_log_is_followed_or_logged(each, how):
     each(SQLITE, ["WAL"], [how], ["kept"])(restore)
