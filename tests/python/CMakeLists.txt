@@ -31,6 +31,9 @@ foreach(folder IN LISTS program_folders)
   headrace_add_test(python_${folder} COMMAND ${HEADRACE_PYTEST} -m "not ci and not long" tests/python/${folder}
                     NEEDS headrace_cli LABELS sanitized TIMEOUT 900 COST 30)
 endforeach()
+headrace_add_test(python_browser COMMAND ${HEADRACE_PYTEST} -m "ci and not long" tests/python/console
+                  NEEDS headrace_cli LABELS ci TIMEOUT 1500 COST 200)
+list(REMOVE_ITEM program_folders console)
 list(TRANSFORM program_folders PREPEND tests/python/)
 headrace_add_test(python_other_programs COMMAND ${HEADRACE_PYTEST} -m "ci and not long" ${program_folders}
                   NEEDS headrace_cli LABELS ci TIMEOUT 900 COST 100)
@@ -42,5 +45,5 @@ foreach(folder IN LISTS folders)
     set(cost_${folder} 30)
   endif()
   headrace_add_test(python_${folder} COMMAND ${HEADRACE_PYTEST} tests/python/${folder} NEEDS headrace_cli
-                    TIMEOUT 900 COST ${cost_${folder}})
+                    TIMEOUT 1500 COST ${cost_${folder}})
 endforeach()
