@@ -137,7 +137,7 @@ def test_a_relay_follows_a_restore_that_removes_the_write_ahead_log(each, how):
 
 
 def test_a_relay_follows_the_removal_of_the_index_of_the_write_ahead_log(each):
-    """A relay can reconnect after a restore has removed the log, and before it removes the index."""
+    """A restore removes the log and then its index, and a relay can reconnect in between."""
 
     @each(SQLITE)
     def _(shop):
