@@ -107,7 +107,7 @@ if TYPE_CHECKING:
     from ._schedules import Schedule, Schedules
     from ._task_failure import TaskFailure
     from ._task_info import TaskInfo
-    from ._task_options import TaskOptions
+    from ._task_options import FailureHookOptions, TaskOptions
     from ._tasks.app import App, AsyncTask, Task
     from ._tasks.handle import TaskHandle
     from ._tasks.workflow import Gathered, Workflow, gather
@@ -133,7 +133,7 @@ _LAZY = {
     "_schedules": "Schedule Schedules",
     "_task_failure": "TaskFailure",
     "_task_info": "TaskInfo",
-    "_task_options": "TaskOptions",
+    "_task_options": "FailureHookOptions TaskOptions",
     "_tasks.app": "App AsyncTask Task",
     "_tasks.handle": "TaskHandle",
     "_tasks.workflow": "Gathered Workflow gather",
@@ -175,6 +175,7 @@ __all__ = [
     "Evaluator",
     "Event",
     "Ext",
+    "FailureHookOptions",
     "Firing",
     "Forbidden",
     "Full",

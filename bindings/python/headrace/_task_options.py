@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal, TypedDict
 
 from . import _headrace
 from ._headrace import Invalid
@@ -52,6 +52,29 @@ class TaskOptions(_CommonJobOptions, total=False):
     """Lets another node fire `schedule` while its home node is offline. `True` by default."""
 
 
+class FailureHookOptions(TypedDict, total=False):
+    """The keyword options of `App.on_failure()`. Each is like the one in `TaskOptions`."""
+
+    name: str | None
+    """The topic of the hook's jobs."""
+    queue: str | None
+    """The queue of the hook's jobs."""
+    priority: int | None
+    """The priority of the hook's jobs."""
+    max_attempts: int | Literal["unlimited"] | None
+    """The most attempts at one call of the hook."""
+    time_limit: Seconds | None
+    """The hard time limit of an attempt."""
+    soft_time_limit: Seconds | None
+    """The time after which an attempt is asked to stop."""
+    retry_on: type[BaseException] | Iterable[type[BaseException]] | None
+    """The exceptions that cause a retry."""
+    backoff: Seconds | None
+    """The delay before the first retry."""
+    max_backoff: Seconds | None
+    """The upper limit for doubling `backoff`."""
+
+
 SCHEDULE_KEYWORDS = ("schedule", "tz", "catch_up", "overlap", "jitter", "failover")
 BACKOFF_KEYWORDS = ("backoff", "max_backoff")
 RETRY_KEYWORDS = ("retry_on", *BACKOFF_KEYWORDS)
@@ -62,7 +85,7 @@ _NO_DEFAULT = ("name", "schedule", "key", "unique", "unique_until", "unique_for"
 USING_KEYWORDS = sorted([*_native._JOB_OPTIONS, "db", "now"])
 # An owner node gives these options of a task to each job that does not set them.
 DECLARED_OPTIONS = ("max_attempts", "time_limit", "soft_time_limit", "queue", "priority")
-FAILURE_HOOK_KEYWORDS = sorted(["name", *DECLARED_OPTIONS, *RETRY_KEYWORDS])
+FAILURE_HOOK_KEYWORDS = sorted(FailureHookOptions.__optional_keys__)
 _OWN_OPTIONS_TAG = "headrace.own-options"  # kOwnOptionsTag in core/queue/task_table.h
 
 

@@ -169,11 +169,14 @@ class Caller:
             given["unique"] = next(self._names)
         if "jitter" in given and "when" not in given:
             given["schedule"] = "@daily"
-        by_position = [given.pop("function")] if "function" in given else []
+        by_position = [given.pop(key) for key in ("function", "hook") if key in given]
+        if function is django.on_failure:  # Registering the hook would need Django's settings.
+            function(**given)
+            return
         await self._use(await settle(function(*by_position, **given)))
 
     def _argument(self, key):
-        if key not in ("fn", "function"):
+        if key not in ("fn", "function", "hook"):
             return self._required.get(key) or next(self._names)
 
         def handler(job=None):

@@ -29,6 +29,7 @@ from .._task_options import (
     SCHEDULE_KEYWORDS,
     TASK_KEYWORDS,
     USING_KEYWORDS,
+    FailureHookOptions,
     TaskOptions,
     backoff_options,
     check_db_or_now,
@@ -431,16 +432,17 @@ class App:
         return hook
 
     @overload
-    def on_failure(self, hook: _FailureHook, /, **options: Unpack[TaskOptions]) -> _FailureHook: ...
+    def on_failure(
+        self, hook: _FailureHook, /, **options: Unpack[FailureHookOptions]
+    ) -> _FailureHook: ...
     @overload
     def on_failure(
-        self, hook: None = None, /, **options: Unpack[TaskOptions]
+        self, hook: None = None, /, **options: Unpack[FailureHookOptions]
     ) -> Callable[[_FailureHook], _FailureHook]: ...
     def on_failure(self, hook: Any = None, /, **options: Any) -> Any:
         """Registers a function that gets a `TaskFailure` for each job that fails permanently.
 
-        The hook runs at least once as a job of its own, even if no worker is up at the time of the
-        failure. It takes the options for its name, queue, priority, retries and time limits.
+        The hook runs at least once as a job of its own, even if no worker is up at the failure.
         """
         from .failure_hooks import task_function  # noqa: PLC0415 - inspect is slow to import
 
