@@ -119,7 +119,8 @@ async def open_instances(stack, folder, released):
         await settle(one.schedules.set("nightly", "@daily", job="t"))
         found += [one, client, one.jobs, one.queues, one.settings, one.schedules, one.replicas]
         found += [one.schedules["nightly"], one.queues["missing"], one.subscribe("quiet")]
-        found += [await settle(one.jobs.add("held"))]
+        found += [await settle(one.jobs.add("waiting"))]  # A stop must not end the running job.
+        await settle(one.jobs.add("held"))
         found.append(await asyncio.wait_for(running.get(), DEADLINE))
     return {type(one): one for one in found}
 
@@ -161,8 +162,10 @@ class Caller:
             given["connection"] = self._async_connection
         if (name, method) == ("Schedules", "set"):
             given["job"] = "t"
-        if name == "Jobs" and method in ("stop", "remove", "retry") and not required:
+        if name == "Jobs" and method in ("stop", "remove", "retry", "change") and not required:
             given["topic"] = "missing"
+        if method in ("change", "achange"):
+            given["run_now"] = True
         if method == "hand_over":
             given.setdefault("drain", 0)
         if "unique_for" in given:

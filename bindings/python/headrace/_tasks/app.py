@@ -448,7 +448,7 @@ class App:
 
         check_keywords("on_failure", options, FAILURE_HOOK_KEYWORDS)
         if hook is None:
-            return functools.partial(self.on_failure, **options)
+            return lambda hook: self.on_failure(hook, **options)
         options = with_defaults({"queue": self._defaults.get("queue")}, options)
         self._failure_hooks.add(self._define(task_function(hook, self), options).topic)
         return hook
