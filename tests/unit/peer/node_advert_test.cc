@@ -35,12 +35,13 @@ TEST_CASE("An advert cut anywhere is refused") {
 
 TEST_CASE("Fields that a newer version appended are passed over") {
   Bytes bytes;
-  wire::Writer(bytes).array(3).array(1).array(4).u64(7).text("a").u64(2).text("new").bin("r").map(
-      0);
+  wire::Writer out(bytes);
+  out.array(3).array(1).array(5).u64(7).text("a").u64(2).boolean(true).text("new").bin("r").map(0);
   const auto back = decode_advert(bytes);
   REQUIRE(back);
   REQUIRE(back->consumers.size() == 1);
   CHECK(back->consumers[0].parallel == 2);
+  CHECK(back->consumers[0].can_kill);
   CHECK(back->registrations == "r");
 }
 
