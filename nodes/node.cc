@@ -320,7 +320,7 @@ Result<Registration> Node::subscribe(std::string topic, std::function<void(const
 Result<Registration> Node::add(const Result<Wanted>& wanted,
                                std::function<void(const Event&)> callback,
                                OnOptions options, const std::shared_ptr<EventQueue>& buffer) {
-  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  if (auto ours = runtime_->usable_for_events(); !ours) return fail(ours.error());
   if (!callback) return no_function("the callback");
   if (!wanted) return fail(wanted.error());
   if (!options.durable.empty()) {
@@ -346,7 +346,7 @@ Result<Subscription> Node::subscribe(std::string topic, OnOptions options) {
 }
 
 Result<void> Node::offer_evaluator(const std::string& name, EvaluatorCode code) {
-  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  if (auto ours = runtime_->usable_for_events(); !ours) return fail(ours.error());
   if (!code) return no_function("the evaluator");
   return runtime_->plane().evaluators().offer(name, std::move(code));
 }
@@ -363,7 +363,7 @@ Result<Consumer> Node::consume(std::string topics, std::function<JobOutcome(Runn
 
 Result<Published> Node::publish(std::string_view topic, const ParamSet& params, BytesView payload,
                                 Millis timeout, const PublishOptions& options) {
-  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  if (auto ours = runtime_->usable_for_events(); !ours) return fail(ours.error());
   return encoded(params, options, [&](BytesView bytes, const runtime::EventOptions& rest) {
     return runtime_->plane().publish(topic, bytes, payload, timeout, rest);
   });
@@ -371,14 +371,14 @@ Result<Published> Node::publish(std::string_view topic, const ParamSet& params, 
 
 Result<Published> Node::try_publish(std::string_view topic, const ParamSet& params,
                                     BytesView payload, const PublishOptions& options) {
-  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  if (auto ours = runtime_->usable_for_events(); !ours) return fail(ours.error());
   return encoded(params, options, [&](BytesView bytes, const runtime::EventOptions& rest) {
     return runtime_->plane().try_publish(topic, bytes, payload, rest);
   });
 }
 
 Result<Loan> Node::loan(std::size_t size) {
-  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  if (auto ours = runtime_->usable_for_events(); !ours) return fail(ours.error());
   if (size > limits::kEventPayloadBytes) {
     return fail(Code::kInvalid, "a loan of " + std::to_string(size) + " bytes is larger than the payload limit of " +
                                     std::to_string(limits::kEventPayloadBytes));
@@ -390,7 +390,7 @@ Result<Loan> Node::loan(std::size_t size) {
 
 Result<Published> Node::publish_loan(std::string_view topic, const ParamSet& params, Loan payload,
                                      Millis timeout, const PublishOptions& options) {
-  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  if (auto ours = runtime_->usable_for_events(); !ours) return fail(ours.error());
   return encoded(params, options, [&](BytesView bytes, runtime::EventOptions rest) {
     rest.loan = &payload.held_;
     return runtime_->plane().publish(topic, bytes, payload.view_.bytes(), timeout, rest);
@@ -400,7 +400,7 @@ Result<Published> Node::publish_loan(std::string_view topic, const ParamSet& par
 Result<Published> runtime::EventAccess::publish(Node& node, std::string_view topic, const ParamSet& params,
                                                 BytesView payload, Millis timeout, const PublishOptions& options,
                                                 std::shared_ptr<WaitingPublish>& waiting, const Loan* loan) {
-  if (auto ours = node.runtime_->usable(); !ours) return fail(ours.error());
+  if (auto ours = node.runtime_->usable_for_events(); !ours) return fail(ours.error());
   auto& plane = node.runtime_->plane();
   return encoded(params, options, [&](BytesView bytes, EventOptions rest) {
     if (loan != nullptr) rest.loan = &loan->held_;
@@ -446,7 +446,7 @@ std::size_t Node::match_count(std::string_view topic) const {
 }
 
 Result<void> Node::wait_listener(std::string_view topic, Millis timeout) const {
-  if (auto ours = runtime_->usable(); !ours) return ours;
+  if (auto ours = runtime_->usable_for_events(); !ours) return ours;
   return runtime_->plane().wait_listener(topic, timeout);
 }
 

@@ -6,9 +6,9 @@
 
 namespace headrace::transport {
 
-void News::ended(const NodeId& node) {
+void News::ended(const RoutingId& peer) {
   const MutexLock lock(mutex_);
-  items_.ended.push_back(node);
+  items_.ended.push_back(peer);
   waker_.wake();
 }
 

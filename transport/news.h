@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/base/log.h"
-#include "headrace/ids.h"
+#include "transport/routing_id.h"
 #include "transport/system/mutex.h"
 #include "transport/system/waker.h"
 #include "transport/unix/unix_receiver.h"
@@ -24,13 +24,13 @@ class News final {
   static constexpr std::size_t kNotesPerCode = 64;
 
   struct Items {
-    std::vector<NodeId> ended;  // Nodes whose control connection has ended.
+    std::vector<RoutingId> ended;  // Of the control connections that have ended.
     std::vector<Note> notes;
     std::vector<Bytes> revocations;  // From listeners that have refused this node. Not checked.
     std::vector<std::unique_ptr<UnixReceiver>> connected;
   };
 
-  void ended(const NodeId& node);
+  void ended(const RoutingId& peer);
   void revoked(Bytes revocation);
   void connected(std::unique_ptr<UnixReceiver> receiver);
   void note_once(LogCode code, std::string text);

@@ -178,6 +178,18 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
   return dealer;
 }
 
+// The kernel answers these probes also for a process that is busy or paused, so an overloaded store
+// does not lose its leaves' connections. The probes also keep the entries of a NAT.
+void prepare_for_leaf(zmq::socket_t& dealer) {
+  constexpr int kProbeAfterSeconds = 2;
+  constexpr int kGiveUpAfterMs = 4'000;
+  dealer.set(zmq::sockopt::tcp_keepalive_idle, kProbeAfterSeconds);
+  dealer.set(zmq::sockopt::tcp_keepalive_intvl, 1);
+  dealer.set(zmq::sockopt::tcp_maxrt, kGiveUpAfterMs);
+  dealer.set(zmq::sockopt::connect_timeout, kGiveUpAfterMs);
+  dealer.set(zmq::sockopt::reconnect_ivl_max, static_cast<int>(kLongestLeafRedial.count()));
+}
+
 void prepare_after_exchange(zmq::socket_t& dealer, const trust::Credential& credential,
                          const std::optional<trust::Key>& listener) {
   dealer.set(zmq::sockopt::reconnect_ivl, -1);

@@ -26,6 +26,7 @@ enum class Threads : unsigned char { kOneForEachLane, kShared };
 inline constexpr Millis kHandshakeTime{3'000};
 inline constexpr Millis kFirstRedial{200};
 inline constexpr Millis kLongestRedial{5'000};
+inline constexpr Millis kLongestLeafRedial{1'000};
 
 // The ROUTER that receives the ZAP requests of all other sockets of the context.
 Result<zmq::socket_t> bind_zap(zmq::context_t& context);
@@ -38,6 +39,9 @@ Result<void> bind_router(zmq::socket_t& router, Endpoint& at);
 
 Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, const RoutingId& self,
                                   Threads threads);
+// Only a leaf can restore its connections, so its DEALERs notice a dead connection within seconds,
+// and redial at least once a second.
+void prepare_for_leaf(zmq::socket_t& dealer);
 // Turns libzmq's redial off. With the listener's key, also makes the DEALER a CURVE client. That key
 // must be certified, because a listener whose key a DEALER accepts can make libzmq abort.
 void prepare_after_exchange(zmq::socket_t& dealer, const trust::Credential& credential,

@@ -16,6 +16,7 @@
 #include "transport/dialling/dealers.h"
 #include "transport/system/file_limit.h"
 #include "transport/listening/acceptor.h"
+#include "transport/listening/leaf_routes.h"
 #include "transport/sockets.h"
 #include "transport/system/waker.h"
 
@@ -67,11 +68,13 @@ class Transport::Impl {
   void watch(std::span<const int> fds) { watched_.assign(fds.begin(), fds.end()); }
   void close(Millis flush);
 
-  Acceptor& acceptor() { return *acceptor_; }
+  std::optional<Acceptor>& acceptor() { return acceptor_; }
+  LeafRoutes& leaves() { return leaves_; }
   Dealers& dealers() { return dealers_; }
 
   TransportStats stats_;
   Waker waker_;
+  const Endpoint nowhere_{};
 
  private:
   void count_sent(std::size_t bytes);
@@ -81,6 +84,7 @@ class Transport::Impl {
   void tell_news(TransportEvents& events);
   bool drain(Lane lane, TransportEvents& events);
   bool drain_receivers(TransportEvents& events);
+  bool drain_dealers(Lane lane, TransportEvents& events);
 
   const TransportOptions options_;
   const std::shared_ptr<Traffic> traffic_;
@@ -89,7 +93,8 @@ class Transport::Impl {
   KeyTable keys_;
   News news_;
   Dealers dealers_{context_, options_, keys_, news_, stats_};
-  std::optional<Acceptor> acceptor_;
+  std::optional<Acceptor> acceptor_;  // None at a leaf.
+  LeafRoutes leaves_;
   std::vector<std::unique_ptr<UnixReceiver>> receivers_;
   bool open_ = false;
   bool waits_ = false;  // poll() has gathered its descriptors, and has not returned from the wait.
@@ -104,6 +109,11 @@ class Transport::Impl {
 
 Result<void> Transport::Impl::bind() {
   keys_.revoke(options_.security.revoked);
+  if (options_.leaf) {
+    announcing_[2] = news_.fd();
+    open_ = true;
+    return {};
+  }
   auto& acceptor = acceptor_.emplace(context_, options_.security, keys_, news_);
   if (auto opened = acceptor.open(options_.listen, uses_unix_sockets(options_)); !opened) return opened;
   announcing_ = {acceptor.router(Lane::kControl).get(zmq::sockopt::fd),
@@ -115,6 +125,12 @@ Result<void> Transport::Impl::bind() {
 
 Sent Transport::Impl::send(LinkId id, Lane lane, Bytes& frame) {
   const auto size = frame.size();
+  if (LeafRoutes::has(id)) {
+    const auto put = open_ ? leaves_.put(*acceptor_, id, lane, frame) : Put::kNoRoute;
+    untold_[static_cast<std::size_t>(lane)] = open_;
+    if (put == Put::kDone) count_sent(size);
+    return sent(put);
+  }
   const auto backlogs = dealers_.backlogs();
   const auto outcome = dealers_.send(id, lane, frame);
   if (waits_ && dealers_.backlogs() > backlogs) waker_.wake();
@@ -124,7 +140,7 @@ Sent Transport::Impl::send(LinkId id, Lane lane, Bytes& frame) {
 
 Sent Transport::Impl::reply(const RoutingId& client, Bytes& frame) {
   // A peer is never answered here, whatever its routing id asks for.
-  if (!client.is_client() || !open_) return Sent::kClosed;
+  if (!client.is_client() || !open_ || !acceptor_) return Sent::kClosed;
   const auto size = frame.size();
   const auto outcome = put_frame_to(acceptor_->router(Lane::kControl), client, frame);
   untold_[0] = true;
@@ -137,12 +153,12 @@ std::vector<RoutingId> Transport::Impl::revoke(const trust::RevokedKeys& keys) {
   dealers_.close_revoked();
   std::vector<trust::Key> revoked;
   for (const auto& [key, revocation] : keys) revoked.push_back(key);
-  return acceptor_->cut_off(revoked);
+  return acceptor_ ? acceptor_->cut_off(revoked) : std::vector<RoutingId>();
 }
 
 void Transport::Impl::close_idle(Nanos idle) {
   dealers_.close_idle(idle);
-  if (open_) acceptor_->close_stalled();
+  if (open_ && acceptor_) acceptor_->close_stalled();
 }
 
 void Transport::Impl::count_sent(std::size_t bytes) {
@@ -166,8 +182,9 @@ void Transport::Impl::gather_items() {
 
 bool Transport::Impl::has_untold() {
   for (std::size_t i = 0; i < untold_.size(); ++i) {
+    if (!untold_[i]) continue;
     auto& router = acceptor_->router(static_cast<Lane>(i));
-    if (untold_[i]) untold_[i] = (router.get(zmq::sockopt::events) & ZMQ_POLLIN) != 0;
+    untold_[i] = (router.get(zmq::sockopt::events) & ZMQ_POLLIN) != 0;
   }
   return untold_[0] || untold_[1] || std::ranges::any_of(receivers_, &UnixReceiver::has_more);
 }
@@ -177,7 +194,7 @@ Turn Transport::Impl::poll(Nanos at_most, TransportEvents& events) {
   if (!open_) return {};
   gather_items();
   const auto fixed = kFirstWatched + watched_.size();
-  at_most = std::min(at_most, dealers_.prepare_wait(items_));
+  at_most = std::min({at_most, dealers_.prepare_wait(items_), leaves_.longest_wait()});
   if (has_untold()) at_most = Nanos{0};
   waits_ = true;
   events.on_wait();
@@ -200,14 +217,21 @@ Turn Transport::Impl::poll(Nanos at_most, TransportEvents& events) {
   if (is_ready(1) || untold_[0]) turn.more = drain(Lane::kControl, events);
   if (data_ready || untold_[1]) turn.more |= drain(Lane::kData, events);
   turn.more |= drain_receivers(events);
+  if (options_.leaf) {
+    for (const auto lane : {Lane::kControl, Lane::kData}) turn.more |= drain_dealers(lane, events);
+  }
   dealers_.tell_room(events);
+  leaves_.tell_room(woke_at_, data_ready, events);
   return turn;
 }
 
 void Transport::Impl::tell_news(TransportEvents& events) {
   auto items = news_.take();
   for (auto& receiver : items.connected) receivers_.push_back(std::move(receiver));
-  for (const auto& node : items.ended) events.on_ended(node);
+  for (const auto& peer : items.ended) {
+    if (const auto node = peer.node()) events.on_ended(*node);
+    if (peer.is_client()) events.on_client_ended(peer);
+  }
   for (auto& note : items.notes) events.on_note(std::move(note));
   for (const auto& revocation : items.revocations) events.on_revocation(revocation);
 }
@@ -267,6 +291,20 @@ bool Transport::Impl::drain_receivers(TransportEvents& events) {
   return false;
 }
 
+// As drain(), for the DEALERs of a leaf.
+bool Transport::Impl::drain_dealers(Lane lane, TransportEvents& events) {
+  std::size_t bytes = 0;
+  for (std::size_t frames = 0; frames < limits::kTurnFrames && bytes < limits::kTurnBytes; ++frames) {
+    auto received = dealers_.receive(lane);
+    if (!received) return false;
+    bytes += received->frame.size();
+    count_received(received->frame.size());
+    if (received->first) events.on_answered(received->link);
+    events.on_frame(lane, RoutingId::nameless(), Frame(std::move(received->frame)), Origin{});
+  }
+  return true;
+}
+
 void Transport::Impl::close(Millis flush) {
   open_ = false;
   receivers_.clear();  // Two nodes that close together must not wait for each other to read.
@@ -294,8 +332,13 @@ Transport::~Transport() {
   if (impl_ && !impl_->is_ours()) static_cast<void>(impl_.release());
 }
 
-const Endpoint& Transport::control_endpoint() const { return impl_->acceptor().endpoint(); }
-const Endpoint& Transport::data_endpoint() const { return impl_->acceptor().data_endpoint(); }
+const Endpoint& Transport::control_endpoint() const {
+  return impl_->acceptor() ? impl_->acceptor()->endpoint() : impl_->nowhere_;
+}
+const Endpoint& Transport::data_endpoint() const {
+  return impl_->acceptor() ? impl_->acceptor()->data_endpoint() : impl_->nowhere_;
+}
+LinkId Transport::open_leaf_link(const RoutingId& leaf) { return impl_->leaves().open(leaf); }
 Result<LinkId> Transport::open_link(const Endpoint& control, const std::optional<Endpoint>& data) {
   return impl_->dealers().open_link(control, data);
 }
@@ -303,7 +346,9 @@ Result<void> Transport::set_data_endpoint(LinkId link, const Endpoint& data) {
   return impl_->dealers().set_data_endpoint(link, data);
 }
 Endpoint Transport::dialled(const Endpoint& told) const { return impl_->dealers().dialled(told); }
-void Transport::close_link(LinkId link) { impl_->dealers().close_link(link); }
+void Transport::close_link(LinkId link) {
+  LeafRoutes::has(link) ? impl_->leaves().close(link) : impl_->dealers().close_link(link);
+}
 void Transport::close_idle(Nanos idle) { impl_->close_idle(idle); }
 void Transport::lost_addresses(const std::vector<std::string>& hosts) {
   impl_->dealers().lost_addresses(hosts);
@@ -337,7 +382,7 @@ void Transport::metrics(MetricList& out) const {
               "Times that too few file descriptors were free to open a socket.");
   out.counter("headrace_socket_messages_malformed_total", now.malformed,
               "Incoming ZeroMQ messages that did not come from a node or a client.");
-  impl_->acceptor().metrics(out);
+  if (impl_->acceptor()) impl_->acceptor()->metrics(out);
 }
 
 }  // namespace headrace::transport

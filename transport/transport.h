@@ -6,7 +6,11 @@
 // lane, opened by the first send and closed when idle, when the link is closed, or when more than
 // allowed are open or descriptors run out (the least recently used of the lane goes). A peer is
 // never answered on a ROUTER: libzmq 4.3.4 aborts or loses mail when one ROUTER both dials and
-// accepts. Clients bind nothing, so they alone are answered, on the control ROUTER.
+// accepts. Clients bind nothing, so they are answered on the control ROUTER.
+//
+// Leaves bind nothing either. A node reaches a leaf through both ROUTERs (see LeafRoutes). The
+// Transport of a leaf has no ROUTER, and reads its DEALERs instead. The two DEALERs of each link
+// share a client's random routing id, and are dialled again as soon as a connection ends.
 //
 // What a send means: the frame is queued, no more. It may be lost with the connection, and it may
 // reach another process that took over the address: the head of the frame says whom it is for.
@@ -83,6 +87,7 @@ struct TransportOptions {
   std::shared_ptr<Traffic> traffic{};  // counts there, if somebody wants to look on
   Security security{};
   bool unix_sockets = false;  // Has no effect with a credential.
+  bool leaf = false;          // The Transport listens nowhere, and ignores `listen`.
 };
 
 // Called inside poll(), on the loop thread. It may call anything of the Transport but poll() and
@@ -96,6 +101,10 @@ class TransportEvents {
   virtual void on_room(LinkId link, Lane lane) = 0;
   // A control connection from that node has ended: its process, or just its need for one.
   virtual void on_ended(const NodeId& /*node*/) {}
+  // The control connection of a client or a leaf has ended.
+  virtual void on_client_ended(const RoutingId& /*client*/) {}
+  // At a leaf: the first frame has come over a new connection of this link. on_frame() follows.
+  virtual void on_answered(LinkId /*link*/) {}
   // A log message, for example about a peer that was refused.
   virtual void on_note(Note&& /*note*/) {}
   // A listener has refused this node's key, and has sent this as the revocation. Check its signature.
@@ -133,12 +142,14 @@ class Transport final {
   Transport(Transport&&) noexcept;
   Transport& operator=(Transport&&) = delete;
 
-  // As asked for, with the ports that were taken.
+  // As asked for, with the ports that were taken. Both are empty at a leaf.
   const Endpoint& control_endpoint() const;
   const Endpoint& data_endpoint() const;
 
   // Nothing is dialled before the first send. kInvalid for what can't be dialled.
   Result<LinkId> open_link(const Endpoint& control, const std::optional<Endpoint>& data = {});
+  // A link to the leaf whose connections have this routing id.
+  LinkId open_leaf_link(const RoutingId& leaf);
   // A changed address closes the lane's DEALER; the next send dials anew. kNotFound, kInvalid.
   Result<void> set_data_endpoint(LinkId link, const Endpoint& data);
   // What is dialled for an endpoint: link-local ones that others tell name an interface of theirs.

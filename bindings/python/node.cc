@@ -55,8 +55,9 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
                 bool beacon, const py::object& keep_results, const py::object& keep_results_count,
                 const py::object& parallel, bool moved, const py::object& credential, bool migrate,
                 bool is_private, const py::object& allow_users, const py::object& replica_listen,
-                bool unix_sockets, bool shared_memory, const py::object& shared_memory_size) {
+                bool unix_sockets, bool shared_memory, const py::object& shared_memory_size, bool leaf) {
   NodeOptions options;
+  options.leaf = leaf;
   options.shared_memory = shared_memory;
   if (!shared_memory_size.is_none()) {
     options.shared_memory_size = static_cast<std::size_t>(
@@ -193,6 +194,7 @@ void bind_member(py::module_& module) {
                              [](const Member& member) { return from_text(member.version); })
       .def_readonly("has_store", &Member::has_store)
       .def_readonly("revoked", &Member::revoked)
+      .def_readonly("leaf", &Member::leaf)
       .def_readonly("draining", &Member::draining)
       .def_property_readonly("tags",
                              [](const Member& member) { return from_texts(member.tags); })
@@ -281,7 +283,7 @@ void bind_life(NodeClass& node) {
            py::arg("moved") = false, py::arg("credential") = py::none(), py::arg("migrate") = false,
            py::arg("private") = false, py::arg("allow_users") = py::tuple(),
            py::arg("replica_listen") = py::none(), py::arg("unix_sockets") = true, py::arg("shared_memory") = true,
-           py::arg("shared_memory_size") = py::none())
+           py::arg("shared_memory_size") = py::none(), py::arg("leaf") = false)
       .def(
           "close", close_node, py::arg("drain") = 5.0, py::kw_only(), py::arg("hand_over").noconvert() = false,
           py::arg("retire").noconvert() = false)

@@ -33,7 +33,7 @@ struct MemberRow {
     f.later(member.security, Bytes("plain")).later(member.credential, Bytes());
     f.later(member.version, Bytes()).later(member.has_store, false).later(member.draining, false);
     f.later(member.protocol_level, kUnknownLevel);
-    f.later(member.key, Bytes()).later(member.revoked, false);
+    f.later(member.key, Bytes()).later(member.revoked, false).later(member.leaf, false);
     if (!member.version.empty())
       member.protocol_level = derive_level(member.protocol_level, {.release = member.version});
     member.host = host_of(member.name, member.tags);

@@ -14,8 +14,12 @@ job::Contact contact_of(const Membership& membership, const NodeId& node) {
   const auto* member = membership.find(node);
   if (member == nullptr) return {node.hex()};
   const auto& about = member->about();
-  return {about.name, about.control_endpoint, about.data_endpoint, listens_only_on_loopback(about),
-          member->state == MemberState::kSuspect};
+  return {about.name,
+          about.control_endpoint,
+          about.data_endpoint,
+          listens_only_on_loopback(about),
+          member->state == MemberState::kSuspect,
+          membership.is_leaf(node)};
 }
 
 }  // namespace headrace

@@ -21,6 +21,7 @@ MembershipOptions membership_options(const PeerConfig& config) {
   options.seeds = config.seeds;
   if (!config.has_store && !is_node_name(config.owner)) options.owner = config.owner;
   options.remembered = config.remembered;
+  options.leaf_key = config.leaf_key;
   return options;
 }
 

@@ -48,6 +48,9 @@ struct PeerConfig {
   // Empty means the node's own store, or else the first seed that has a store.
   std::string owner;
   bool has_store = false;
+  // The node's own public key if the node is a leaf, and otherwise empty. `id` is then
+  // trust::leaf_id() of `credential_key` and this key.
+  Bytes leaf_key{};
   bool reopened = false;  // This process has reopened the store after a failed write.
   bool daemon = false;    // A daemon answers ServeCall.
   job::OwnerOptions jobs{};
@@ -86,6 +89,8 @@ struct PeerConfig {
   bool is_replica_set = false;        // This is the node of a replica set.
   ReplicaPort* replicas = nullptr;    // Null if the node cannot host a set. Outlives the Peer.
   std::optional<HostedSet> hosted{};  // See Peer::set_hosted().
+
+  bool is_leaf() const { return !leaf_key.empty(); }
 };
 
 }  // namespace headrace

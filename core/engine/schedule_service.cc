@@ -87,12 +87,14 @@ schedule::Port ScheduleService::make_port() {
 }
 
 bool ScheduleService::has_consumer(const std::string& topic) const {
-  return std::ranges::any_of(node_.membership.members(), [&](const auto& member) {
+  const auto has_one = [&](const auto& member) {
     if (member.id() == node_.config.id) return consumes(parts_.intake.adverts(), topic);
     const auto advert =
         decode_advert(member.live() ? node_.membership.advert(member.id()) : BytesView{});
     return advert && consumes(advert->consumers, topic);
-  });
+  };
+  return std::ranges::any_of(node_.membership.members(), has_one) ||
+         std::ranges::any_of(node_.membership.leaves().all(), has_one);
 }
 
 void ScheduleService::follow_member(const NodeId& member, bool restarted) {
@@ -130,12 +132,16 @@ void ScheduleService::serve(Ticket ticket, call::ChangeSchedule& call) {
   parts_.waiting.add(Awaits::kSchedules, ticket, std::move(call));
 }
 
+// A store that has just started cannot know which leaves are still to connect. So it waits the whole
+// time once it has met any leaf.
 bool ScheduleService::knows_declarations() const {
+  const bool may_get_leaves = !node_.membership.leaves().all().empty();
   const auto has_told = [this](const auto& member) {
     return !member.live() || !node_.membership.advert(member.id()).empty();
   };
-  return turn_.mono >= prune_at_ && (turn_.mono - node_.opened >= schedule::kDeclaredWithin ||
-                                     std::ranges::all_of(node_.membership.members(), has_told));
+  return turn_.mono >= prune_at_ &&
+         (turn_.mono - node_.opened >= schedule::kDeclaredWithin ||
+          (!may_get_leaves && std::ranges::all_of(node_.membership.members(), has_told)));
 }
 
 // Until its records are up to date, a node could mistake an existing schedule for a new one.

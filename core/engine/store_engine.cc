@@ -158,11 +158,13 @@ void StoreEngine::on_member(const NodeId& member, Liveness change) {
   schedules_.follow_member(member);
   if (change == Liveness::kSame) return;
   if (change == Liveness::kForgotten) return parts_.owner->forget(turn_, member);
-  parts_.relay->meet(member, change == Liveness::kUp);
-  parts_.job_transfer->reconsider();
-  if (parts_.settings.is_retired(member)) transfer_.follow_placement();
+  if (!node_.membership.is_leaf(member)) {
+    parts_.relay->meet(member, change == Liveness::kUp);
+    parts_.job_transfer->reconsider();
+    if (parts_.settings.is_retired(member)) transfer_.follow_placement();
+    if (change == Liveness::kUp) remember_peers();
+  }
   if (change == Liveness::kDown) return parts_.owner->on_dead(turn_, member);
-  remember_peers();
   // A node that this incarnation meets for the first time may have restarted since the last one.
   parts_.owner->consumers().on_restarted(turn_, member,
                                          node_.membership.find(member)->life->incarnation);
@@ -171,6 +173,7 @@ void StoreEngine::on_member(const NodeId& member, Liveness change) {
 
 void StoreEngine::on_restarted(const MemberRestarted& restart) {
   parts_.owner->consumers().on_restarted(turn_, restart.id, restart.now, restart.reopened);
+  if (node_.membership.is_leaf(restart.id)) return;
   schedules_.follow_member(restart.id, true);
   parts_.settings.restarted(turn_.mono, restart.id);
   parts_.relay->meet(restart.id, node_.is_live(restart.id));

@@ -14,6 +14,7 @@ struct Contact {
   std::string data_endpoint{};
   bool loopback = false;  // The node listens only on a loopback address.
   bool suspect = false;   // Other members get no answer from the node either.
+  bool leaf = false;      // The node has dialled this store, and has no endpoints.
 };
 
 using FindContact = std::function<Contact(const NodeId& node)>;

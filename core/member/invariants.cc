@@ -52,6 +52,11 @@ void Prober::invariants() const {
 
 void Membership::invariants() const {
   shared_.table.invariants();
+  if (stores_) {
+    HEADRACE_INVARIANT(left_ == (next_timer() == kNever), "A leaf pings until it leaves.");
+    return;
+  }
+  leaves_.invariants();
   shared_.suspicions.invariants();
   shared_.gossip.invariants();
   prober_.invariants();

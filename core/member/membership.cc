@@ -22,11 +22,15 @@ Membership::Membership(MembershipOptions options, Random& random)
       options.id, options.incarnation,
       std::make_shared<const wire::Description>(std::move(options.about)));
   shared_.table.add(std::move(self));
+  if (options.leaf_key.empty()) return;
+  if (!options.owner.empty()) options.seeds.push_back(options.owner);
+  stores_ = std::make_unique<StoreLinks>(shared_, options.seeds, std::move(options.leaf_key));
 }
 
 void Membership::start(MonoTime now) {
   begin(now);
   shared_.table.change(shared_.self(), [&](MemberRecord& self) { self.since = now; });
+  if (stores_) return stores_->start(now);
   prober_.start();
   joiner_.start();
   sync_at_ = now + shared_.jittered(shared_.profile.sync_interval);
@@ -61,6 +65,8 @@ void Membership::receive_foreign(MonoTime now, BytesView message, const std::str
 void Membership::tick(MonoTime now) {
   begin(now);
   if (left_) return;
+  if (stores_) return stores_->tick(now);
+  leaves_.tick(now);
   for (const auto& failed : prober_.tick()) {
     const MemberRecord* member = shared_.table.find(failed.id);
     if (member == nullptr) continue;
@@ -155,6 +161,8 @@ void Membership::heard_of(MonoTime now, NodeId node, const std::string& endpoint
 
 void Membership::held_up(MonoTime now, Nanos duration) {
   begin(now);
+  if (stores_) return stores_->shift(duration);
+  leaves_.shift(duration);
   shared_.suspicions.shift(duration);
   prober_.shift(duration);
   syncer_.shift(duration);
@@ -204,8 +212,14 @@ void Membership::set_advert(MonoTime now, Bytes advert) {
   HEADRACE_CHECK(advert.size() <= limits::kAdvertBytes);
   if (left_ || adverts_.bytes(shared_.self_id) == advert) return;
   begin(now);
+  if (stores_) return stores_->set_advert(std::move(advert));
   state_advert(shared_.self().advert_version + 1, std::move(advert));
   finish();
+}
+
+BytesView Membership::advert(NodeId id) const {
+  if (stores_) return stores_->advert(id);
+  return is_leaf(id) ? leaves_.advert(id) : adverts_.bytes(id);
 }
 
 void Membership::state_advert(std::uint64_t version, Bytes advert) {
@@ -225,6 +239,11 @@ void Membership::leave(MonoTime now) {
   if (left_) return;
   begin(now);
   left_ = true;
+  if (stores_) {
+    shared_.table.set_state(shared_.self(), MemberState::kLeft, now);
+    return stores_->leave();
+  }
+  leaves_.leave(numbers());
   for (const auto& member : shared_.table.all()) {
     if (member.id() == shared_.self_id || !member.live()) continue;
     shared_.send(member, wire::Leave{numbers()});

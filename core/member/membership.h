@@ -5,6 +5,9 @@
 // and leaves outputs that take_outputs() drains. Owned by the Peer, called by its one thread;
 // nothing blocks.
 //
+// A store also knows the leaves that have dialled it (LeafTable). At a leaf, SWIM never starts, and
+// StoreLinks fills the table of members with the stores.
+//
 // Time must not run backwards between inputs. Call tick() when next_timer() has come; calling it
 // early does no harm. Read all waiting input before tick(), else answers that lie there become
 // suspicions.
@@ -22,9 +25,11 @@
 #include "core/member/adverts.h"
 #include "core/member/generations.h"
 #include "core/member/joiner.h"
+#include "core/member/leaf_table.h"
 #include "core/member/prober.h"
 #include "core/member/reminders.h"
 #include "core/member/shared.h"
+#include "core/member/store_links.h"
 #include "core/member/suspicion.h"
 #include "core/member/syncer.h"
 #include "core/member/twin.h"
@@ -41,6 +46,7 @@ struct MembershipOptions {
       remembered;          // peers of an earlier start; they help, but ready() does not need them
   Lives* lives = nullptr;  // shared with others of the same thread; null: it keeps its own
   std::string owner{};     // dialled like a seed, but ready() does not need it; empty: none
+  Bytes leaf_key{};        // The node's public key if the node is a leaf, and otherwise empty.
 };
 
 class Membership final {
@@ -63,7 +69,9 @@ class Membership final {
   void receive_foreign(MonoTime now, BytesView message, const std::string& cluster);
   void tick(MonoTime now);
   // When tick() has something to do; kNever if nothing is under way.
-  MonoTime next_timer() const { return next_timer_; }
+  MonoTime next_timer() const {
+    return stores_ ? stores_->next_timer() : std::min(next_timer_, leaves_.next_timer());
+  }
 
   // Any valid frame came directly from `node` in this incarnation. It answers a probe under way and
   // puts off a death that is due: who talks to us is not dead, though only the node itself can end
@@ -102,14 +110,24 @@ class Membership final {
   // True once this node knows every member that its seeds know, with their adverts; without seeds
   // at once. Does not wait for a seed that was tried and gave no answer while another one did, nor
   // for an advert that nobody gives. Stays true.
-  bool ready() const { return ready_; }
+  bool ready() const { return stores_ ? stores_->ready() : ready_; }
   // True once this node has compared its view with any member's, seed or not, and has the adverts.
   // Stays true.
-  bool has_view() const { return has_view_; }
+  bool has_view() const { return stores_ ? stores_->ready() : has_view_; }
 
   // This node first, dead and left ones too while they are remembered.
   const std::vector<MemberRecord>& members() const { return shared_.table.all(); }
-  const MemberRecord* find(NodeId id) const { return shared_.table.find(id); }
+  // Finds a member or a leaf.
+  const MemberRecord* find(NodeId id) const {
+    const MemberRecord* member = shared_.table.find(id);
+    return member != nullptr ? member : leaves_.find(id);
+  }
+  // The leaves of this store. members(), live() and view_hash() leave them out.
+  LeafTable& leaves() { return leaves_; }
+  const LeafTable& leaves() const { return leaves_; }
+  bool is_leaf(NodeId id) const { return leaves_.find(id) != nullptr; }
+  // Only for a leaf. These inputs take the place of receive() and peer_heard().
+  StoreLinks& stores() { return *stores_; }
   // Alive or suspect, this node included.
   std::size_t live() const { return shared_.table.live(); }
   void metrics(MetricList& out) const;
@@ -117,12 +135,17 @@ class Membership final {
   std::uint64_t view_hash() const { return shared_.table.hash(); }
   // Of this node or another; empty if none came yet. Valid until the next input. Kept while the
   // member is known, so one that returns within its incarnation has it at once.
-  BytesView advert(NodeId id) const { return adverts_.bytes(id); }
+  BytesView advert(NodeId id) const;
+  std::uint64_t advert_version(NodeId member) const { return adverts_.version(member); }  // Of advert().
   Numbers numbers() const { return shared_.self().numbers(); }
   bool left() const { return left_; }
   // Who answered last at that seed or owner's endpoint; zero: nobody did.
-  NodeId met_at(const std::string& endpoint) const { return joiner_.met_at(endpoint); }
-  std::vector<std::string> silent_seeds() const { return joiner_.silent_seeds(); }
+  NodeId met_at(const std::string& endpoint) const {
+    return stores_ ? stores_->seeds().met_at(endpoint) : joiner_.met_at(endpoint);
+  }
+  std::vector<std::string> silent_seeds() const {
+    return stores_ ? stores_->seeds().silent() : joiner_.silent_seeds();
+  }
   // Where another process lives under this node's identity; empty if none does. Others deal with
   // the one of the higher incarnation only.
   const std::string& twin() const { return twin_.endpoint(); }
@@ -184,6 +207,8 @@ class Membership final {
   Joiner joiner_;
   Twin twin_;
   Generations generations_;
+  LeafTable leaves_{shared_};
+  std::unique_ptr<StoreLinks> stores_;  // At a leaf.
   std::vector<std::string> lived_at_;  // endpoints of this life, but the present one
   MonoTime gossip_at_ = kNever;
   MonoTime last_gossip_{};

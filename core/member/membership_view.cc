@@ -305,6 +305,8 @@ void Membership::metrics(MetricList& out) const {
             "Members that were declared dead and are still remembered.");
   out.gauge("headrace_members_left", in(MemberState::kLeft),
             "Members that have left and are still remembered.");
+  out.gauge("headrace_leaves_connected", leaves_.live(),
+            "Leaves that are connected to this node, including suspected ones.");
   out.gauge("headrace_member_health_score", shared_.health.score(),
             "0 if this node is healthy, and higher while its own probes fail or run late.");
 }

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "core/base/log.h"
+#include "core/wire/frame.h"
 #include "core/wire/member.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
@@ -71,7 +72,21 @@ struct RoundTrip {
   std::optional<WallTime> clock{};  // the member's, when it answered
 };
 
+// A leaf keeps connections to a store from now on, whatever the store's state, or closes them.
+struct DialStore {
+  NodeId id;
+  bool open = true;
+};
+
+// Send `message` over the connections between a leaf and a store, from either side.
+struct SendOverLink {
+  NodeId to;
+  wire::Lane lane = wire::Lane::kControl;
+  Bytes message;
+};
+
 using MemberOutput = std::variant<SendMember, MemberChanged, MemberRestarted, MemberMoved,
-                                  AdvertChanged, IncarnationSeen, RoundTrip, Note, GenerationSeen>;
+                                  AdvertChanged, IncarnationSeen, RoundTrip, Note, GenerationSeen,
+                                  DialStore, SendOverLink>;
 
 }  // namespace headrace

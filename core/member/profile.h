@@ -43,6 +43,12 @@ struct Profile {
   std::chrono::hours dead_kept{24};  // dead or left, with a store
   std::chrono::minutes dead_kept_storeless{1};
 
+  // A leaf and a store each judge the other by its silence alone.
+  Millis leaf_ping_interval{1'000};
+  Millis leaf_suspect_after{3'000};
+  Millis leaf_dead_after{6'000};
+  Millis leaf_dead_after_close{2'000};  // From the end of the leaf's control connection.
+
   static Profile lan() { return {}; }
   static Profile fast();
   static Profile wan();

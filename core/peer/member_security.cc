@@ -1,5 +1,6 @@
 #include "core/peer/member_security.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/trust/revocations.h"
@@ -11,9 +12,11 @@ void MemberSecurity::on_advert(const MemberRecord& member, const NodeAdvert& adv
   const Incarnation incarnation = member.life->incarnation;
   const auto [known, is_new] = known_.try_emplace(member.id());
   if (!is_new && known->second.incarnation == incarnation) return;
-  known->second = {incarnation, advert.security, std::string(advert.credential),
-                   advert.credential_key};
-  if (advert.security >= node_.config.security) return;
+  // A leaf's connections are only as secure as this node's listener.
+  const bool is_leaf = node_.membership.is_leaf(member.id());
+  const auto mode = is_leaf ? std::min(advert.security, node_.config.security) : advert.security;
+  known->second = {incarnation, mode, std::string(advert.credential), advert.credential_key};
+  if (mode >= node_.config.security || node_.config.is_leaf()) return;
   node_.turn.note(LogCode::warning("security.member_behind"),
                   "the cluster is not secure yet, because node " + member.about().name +
                       " is still in the mode " + std::string(trust::mode_name(advert.security)) +

@@ -95,6 +95,11 @@ void Peer::on_refused(const Now& now, const NodeId& node) {
   if (engine_) engine_->parts().owner->consumers().on_refused(now, node);
 }
 
+void Peer::on_connection_closed(const Now& now, BytesView client) {
+  const auto leaf = node_.membership.leaves().on_closed(now.mono, client);
+  if (leaf) engine_->parts().owner->consumers().on_refused(now, *leaf);
+}
+
 void Peer::on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint) {
   node_.membership.heard_of(now.mono, node, endpoint);
 }
@@ -116,6 +121,7 @@ void Peer::held_up(const Now& now, Nanos duration) {
 }
 
 void Peer::tick(const Now& now) {
+  if (node_.config.is_leaf()) node_.membership.set_clock(now.wall.time_since_epoch() - now.mono.time_since_epoch());
   node_.membership.tick(now.mono);
   intake_.tick(at(now));
   if (engine_) engine_->tick();
@@ -215,6 +221,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   const bool advert_due = now.mono >= node_.advert_at;
   if (advert_due) publish_advert();
   follow_membership();
+  leaf_service_.end_turn(advert_due || node_.members_changed);
   revocations_.end_turn();
   router_.end_turn(node_.members_changed || was_ready_ != node_.membership.ready());
   if ((advert_due || node_.members_changed) && intake_.has_topic_list()) topic_list_warning_.ask_new_owners();
@@ -281,6 +288,7 @@ void Peer::metrics(MetricList& out) const {
   out.gauge("headrace_clock_skew_seconds", static_cast<std::uint64_t>(clock_skew() / std::chrono::seconds{1}),
             "How far this node's clock is from the clocks of most other nodes with a data directory.");
   node_.membership.metrics(out);
+  leaf_service_.metrics(out);
   progress_->metrics(out);
   intake_.metrics(out);
   router_.metrics(out);

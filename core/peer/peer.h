@@ -22,6 +22,7 @@
 #include "core/peer/activity_log.h"
 #include "core/peer/commit_gate.h"
 #include "core/peer/host_report.h"
+#include "core/peer/leaf_service.h"
 #include "core/peer/member_security.h"
 #include "core/peer/loopback_warning.h"
 #include "core/peer/ping_figures.h"
@@ -54,7 +55,7 @@ class Peer final : private NodePort {
   Result<void> open(const Now& now, const Snapshot* store);
 
   // --- Inputs from the world.
-  // A frame that arrived. `client`: the routing id if it came from a client, else empty. `hold` keeps the bytes.
+  // A frame that arrived. `client`: the routing id if it came from a client or a leaf, else empty. `hold` keeps the bytes.
   // `identity`: of that client, if it has been verified.
   void on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView frame,
                 const std::shared_ptr<const void>& hold, const IdentityPtr& identity = {});
@@ -68,6 +69,7 @@ class Peer final : private NodePort {
   void on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint);  // by its beacon
   void on_moved(const Now& now, const wire::Description& about);  // see Membership::moved()
   void on_client_gone(const Now& now, BytesView client);
+  void on_connection_closed(const Now& now, BytesView client);  // The control connection of a client or a leaf.
   void held_up(const Now& now, Nanos duration);
   void set_room(bool room);  // the store takes new work
   // The replica set that this node hosts, while that set is active. The node keeps its jobs there.
@@ -120,7 +122,8 @@ class Peer final : private NodePort {
   // --- What it knows.
   bool ready() const { return node_.membership.ready() || is_superseded(); }
   std::size_t live_members() const { return node_.membership.live(); }  // this one included
-  std::vector<Member> members(const Now& now) const;
+  std::size_t live_leaves() const { return node_.membership.leaves().live(); }
+  std::vector<Member> members(const Now& now) const;  // This node, the other members, and then the leaves.
   void metrics(MetricList& out) const;  // of the whole node
   call::ProgressReport progress() const;
   const PeerConfig& config() const { return node_.config; }
@@ -149,13 +152,18 @@ class Peer final : private NodePort {
   Now by_clock_of(const NodeId& node, const Now& now) const;
   void follow_membership();
   void follow(SendMember& send);
+  void follow(const DialStore& dial);
   void follow(const MemberChanged& change);
   void follow(const MemberRestarted& restart);
   void follow(const AdvertChanged& change);
   void reach(const NodeId& node, bool moved = false);
   void publish_advert();
+  Member describe(const MemberRecord& member, const Now& now) const;
 
   // peer_mail.cc
+  void on_leaf_frame(wire::Lane lane, BytesView route, wire::FrameReader& reader, const IdentityPtr& identity);
+  void on_store_frame(wire::FrameReader& reader);
+  void count_message(bool known_kind, const wire::Reader& in);
   bool on_node_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
   bool on_job_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
 
@@ -190,6 +198,7 @@ class Peer final : private NodePort {
   ScheduleDeclarations declarations_{node_, router_};
   RevocationExchange revocations_{node_};
   MemberSecurity member_security_{node_};
+  LeafService leaf_service_{node_};
   HostReport host_report_{node_};
   TopicListWarning topic_list_warning_{node_, router_};
   CommitGate gate_;

@@ -24,7 +24,7 @@ bool has_ended(const MemberRecord* member, Incarnation life) {
 
 }  // namespace
 
-void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView frame,
+void Peer::on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView frame,
                     const std::shared_ptr<const void>& hold, const IdentityPtr& identity) {
   at(now);
   wire::FrameReader reader(frame);
@@ -33,6 +33,9 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
     return;
   }
   const wire::FrameHead& head = reader.head();
+  if (node_.config.is_leaf()) return on_store_frame(reader);
+  // A leaf uses a client's connections, but has an ID.
+  if (!client.empty() && !head.sender.is_zero()) return on_leaf_frame(lane, client, reader, identity);
   const bool for_me = head.receiver.is_zero() || head.receiver == node_.config.id;
   const bool ours = for_me && head.cluster == wire::cluster_hash(node_.config.cluster);
   // A superseded node must not even answer pings, which may be meant for its copy.
@@ -48,15 +51,12 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
   }
   if (client.empty() && head.sender != node_.config.id) node_.membership.peer_heard(now.mono, head.sender, head.sender_incarnation);
   const bool this_life = head.receiver_incarnation == node_.config.incarnation;
-  const auto* member = client.empty() ? node_.membership.find(head.sender) : nullptr;
+  const bool may_be_member = client.empty() && !node_.membership.is_leaf(head.sender);
+  const auto* member = may_be_member ? node_.membership.find(head.sender) : nullptr;
   const bool known =
       head.sender == node_.config.id ||
       (member != nullptr && member->live() && member->life->incarnation == head.sender_incarnation);
   if (known && client.empty()) router_.node_identities().note(head.sender, identity);
-  const auto count = [this](bool known_kind, const wire::Reader& in) {
-    if (!known_kind) ++unknown_kinds_;
-    if (!in.ok()) ++bad_frames_;
-  };
   while (const auto message = reader.next()) {
     wire::Reader in(*message);
     const auto kind = kind_of(in);
@@ -64,7 +64,7 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
       // Before its hello is answered a client knows neither the cluster nor who lives here.
       if ((ours && this_life) || kind == call::Hello::kKind) {
         follow_listening();
-        count(router_.receive_from_client(client, identity, kind, in), in);
+        count_message(router_.receive_from_client(client, identity, kind, in), in);
       } else {
         ++strange_mail_;
       }
@@ -84,7 +84,70 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
       }
       node_.events.receive(now, head.sender, head.sender_incarnation, *message, hold);
     } else {
-      count(on_node_mail(head.sender, head.sender_incarnation, kind, in), in);
+      count_message(on_node_mail(head.sender, head.sender_incarnation, kind, in), in);
+    }
+  }
+  if (!reader.ok()) ++bad_frames_;
+}
+
+void Peer::count_message(bool known_kind, const wire::Reader& in) {
+  if (!known_kind) ++unknown_kinds_;
+  if (!in.ok()) ++bad_frames_;
+}
+
+// Nothing that a leaf sends reaches gossip, the event plane or the messages between stores.
+void Peer::on_leaf_frame(wire::Lane lane, BytesView route, wire::FrameReader& reader, const IdentityPtr& identity) {
+  if (is_superseded() || node_.membership.left()) return;
+  const wire::FrameHead& head = reader.head();
+  const LeafSource from{head.sender, head.sender_incarnation, route,
+                        identity && identity->key ? trust::bytes_of(*identity->key) : BytesView{}};
+  const bool for_me = head.receiver == node_.config.id && head.receiver_incarnation == node_.config.incarnation;
+  const bool known = for_me && node_.membership.leaves().heard(turn_.mono, from);
+  if (known) router_.node_identities().note(from.id, identity);
+  while (const auto message = reader.next()) {
+    wire::Reader in(*message);
+    const auto kind = kind_of(in);
+    if (wire::is_leaf_kind(kind)) {
+      // A ping for an earlier incarnation is answered too, so that the leaf learns of this one.
+      auto decoded = wire::decode_leaf(*message);
+      if (!decoded) {
+        ++bad_frames_;
+      } else if (for_me || kind == wire::Kind::kLeafPing) {
+        leaf_service_.receive(from, head.cluster, identity, lane, std::move(*decoded));
+      }
+    } else if (!known || !node_.is_live(from.id)) {
+      ++strange_mail_;
+    } else if (LeafService::accepts(kind)) {
+      count_message(on_node_mail(from.id, from.incarnation, kind, in), in);
+    } else {
+      leaf_service_.count_refused_message();
+    }
+  }
+  if (!reader.ok()) ++bad_frames_;
+}
+
+// At a leaf, every frame comes from a node that the leaf has dialled.
+void Peer::on_store_frame(wire::FrameReader& reader) {
+  const wire::FrameHead& head = reader.head();
+  const NodeId& from = head.sender;
+  const Incarnation life = head.sender_incarnation;
+  const bool for_me = head.receiver == node_.config.id && head.receiver_incarnation == node_.config.incarnation;
+  if (for_me) node_.membership.stores().heard(turn_.mono, from, life);
+  while (const auto message = reader.next()) {
+    wire::Reader in(*message);
+    const auto kind = kind_of(in);
+    if (wire::is_leaf_kind(kind)) {
+      const auto decoded = wire::decode_leaf(*message);
+      decoded ? node_.membership.stores().receive(turn_.mono, from, life, *decoded) : void(++bad_frames_);
+      const auto* ack = decoded ? std::get_if<wire::LeafAck>(&*decoded) : nullptr;
+      if (ack != nullptr && ack->admitted) router_.note_known_by(from, life);
+      continue;
+    }
+    const auto* store = node_.membership.find(from);
+    if (for_me && store != nullptr && store->live() && store->life->incarnation == life) {
+      count_message(on_node_mail(from, life, kind, in), in);
+    } else {
+      ++strange_mail_;
     }
   }
   if (!reader.ok()) ++bad_frames_;

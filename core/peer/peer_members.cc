@@ -17,6 +17,12 @@ Liveness liveness_of(const MemberChanged& change) {
   return is == was ? Liveness::kSame : is ? Liveness::kUp : Liveness::kDown;
 }
 
+Reach reach_of(const MemberRecord& member, bool moved, BytesView route) {
+  const auto& about = member.about();
+  return {member.id(), member.life->incarnation, about.control_endpoint, about.data_endpoint, about.hosts,
+          about.loopback, moved, Bytes(route)};
+}
+
 }  // namespace
 
 // Only who has stood still must know how old the mail is.
@@ -36,8 +42,10 @@ void Peer::follow_membership() {
       follow(*restart);
     } else if (const auto* moved = std::get_if<MemberMoved>(&output)) {
       node_.members_changed = true;
-      if (engine_) engine_->remember_peers();
+      if (engine_ && !node_.membership.is_leaf(moved->id)) engine_->remember_peers();
       reach(moved->id, true);
+    } else if (const auto* dial = std::get_if<DialStore>(&output)) {
+      follow(*dial);
     } else if (const auto* advert = std::get_if<AdvertChanged>(&output)) {
       node_.members_changed = true;
       follow(*advert);
@@ -46,6 +54,7 @@ void Peer::follow_membership() {
     } else if (const auto* higher = std::get_if<GenerationSeen>(&output)) {
       if (engine_) engine_->parts().generation.learn(turn_, higher->seen);
     } else if (const auto* trip = std::get_if<RoundTrip>(&output)) {
+      if (node_.membership.find(trip->member) == nullptr) continue;
       pings_[trip->member].answered(turn_.mono, trip->took, trip->clock, turn_.wall);
       intake_.on_round_trip(trip->member, trip->took);
     } else if (auto* text = std::get_if<Note>(&output)) {
@@ -55,6 +64,7 @@ void Peer::follow_membership() {
   // Last, since an answer may go to a node that became a member later in this turn, and needs its link.
   for (auto& output : outputs) {
     if (auto* mail = std::get_if<SendMember>(&output)) follow(*mail);
+    if (auto* mail = std::get_if<SendOverLink>(&output)) turn_.act(Send{mail->to, mail->lane, std::move(mail->message)});
   }
 }
 
@@ -70,10 +80,12 @@ void Peer::follow(SendMember& mail) {
 
 void Peer::reach(const NodeId& node, bool moved) {
   const auto* member = node_.membership.find(node);
-  if (member == nullptr || !member->live()) return;
-  const auto& about = member->about();
-  turn_.act(Reach{node, member->life->incarnation, about.control_endpoint, about.data_endpoint,
-            about.hosts, about.loopback, moved});
+  if (member != nullptr && member->live()) turn_.act(reach_of(*member, moved, node_.membership.leaves().route(node)));
+}
+
+void Peer::follow(const DialStore& dial) {
+  const auto* store = node_.membership.find(dial.id);
+  dial.open && store != nullptr ? turn_.act(reach_of(*store, false, {})) : turn_.act(Unreach{dial.id});
 }
 
 void Peer::follow(const MemberChanged& change) {
@@ -82,12 +94,14 @@ void Peer::follow(const MemberChanged& change) {
   node_.members_changed = true;
   if (!node_.is_live(id)) node_.declared.set(id, {});
   const Liveness liveness = liveness_of(change);
+  // A leaf can come and be forgotten within one turn, if the table of leaves is full.
+  if (liveness == Liveness::kUp && node_.membership.find(id) == nullptr) return;
   if (liveness == Liveness::kUp) {
     reach(id);
     revocations_.on_met(id);
     const auto& about = node_.membership.find(id)->about();
     if (about.has_store) router_.on_reachable(id);
-    loopback_warning_.on_met(turn_, node_.membership.find(node_.config.id)->about(), about);
+    if (!node_.membership.is_leaf(id)) loopback_warning_.on_met(turn_, node_.membership.find(node_.config.id)->about(), about);
   } else if (liveness == Liveness::kDown) {
     intake_.on_dead(id);
     change.after == MemberState::kLeft ? node_.events.remove_leaving_member(id) : node_.events.remove_member(id);
@@ -104,8 +118,8 @@ void Peer::follow(const MemberChanged& change) {
   if (engine_) engine_->on_member(id, liveness);
   if (liveness == Liveness::kUp) {
     follow(AdvertChanged{id, 0});
-  } else if (liveness != Liveness::kSame) {
-    turn_.act(Unreach{id});
+  } else if (liveness == Liveness::kForgotten || (liveness == Liveness::kDown && !node_.config.is_leaf())) {
+    turn_.act(Unreach{id});  // A leaf keeps dialling a store that is down.
   }
 }
 
@@ -139,6 +153,7 @@ void Peer::follow(const AdvertChanged& change) {
   node_.owners.set(change.id, advert->role);
   router_.on_advert(change.id, *advert);
   if (engine_) engine_->on_advert(change.id, *advert);
+  if (node_.config.is_leaf() || node_.membership.is_leaf(change.id)) return;
   node_.events.set_member(change.id, member->life->incarnation, advert->registrations);
 }
 
@@ -167,37 +182,42 @@ void Peer::publish_advert() {
 
 std::vector<Member> Peer::members(const Now& now) const {
   std::vector<Member> rows;
-  for (const auto& member : node_.membership.members()) {
-    const auto& about = member.about();
-    Member row;
-    row.id = member.id();
-    row.name = about.name;
-    row.state = std::string(member_state_name(member.state));
-    if (row.id == node_.config.id && (!node_.membership.twin().empty() || is_superseded())) row.state = "duplicate";
-    row.endpoint = about.control_endpoint;
-    row.incarnation = member.life->incarnation;
-    row.tags = about.tags;
-    row.data_endpoint = about.data_endpoint;
-    row.advert_version = member.advert_version;
-    row.since = now.wall - std::chrono::duration_cast<Millis>(std::max(now.mono - member.since, Nanos{0}));
-    if (const auto pings = pings_.find(row.id); pings != pings_.end()) {
-      row.round_trip = pings->second.round_trip();
-      row.clock_skew = pings->second.clock_skew();
-    }
-    member_security_.describe(row);
-    row.host = host_of(about.name, about.tags);
-    if (row.id == node_.config.id) {
-      row.version = node_.config.version;
-      row.protocol_level = node_.config.advertised_level;
-    } else if (const auto release = releases_.find(row.id); release != releases_.end()) {
-      row.version = release->second.version;
-      row.protocol_level = release->second.level;
-    }
-    row.has_store = about.has_store;
-    row.draining = owner() != nullptr && owner()->queues().drained_hosts().contains(row.host);
-    rows.push_back(std::move(row));
-  }
+  rows.reserve(node_.membership.members().size() + node_.membership.leaves().all().size());
+  for (const auto& member : node_.membership.members()) rows.push_back(describe(member, now));
+  for (const auto& leaf : node_.membership.leaves().all()) rows.push_back(describe(leaf, now));
   return rows;
+}
+
+Member Peer::describe(const MemberRecord& member, const Now& now) const {
+  const auto& about = member.about();
+  Member row;
+  row.id = member.id();
+  row.name = about.name;
+  row.state = std::string(member_state_name(member.state));
+  if (row.id == node_.config.id && (!node_.membership.twin().empty() || is_superseded())) row.state = "duplicate";
+  row.endpoint = about.control_endpoint;
+  row.incarnation = member.life->incarnation;
+  row.tags = about.tags;
+  row.data_endpoint = about.data_endpoint;
+  row.advert_version = member.advert_version;
+  row.since = now.wall - std::chrono::duration_cast<Millis>(std::max(now.mono - member.since, Nanos{0}));
+  if (const auto pings = pings_.find(row.id); pings != pings_.end()) {
+    row.round_trip = pings->second.round_trip();
+    row.clock_skew = pings->second.clock_skew();
+  }
+  row.leaf = row.id == node_.config.id ? node_.config.is_leaf() : node_.membership.is_leaf(row.id);
+  member_security_.describe(row);
+  row.host = host_of(about.name, about.tags);
+  if (row.id == node_.config.id) {
+    row.version = node_.config.version;
+    row.protocol_level = node_.config.advertised_level;
+  } else if (const auto release = releases_.find(row.id); release != releases_.end()) {
+    row.version = release->second.version;
+    row.protocol_level = release->second.level;
+  }
+  row.has_store = about.has_store;
+  row.draining = owner() != nullptr && owner()->queues().drained_hosts().contains(row.host);
+  return row;
 }
 
 }  // namespace headrace

@@ -93,7 +93,10 @@ RevocationExchange::Merged RevocationExchange::merge(const std::vector<Bytes>& r
       merged.outcome = fail(added.error());
     }
   }
-  if (merged.grew) node_.turn.act(RevocationsChanged{});
+  if (!merged.grew) return merged;
+  node_.turn.act(RevocationsChanged{});
+  // A leaf hears from no member, and must stop taking jobs from a revoked store.
+  for (const MemberRecord& leaf : node_.membership.leaves().all()) need_digest_.insert(leaf.id());
   return merged;
 }
 

@@ -96,7 +96,9 @@ tl::unexpected<Error> role_refusal(const CallerIdentity& identity, const std::st
 
 Result<void> check_role(const CallerIdentity& identity, call::Action action) {
   const RoleRule rule = rule_of(action);
-  if (identity.role == trust::Role::kClient ? rule.client : rule.viewer) return {};
+  if ((identity.role == trust::Role::kClient && rule.client) ||
+      (identity.role == trust::Role::kViewer && rule.viewer))
+    return {};
   const std::string role = rule.client ? "client" : rule.viewer ? "viewer" : "node";
   return role_refusal(identity,
                       std::string(rule.deed) + "; use a credential with the role " + role);

@@ -87,7 +87,8 @@ bool CallRouter::receive_from_node(const NodeId& from, Incarnation life, wire::K
   const Caller caller{.kind = Caller::Kind::kNode,
                       .node = from,
                       .life = life,
-                      .identity = node_identities_.find(from)};
+                      .identity = node_identities_.find(from),
+                      .leaf = node_.membership.is_leaf(from)};
   switch (kind) {
     case wire::Kind::kBlob: payloads_.add_piece(turn_.mono, source, in); return true;
     case wire::Kind::kAnswer: on_reply(in, source); return true;

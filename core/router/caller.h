@@ -25,6 +25,7 @@ struct Caller {
   // Of the client or node that made the call, also if another node has forwarded it. Null: not
   // verified, or the call is from this node's own program.
   IdentityPtr identity{};
+  bool leaf = false;  // The node is a leaf of this store.
 
   bool operator==(const Caller&) const = default;
   // The same for all calls that are numbered together.

@@ -5,8 +5,10 @@
 namespace headrace {
 
 IdentityPtr identity_of(const trust::Certificate& certificate) {
-  return std::make_shared<const CallerIdentity>(
-      CallerIdentity{certificate.name, certificate.role, certificate.topics});
+  return std::make_shared<const CallerIdentity>(CallerIdentity{.name = certificate.name,
+                                                               .role = certificate.role,
+                                                               .topics = certificate.topics,
+                                                               .key = certificate.key});
 }
 
 IdentityPtr identity_of_other_user(const std::string& user, bool admitted) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,7 +27,8 @@ struct CallerIdentity {
   // The client belongs to another user of this machine. Such an identity has the role node, and
   // stays at the node that verified it.
   bool other_user = false;
-  bool admitted = true;  // False for another user whom the node refuses.
+  bool admitted = true;             // False for another user whom the node refuses.
+  std::optional<trust::Key> key{};  // Of the credential. It stays at the node that verified it.
 
   bool operator==(const CallerIdentity&) const = default;
 };
@@ -38,7 +40,7 @@ IdentityPtr identity_of(const trust::Certificate& certificate);
 // daemon never runs commands for the user.
 IdentityPtr identity_of_other_user(const std::string& user, bool admitted);
 
-// True for the roles client and viewer.
+// True for the roles client, viewer and worker.
 inline bool is_limited(const IdentityPtr& identity) {
   return identity && identity->role != trust::Role::kNode;
 }

@@ -14,7 +14,7 @@
 namespace headrace::trust {
 namespace {
 
-constexpr std::array<std::string_view, 3> kRoleNames{"node", "client", "viewer"};
+constexpr std::array<std::string_view, 4> kRoleNames{"node", "client", "viewer", "worker"};
 // The cluster is a fifth field. It is omitted if it is empty, because release 0.3 refuses it.
 constexpr std::size_t kCertificateFields = 4;
 

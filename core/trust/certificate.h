@@ -13,7 +13,7 @@
 
 namespace headrace::trust {
 
-enum class Role : std::uint8_t { kNode, kClient, kViewer };
+enum class Role : std::uint8_t { kNode, kClient, kViewer, kWorker };
 
 std::string_view role_name(Role role);
 std::optional<Role> role_named(std::string_view name);

@@ -38,6 +38,16 @@ std::optional<Key> key_from(BytesView bytes) {
   return key;
 }
 
+NodeId leaf_id(const std::optional<Key>& credential, BytesView public_key) {
+  constexpr std::size_t kIdBytes = 16;
+  start_sodium();
+  const Bytes input = Bytes("HRL1").append(bytes_of(credential.value_or(Key{}))).append(public_key);
+  Key hash{};
+  crypto_generichash(hash.data(), hash.size(), reinterpret_cast<const unsigned char*>(input.data()),
+                     input.size(), nullptr, 0);
+  return NodeId::from_raw(bytes_of(hash).substr(0, kIdBytes));
+}
+
 std::string to_base64(BytesView bytes) {
   std::string text(sodium_base64_encoded_len(bytes.size(), kBase64), '\0');
   sodium_bin2base64(text.data(), text.size(), reinterpret_cast<const unsigned char*>(bytes.data()),

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "headrace/bytes.h"
+#include "headrace/ids.h"
 
 namespace headrace::trust {
 
@@ -21,6 +22,10 @@ inline BytesView bytes_of(const Key& key) {
 }
 // Nothing unless `bytes` has the size of a key.
 std::optional<Key> key_from(BytesView bytes);
+
+// The ID of a leaf with this public key, which uses the credential with the key `credential`. No
+// member has such an ID, and neither has the leaf of any other credential.
+NodeId leaf_id(const std::optional<Key>& credential, BytesView public_key);
 
 // Base64url without padding. The decoder skips white space.
 std::string to_base64(BytesView bytes);

@@ -83,6 +83,7 @@ struct Reach {
   std::vector<std::string> hosts{};
   std::uint64_t loopback = 0;
   bool moved = false;  // the same process as before, elsewhere: what waits for it stays
+  Bytes route{};  // For a leaf: the routing id of its connections, which replaces the endpoints.
 };
 struct Unreach {
   NodeId node;

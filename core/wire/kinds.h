@@ -36,6 +36,12 @@ enum class Kind : std::uint8_t {
   kMark = 22,         // owner to consumer, data
   kWindowOver = 23,   // owner to consumer, control: listed items that were taken back
 
+  // Between a leaf and the nodes that it dials: core/wire/leaf.h.
+  kLeafPing = 24,   // from the leaf, both lanes
+  kLeafAck = 25,    // to the leaf, control
+  kLeafHello = 26,  // from the leaf, control
+  kLeafView = 27,   // to the leaf, control
+
   // A large payload, in pieces that precede the message which names it. Same lane as that message.
   kBlob = 30,
 

@@ -458,6 +458,9 @@ Result<MemberMessage> decode_member(BytesView message) {
   return std::move(*decoded);
 }
 
+void encode_alive(Writer& out, const Update& update) { put(out, update); }
+void decode_alive(Reader& in, Update& update) { get_self(in, update); }
+
 std::size_t encoded_size(const Update& update) {
   Bytes bytes;
   Writer out(bytes);

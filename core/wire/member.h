@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/wire/codec.h"
 #include "core/wire/kinds.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -225,6 +226,10 @@ using MemberMessage = std::variant<Hello, HelloAck, Reject, Ping, Ack, PingReque
 Bytes encode_member(const MemberMessage& message);
 // kProtocol when the bytes are no message of this group, are cut short, or go beyond a limit.
 Result<MemberMessage> decode_member(BytesView message);
+
+// A node's description with its numbers, for other messages. The update has the kind kAlive.
+void encode_alive(Writer& out, const Update& update);
+void decode_alive(Reader& in, Update& update);
 
 // Bytes that `update` takes within a message.
 std::size_t encoded_size(const Update& update);

@@ -52,6 +52,7 @@ enum class Feature : std::uint8_t {
   kJobKills = 4,      // An owner orders the kill of a stopped job.
   kJobChanges = 4,    // An owner changes the priority and the due time of waiting jobs.
   kReplays = 4,       // An inbox delivers its kept events again.
+  kLeaves = 4,        // A store serves leaves, and any node tells a leaf where the stores are.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -48,6 +48,7 @@ wire::FrameHead Links::head(const NodeId& to, Incarnation incarnation) const {
 }
 
 Result<void> Links::reach(const Reach& reach) {
+  if (!reach.route.empty()) return reach_leaf(reach);
   const auto told_data = parse_optional(reach.data);
   if (!told_data) return fail(told_data.error());
   const auto told_control = transport::Endpoint::parse(reach.control);
@@ -62,7 +63,13 @@ Result<void> Links::reach(const Reach& reach) {
   const auto found = links_.find(reach.node);
   if (found != links_.end()) {
     auto& link = found->second;
-    if (link.reach.incarnation == reach.incarnation && link.control == *control) {
+    const bool restarted = link.reach.incarnation != reach.incarnation;
+    // A leaf has learned of the restart over this link, so its connections are new already.
+    if (link.control == *control && (!restarted || self_.leaf)) {
+      if (restarted) {
+        drop_all(link);
+        for (auto& lane : link.lanes) lane.frames.set_head(head(reach.node, reach.incarnation));
+      }
       link.reach = reach;
       return data ? transport_.set_data_endpoint(link.id, *data) : Result<void>{};
     }
@@ -70,10 +77,32 @@ Result<void> Links::reach(const Reach& reach) {
   }
   const auto id = transport_.open_link(*control, data);
   if (!id) return fail(id.error());
-  const wire::FrameBuilder frames(head(reach.node, reach.incarnation));
-  links_.emplace(reach.node, Link{*id, reach, *control, {Lane{frames}, Lane{frames}}});
-  nodes_.emplace(*id, reach.node);
+  add_link(*id, reach, *control);
   return {};
+}
+
+Result<void> Links::reach_leaf(const Reach& reach) {
+  const auto route = transport::RoutingId::parse(reach.route);
+  if (!route) return fail(Code::kInvalid, "the routing id of its connections is invalid");
+  const auto found = links_.find(reach.node);
+  if (found != links_.end() && found->second.reach.incarnation == reach.incarnation &&
+      found->second.reach.route == reach.route)
+    return {};
+  unreach(reach.node);
+  add_link(transport_.open_leaf_link(*route), reach, {});
+  return {};
+}
+
+void Links::add_link(transport::LinkId id, const Reach& reach, const transport::Endpoint& control) {
+  const wire::FrameBuilder frames(head(reach.node, reach.incarnation));
+  links_.emplace(reach.node, Link{id, reach, control, {Lane{frames}, Lane{frames}}});
+  nodes_.emplace(id, reach.node);
+}
+
+void Links::on_answered(transport::LinkId link) {
+  for (const auto& [endpoint, dial] : dials_) {
+    if (dial.id == link && answered_.size() < limits::kSeeds) answered_.insert(dial.host);
+  }
 }
 
 void Links::unreach(const NodeId& node) {
@@ -91,6 +120,10 @@ void Links::unreach(const NodeId& node) {
 
 std::string Links::host_of(const Reach& reach, const std::string& told) const {
   if (reach.loopback != 0 && reach.loopback == self_.loopback) return "127.0.0.1";
+  // Behind NAT, the leaf's own network may have the same numbers as a network of the store.
+  for (const auto& host : reach.hosts) {
+    if (answered_.contains(host)) return host;
+  }
   const auto heard = heard_.find(reach.node);
   if (reach.hosts.empty() && heard == heard_.end()) return told;
   std::vector<std::string> hosts{told};
@@ -193,7 +226,7 @@ void Links::append_dial(const std::string& key, const Result<transport::Endpoint
       ++dropped_messages_;
       return;
     }
-    Dial dial{*id, wire::FrameBuilder(head(NodeId{}, 0)), now, now + kUnanswered};
+    Dial dial{*id, wire::FrameBuilder(head(NodeId{}, 0)), now, now + kUnanswered, {}, where->host};
     found = dials_.emplace(key, std::move(dial)).first;
   }
   if (now >= found->second.look_at) {

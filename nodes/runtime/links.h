@@ -37,6 +37,7 @@ class Links final {
     NodeId node;
     Incarnation incarnation = 0;
     std::uint64_t loopback = 0;  // transport::loopback_id()
+    bool leaf = false;
   };
   Links(transport::Transport& transport, Self self) : transport_(transport), self_(self) {}
   ~Links();
@@ -44,13 +45,17 @@ class Links final {
   Links& operator=(const Links&) = delete;
 
   // Of the node's addresses the nearest is dialled: loopback if it is on this machine, else one in a
-  // network of this machine, else where it was heard, else what it tells first. kInvalid if an
-  // endpoint can't be dialled; the node is then not reached.
+  // network of this machine, else where it was heard, else what it tells first. A leaf prefers an
+  // address at which a seed has answered. kInvalid if an endpoint can't be dialled; the node is then
+  // not reached.
   Result<void> reach(const Reach& reach);
   void unreach(const NodeId& node);
 
   // It says by beacon that it listens at `host` too.
   void heard(const NodeId& node, const std::string& host);
+
+  // At a leaf: a node has answered over this link.
+  void on_answered(transport::LinkId link);
 
   // Where the node is dialled; nothing if it is not reached.
   std::optional<transport::Endpoint> endpoint_of(const NodeId& node) const;
@@ -101,9 +106,12 @@ class Links final {
     // When to check for a certificate server, if the dial is still in use then.
     MonoTime look_at = kNever;
     std::vector<Bytes> waiting{};  // Queued during the certificate exchange, the oldest first.
+    std::string host{};
   };
 
   wire::FrameHead head(const NodeId& to, Incarnation incarnation) const;
+  Result<void> reach_leaf(const Reach& reach);
+  void add_link(transport::LinkId id, const Reach& reach, const transport::Endpoint& control);
   bool fits(BytesView message);
   std::string host_of(const Reach& reach, const std::string& told) const;
   std::optional<transport::Endpoint> way_to(const Reach& reach, transport::Endpoint told);
@@ -121,6 +129,7 @@ class Links final {
   std::unordered_map<NodeId, Link> links_;
   std::unordered_map<transport::LinkId, NodeId> nodes_;
   std::unordered_map<NodeId, std::string> heard_;             // hosts
+  std::set<std::string> answered_;                            // hosts of seeds, at a leaf
   std::map<std::string, Dial> dials_;                         // by endpoint
   std::map<Bytes, wire::FrameBuilder, std::less<>> clients_;  // of this turn
   std::vector<std::pair<NodeId, wire::Lane>> dirty_;

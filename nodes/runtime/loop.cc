@@ -12,6 +12,8 @@ namespace headrace::runtime {
 namespace {
 
 constexpr Millis kHeldUp{500};         // later than that it was not the others who were silent
+// A secure leaf loses the frames that it has not read when its connection ends.
+constexpr Millis kLeavesReadWithin{100};
 constexpr Millis kSlowIteration{50};
 constexpr unsigned kTicksPutOff = 20;  // turns for which a flood of frames may delay the timers
 constexpr Millis kOwnerAnswers{30'000};  // for the adds of a node without a store
@@ -174,6 +176,7 @@ void Loop::send_events() {
 MonoTime Loop::next_deadline() const {
   auto next = std::min({parts_.plane.next_timer(), open_again_at_, discovery_.next(), network_.next_timer()});
   if (peer_) next = std::min({next, peer_->next_timer(now_), peer_->next_sample(), links_->next_sweep()});
+  if (peer_ && members_changed_) next = std::min(next, members_due_at());
   if (hosting_) next = std::min(next, hosting_->next_timer());
   if (!conditions_.empty()) next = std::min(next, now_.mono + kConditionEvery);
   for (const auto& call : later_) next = std::min(next, call.waiter.begin_at);
@@ -217,6 +220,15 @@ void Loop::on_ended(const NodeId& node) {
   woke_up();
   const auto endpoint = links_ ? links_->endpoint_of(node) : std::nullopt;
   if (endpoint) discovery_.ended(node, *endpoint, now_.mono);
+}
+
+void Loop::on_client_ended(const transport::RoutingId& client) {
+  woke_up();
+  if (peer_) peer_->on_connection_closed(now_, client.raw());
+}
+
+void Loop::on_answered(transport::LinkId link) {
+  if (links_) links_->on_answered(link);
 }
 
 // What this node said to itself in the last turn.
@@ -355,7 +367,9 @@ void Loop::resign() {
 
 void Loop::leave() {
   discovery_.stop();
-  if (peer_) peer_->leave(now_);
+  if (!peer_) return;
+  if (peer_->live_leaves() > 0) linger_until_ = now_.mono + kLeavesReadWithin;
+  peer_->leave(now_);
 }
 
 void Loop::cancel_call(CallNumber call) {

@@ -110,7 +110,7 @@ class Loop final : private transport::TransportEvents {
   bool ends_told() const { return !peer_ || peer_->told(); }
   bool adds_idle() const { return !peer_ || calls_.adds() == 0; }
   bool commits_idle() const { return !storage_ || submitted_ == through_; }
-  bool links_idle() const { return !links_ || links_->idle(); }
+  bool links_idle() const { return (!links_ || links_->idle()) && now_.mono >= linger_until_; }
   void registrations_changed(Bytes registrations);  // of the event plane
   void send_event_control(const NodeId& to, Bytes message);
 
@@ -172,6 +172,8 @@ class Loop final : private transport::TransportEvents {
                 const transport::Origin& origin) override;
   void on_room(transport::LinkId link, wire::Lane lane) override;
   void on_ended(const NodeId& node) override;
+  void on_client_ended(const transport::RoutingId& client) override;
+  void on_answered(transport::LinkId link) override;
   void on_note(Note&& note) override { act(note); }
   void on_revocation(BytesView revocation) override;
   void on_readable(int) override { discovery_.ready(); }
@@ -204,6 +206,7 @@ class Loop final : private transport::TransportEvents {
   void act(IncarnationNeeded& action);
   void act(Note& action) { parts_.note(action.code, std::move(action.text)); }
   void flush();
+  MonoTime members_due_at() const;
   void show_members();
 
   // loop_life.cc: the lives of the Peer.
@@ -271,6 +274,8 @@ class Loop final : private transport::TransportEvents {
   std::uint64_t slow_iterations_ = 0;
   bool members_changed_ = true;
   MonoTime show_members_at_{};
+  MonoTime members_shown_at_ = MonoTime::min();
+  MonoTime linger_until_{};
   MemberNews member_news_;
   std::vector<Item> items_;
   std::vector<Bytes> gone_clients_;

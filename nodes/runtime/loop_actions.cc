@@ -158,9 +158,18 @@ void Loop::flush() {
   calls_.flush();
 }
 
+// Each update copies all rows, so a store with many leaves collects the changes of a moment.
+MonoTime Loop::members_due_at() const {
+  constexpr std::size_t kManyLeaves = 32;
+  constexpr Millis kBetweenUpdates{100};
+  return members_shown_at_ + (peer_->live_leaves() >= kManyLeaves ? kBetweenUpdates : Millis{0});
+}
+
 // Also now and then without a change: round trips are worth less the older they are.
 void Loop::show_members() {
-  if (!std::exchange(members_changed_, false) && now_.mono < show_members_at_) return;
+  if (now_.mono < (members_changed_ ? members_due_at() : show_members_at_)) return;
+  members_changed_ = false;
+  members_shown_at_ = now_.mono;
   show_members_at_ = now_.mono + kShowMembersEvery;
   auto members = peer_->members(now_);
   for (const auto& event : member_news_.changes(members)) {

@@ -111,6 +111,7 @@ PeerConfig Loop::peer_config(Incarnation incarnation) {
   config.seeds = setup.options.join;
   config.owner = setup.options.owner;
   config.has_store = storage_ != nullptr;
+  if (setup.options.leaf) config.leaf_key = setup.identity.key_bytes();
   config.jobs.retention.succeeded_age = setup.options.keep_results;
   config.jobs.retention.succeeded_count = setup.options.keep_results_count;
   config.jobs.retention.other_age = std::max(config.jobs.retention.other_age, setup.options.keep_results);
@@ -203,7 +204,8 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
     });
   }
   links_.emplace(parts_.transport,
-                 Links::Self{setup.cluster, setup.identity.id, incarnation, network_.place().loopback});
+                 Links::Self{setup.cluster, setup.identity.id, incarnation, network_.place().loopback,
+                             setup.options.leaf});
   const wire::FrameHead to_self{.cluster = setup.cluster,
                                 .sender = setup.identity.id,
                                 .sender_incarnation = incarnation,

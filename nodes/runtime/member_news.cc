@@ -20,7 +20,8 @@ bool is_live_state(const std::string& state) { return state == "alive" || state 
 
 // `before` is the member's earlier state, and is empty for a new member.
 std::optional<Note> member_note(const Member& member, const std::string& before, bool restarted) {
-  const auto who = member.name + " (" + member.id.hex() + ") at " + member.endpoint;
+  const auto named = member.name + " (" + member.id.hex() + ")";
+  const auto who = member.leaf ? "the leaf " + named : named + " at " + member.endpoint;
   if (!is_live_state(member.state)) {
     // A node that joins learns of old deaths, which are no news.
     if (before.empty() || (!is_live_state(before) && !restarted)) return std::nullopt;
@@ -50,14 +51,15 @@ std::vector<MemberNews::Item> MemberNews::changes(const std::vector<Member>& mem
         met || known.state != member.state || known.incarnation != member.incarnation;
     if (moved) {
       items.push_back(item(member.state.c_str(), member));
-      if (auto note = member_note(member, known.state, known.incarnation != member.incarnation))
+      if (auto note = member_note(member, known.was_live ? known.state : "", known.incarnation != member.incarnation))
         notes_.push_back(std::move(*note));
     }
     // Version 0: nothing was said yet.
     if (known.advert_version != member.advert_version && member.advert_version > 0) {
       items.push_back(item("advert", member));
     }
-    known = {member.state, member.incarnation, member.advert_version, look_};
+    known = {member.state, member.incarnation, member.advert_version, look_,
+             known.was_live || is_live_state(member.state)};
   }
   std::erase_if(known_, [this](const auto& entry) { return entry.second.look != look_; });
   return items;

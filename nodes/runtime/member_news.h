@@ -38,6 +38,7 @@ class MemberNews final {
     Incarnation incarnation = 0;
     std::uint64_t advert_version = 0;
     std::uint64_t look = 0;
+    bool was_live = false;  // A leaf lists a store as dead until that store has admitted the leaf.
   };
   std::unordered_map<NodeId, Known> known_;
   std::uint64_t look_ = 0;

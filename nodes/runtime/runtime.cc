@@ -24,6 +24,7 @@
 #include "nodes/threads/signals.h"
 #include "nodes/trust/adopted_users.h"
 #include "nodes/trust/credential_files.h"
+#include "transport/system/interfaces.h"
 #include "transport/system/standard_streams.h"
 
 namespace headrace::runtime {
@@ -64,6 +65,12 @@ Result<void> Runtime::inherited() {
               "this node belongs to the parent process; open a new node in a forked child");
 }
 
+Result<void> Runtime::has_no_events() {
+  return fail(Code::kInvalid,
+              "a leaf cannot subscribe, publish best-effort events or send requests; use a client "
+              "for those, publish the event as durable, or open the node without `leaf`");
+}
+
 Result<void> Runtime::bring_up() {
   auto threads = callbacks_.reserve(setup_.internal.callback_threads);
   if (!threads) return fail(threads.error());
@@ -94,6 +101,11 @@ Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
                                              : make_identity();
   if (!identity) return fail(identity.error());
   if (set) identity->id = set->id;
+  if (setup_.options.leaf) {
+    const auto& credential = setup_.protection.security.credential;
+    identity->id = trust::leaf_id(credential ? std::optional(credential->certificate.key) : std::nullopt,
+                                  identity->key_bytes());
+  }
   setup_.identity = std::move(*identity);
   if (setup_.options.name.empty()) {
     const auto words = name_of(setup_.identity.id);
@@ -114,7 +126,9 @@ transport::PrivateNode Runtime::as_private_node() const {
 // The node of a replica set admits the same users as its host.
 void Runtime::adopt_admitted_users() {
   auto& security = setup_.protection.security;
-  if (trust::listens_securely(security.mode) || !security.admitted_users.empty() || setup_.internal.set) return;
+  if (trust::listens_securely(security.mode) || !security.admitted_users.empty() || setup_.internal.set ||
+      setup_.options.leaf)
+    return;
   auto seeds = setup_.options.join;
   if (!setup_.options.owner.empty()) seeds.push_back(setup_.options.owner);
   auto adopted = adopt_users(as_private_node(), seeds);
@@ -143,13 +157,18 @@ Result<void> Runtime::open_sockets() {
                                                .listen = setup_.listen,
                                                .traffic = setup_.internal.traffic,
                                                .security = setup_.protection.security,
-                                               .unix_sockets = setup_.options.unix_sockets});
+                                               .unix_sockets = setup_.options.unix_sockets,
+                                               .leaf = setup_.options.leaf});
   if (!transport) return fail(transport.error());
   transport_.emplace(std::move(*transport));
   const auto& security = setup_.protection.security;
   if (!security.admitted_users.empty() && !trust::listens_securely(security.mode))
     private_name_.emplace(as_private_node());
-  setup_.place = place_of(transport_->control_endpoint(), transport_->data_endpoint());
+  if (setup_.options.leaf) {
+    setup_.place.loopback = transport::loopback_id();
+  } else {
+    setup_.place = place_of(transport_->control_endpoint(), transport_->data_endpoint());
+  }
   for (const auto& warning : setup_.protection.warnings) log()(warning.code, warning.text);
   return {};
 }

@@ -64,6 +64,9 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
     return forks_ == transport::forks() ? Result<void>() : inherited();
   }
 
+  // As usable(), for the functions of best-effort events, which a leaf lacks.
+  Result<void> usable_for_events() const { return setup_.options.leaf ? has_no_events() : usable(); }
+
   const Setup& setup() const { return setup_; }
   Board& board() { return board_; }
   EventPlane& plane() { return *plane_; }
@@ -97,6 +100,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
  private:
   static Result<void> inherited();  // what a forked child is told
+  static Result<void> has_no_events();
   Result<void> bring_up();
   Result<Incarnation> make_identity_and_name(Storage* storage);
   transport::PrivateNode as_private_node() const;

@@ -11,6 +11,7 @@ namespace headrace::runtime {
 
 Result<std::uint64_t> Runtime::begin_request(const OutgoingEvent& event, bool all,
                                              OpenRequests::Done done) {
+  if (auto able = usable_for_events(); !able) return fail(able.error());
   if (event.options.local) return fail(Code::kInvalid, "a request can't be `local`");
   const auto encoded = encode(event.params);
   if (!encoded) return fail(encoded.error());

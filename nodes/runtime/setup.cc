@@ -184,6 +184,25 @@ Result<std::uint16_t> beacon_port(const NodeOptions& options, const transport::E
   return invalid("HEADRACE_BEACON " + shown(text), "give a port from 1 to 65535, or off");
 }
 
+// Turns off what only a node that listens can use, and refuses what the caller has asked for.
+Result<void> prepare_leaf(NodeOptions& options) {
+  const std::pair<const char*, bool> unusable[] = {
+      {"data", !options.data.empty()},
+      {"listen", !options.listen.empty()},
+      {"replica_listen", !options.replica_listen.empty()},
+      {"lan", options.lan},
+      {"private", options.is_private},
+      {"allow_users", !options.allow_users.empty()},
+      {"shared_memory_size", options.shared_memory_size != 0}};
+  for (const auto& [name, given] : unusable) {
+    if (given) return invalid(name, "a leaf stores nothing and listens nowhere; leave out this option or `leaf`");
+  }
+  if (options.join.empty() && (options.owner.empty() || is_node_name(options.owner)))
+    return invalid("leaf", "a leaf discovers no nodes; name at least one node in `join`");
+  options.beacon = options.unix_sockets = options.shared_memory = false;
+  return {};
+}
+
 }  // namespace
 
 Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
@@ -194,6 +213,7 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   if (auto good = check_tags(options.tags); !good) return fail(good.error());
   complete_peers(options);
   if (auto good = check_peers(options); !good) return fail(good.error());
+  if (auto good = options.leaf ? prepare_leaf(options) : Result<void>(); !good) return fail(good.error());
   if (auto good = check_kept(options); !good) return fail(good.error());
   if (auto good = check_pool_size(options.shared_memory_size); !good) return fail(good.error());
   options.data = data_directory(options.data);
@@ -204,7 +224,9 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   if (!beacon) return fail(beacon.error());
   auto replica_listen = check_replica_listen(options, *listen);
   if (!replica_listen) return fail(replica_listen.error());
-  auto protection = internal.set ? Result<Protection>(internal.set->protection) : protect_node(options, *listen);
+  auto protection = internal.set ? Result<Protection>(internal.set->protection)
+                    : options.leaf ? protect_leaf(options)
+                                   : protect_node(options, *listen);
   if (!protection) return fail(protection.error());
   Setup setup;
   setup.protection = std::move(*protection);

@@ -138,6 +138,24 @@ Result<Protection> protect_node(const NodeOptions& options, const transport::End
   return protection;
 }
 
+Result<Protection> protect_leaf(const NodeOptions& options) {
+  const transport::Endpoint anywhere{"*"};
+  const auto mode = mode_of(options, anywhere);
+  if (!mode) return fail(mode.error());
+  if (*mode == Mode::kPlain) return Protection{};
+  auto protection = with_credential(options.credential, *mode, {});
+  if (!protection) return protection;
+  auto& security = protection->security;
+  if (!security.credential) {
+    if (*mode != Mode::kPlainMigrating) return protection;
+    return fail(lacks_credential(*mode, options, anywhere));
+  }
+  security.trusts_local_users = !names_credential(options.credential);
+  if (auto good = check_may_be_node(*protection); !good) return fail(good.error());
+  if (auto good = choose_cluster(security, options.cluster); !good) return fail(good.error());
+  return protection;
+}
+
 Result<Protection> protect_client(const ClientOptions& options) {
   const auto migrate = wants_migration(options.migrate);
   if (!migrate) return fail(migrate.error());

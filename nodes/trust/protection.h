@@ -26,6 +26,9 @@ Result<void> check_node_role(const trust::Certificate& certificate);
 
 // For a node that listens at `listen`. kInvalid, kNotFound, kForbidden.
 Result<Protection> protect_node(const NodeOptions& options, const transport::Endpoint& listen);
+// A leaf listens nowhere. Like a client, it uses the default credential if there is one, and then
+// accepts a plain node only from a trusted user of this machine.
+Result<Protection> protect_leaf(const NodeOptions& options);
 Result<Protection> protect_client(const ClientOptions& options);
 
 }  // namespace headrace::runtime

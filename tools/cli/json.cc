@@ -29,6 +29,7 @@ Json to_json(const Member& member) {
           {"security", member.security},
           {"key", member.key.empty() ? Json(nullptr) : Json(member.key)},
           {"revoked", member.revoked},
+          {"leaf", member.leaf},
           {"credential", member.credential},
           {"host", member.host},
           {"version", member.version},

@@ -126,8 +126,8 @@ Error CertificateClient::refusal(const std::string& why) const {
   return {Code::kForbidden, "the node at " + at_.text() + " " + why};
 }
 
-void Backoff::failed(MonoTime now) {
-  pause_ = std::clamp(2 * pause_, kFirstRedial, kLongestRedial);
+void Backoff::failed(MonoTime now, Millis longest) {
+  pause_ = std::clamp(2 * pause_, kFirstRedial, longest);
   retry_at_ = now + pause_;
 }
 

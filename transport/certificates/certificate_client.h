@@ -12,6 +12,7 @@
 #include "core/wire/frame.h"
 #include "headrace/time.h"
 #include "transport/security.h"
+#include "transport/sockets.h"
 #include "transport/system/tcp.h"
 
 namespace headrace::transport {
@@ -68,10 +69,10 @@ class CertificateClient final {
   Bytes revocation_;
 };
 
-// The delay after a failed exchange. It doubles from 200 ms to 5 s, like libzmq's redial interval.
+// The delay after a failed exchange. It doubles from 200 ms to `longest`, like libzmq's redial interval.
 class Backoff final {
  public:
-  void failed(MonoTime now);
+  void failed(MonoTime now, Millis longest = kLongestRedial);
   MonoTime retry_at() const { return retry_at_; }
 
  private:

@@ -35,6 +35,8 @@ Result<LinkId> Dealers::open_link(const Endpoint& control, const std::optional<E
   }
   const LinkId id{++links_made_};
   links_[id].endpoints = {control, data};
+  // libzmq gives a known routing id to the newest connection, so a leaf's id must not be guessable.
+  if (options_.leaf) links_[id].leaf_id = RoutingId::new_client();
   return id;
 }
 
@@ -155,6 +157,7 @@ Dealers::Dealer* Dealers::open_dealer(Link& link, Lane lane) {
   keep_limit(lane, 1);
   keep_reserve(lane);
   Dealer dealer{address_for(link, lane), RedialWatch(lane), now_};
+  dealer.leaf_id = link.leaf_id;
   const bool tries_unix = lane == Lane::kData && uses_unix_sockets(options_);
   if (auto socket = tries_unix ? unix_connect(dealer.at) : Descriptor()) {
     dealer.sender = std::make_unique<UnixSender>(std::move(socket), *spare_);
@@ -172,9 +175,10 @@ Dealers::Dealer* Dealers::open_dealer(Link& link, Lane lane) {
 }
 
 Result<void> Dealers::connect(Dealer& dealer, Lane lane, const Endpoint& to) {
-  auto socket = make_dealer(context_, lane, RoutingId::peer(options_.node, dealers_made_++),
-                            Threads::kOneForEachLane);
+  const auto self = dealer.leaf_id.value_or(RoutingId::peer(options_.node, dealers_made_++));
+  auto socket = make_dealer(context_, lane, self, Threads::kOneForEachLane);
   if (!socket) return fail(socket.error());
+  if (options_.leaf) prepare_for_leaf(*socket);
   if (const auto& credential = options_.security.credential)
     prepare_after_exchange(*socket, *credential, dealer.key);
   auto watch = RedialWatch::dial(context_, *socket, lane, to);
@@ -198,7 +202,8 @@ void Dealers::continue_exchange(const LaneOf& lane, Dealer& dealer) {
   if (!outcome) return;
   if (!dealer.exchange->revocation().empty()) news_.revoked(dealer.exchange->revocation());
   dealer.exchange.reset();
-  dealer.backoff.failed(now_);  // Of no effect once the DEALER has a socket.
+  // Of no effect once the DEALER has a socket.
+  dealer.backoff.failed(now_, options_.leaf ? kLongestLeafRedial : kLongestRedial);
   if (!*outcome) {
     if (outcome->error().code == Code::kForbidden)
       news_.note_once(LogCode::warning("security.dial_refused"), outcome->error().message);
@@ -338,7 +343,51 @@ void Dealers::met(std::string_view source) {
   }
 }
 
+// Returns true if the wait must be skipped. A DEALER without room is treated as after a refused
+// send, so that tell_room() finds out whether its connection has ended.
+bool Dealers::prepare_reading(std::vector<pollfd>& items) {
+  bool is_due = false;
+  for (auto& unread : unread_) unread.clear();
+  for (auto& [id, link] : links_) {
+    for (const auto lane : kLanes) {
+      auto& dealer = link.dealers[index(lane)];
+      if (!dealer || !dealer->socket) continue;
+      const int events = dealer->socket.get(zmq::sockopt::events);
+      const bool is_full = (events & ZMQ_POLLOUT) == 0;
+      is_due |= (events & ZMQ_POLLIN) != 0 || is_full != dealer->full;
+      if (is_full && !std::exchange(dealer->full, true)) full_.push_back({id, lane});
+      items.push_back({dealer->socket.get(zmq::sockopt::fd), POLLIN, 0});
+      unread_[index(lane)].push_back(id);
+    }
+  }
+  return is_due;
+}
+
+std::optional<Dealers::Received> Dealers::receive(Lane lane) {
+  for (auto& unread = unread_[index(lane)]; !unread.empty();) {
+    Received received{unread.front()};
+    unread.pop_front();
+    auto* dealer = dealer_of({received.link, lane});
+    if (dealer == nullptr || !dealer->socket || !take_part(dealer->socket, received.frame))
+      continue;
+    unread.push_back(received.link);
+    if (!received.frame.more()) {
+      received.first = !std::exchange(dealer->has_received, true);
+      return received;
+    }
+    ++stats_.malformed;
+    while (received.frame.more() && take_part(dealer->socket, received.frame)) continue;
+  }
+  return std::nullopt;
+}
+
+// Asking a socket for room may use up the signal of a new frame, so reading is prepared last.
 Nanos Dealers::prepare_wait(std::vector<pollfd>& items) {
+  const auto for_room = prepare_sending(items);
+  return options_.leaf && prepare_reading(items) ? Nanos{0} : for_room;
+}
+
+Nanos Dealers::prepare_sending(std::vector<pollfd>& items) {
   if (full_.empty() && looks_.empty() && backlogs_.empty()) return Nanos::max();
   const auto now = steady_now();
   MonoTime until = now + kRedialAfterError;
@@ -379,8 +428,10 @@ void Dealers::tell_room(TransportEvents& events) {
     if (dealer == nullptr || dealer->sender) continue;
     if (!dealer->socket) {
       continue_exchange(lane, *dealer);
-    } else if (dealer->watch.has_given_up(dealer->socket, now_ - dealer->opened)) {
-      give_up(links_.at(lane.link).dealers[index(lane.lane)], lane.lane);
+    } else if (dealer->watch.has_given_up(dealer->socket, now_ - dealer->opened, options_.leaf)) {
+      Link& link = links_.at(lane.link);
+      give_up(link.dealers[index(lane.lane)], lane.lane);
+      if (auto* next = options_.leaf ? open_dealer(link, lane.lane) : nullptr) next->full = true;
     }
   }
   std::vector<LaneOf> roomy;
@@ -412,7 +463,7 @@ void Dealers::close(Millis flush) {
     go_on_sending();
     if (backlogs_.empty() || now_ >= until) break;
     std::vector<pollfd> items;
-    const auto at_most = std::min<Nanos>(prepare_wait(items), until - now_);
+    const auto at_most = std::min<Nanos>(prepare_sending(items), until - now_);
     ::poll(items.data(), items.size(), wait_ms(at_most));
   }
   const Millis left{wait_ms(until - now_)};

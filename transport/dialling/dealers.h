@@ -8,12 +8,16 @@
 // A plain data lane begins with a UnixSender, if the peer listens for one. If that sender fails, a
 // DEALER takes its place and its waiting frames.
 //
+// A leaf's DEALERs also receive. They must stay connected without a send, so a DEALER whose
+// connection has ended is replaced at once.
+//
 // Owned by the Transport and called by its thread. Only close() blocks.
 #pragma once
 
 #include <poll.h>
 
 #include <array>
+#include <deque>
 #include <optional>
 #include <random>
 #include <unordered_map>
@@ -60,6 +64,14 @@ class Dealers final {
   // Reports that a node has connected from the numeric address `source`, which may be empty.
   void met(std::string_view source);
 
+  struct Received {
+    LinkId link{};
+    zmq::message_t frame{};
+    bool first = false;  // Of this DEALER.
+  };
+  // At a leaf: takes one frame of this lane. The links that prepare_wait() has seen take turns.
+  std::optional<Received> receive(Lane lane);
+
   // The number of Unix sockets with queued frames. If it grows, the current wait must begin again.
   std::size_t backlogs() const { return backlogs_.size(); }
   // Before a wait: adds the descriptors that announce room, and returns how long the wait may be.
@@ -82,12 +94,15 @@ class Dealers final {
     std::optional<CertificateClient> exchange{};
     Backoff backoff{};
     std::unique_ptr<UnixSender> sender{};  // In place of `socket`.
+    std::optional<RoutingId> leaf_id{};    // That of its link.
+    bool has_received = false;
 
     bool has_room();
   };
   struct Link {
     std::array<std::optional<Endpoint>, 2> endpoints{};
     std::array<std::optional<Dealer>, 2> dealers{};
+    std::optional<RoutingId> leaf_id{};  // The routing id of both DEALERs, at a leaf.
   };
   struct LaneOf {
     LinkId link;
@@ -99,6 +114,8 @@ class Dealers final {
   Dealer* open_dealer(Link& link, Lane lane);
   Result<void> connect(Dealer& dealer, Lane lane, const Endpoint& to);
   Put put(LinkId id, Dealer& dealer, Bytes& frame);
+  Nanos prepare_sending(std::vector<pollfd>& items);
+  bool prepare_reading(std::vector<pollfd>& items);
   void go_on_sending();
   void fall_back(std::optional<Dealer>& dealer);
   CertificateClient begin_exchange(const Endpoint& at);
@@ -126,9 +143,10 @@ class Dealers final {
   // Numbers the DEALERs. The start is random, so that a restarted node, or a second node with the
   // same identity, does not reuse routing ids.
   std::uint32_t dealers_made_ = std::random_device{}();
-  std::vector<LaneOf> full_;              // Lanes whose owner waits for on_room().
-  std::vector<LinkId> backlogs_;          // Links whose UnixSender may have frames that wait.
-  std::vector<CertificateClient> looks_;  // Exchanges that end with the listener's offer.
+  std::vector<LaneOf> full_;                  // Lanes whose owner waits for on_room().
+  std::vector<LinkId> backlogs_;              // Links whose UnixSender may have frames that wait.
+  std::vector<CertificateClient> looks_;      // Exchanges that end with the listener's offer.
+  std::array<std::deque<LinkId>, 2> unread_;  // For each lane, the links that receive() will try.
   MonoTime now_ = steady_now();
 };
 

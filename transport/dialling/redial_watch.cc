@@ -39,12 +39,13 @@ Put RedialWatch::put(zmq::socket_t& dealer, Bytes& frame,
 
 // libzmq reports room each time that half a queue has left, and does so before it frees the frames.
 // So a working DEALER has room if the watched frame was freed before the socket is asked.
-bool RedialWatch::has_given_up(zmq::socket_t& dealer, Nanos age) const {
+bool RedialWatch::has_given_up(zmq::socket_t& dealer, Nanos age, bool caller_reads) const {
   if (age < kRedialAfterError) return false;
   if (never_connected(age)) return true;
   // libzmq keeps the queue of an ended connection until all that the peer has sent is read.
   zmq::message_t unwanted;
-  for (int i = 0; i < queue_limit(lane_) && take_part(dealer, unwanted); ++i) continue;
+  for (int i = 0; !caller_reads && i < queue_limit(lane_) && take_part(dealer, unwanted); ++i)
+    continue;
   return newest_.expired() && (dealer.get(zmq::sockopt::events) & ZMQ_POLLOUT) == 0;
 }
 

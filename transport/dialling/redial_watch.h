@@ -46,9 +46,9 @@ class RedialWatch final {
 
   // Each is true if the DEALER, which was dialled `age` ago, is to be replaced. The first is cheap
   // enough for every send. The second includes the first, and is for a DEALER that seems full. It
-  // discards the frames that the DEALER has received.
+  // discards the frames that the DEALER has received, unless the caller reads those.
   bool never_connected(Nanos age) const { return age >= first_within_ && !first_.expired(); }
-  bool has_given_up(zmq::socket_t& dealer, Nanos age) const;
+  bool has_given_up(zmq::socket_t& dealer, Nanos age, bool caller_reads = false) const;
 
  private:
   wire::Lane lane_;

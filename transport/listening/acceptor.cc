@@ -234,8 +234,8 @@ void Acceptor::read_monitors() {
         const bool no_descriptor = event->value == EMFILE || event->value == ENFILE;
         if (no_descriptor && !std::exchange(shortage, true)) news_.note_shortage();
       } else if (event->number == ZMQ_EVENT_DISCONNECTED) {
-        const auto node = connections_.ended(lane, event->value);
-        if (node && lane == wire::Lane::kControl) news_.ended(*node);
+        const auto peer = connections_.ended(lane, event->value);
+        if (peer && lane == wire::Lane::kControl) news_.ended(*peer);
       }
     }
   }

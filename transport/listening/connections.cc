@@ -85,12 +85,10 @@ bool Connections::accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime
   return !shortage;
 }
 
-std::optional<NodeId> Connections::ended(wire::Lane lane, int fd) {
+std::optional<RoutingId> Connections::ended(wire::Lane lane, int fd) {
   const MutexLock lock(mutex_);
   const auto entry = table(lane).extract(fd);
-  if (!entry) return std::nullopt;
-  const auto& from = entry.mapped().from;
-  return from ? from->node() : std::nullopt;
+  return entry ? entry.mapped().from : std::nullopt;
 }
 
 bool Connections::is_answered(Connection& connection) const {

@@ -39,9 +39,9 @@ class Connections final {
   static constexpr Millis kIdleAfter{3'000};
 
   // Reports of the monitor. `port` is the lane's. accepted() returns false if it has closed the
-  // connection for lack of descriptors. ended() returns the node that was connected.
+  // connection for lack of descriptors. ended() returns who was connected.
   bool accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime now);
-  std::optional<NodeId> ended(wire::Lane lane, int fd);
+  std::optional<RoutingId> ended(wire::Lane lane, int fd);
   // Closes the connections beyond the limits, and returns their number.
   std::size_t enforce_limits(MonoTime now);
 

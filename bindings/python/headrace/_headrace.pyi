@@ -107,6 +107,9 @@ class Node:
         shared_memory_size: The most shared memory that this node uses for its own payloads, in
             bytes, from 1 to 512 MiB. By default 512 MiB, or an eighth of the container's memory
             limit if that is less.
+        leaf: Runs the node as a worker that listens nowhere and stays out of the membership. A leaf
+            dials every node that has a data directory, and needs `join`. It cannot subscribe,
+            publish best-effort events or send requests.
 
     Raises:
         InUse: The port or the data directory is in use.
@@ -140,6 +143,7 @@ class Node:
         unix_sockets: bool = True,
         shared_memory: bool = True,
         shared_memory_size: int | None = None,
+        leaf: bool = False,
     ) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(

@@ -289,6 +289,10 @@ class Member:
         """Whether this node knows that the member's credential has been revoked."""
 
     @property
+    def leaf(self) -> bool:
+        """Whether the node is a leaf, which has no endpoint. Only stores know the leaves."""
+
+    @property
     def host(self) -> str:
         """The name of the daemon that a worker follows. For any other node, its own name."""
 

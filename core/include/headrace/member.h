@@ -46,6 +46,9 @@ struct Member {
   // credential, and if the member or the reporting node runs release 0.3 or older.
   std::string key = {};
   bool revoked = false;  // The reporting node has the revocation of `key`.
+  // The node is a leaf: it listens nowhere, so its endpoints are empty. Only the nodes with a data
+  // directory know the leaves.
+  bool leaf = false;
 };
 
 }  // namespace headrace

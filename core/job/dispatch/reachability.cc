@@ -26,6 +26,17 @@ std::string loopback_advice(const Contact& owner, const Contact& consumer) {
          (consumer.loopback ? "the worker" : "that node") + " with --lan (Python: lan=True)";
 }
 
+// A leaf has dialled the owner, so no port of the leaf can be the cause.
+std::string explain_for_leaf(Reachability::Status status, const std::string& owner,
+                             const Contact& leaf) {
+  const bool is_late = status < Reachability::Status::kDataBlocked;
+  return owner + (is_late ? " is waiting for" : " gets no answer from") +
+         " the consumer on the leaf " + leaf.name +
+         (is_late ? ""
+                  : "; check that the leaf can connect to all ports of " + owner +
+                        ", and whether the network is overloaded");
+}
+
 }  // namespace
 
 void Reachability::on_repeated_result() {
@@ -94,6 +105,7 @@ std::string explain(Reachability::Status status, const Contact& owner, const Con
     return "the consumer on node " + consumer.name + " at " + endpoint;
   };
   const auto subject = "node " + owner.name;
+  if (consumer.leaf && status != Status::kGood) return explain_for_leaf(status, subject, consumer);
   const auto advice = loopback_advice(owner, consumer);
   switch (status) {
     case Status::kGood: break;

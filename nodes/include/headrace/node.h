@@ -142,6 +142,12 @@ struct NodeOptions {
   // The most shared memory that this node uses for its own payloads, from 1 to 512 MiB, in bytes.
   // 0: 512 MiB, or an eighth of the memory limit of the process's cgroup if that is less.
   std::size_t shared_memory_size = 0;
+
+  // Run as a leaf: a worker that listens nowhere and stays out of the membership. A leaf dials
+  // every node that has a data directory, and needs `join`. It runs and adds jobs, and publishes
+  // durable events. Its functions for best-effort events fail with kInvalid, and members() lists
+  // only the nodes with a data directory. See docs/operations/network.md.
+  bool leaf = false;
 };
 
 // The options of Node::hand_over().

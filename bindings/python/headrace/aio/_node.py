@@ -59,6 +59,7 @@ class NodeOptions(TypedDict, total=False):
     unix_sockets: bool
     shared_memory: bool
     shared_memory_size: int | None
+    leaf: bool
 
 
 class Node(Common, NodeEvents):

@@ -25,4 +25,12 @@ inline constexpr std::size_t kSeeds = 1'024;  // The seeds and remembered peers 
 inline constexpr std::size_t kRelayedPings = 1'024;        // In flight on behalf of other members.
 inline constexpr std::uint64_t kIncarnations = INT64_MAX;  // An honest node counts milliseconds.
 
+// The leaves that one store knows. Each leaf needs two of the kConnections connections.
+inline constexpr std::size_t kLeaves = 8'000;
+// The advert of a leaf travels in one message. All leaves together may use kAdvertsBytes.
+inline constexpr std::size_t kLeafAdvertBytes = 1 << 20;
+// The list of stores that a leaf gets, which is one message too. Live stores come first.
+inline constexpr std::size_t kLeafViewStores = 1'024;
+inline constexpr std::size_t kLeafViewBytes = 1 << 20;
+
 }  // namespace headrace::limits

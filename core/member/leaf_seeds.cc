@@ -1,0 +1,96 @@
+#include "core/member/leaf_seeds.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/utf8.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::uint64_t kTicksUntilLogged = 6;
+constexpr std::uint64_t kTicksPerLostSeed = 5;
+
+}  // namespace
+
+LeafSeeds::LeafSeeds(Shared& shared, const std::vector<std::string>& endpoints) : shared_(shared) {
+  for (const std::string& endpoint : endpoints) {
+    if (std::ranges::find(seeds_, endpoint, &Seed::endpoint) == seeds_.end())
+      seeds_.push_back({endpoint, shared.first_number()});
+  }
+}
+
+// A store that is away is dialled anyway. Its seed matters only if the name leads elsewhere now.
+bool LeafSeeds::is_due(const Seed& seed) const {
+  if (seed.id.is_zero()) return true;
+  const MemberRecord* store = shared_.table.find(seed.id);
+  if (store == nullptr) return shared_.table.live() == 1;
+  return !store->live() && ticks_ % kTicksPerLostSeed == 0;
+}
+
+void LeafSeeds::ping() {
+  for (const Seed& seed : seeds_) {
+    if (!is_due(seed)) continue;
+    shared_.outputs.emplace_back(
+        SendMember{{}, seed.endpoint, wire::encode_leaf(wire::LeafPing{seed.token})});
+  }
+}
+
+void LeafSeeds::tick() {
+  ++ticks_;
+  ping();
+  if (ticks_ != kTicksUntilLogged) return;
+  for (Seed& seed : seeds_) {
+    if (!seed.failure.empty()) continue;
+    if (seed.id.is_zero()) {
+      log_failure(seed,
+                  "no node answers there; check the address, that the node runs and listens on "
+                  "this network, and that its release is newer than 0.3");
+    } else if (shared_.table.all().size() == 1) {
+      log_failure(seed, "the node there knows no node with a data directory");
+    }
+  }
+}
+
+bool LeafSeeds::on_ack(const NodeId& from, const wire::LeafAck& ack) {
+  const auto seed = std::ranges::find(seeds_, ack.token, &Seed::token);
+  if (seed == seeds_.end()) return false;
+  if (!ack.refusal.empty()) {
+    log_failure(*seed, "the node there refuses this leaf: " + printable(ack.refusal));
+    return true;
+  }
+  seed->id = from;
+  if (shared_.table.all().size() > 1 && !std::exchange(seed->failure, {}).empty())
+    shared_.outputs.emplace_back(Note{LogCode::info("leaf.joined"), "joined " + seed->endpoint});
+  return true;
+}
+
+void LeafSeeds::log_failure(Seed& seed, const std::string& why) {
+  if (std::exchange(seed.failure, why) == why) return;
+  shared_.outputs.emplace_back(
+      Note{LogCode::warning("leaf.join_failed"),
+           "cannot join " + seed.endpoint + ": " + why + "; this leaf keeps trying"});
+}
+
+bool LeafSeeds::have_had_time() const {
+  return ticks_ > 0 || std::ranges::find(seeds_, NodeId{}, &Seed::id) == seeds_.end();
+}
+
+bool LeafSeeds::includes(const NodeId& node) const {
+  return std::ranges::find(seeds_, node, &Seed::id) != seeds_.end();
+}
+
+NodeId LeafSeeds::met_at(const std::string& endpoint) const {
+  const auto seed = std::ranges::find(seeds_, endpoint, &Seed::endpoint);
+  return seed == seeds_.end() ? NodeId{} : seed->id;
+}
+
+std::vector<std::string> LeafSeeds::silent() const {
+  std::vector<std::string> endpoints;
+  for (const Seed& seed : seeds_) {
+    if (seed.id.is_zero()) endpoints.push_back(seed.endpoint);
+  }
+  return endpoints;
+}
+
+}  // namespace headrace

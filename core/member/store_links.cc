@@ -1,0 +1,335 @@
+#include "core/member/store_links.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "core/base/utf8.h"
+#include "headrace/limits/membership.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::uint64_t kTicksPerDataPing = 5;
+// New connections discard what has piled up for a store that is away. The pause is long and has
+// jitter, so that a thousand leaves cannot keep an overloaded store busy with handshakes.
+constexpr std::chrono::seconds kRedialStoreAfter{20};
+constexpr std::chrono::seconds kWarnOfStoreAfter{10};
+// A store that no seed has named delays the leaf's start by this time at most.
+constexpr std::chrono::seconds kWaitForOtherStore{2};
+
+auto addresses_of(const wire::Description& about) {
+  return std::tie(about.control_endpoint, about.data_endpoint, about.hosts);
+}
+
+}  // namespace
+
+StoreLinks::StoreLinks(Shared& shared, const std::vector<std::string>& seeds, Bytes key)
+    : shared_(shared),
+      key_(std::move(key)),
+      seeds_(shared, seeds),
+      last_token_(shared.first_number()) {}
+
+void StoreLinks::start(MonoTime now) {
+  seeds_.ping();
+  ping_at_ = now + shared_.jittered(shared_.profile.leaf_ping_interval);
+}
+
+void StoreLinks::receive(MonoTime now, const NodeId& from, Incarnation life,
+                         const wire::LeafMessage& message) {
+  if (ping_at_ == kNever || from == shared_.self_id) return;
+  shared_.now = now;
+  if (const auto* view = std::get_if<wire::LeafView>(&message)) {
+    on_view(from, life, *view);
+  } else if (const auto* ack = std::get_if<wire::LeafAck>(&message)) {
+    if (!seeds_.on_ack(from, *ack)) on_ack(from, life, *ack);
+  } else if (std::holds_alternative<wire::Leave>(message)) {
+    const MemberRecord* record = shared_.table.find(from);
+    if (record == nullptr || record->life->incarnation != life) return;
+    stores_.at(from).reported = MemberState::kLeft;
+    set_state(*record, MemberState::kLeft);
+  }
+  review();
+}
+
+void StoreLinks::heard(MonoTime now, const NodeId& from, Incarnation life) {
+  const MemberRecord* record = from == shared_.self_id ? nullptr : shared_.table.find(from);
+  if (ping_at_ == kNever || record == nullptr || record->life->incarnation != life) return;
+  shared_.now = now;
+  const bool was_alive = record->state == MemberState::kAlive;
+  confirm(*record);
+  if (!was_alive) review();
+}
+
+void StoreLinks::confirm(const MemberRecord& record) {
+  Store& store = stores_.at(record.id());
+  if (record.state == MemberState::kLeft || store.token == 0) return;
+  store.heard_at = shared_.now;
+  store.was_connected = true;
+  set_state(record, MemberState::kAlive);
+}
+
+void StoreLinks::on_ack(const NodeId& from, Incarnation life, const wire::LeafAck& ack) {
+  const MemberRecord* record = shared_.table.find(from);
+  if (record == nullptr || stores_.at(from).token != ack.token) return;
+  if (life != record->life->incarnation) {
+    // A restored store may have a lower incarnation than its dead original. Members would make it
+    // restart above that number, but a leaf's word does not count, so the leaf starts afresh.
+    if (life < record->life->incarnation && !record->live()) forget(from);
+    return;
+  }
+  Store& store = stores_.at(from);
+  store.has_answered = true;
+  if (ack.incarnation > shared_.self().life->incarnation && !std::exchange(is_outlived_, true))
+    shared_.outputs.emplace_back(IncarnationSeen{ack.incarnation});
+  if (!ack.refusal.empty()) {
+    warn(store, LogCode::warning("leaf.refused"),
+         "node " + record->about().name + " refuses this leaf: " + printable(ack.refusal));
+  }
+  const MonoTime sent{Nanos{ack.sent}};
+  if (ack.admitted && record->state == MemberState::kAlive && ack.sent != 0 &&
+      sent <= shared_.now) {
+    store.round_trip = shared_.now - sent;
+    shared_.outputs.emplace_back(RoundTrip{from, store.round_trip, ack.clock});
+  }
+  if (ack.admitted) {
+    confirm(*record);
+  } else if (ack.advert_version != 0) {
+    ping(from, wire::Lane::kData);
+  }
+  if (ack.advert_version < shared_.self().advert_version && ack.refusal.empty() &&
+      shared_.now >= store.hello_at)
+    greet(from);
+}
+
+// --- What the cluster reports.
+
+void StoreLinks::on_view(const NodeId& from, Incarnation life, const wire::LeafView& view) {
+  for (const wire::ViewedStore& store : view.stores) learn(store);
+  const MemberRecord* sender = shared_.table.find(from);
+  if (sender != nullptr && sender->life->incarnation == life) stores_.at(from).view = view.version;
+}
+
+void StoreLinks::learn(const wire::ViewedStore& told) {
+  const NodeId& id = told.self.id;
+  const wire::Description& about = *told.self.about;
+  if (id == shared_.self_id || !about.has_store) return;
+  if (about.generation && *about.generation < generations_.of(id)) return;
+  generations_.raise(id, about.generation.value_or(0));
+  const MemberRecord* record = shared_.table.find(id);
+  if (record == nullptr) {
+    if (stores_.size() >= limits::kMembers) return;
+    record = &add(told);
+  } else if (told.self.numbers.incarnation < record->life->incarnation) {
+    return;
+  } else if (beats(told.self.numbers, state_of(told.state), record->numbers(),
+                   stores_.at(id).reported)) {
+    follow(*record, told);
+  }
+  if (told.advert.empty() || told.self.advert_version <= record->advert_version) return;
+  shared_.table.change(
+      *record, [&](MemberRecord& changed) { changed.advert_version = told.self.advert_version; });
+  Store& store = stores_.at(id);
+  store.level = told.level;
+  if (std::exchange(store.advert, told.advert) != told.advert)
+    shared_.outputs.emplace_back(AdvertChanged{id, told.self.advert_version});
+}
+
+// A store counts as dead until it has admitted the leaf.
+const MemberRecord& StoreLinks::add(const wire::ViewedStore& told) {
+  const wire::Update& self = told.self;
+  MemberRecord record{shared_.lives.find_or_keep(self.id, self.numbers.incarnation, self.about), 0,
+                      shared_.now};
+  record.set_refutation(self.numbers.refutation);
+  record.state = std::max(state_of(told.state), MemberState::kDead);
+  stores_[self.id] = {.reported = state_of(told.state), .learned_at = shared_.now};
+  shared_.outputs.emplace_back(
+      MemberChanged{self.id, record.state, record.state, MemberChanged::What::kJoined});
+  return shared_.table.add(std::move(record));
+}
+
+void StoreLinks::follow(const MemberRecord& record, const wire::ViewedStore& told) {
+  const wire::Update& self = told.self;
+  const Incarnation before = record.life->incarnation;
+  const bool restarted = self.numbers.incarnation > before;
+  const bool moved = addresses_of(record.about()) != addresses_of(*self.about);
+  shared_.table.change(record, [&](MemberRecord& changed) {
+    changed.life = shared_.lives.find_or_keep(self.id, self.numbers.incarnation, self.about);
+    changed.set_refutation(self.numbers.refutation);
+    if (restarted) changed.advert_version = 0;
+  });
+  Store& store = stores_.at(self.id);
+  const bool was_dialled = store.token != 0;
+  if (restarted) {
+    store = {.learned_at = shared_.now, .heard_at = shared_.now, .token = store.token};
+    shared_.outputs.emplace_back(
+        MemberRestarted{self.id, before, self.numbers.incarnation, self.about->reopened});
+    set_state(record, record.live() ? MemberState::kSuspect : MemberState::kDead);
+  }
+  store.reported = state_of(told.state);
+  if (store.reported == MemberState::kLeft) set_state(record, MemberState::kLeft);
+  if (was_dialled && (restarted || moved)) dial(self.id);
+}
+
+void StoreLinks::forget(const NodeId& id) {
+  const MemberState state = shared_.table.find(id)->state;
+  shared_.outputs.emplace_back(MemberChanged{id, state, state, MemberChanged::What::kForgotten});
+  shared_.table.remove(stores_.extract(id).key());
+}
+
+void StoreLinks::set_state(const MemberRecord& record, MemberState state) {
+  const MemberState before = record.state;
+  if (before == state) return;
+  if (record.live())
+    stores_.at(record.id()).redial_at = shared_.now + shared_.jittered(kRedialStoreAfter);
+  shared_.table.set_state(record, state, shared_.now);
+  shared_.outputs.emplace_back(MemberChanged{record.id(), before, state});
+}
+
+// --- Connections.
+
+// A store that has crashed may return where no other store notices it. A store that has left is
+// dialled only while no other store could announce its return.
+bool StoreLinks::should_dial(const MemberRecord& record) const {
+  const Store& store = stores_.at(record.id());
+  if (is_known_to_lack(store.level, Feature::kLeaves)) return false;
+  if (record.live() || store.reported <= MemberState::kSuspect) return true;
+  return store.was_connected && (store.reported == MemberState::kDead || shared_.table.live() == 1);
+}
+
+void StoreLinks::review() {
+  bool waits = shared_.table.live() == 1 || !seeds_.have_had_time();
+  for (auto& [id, store] : stores_) {
+    const MemberRecord& record = *shared_.table.find(id);
+    if (should_dial(record) != (store.token != 0)) store.token == 0 ? dial(id) : hang_up(id);
+    const Nanos time =
+        seeds_.includes(id) ? Nanos{shared_.profile.leaf_dead_after} : Nanos{kWaitForOtherStore};
+    waits |= store.token != 0 && !store.was_connected && shared_.now < store.learned_at + time;
+  }
+  ready_ |= !waits;
+}
+
+void StoreLinks::dial(const NodeId& id) {
+  Store& store = stores_.at(id);
+  store.token = ++last_token_;
+  store.redial_at = shared_.now + shared_.jittered(kRedialStoreAfter);
+  shared_.outputs.emplace_back(DialStore{id});
+  greet(id);
+  ping(id, wire::Lane::kData);  // Opens the second connection at the same time as the first.
+}
+
+void StoreLinks::hang_up(const NodeId& id) {
+  stores_.at(id).token = 0;
+  shared_.outputs.emplace_back(DialStore{id, false});
+}
+
+void StoreLinks::greet(const NodeId& id) {
+  Store& store = stores_.at(id);
+  store.hello_at = shared_.now + shared_.profile.leaf_ping_interval / 2;
+  const wire::LeafHello hello{store.token, key_, shared_.alive_update(shared_.self()), advert_};
+  shared_.outputs.emplace_back(SendOverLink{id, wire::Lane::kControl, wire::encode_leaf(hello)});
+}
+
+void StoreLinks::ping(const NodeId& id, wire::Lane lane) {
+  const Store& store = stores_.at(id);
+  const wire::LeafPing message{
+      store.token, static_cast<std::uint64_t>(Nanos(shared_.now.time_since_epoch()).count()),
+      store.view, static_cast<std::uint64_t>(std::chrono::ceil<Micros>(store.round_trip).count()),
+      shared_.wall_time().value_or(WallTime{})};
+  shared_.outputs.emplace_back(SendOverLink{id, lane, wire::encode_leaf(message)});
+}
+
+void StoreLinks::set_advert(Bytes advert) {
+  if (advert == advert_) return;
+  if (advert.size() > limits::kLeafAdvertBytes) {
+    shared_.outputs.emplace_back(
+        Note{LogCode::error("leaf.advert_too_large"),
+             "this leaf's consumers and schedules take " + std::to_string(advert.size()) +
+                 " bytes, and the limit is " + std::to_string(limits::kLeafAdvertBytes) +
+                 ", so the stores do not learn of the newest ones; divide them among several "
+                 "leaves"});
+    return;
+  }
+  advert_ = std::move(advert);
+  shared_.table.change(shared_.self(), [](MemberRecord& self) { ++self.advert_version; });
+  for (const auto& [id, store] : stores_) {
+    if (store.token != 0 && shared_.table.find(id)->live()) greet(id);
+  }
+}
+
+// --- Time.
+
+void StoreLinks::tick(MonoTime now) {
+  if (now < ping_at_) return;
+  ping_at_ = now + shared_.profile.leaf_ping_interval;
+  const bool data_too = ++ticks_ % kTicksPerDataPing == 0;
+  std::vector<NodeId> old;
+  for (const auto& [id, store] : stores_) {
+    const MemberRecord& record = *shared_.table.find(id);
+    judge(record);
+    if (!record.live() && now - record.since >= shared_.profile.dead_kept &&
+        (store.reported > MemberState::kSuspect || store.was_connected)) {
+      old.push_back(id);
+    } else if (store.token != 0 && !record.live() && now >= store.redial_at) {
+      hang_up(id);  // review() dials again.
+    } else if (store.token != 0) {
+      ping(id, wire::Lane::kControl);
+      if (data_too) ping(id, wire::Lane::kData);
+    }
+  }
+  for (const NodeId& id : old) forget(id);
+  seeds_.tick();
+  review();
+}
+
+void StoreLinks::judge(const MemberRecord& record) {
+  Store& store = stores_.at(record.id());
+  const Profile& profile = shared_.profile;
+  const auto silence = shared_.now - store.heard_at;
+  if (record.live() && silence >= profile.leaf_suspect_after)
+    set_state(record,
+              silence >= profile.leaf_dead_after ? MemberState::kDead : MemberState::kSuspect);
+  if (store.was_connected || store.reported > MemberState::kSuspect || !store.warning.empty())
+    return;
+  const wire::Description& about = record.about();
+  if (is_known_to_lack(store.level, Feature::kLeaves)) {
+    warn(store, LogCode::warning("leaf.store_outdated"),
+         "node " + about.name + " runs release " + std::string(release_of_level(store.level)) +
+             ", which serves no leaves, so its jobs do not run here; upgrade that node");
+  } else if (shared_.now - store.learned_at >= kWarnOfStoreAfter) {
+    warn(store, LogCode::warning("leaf.store_unreachable"),
+         "cannot connect to node " + about.name + " at " +
+             (store.has_answered ? "its data port, " + about.data_endpoint
+                                 : about.control_endpoint) +
+             ", so its jobs do not run here; a leaf must reach all ports of each node that has a "
+             "data directory, at the address that the node announces");
+  }
+}
+
+void StoreLinks::warn(Store& store, LogCode code, const std::string& text) {
+  if (std::exchange(store.warning, text) != text) shared_.outputs.emplace_back(Note{code, text});
+}
+
+void StoreLinks::shift(Nanos by) {
+  for (auto& [id, store] : stores_) {
+    store.heard_at = std::min(store.heard_at + by, shared_.now);
+    store.learned_at = std::min(store.learned_at + by, shared_.now);
+  }
+}
+
+void StoreLinks::leave() {
+  const Bytes message = wire::encode_leaf(wire::Leave{shared_.self().numbers()});
+  for (const auto& [id, store] : stores_) {
+    if (store.token != 0)
+      shared_.outputs.emplace_back(SendOverLink{id, wire::Lane::kControl, message});
+  }
+  ping_at_ = kNever;
+}
+
+BytesView StoreLinks::advert(const NodeId& id) const {
+  if (id == shared_.self_id) return advert_;
+  const auto at = stores_.find(id);
+  return at == stores_.end() ? BytesView{} : at->second.advert;
+}
+
+}  // namespace headrace
