@@ -51,7 +51,9 @@ std::vector<MemberNews::Item> MemberNews::changes(const std::vector<Member>& mem
         met || known.state != member.state || known.incarnation != member.incarnation;
     if (moved) {
       items.push_back(item(member.state.c_str(), member));
-      if (auto note = member_note(member, known.was_live ? known.state : "", known.incarnation != member.incarnation))
+      // A leaf learns of a store's restart before that store admits the leaf, which is no death.
+      const bool restarted = known.incarnation != member.incarnation && (!members[0].leaf || is_live_state(member.state));
+      if (auto note = member_note(member, known.was_live ? known.state : "", restarted))
         notes_.push_back(std::move(*note));
     }
     // Version 0: nothing was said yet.

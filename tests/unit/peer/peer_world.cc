@@ -1,5 +1,7 @@
 #include "tests/unit/peer/peer_world.h"
 
+#include <algorithm>
+
 #include "core/wire/frame.h"
 
 namespace headrace {
@@ -18,7 +20,6 @@ wire::Kind kind_of(BytesView message) {
 
 TestPeer& PeerWorld::add(std::uint64_t number, bool with_store, const std::string& owner,
                          bool daemon) {
-  auto one = std::make_unique<TestPeer>();
   PeerConfig config;
   config.id = NodeId::from_halves(number << 40, number);
   config.incarnation = 1000 + number;
@@ -30,10 +31,55 @@ TestPeer& PeerWorld::add(std::uint64_t number, bool with_store, const std::strin
   config.owner = owner;
   config.has_store = with_store;
   config.daemon = daemon;
+  return open(std::move(config));
+}
+
+TestPeer& PeerWorld::add_leaf(std::uint64_t number, IdentityPtr identity) {
+  PeerConfig config;
+  config.leaf_key = Bytes(32, 'k').replace(0, std::to_string(number).size(), std::to_string(number));
+  if (identity) {
+    config.credential = identity->name;
+    config.credential_key = identity->key;
+  }
+  config.id = trust::leaf_id(config.credential_key, config.leaf_key);
+  config.incarnation = 1000 + number;
+  config.seed = number;
+  config.name = "leaf-" + std::to_string(number);
+  config.seeds = {"c1"};
+  TestPeer& leaf = open(std::move(config));
+  leaf.identity = std::move(identity);
+  return leaf;
+}
+
+void PeerWorld::close_connection(TestPeer& leaf, TestPeer& store) {
+  store.peer->on_connection_closed(now_at(store), leaf.routes.at(store.id()));
+  settle();
+}
+
+void PeerWorld::send_as_leaf(TestPeer& leaf, TestPeer& store, const std::vector<Bytes>& messages) {
+  wire_.push_back({&store, framed(head(leaf, store), messages), wire::Lane::kControl,
+                   leaf.routes.at(store.id()), leaf.identity});
+  settle();
+}
+
+// A leaf asks its seeds under its ID as the routing ID.
+TestPeer* PeerWorld::at_route(BytesView route) {
+  for (auto& one : peers) {
+    if (!one->peer->config().is_leaf()) continue;
+    if (route == one->id().raw()) return one.get();
+    for (const auto& [store, own] : one->routes) {
+      if (own == route) return one.get();
+    }
+  }
+  return nullptr;
+}
+
+TestPeer& PeerWorld::open(PeerConfig config) {
+  auto one = std::make_unique<TestPeer>();
   if (configure) configure(config);
   one->peer = std::make_unique<Peer>(config, one->events);
   std::unique_ptr<Snapshot> snapshot;
-  if (with_store) snapshot = std::move(*one->store.snapshot());
+  if (config.has_store) snapshot = std::move(*one->store.snapshot());
   REQUIRE(one->peer->open(now, snapshot.get()));
   snapshot.reset();
   peers.push_back(std::move(one));
@@ -103,18 +149,27 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
     if (reach == one.reached.end()) return;
     if (loses && loses(send->message)) return;
     from.receiver_incarnation = reach->second.incarnation;
-    auto* to = at_endpoint(reach->second.control);
-    if (connects(one, to, send->lane))
-      wire_.push_back({to, framed(from, {send->message}), send->lane});
+    const Bytes& route = reach->second.route;
+    auto* to = route.empty() ? at_endpoint(reach->second.control) : at_route(route);
+    if (connects(one, to, send->lane)) {
+      wire_.push_back({to, framed(from, {send->message}), send->lane,
+                       config.is_leaf() ? one.routes.at(send->to) : Bytes{}, one.identity});
+    }
   } else if (auto* mail = std::get_if<SendEndpoint>(&action)) {
     auto* to = at_endpoint(mail->endpoint);
-    if (connects(one, to, wire::Lane::kControl))
-      wire_.push_back({to, framed(from, {mail->message}), wire::Lane::kControl});
+    if (connects(one, to, wire::Lane::kControl)) {
+      wire_.push_back({to, framed(from, {mail->message}), wire::Lane::kControl,
+                       Bytes(config.is_leaf() ? config.id.raw() : BytesView{}), one.identity});
+    }
   } else if (auto* client = std::get_if<SendClient>(&action)) {
     one.to_clients[client->routing_id].push_back(client->message);
+    if (auto* leaf = at_route(client->routing_id); connects(one, leaf, wire::Lane::kControl))
+      wire_.push_back({leaf, framed(from, {client->message}), wire::Lane::kControl});
   } else if (auto* reach = std::get_if<Reach>(&action)) {
     one.reached[reach->node] = *reach;
+    if (config.is_leaf()) one.routes.try_emplace(reach->node, "route-" + std::to_string(++last_route_));
   } else if (auto* unreach = std::get_if<Unreach>(&action)) {
+    one.routes.erase(unreach->node);
     one.reached.erase(unreach->node);
   } else if (auto* start = std::get_if<StartJob>(&action)) {
     one.started.push_back(*start);
@@ -168,7 +223,8 @@ void PeerWorld::settle() {
     for (auto& mail : std::exchange(wire_, {})) {
       moved = true;
       ++frames;
-      frame(*mail.to, mail.bytes, {}, mail.lane);
+      const auto keep = std::make_shared<const Bytes>(std::move(mail.bytes));
+      mail.to->peer->on_frame(now_at(*mail.to), mail.lane, mail.route, *keep, keep, mail.identity);
     }
     if (!moved) break;
   }
@@ -190,8 +246,16 @@ void PeerWorld::advance(Nanos duration) {
 void PeerWorld::meet() {
   settle();
   REQUIRE(until([&] {
+    const auto count = [&](const auto& matches) {
+      return static_cast<std::size_t>(
+          std::ranges::count_if(peers, [&](const auto& one) { return matches(one->peer->config()); }));
+    };
+    const auto stores = count([](const PeerConfig& config) { return config.has_store; });
+    const auto leaves = count([](const PeerConfig& config) { return config.is_leaf(); });
     for (auto& one : peers) {
-      if (!one->peer->ready() || one->peer->members(now).size() != peers.size()) return false;
+      const PeerConfig& config = one->peer->config();
+      const auto known = config.is_leaf() ? 1 + stores : peers.size() - (config.has_store ? 0 : leaves);
+      if (!one->peer->ready() || one->peer->members(now).size() != known) return false;
     }
     return true;
   }));
@@ -204,6 +268,7 @@ Result<void> PeerWorld::restart(TestPeer& one) const {
   config.seed += 1000;  // The tokens of a new life must differ from those of the last one.
   one.peer = std::make_unique<Peer>(config, one.events);
   one.reached.clear();
+  one.routes.clear();
   one.reads.clear();  // they lead into the Peer that has ended
   return one.peer->open(now_at(one), config.has_store ? one.store.snapshot().value().get() : nullptr);
 }

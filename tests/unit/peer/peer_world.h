@@ -47,6 +47,8 @@ struct TestPeer {
   decltype(TurnOutput::reads) reads;  // that wait meanwhile
   bool cut = false;  // nothing comes in or goes out
   Micros clock_ahead{0};
+  IdentityPtr identity;           // What the stores verify about the connections of this leaf.
+  std::map<NodeId, Bytes> routes;  // A leaf's routing ID at each store that it dials.
   CommitNumber synced = 0, told = 0;
 
   const NodeId& id() const { return peer->config().id; }
@@ -57,6 +59,12 @@ class PeerWorld {
   // A node; the first is the seed of the others.
   TestPeer& add(std::uint64_t number, bool with_store, const std::string& owner = "",
                 bool daemon = false);
+  // A leaf, whose seed is the first node. It uses the credential of `identity`, if there is one.
+  TestPeer& add_leaf(std::uint64_t number, IdentityPtr identity = {});
+  // The store sees the end of the leaf's control connection.
+  void close_connection(TestPeer& leaf, TestPeer& store);
+  // A frame of these messages from an admitted leaf, over its connections.
+  void send_as_leaf(TestPeer& leaf, TestPeer& store, const std::vector<Bytes>& messages);
   // What the clocks of that node show.
   Now now_at(const TestPeer& one) const { return {now.mono, now.wall + one.clock_ahead}; }
   // Until nothing is under way.
@@ -102,14 +110,19 @@ class PeerWorld {
   void carry(TestPeer& one, Action& action);
   bool connects(const TestPeer& from, const TestPeer* to, wire::Lane lane) const;
   TestPeer* at_endpoint(const std::string& endpoint);
+  TestPeer* at_route(BytesView route);
+  TestPeer& open(PeerConfig config);
 
   struct Frame {
     TestPeer* to;
     Bytes bytes;
     wire::Lane lane;
+    Bytes route{};  // Of a leaf that has sent the frame.
+    IdentityPtr identity{};
   };
   std::vector<Frame> wire_;
   CallNumber last_call_ = 0;
+  unsigned last_route_ = 0;
 };
 
 NewJob new_job(const std::string& topic = "work");
