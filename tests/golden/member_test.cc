@@ -4,6 +4,7 @@
 #include "core/wire/beacon.h"
 #include "core/wire/call.h"
 #include "core/wire/frame.h"
+#include "core/wire/leaf.h"
 #include "core/wire/member.h"
 #include "tests/golden/golden.h"
 #include "tests/unit/call_bytes.h"
@@ -41,6 +42,23 @@ void check_member(const std::string& name, const MemberMessage& message) {
 }
 
 }  // namespace
+
+TEST_CASE("The messages of leaves have the bytes of the specification") {
+  const WallTime clock{Micros{1'790'000'000'123'456}};
+  const std::pair<const char*, LeafMessage> vectors[] = {
+      {"leaf_ping", LeafPing{7, 8, 9, 250, clock}},
+      {"leaf_ack", LeafAck{7, 8, 5, true, 1000, clock, "no"}},
+      {"leaf_hello", LeafHello{7, Bytes(32, 'k'), alive(), "a"}},
+      {"leaf_view", LeafView{9, {{alive(), UpdateKind::kDead, 4, "a"}}}},
+      {"leave", Leave{{1000, 2}}}};
+  for (const auto& [name, message] : vectors) {
+    INFO(name);
+    const Bytes bytes(golden(name));
+    CHECK(to_hex(encode_leaf(message)) == to_hex(bytes));
+    CHECK((decode_leaf(bytes) == message));
+    for (std::size_t size = 0; size < bytes.size(); ++size) CHECK_FALSE(decode_leaf(bytes.substr(0, size)).has_value());
+  }
+}
 
 TEST_CASE("A frame's head and what follows have the bytes of the specification") {
   FrameBuilder builder({1, cluster_hash("default"), kOne, 1000, kTwo, 2000});

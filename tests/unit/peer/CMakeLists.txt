@@ -1,6 +1,6 @@
 headrace_test(unit_peer LABELS cpu ci
   SOURCES commit_gate_test.cc node_advert_test.cc peer_world.cc peer_test.cc ping_figures_test.cc
-          client_test.cc fuzz_test.cc large_add_test.cc lease_test.cc lending_test.cc metrics_test.cc queue_test.cc schedule_test.cc settings_test.cc travel_test.cc
+          client_test.cc fuzz_test.cc large_add_test.cc leaf_test.cc lease_test.cc lending_test.cc metrics_test.cc queue_test.cc schedule_test.cc settings_test.cc travel_test.cc
           schedule_clock_test.cc schedule_declarers_test.cc up_to_date_test.cc
           add_order_test.cc joined_adds_test.cc restored_copy_test.cc
           move_order_test.cc steady_adds_test.cc travelling_ids_test.cc

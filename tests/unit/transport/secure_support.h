@@ -54,6 +54,7 @@ struct Station {
   Station(std::uint64_t number, Security security, Endpoint at = {"127.0.0.1", 0})
       : transport(open_transport(
             {.node = node_id(number), .listen = std::move(at), .security = std::move(security)})) {}
+  explicit Station(const TransportOptions& options) : transport(open_transport(options)) {}
 
   Endpoint address() const { return transport.control_endpoint(); }
   LinkId link_to(const Station& other) { return test::link_to(transport, other.transport); }

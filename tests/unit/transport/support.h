@@ -32,12 +32,14 @@ class Inbox final : public TransportEvents {
   }
   void on_room(LinkId link, Lane lane) override { room.emplace_back(link, lane); }
   void on_ended(const NodeId& node) override { ended.push_back(node); }
+  void on_client_ended(const RoutingId& client) override { clients_ended.push_back(client); }
   void on_note(Note&& note) override { notes.push_back(std::move(note)); }
   void on_readable(int fd) override { readable.push_back(fd); }
 
   std::vector<Mail> mail;
   std::vector<std::pair<LinkId, Lane>> room;
   std::vector<NodeId> ended;
+  std::vector<RoutingId> clients_ended;
   std::vector<Note> notes;
   std::vector<int> readable;
 };
