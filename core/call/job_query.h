@@ -25,6 +25,8 @@ struct JobQuery {
   std::vector<std::string> queues{};
   bool other_queues = false;
   bool without_tenant = false;  // Leaves out the jobs that have a JobInfo::tenant.
+  // Only finished parents that still have unfinished parts. An older node ignores this condition.
+  bool only_open_parents = false;
 
   bool takes_queue(std::string_view queue) const {
     return queues.empty() || (std::ranges::find(queues, queue) == queues.end()) == other_queues;
@@ -82,7 +84,7 @@ struct QueryFields {
     f.later(refined, false);
     if (refined) refined_fields(f);
     f.later(filter.credential, Bytes{}).later(filter.tenant, Bytes{});
-    f.later(query.without_tenant, false);
+    f.later(query.without_tenant, false).later(query.only_open_parents, false);
   }
 
   template <typename Fields>

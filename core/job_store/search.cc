@@ -20,10 +20,8 @@ class Searching final : public std::enable_shared_from_this<Searching> {
         search_(std::move(search)) {}
 
   void next_page(Turn& turn, Turn::Sees sees) {
-    ReadTask task =
-        [self = shared_from_this(),
-         segments = index_.after(last_, search_.filter, kPageSegments, search_.active_segments)](
-            const Snapshot& snapshot) -> Continuation {
+    ReadTask task = [self = shared_from_this(),
+                     segments = next_segments()](const Snapshot& snapshot) -> Continuation {
       auto more = self->read_page(snapshot, segments);
       if (!more) more = self->read_page(snapshot, segments);
       return [self, more](Turn& later) { self->go_on(later, more); };
@@ -32,6 +30,11 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   }
 
  private:
+  std::vector<std::uint64_t> next_segments() const {
+    if (search_.only && search_.only->empty()) return {};
+    return index_.after(last_, search_.filter, kPageSegments, search_.active_segments);
+  }
+
   void go_on(Turn& turn, const Result<bool>& more) {
     if (!more) return search_.done(turn, fail(more.error()));
     if (told_bytes_ > search_.most_bytes) {
@@ -68,6 +71,7 @@ class Searching final : public std::enable_shared_from_this<Searching> {
 
   // Skips a damaged job, so that the other jobs can be found.
   Result<void> look_at(JobReader& reader, std::uint64_t number) {
+    if (search_.only && !search_.only->contains(number)) return {};
     Standing standing;
     BytesView result;
     const auto there =

@@ -18,7 +18,8 @@ struct Search {
   std::size_t most_bytes = SIZE_MAX;  // More bytes of results and errors give kFull.
   std::function<bool()> wanted;       // Returning false abandons the search.
   std::function<void(Turn&, Result<FoundJobs>)> done;
-  std::set<std::uint64_t> active_segments{};  // See SegmentIndex::after(). The owner sets this.
+  std::set<std::uint64_t> active_segments{};      // See SegmentIndex::after(). The owner sets this.
+  std::optional<std::set<std::uint64_t>> only{};  // Reads no jobs but those with these numbers.
 };
 
 void search(Turn& turn, SegmentIndex& segments, const ViewContext& from, Search search);

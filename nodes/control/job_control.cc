@@ -4,9 +4,9 @@
 #include <deque>
 #include <map>
 #include <thread>
+#include <unordered_map>
 
 #include "core/base/utf8.h"
-#include "core/job/owner/tables/outgoing_jobs.h"
 #include "nodes/control/fan_out_calls.h"
 #include "nodes/control/owners.h"
 #include "nodes/control/workflow_changes.h"
@@ -78,8 +78,7 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
       return fail(Code::kUnreachable,
                   "cannot change job " + id.hex() +
                       ": the node that reported it runs release 0.1; upgrade that node");
-    const bool retries = how(*job) == How::kRetry;
-    if (auto good = retries ? control::retry_parts(ask, {&*job}) : Result<void>{}; !good)
+    if (auto good = control::prepare_workflows(ask, how(*job), {&*job}, options); !good)
       return fail(good.error());
     auto changed = control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
     if (!changed) return changed;
@@ -110,32 +109,81 @@ Result<void> check_change(const JobChange& change) {
   return {};
 }
 
-// A pass over several owners misses the jobs that move between them meanwhile, and an owner refuses
-// the jobs that it has sent. Further passes take these jobs, and add them to `tally`.
-Result<JobTally> change_moved_jobs(const Line& ask, const JobFilter& filter,
-                                   const JobChange& change, WallTime began, JobTally tally) {
-  constexpr Millis kLongestPause{1000};
-  const auto choose = [&](const JobInfo& job) -> std::optional<How> {
-    // An earlier pass may have caused this delay: a job has run, and has failed or added this job.
-    if (change.run_now && job.started.value_or(job.added) >= began) return std::nullopt;
-    const bool differs = change.priority.value_or(job.priority) != job.priority ||
-                         (change.run_now && job.state == JobState::kDelayed && !job.parts);
-    return differs ? std::optional(How::kAmend) : std::nullopt;
-  };
-  const auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
-  for (Millis pause{20};; pause = std::min(2 * pause, kLongestPause)) {
-    auto pass = control::change_all(ask, filter, choose, control::Scope::kJobs, change);
-    if (!pass) {
-      return fail(Code::kOutcomeUnknown, "failed after changing at least " +
-                                             std::to_string(tally.count) +
-                                             " jobs: " + pass.error().message);
+// Changes the waiting jobs of several owners. One pass misses the jobs that move between owners
+// meanwhile, and an owner refuses the jobs that it has sent. Further passes take these jobs.
+//
+// Those passes must not end a delay that the first pass has caused: a job has run, and has failed or
+// has added a job. With `run_now`, they therefore change only jobs that were seen before and have not
+// started since. This rule compares no clocks.
+class ChangePasses final {
+ public:
+  ChangePasses(const Line& ask, const JobFilter& filter, const JobChange& change)
+      : ask_(ask), filter_(filter), change_(change) {}
+
+  Result<JobTally> run() {
+    // A job that the first pass misses must have been seen before.
+    if (change_.run_now) {
+      auto listed = pass([&](const JobInfo& job) {
+        see(job);
+        return false;
+      });
+      if (!listed) return listed;
     }
-    pass->count += tally.count;
-    tally = std::move(*pass);
-    if (!tally.why.ends_with(job::kIsSent) || runtime::mono_now() >= deadline) return tally;
-    std::this_thread::sleep_for(pause);
+    const auto first = pass([&](const JobInfo& job) {
+      see(job);
+      return !is_terminal(job.state);
+    });
+    return first ? change_the_rest(*first) : first;
   }
-}
+
+ private:
+  Result<control::ChangeTally> pass(const std::function<bool(const JobInfo&)>& wants) const {
+    const auto choose = [&](const JobInfo& job) {
+      return wants(job) ? std::optional(How::kAmend) : std::nullopt;
+    };
+    return control::change_all(ask_, filter_, choose, control::Scope::kJobs, change_);
+  }
+
+  void see(const JobInfo& job) {
+    if (change_.run_now) last_starts_[job.id] = job.started;
+  }
+
+  bool is_left(const JobInfo& job) const {
+    if (change_.run_now) {
+      const auto seen = last_starts_.find(job.id);
+      if (seen == last_starts_.end() || (job.started && job.started != seen->second)) return false;
+    }
+    return change_.priority.value_or(job.priority) != job.priority ||
+           (change_.run_now && job.state == JobState::kDelayed && !job.parts);
+  }
+
+  Result<control::ChangeTally> change_the_rest(const JobTally& first) const {
+    constexpr Millis kLongestPause{1000};
+    const auto deadline = runtime::deadline_after(runtime::mono_now(), ask_.timeout);
+    auto count = first.count;
+    for (Millis pause{20};; pause = std::min(2 * pause, kLongestPause)) {
+      auto tally = pass([&](const JobInfo& job) { return is_left(job); });
+      if (!tally) {
+        return fail(Code::kOutcomeUnknown, "failed after changing at least " +
+                                               std::to_string(count) +
+                                               " jobs: " + tally.error().message);
+      }
+      count = tally->count += count;
+      // The jobs of an owner that has returned meanwhile were not seen.
+      for (const OwnerInfo& owner : first.away) {
+        if (change_.run_now && std::ranges::count(tally->away, owner.id, &OwnerInfo::id) == 0)
+          tally->away.push_back(owner);
+      }
+      if (!tally->has_moving_jobs || runtime::mono_now() >= deadline) return tally;
+      std::this_thread::sleep_for(pause);
+    }
+  }
+
+  const Line& ask_;
+  const JobFilter& filter_;
+  const JobChange& change_;
+  std::unordered_map<JobId, std::optional<WallTime>> last_starts_;  // Of the jobs that were seen.
+};
 
 JobFilter with_usual_states(JobFilter filter, std::vector<JobState> states) {
   if (!filter.state && filter.states.empty() && !filter.failed) filter.states = std::move(states);
@@ -286,13 +334,11 @@ Result<JobTally> JobControl::change_all(const JobFilter& filter, const JobChange
   std::vector states{JobState::kDelayed};
   if (change.priority) states.push_back(JobState::kQueued);
   const auto selected = with_usual_states(filter, std::move(states));
+  if (filter.everywhere || filter.cluster_queues) return ChangePasses(ask, selected, change).run();
   const auto choose = [](const JobInfo& job) {
     return is_terminal(job.state) ? std::nullopt : std::optional(How::kAmend);
   };
-  const WallTime began = runtime::wall_now();
-  auto tally = control::change_all(ask, selected, choose, control::Scope::kJobs, change);
-  if (!tally || !(filter.everywhere || filter.cluster_queues)) return tally;
-  return change_moved_jobs(ask, selected, change, began, std::move(*tally));
+  return control::change_all(ask, selected, choose, control::Scope::kJobs, change);
 }
 
 }  // namespace headrace

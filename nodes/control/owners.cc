@@ -163,62 +163,75 @@ Result<Uncovered> with_cluster_queues(FanOut& nodes, const OwnerSearch& search, 
   return uncovered;
 }
 
-// `roots` gets the workflows that the caller must stop afterwards.
+// A node that is too old for a change gives kUnreachable too, but still answers a search.
+bool answers_searches(const Line& ask, const NodeId& owner) {
+  return ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief, owner}}).has_value();
+}
+
+// What the caller must attend to after it has changed jobs.
+struct Remainder {
+  std::set<JobId> roots;  // The workflows to stop.
+  bool has_moving_jobs = false;
+};
+
 Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
-                         JobTally& tally, std::set<JobId>& roots,
-                         const ChangeOptions& options = {}) {
-  std::map<How, std::vector<std::uint64_t>> numbers;
-  std::vector<const JobInfo*> retried;
+                         JobTally& tally, Remainder& remainder, const ChangeOptions& options) {
+  std::map<How, std::vector<const JobInfo*>> chosen;
   for (const auto& job : jobs) {
-    const auto how = choose(job);
-    if (!how) continue;
-    if (*how == How::kRetry) retried.push_back(&job);
-    numbers[*how].push_back(job.number);
+    if (const auto how = choose(job)) chosen[*how].push_back(&job);
   }
-  if (auto good = retry_parts(ask, retried); !good) return good;
-  for (auto& [how, those] : numbers) {
-    const auto count = those.size();
-    auto changed = ask_change(ask, {jobs.front().owner, how, std::move(those)}, options);
-    // The owner has just answered the search, so it must not count as offline if it is too old.
-    const auto* stop = std::get_if<StopOptions>(&options);
-    const bool needs_new_owner = stop == nullptr || stop->kill_after.has_value();
-    if (!changed && changed.error().code == Code::kUnreachable && needs_new_owner)
-      changed = ChangedJobs{.refused = count, .why = changed.error()};
-    if (!changed) return fail(changed.error());
+  for (auto& [how, those] : chosen) {
+    if (auto good = prepare_workflows(ask, how, those, options); !good) {
+      if (how != How::kErase || good.error().code != Code::kUnreachable) return good;
+      // Another owner is offline. The roots stay, so that a later removal can complete the stop.
+      tally.refused += std::erase_if(those, [](auto* job) { return is_unsuccessful_root(*job); });
+      if (tally.why.empty()) tally.why = good.error().message;
+    }
+    call::ChangeJobs call{jobs.front().owner, how};
+    for (const JobInfo* job : those) call.numbers.push_back(job->number);
+    const bool needs_new_owner = !std::holds_alternative<StopOptions>(options) ||
+                                 std::get<StopOptions>(options).kill_after.has_value();
+    auto changed = ask_change(ask, std::move(call), options);
+    if (changed) {
+      remainder.has_moving_jobs |=
+          how == How::kAmend && changed->refused > 0 && changed->why.code == Code::kUnreachable;
+    } else if (changed.error().code == Code::kUnreachable && needs_new_owner &&
+               answers_searches(ask, jobs.front().owner)) {
+      changed = ChangedJobs{.refused = those.size(), .why = changed.error()};
+    } else {
+      return fail(changed.error());
+    }
     tally.count += changed->count;
     tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
     tally.refused += changed->refused;
     if (tally.why.empty()) tally.why = changed->why.message;
-    roots.insert(changed->open_workflows.begin(), changed->open_workflows.end());
+    remainder.roots.insert(changed->open_workflows.begin(), changed->open_workflows.end());
   }
   return {};
 }
 
-// Makes a filter for unfinished jobs also find the jobs that it has ended. Returns the new states.
-std::set<JobState> add_ended_states(JobFilter& filter) {
-  std::set<JobState> selected(filter.states.begin(), filter.states.end());
-  if (filter.state) selected.insert(*filter.state);
-  std::set<JobState> added;
-  if (filter.failed || std::ranges::all_of(selected, is_terminal)) return added;
-  for (const auto state : {JobState::kStopped, JobState::kDropped}) {
-    if (selected.insert(state).second) added.insert(state);
-  }
-  filter.state.reset();
-  filter.states.assign(selected.begin(), selected.end());
-  return added;
+// A root is DELAYED while it has unfinished parts, so only such a filter can have ended one. A filter
+// without states needs no further search, because it also selects the roots that it has ended.
+bool may_have_ended_roots(const JobFilter& filter) {
+  return filter.state == JobState::kDelayed ||
+         std::ranges::count(filter.states, JobState::kDelayed) > 0;
 }
 
-// Adds to `roots` the workflows that an earlier call has left behind. A finished root shows the
-// counts of parts from the time of its end, so only its owner knows whether parts are still open.
-// Stopping a finished job changes nothing, and gives that answer.
-Result<void> find_open_workflows(const Line& ask, const std::vector<JobInfo>& jobs,
-                                 const std::set<JobState>& ended, std::set<JobId>& roots) {
-  JobTally not_counted;
-  const auto choose = [&](const JobInfo& job) {
-    return ended.contains(job.state) && is_root_with_open_parts(job) ? std::optional(How::kStop)
-                                                                     : std::nullopt;
+// Completes the stops of those `open` workflows whose roots an earlier call with `filter` may have
+// ended.
+Result<void> resume_stops(const Line& ask, JobFilter filter, const std::set<JobId>& open,
+                          const StopOptions& options) {
+  if (open.empty()) return {};
+  filter.state.reset();
+  filter.states = {JobState::kStopped, JobState::kDropped};
+  std::set<JobId> roots;
+  const auto note = [&](const JobInfo& job) -> std::optional<How> {
+    if (is_root_with_open_parts(job) && open.contains(*job.workflow)) roots.insert(*job.workflow);
+    return std::nullopt;
   };
-  return change_jobs(ask, jobs, choose, not_counted, roots);
+  return change_all(ask, std::move(filter), note).and_then([&](const JobTally&) {
+    return stop_workflows(ask, roots, options, Kills::kUnlessStopping);
+  });
 }
 
 }  // namespace
@@ -283,31 +296,31 @@ Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call,
 
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally, const ChangeOptions& options) {
-  std::set<JobId> roots;
+  Remainder remainder;
   const auto* stop = std::get_if<StopOptions>(&options);
-  return change_jobs(ask, jobs, choose, tally, roots, options).and_then([&] {
-    return stop != nullptr ? stop_workflows(ask, roots, *stop) : Result<void>{};
+  return change_jobs(ask, jobs, choose, tally, remainder, options).and_then([&] {
+    return stop != nullptr ? stop_workflows(ask, remainder.roots, *stop) : Result<void>{};
   });
 }
 
-Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope,
-                            const ChangeOptions& options) {
+Result<ChangeTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope,
+                               const ChangeOptions& options) {
   filter.limit = limits::kChangedJobs;
   filter.newest = false;
   if (auto good = check_filter(filter); !good) return fail(good.error());
   if (!filter.after.empty())
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
-  JobTally tally;
-  std::set<JobId> roots;
-  const auto ended = scope == Scope::kWorkflows ? add_ended_states(filter) : std::set<JobState>{};
-  const auto choose_selected = [&](const JobInfo& job) {
-    return ended.contains(job.state) ? std::nullopt : choose(job);
-  };
+  ChangeTally tally;
+  Remainder remainder;
+  std::set<JobId> open;
   // The round only finds where the matching jobs of each owner begin. The jobs are read again just
   // before the change, because the round may have waited long for a silent owner.
   OwnerSearch search{filter, [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; }, {}};
   search.filter.limit = 1;
   search.use = [&](JobQuery& query, const FoundJobs& first) -> Result<void> {
+    if (scope == Scope::kWorkflows && may_have_ended_roots(filter)) {
+      if (auto found = find_open_workflows(ask, query.owner, open); !found) return found;
+    }
     if (first.jobs.empty()) return {};
     query.above = first.jobs.front().number - 1;
     while (!runtime::interrupted()) {
@@ -315,9 +328,7 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
       if (!page) return fail(page.error());
       // Otherwise retried jobs that fail at once would keep the loop going.
       query.below = std::min(query.below, page->end);
-      auto changed = find_open_workflows(ask, page->jobs, ended, roots).and_then([&] {
-        return change_jobs(ask, page->jobs, choose_selected, tally, roots, options);
-      });
+      auto changed = change_jobs(ask, page->jobs, choose, tally, remainder, options);
       if (!changed || page->jobs.size() < filter.limit) return changed;
     }
     return fail(Code::kTimeout, "the wait was interrupted");
@@ -325,8 +336,12 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
   FanOut nodes(ask.target, ask.timeout);
   auto uncovered = search_owners(nodes, search);
   if (uncovered && scope == Scope::kWorkflows) {
-    if (auto stopped = stop_workflows(ask, roots, std::get<StopOptions>(options)); !stopped)
-      uncovered = fail(stopped.error());
+    const auto& stop = std::get<StopOptions>(options);
+    for (const JobId& root : remainder.roots) open.erase(root);
+    const auto stopped = stop_workflows(ask, remainder.roots, stop).and_then([&] {
+      return resume_stops(ask, filter, open, stop);
+    });
+    if (!stopped) uncovered = fail(stopped.error());
   }
   if (!uncovered && tally.count == 0) return fail(uncovered.error());
   if (!uncovered)
@@ -336,7 +351,25 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& cho
     return fail(there.error());
   tally.away = std::move(uncovered->away);
   tally.partial = uncovered->partial;
+  tally.has_moving_jobs = remainder.has_moving_jobs;
   return tally;
+}
+
+Result<void> find_open_workflows(const Line& ask, const NodeId& owner, std::set<JobId>& open) {
+  const JobFilter filter{.limit = limits::kChangedJobs,
+                         .states = {JobState::kStopped, JobState::kDropped, JobState::kExpired,
+                                    JobState::kError, JobState::kGivenUp}};
+  JobQuery query{.detail = JobQuery::Detail::kBrief, .owner = owner, .only_open_parents = true};
+  while (!runtime::interrupted()) {
+    const auto page = find_at(ask, filter, query);
+    if (!page) return fail(page.error());
+    for (const JobInfo& job : page->jobs) {
+      if (!job.parts || !job.workflow) return {};  // The answer comes from an older release.
+      open.insert(*job.workflow);
+    }
+    if (page->jobs.size() < filter.limit) return {};
+  }
+  return fail(Code::kTimeout, "the wait was interrupted");
 }
 
 Result<void> check_queue(const Line& ask, const JobFilter& filter, bool found) {

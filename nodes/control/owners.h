@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <variant>
 
 #include "headrace/job_control.h"
@@ -50,8 +51,15 @@ enum class Scope : std::uint8_t { kWorkflows, kJobs };
 // Changes 1 to limits::kChangedJobs jobs of one owner node, and adds the outcome to `tally`.
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally, const ChangeOptions& options = {});
-Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose,
-                            Scope scope = Scope::kJobs, const ChangeOptions& options = {});
+struct ChangeTally : JobTally {
+  bool has_moving_jobs = false;  // An owner has refused jobs that are on their way to another one.
+};
+Result<ChangeTally> change_all(const Line& ask, JobFilter filter, const Choose& choose,
+                               Scope scope = Scope::kJobs, const ChangeOptions& options = {});
+
+// Adds to `open` the workflows in which a finished parent at `owner` still has unfinished parts. A
+// workflow whose root has finished has such a parent at some owner until all its jobs have finished.
+Result<void> find_open_workflows(const Line& ask, const NodeId& owner, std::set<JobId>& open);
 
 // kNotFound if no job was `found` and the filter's queue does not exist. A queue that was removed
 // may still have finished jobs.

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <thread>
 
+#include "core/base/text.h"
 #include "headrace/workflow.h"
-#include "nodes/control/owners.h"
 #include "nodes/control/part_page.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
@@ -14,6 +15,11 @@ namespace headrace::control {
 namespace {
 
 constexpr Millis kLookAtWorkflowAgain{20};
+
+// The root of a workflow, or the root's latest copy.
+bool is_root(const JobInfo& job) {
+  return job.workflow && !job.parent && !job.retried_as && job.parts;
+}
 
 // Returns false if the time is over, or if the thread was interrupted.
 bool pause_until_next_look(MonoTime deadline) {
@@ -152,15 +158,55 @@ Result<void> check_kills(const JobTally& kills) {
                                          " of its jobs may go on running: " + kills.why);
 }
 
+Error offline_owner(const std::string& name, const std::set<JobId>& roots) {
+  constexpr std::size_t kNamedTags = 10;
+  std::vector<std::string> tags;
+  for (const JobId& root : roots) {
+    if (tags.size() < kNamedTags) tags.push_back(workflow_tag(root));
+  }
+  if (roots.size() > tags.size())
+    tags.push_back("and " + std::to_string(roots.size() - tags.size()) + " more");
+  const bool one = roots.size() == 1;
+  return {Code::kUnreachable,
+          (one ? "the workflow was" : std::to_string(roots.size()) + " workflows were") +
+              " stopped, but node " + name + " is offline and may have some of " +
+              (one ? "its" : "their") +
+              " jobs; when that node is back, repeat the call or stop the jobs with the " +
+              (one ? "tag " : "tags ") + join_texts(tags)};
+}
+
+// A finished root shows its parts as they were at its end, and nothing of the levels below them.
+// Only the owners know which of these workflows still have unfinished jobs.
+Result<void> stop_below_finished_roots(const Line& ask, const std::vector<const JobInfo*>& jobs,
+                                       const StopOptions& options) {
+  std::set<JobId> roots, open;
+  for (const JobInfo* job : jobs) {
+    if (is_unsuccessful_root(*job)) roots.insert(*job->workflow);
+  }
+  if (roots.empty()) return {};
+  const OwnerSearch search{{.limit = 0, .everywhere = true},
+                           [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; },
+                           [&](const JobQuery& query, const FoundJobs&) {
+                             return find_open_workflows(ask, query.owner, open);
+                           }};
+  FanOut nodes(ask.target, ask.timeout);
+  if (auto searched = search_owners(nodes, search); !searched) return fail(searched.error());
+  std::erase_if(roots, [&](const JobId& root) { return !open.contains(root); });
+  return stop_workflows(ask, roots, options);
+}
+
 }  // namespace
 
+bool is_unsuccessful_root(const JobInfo& job) {
+  return is_root(job) && is_terminal(job.state) && job.state != JobState::kSucceeded;
+}
+
 bool is_root_with_open_parts(const JobInfo& job) {
-  return job.workflow && !job.parent && !job.retried_as && job.parts &&
-         job.parts->succeeded + job.parts->unsuccessful < job.parts->total;
+  return is_root(job) && job.parts->succeeded + job.parts->unsuccessful < job.parts->total;
 }
 
 Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
-                            const StopOptions& options) {
+                            const StopOptions& options, Kills kills) {
   if (roots.empty()) return {};
   // One pass over all unfinished jobs costs as much as a search by tag.
   JobFilter filter{.tag = roots.size() == 1 ? workflow_tag(*roots.begin()) : "",
@@ -175,20 +221,22 @@ Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
       return wanted ? std::optional(How::kStop) : std::nullopt;
     });
   };
-  // Unlike stop(), this also covers the jobs that are already stopping. A job whose kill is refused
-  // is left to the stop() that follows.
-  JobTally kills;
+  // A job whose kill is refused is left to the stop() that follows.
+  JobTally killed;
   bool has_found_job = false;
   const auto kill = [&](const JobTally& parents) -> Result<JobTally> {
     if (!options.kill_after) return parents;
     filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
     const auto choose = [&](const JobInfo& job) {
-      const bool wanted = job.workflow && roots.contains(*job.workflow);
+      const bool wanted =
+          job.workflow && roots.contains(*job.workflow) && (kills == Kills::kAll || !job.stopping);
       has_found_job |= wanted && !job.stopping;
       return wanted ? std::optional(How::kStop) : std::nullopt;
     };
-    return change_all(ask, filter, choose, Scope::kJobs, options).map([&](JobTally tally) {
-      return kills = std::move(tally);
+    return change_all(ask, filter, choose, Scope::kJobs, options).map([&](const JobTally& tally) {
+      // The next pass would skip the refused jobs, because stop() reaches them in between.
+      if (kills == Kills::kAll || tally.refused > 0) killed = tally;
+      return tally;
     });
   };
   // A pass can miss a job that moves between two owners, so two passes must find nothing.
@@ -206,16 +254,15 @@ Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
     if (empty_passes < 2) continue;
     const auto away = std::ranges::find_if(
         tally->away, [](const OwnerInfo& owner) { return owner.unfinished != 0U; });
-    if (away == tally->away.end()) return check_kills(kills);
-    return fail(Code::kUnreachable, "the workflow was stopped, but node " + away->name +
-                                        " is offline and may have some of its jobs; when that node "
-                                        "is back, repeat the call or stop the jobs with the tag " +
-                                        workflow_tag(*roots.begin()));
+    return away == tally->away.end() ? check_kills(killed) : fail(offline_owner(away->name, roots));
   }
 }
 
-Result<void> retry_parts(const Line& ask, const std::vector<const JobInfo*>& jobs) {
-  return WorkflowRetry(ask).run(jobs);
+Result<void> prepare_workflows(const Line& ask, How how, const std::vector<const JobInfo*>& jobs,
+                               const ChangeOptions& options) {
+  if (how == How::kRetry) return WorkflowRetry(ask).run(jobs);
+  const auto* stop = std::get_if<StopOptions>(&options);
+  return stop != nullptr ? stop_below_finished_roots(ask, jobs, *stop) : Result<void>{};
 }
 
 }  // namespace headrace::control

@@ -5,19 +5,27 @@
 #include <set>
 #include <vector>
 
-#include "nodes/control/call_target.h"
+#include "nodes/control/owners.h"
 
 namespace headrace::control {
 
+// Whether the job is a root that has finished without success, and has not been retried.
+bool is_unsuccessful_root(const JobInfo& job);
 // Whether the job is a root that has unfinished parts, or had such parts when it finished.
 bool is_root_with_open_parts(const JobInfo& job);
 
+// The jobs to which a kill applies. A job that is already stopping has been reached by another call.
+enum class Kills : std::uint8_t { kAll, kUnlessStopping };
 // Stops the waiting parents of these workflows, and then their other jobs, until none is left.
 Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
-                            const StopOptions& options = {});
+                            const StopOptions& options = {}, Kills kills = Kills::kAll);
 
-// Retries the unsuccessful jobs below these jobs, each part before its parent. Afterwards the
-// copies of `jobs` themselves wait for the copies of their parts.
-Result<void> retry_parts(const Line& ask, const std::vector<const JobInfo*>& jobs);
+// Does the work that must precede this change of `jobs`.
+// - Before a retry, retries the unsuccessful jobs below `jobs`, each part before its parent. The
+//   copies of `jobs` themselves then wait for the copies of their parts.
+// - Before a finished root is stopped or erased, stops the rest of its workflow. An interrupted
+//   removal can therefore be repeated.
+Result<void> prepare_workflows(const Line& ask, How how, const std::vector<const JobInfo*>& jobs,
+                               const ChangeOptions& options);
 
 }  // namespace headrace::control

@@ -234,6 +234,15 @@ bool WorkflowTable::is_complete(std::uint64_t number) const {
          entries_.at(parent->key).outcomes.finished() >= parent->parts;
 }
 
+std::set<std::uint64_t> WorkflowTable::open_parents() const {
+  std::set<std::uint64_t> numbers;
+  for (const auto& [number, parent] : parents_) {
+    if (!parent.waits && entries_.at(parent.key).outcomes.finished() < parent.parts)
+      numbers.insert(number);
+  }
+  return numbers;
+}
+
 void WorkflowTable::mark_stuck(const JobId& key, std::uint32_t lost_parts) {
   lost_parts > 0 && incomplete_.contains(key) ? void(stuck_[key] = lost_parts)
                                               : void(stuck_.erase(key));

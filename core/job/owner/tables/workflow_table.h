@@ -71,6 +71,8 @@ class WorkflowTable final {
   const Parent* find_parent(std::uint64_t number) const;
   // Whether the job waits, and all its parts have finished.
   bool is_complete(std::uint64_t number) const;
+  // The numbers of the finished parents that still have unfinished parts.
+  std::set<std::uint64_t> open_parents() const;
   std::set<std::uint64_t>& complete_parents() { return complete_; }  // For the ParentDecider.
   const std::set<std::uint64_t>& complete_parents() const { return complete_; }
 

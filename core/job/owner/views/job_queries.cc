@@ -68,7 +68,8 @@ void JobQueries::find(Turn& turn, Search search) {
                  done = std::move(search.done)](Turn& later, Result<FoundJobs> found) {
     if (found) {
       const auto view = storage_.viewpoint(later);
-      merge_found(*found, storage_.memory_jobs().list(filter, view, active_for(filter)), filter);
+      if (!filter.query().only_open_parents)
+        merge_found(*found, storage_.memory_jobs().list(filter, view, active_for(filter)), filter);
       found->end = end;
       found->refined = is_refined(filter.given(), filter.query());
       found->by_adder = selects_adder(filter.given(), filter.query());
@@ -81,6 +82,7 @@ void JobQueries::find(Turn& turn, Search search) {
   };
   for (const auto number : active_for(search.filter))
     search.active_segments.insert(segment_of(number));
+  if (search.filter.query().only_open_parents) search.only = storage_.workflows().open_parents();
   job::search(turn, storage_.journal().segments(), storage_.viewpoint(turn), std::move(search));
 }
 

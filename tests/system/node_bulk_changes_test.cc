@@ -1,0 +1,259 @@
+// Changes that take several calls, with a real node. The tests interfere between these calls.
+#include <atomic>
+
+#include "nodes/control/owners.h"
+#include "tests/system/node_support.h"
+#include "tests/unit/scripted_target.h"
+
+namespace headrace::test {
+namespace {
+
+// Passes the calls of `jobs` to a node, on the caller's thread.
+struct Interceptor {
+  explicit Interceptor(Node& node)
+      : target(std::make_shared<ScriptedTarget>(
+            [this, real = runtime::target_of(node)](call::Any call, MonoTime,
+                                                    const Then<Answer>& done) {
+              auto answer = replace ? replace(call) : std::nullopt;
+              if (!answer) answer = real->ask(call, kLong);
+              if (edit && *answer) edit(call, **answer);
+              done(std::move(*answer));
+              return Result<void>{};
+            })),
+        jobs(target) {}
+
+  // Lets the node carry out `count` more changes. Then the connection seems to be closed.
+  void interrupt_after(int count) {
+    replace = [count](call::Any& call) mutable -> std::optional<Result<Answer>> {
+      if (!std::holds_alternative<call::ChangeJobs>(call) || count-- > 0) return std::nullopt;
+      return fail(Code::kClosed, "interrupted");
+    };
+  }
+
+  std::function<std::optional<Result<Answer>>(call::Any&)> replace;
+  std::function<void(const call::Any&, Answer&)> edit;
+  std::shared_ptr<ScriptedTarget> target;
+  JobControl jobs;
+};
+
+// A root at `top`, a parent at `middle`, and two jobs at `leaf`.
+JobHandle add_three_levels(Node& node) {
+  const Workflow middle{spec("middle"), {{spec("leaf")}, {spec("leaf")}}};
+  return must(node.jobs().add_workflow({spec("top"), {middle}}));
+}
+
+std::uint64_t count_in_state(Node& node, JobState state) {
+  return must(node.jobs().count({.state = state})).count;
+}
+
+// Runs the jobs at `leaf` until its end, and claims that it can kill them.
+struct DeafWorker {
+  explicit DeafWorker(Node& node)
+      : consumer(must(node.consume("leaf", [this](RunningJob&) { return run(); },
+                                   {.parallel = 2, .kills_work = true}))) {
+    REQUIRE(eventually([&] { return running == 2; }));
+  }
+  ~DeafWorker() {
+    released = true;
+    eventually([&] { return running == 0; });
+  }
+
+  JobOutcome run() {
+    ++running;
+    eventually([&] { return released.load(); });
+    --running;
+    return JobOutcome::ok();
+  }
+
+  std::atomic<int> running{0};
+  std::atomic<bool> released{false};
+  Consumer consumer;
+};
+
+auto count_kills(Node& node) {
+  return std::ranges::count_if(must(node.jobs().find({.state = JobState::kActive})),
+                               [](const JobInfo& job) { return job.kill_at.has_value(); });
+}
+
+void add_offline_owner(const call::Any&, Answer& answer) {
+  if (auto* view = std::get_if<QueueView>(&answer))
+    view->owners.push_back({.id = NodeId::from_halves(1, 1), .name = "birch", .away = true});
+}
+
+const StopOptions kKillLater{.kill_after = std::chrono::hours{1}};
+
+}  // namespace
+
+TEST_CASE("A kill by filter spares a workflow that was stopped before, and a kill by ID does not") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const bool nested = GENERATE(false, true);
+  const auto root =
+      nested ? add_three_levels(node)
+             : must(node.jobs().add_workflow({spec("top"), {{spec("leaf")}, {spec("leaf")}}}));
+  const DeafWorker worker(node);
+  must(node.jobs().stop(root.id()));
+  must(node.jobs().stop_all({.state = JobState::kQueued}, kKillLater, kLong));
+  must(node.jobs().stop_all({.topic = "top"}, kKillLater, kLong));
+  CHECK(count_kills(node) == 0);
+  must(node.jobs().stop(root.id(), kKillLater, kLong));
+  CHECK(count_kills(node) == 2);
+}
+
+TEST_CASE("Repeating an interrupted kill reaches all levels of the workflow") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const auto root = add_three_levels(node);
+  const DeafWorker worker(node);
+  Interceptor caller(node);
+  caller.interrupt_after(GENERATE(1, 2));
+  REQUIRE_FALSE(caller.jobs.stop_all({.topic = "top"}, kKillLater, kLong));
+
+  // Neither filter would have selected the waiting root.
+  must(node.jobs().stop_all({.state = JobState::kQueued}, kKillLater, kLong));
+  must(node.jobs().stop_all({.topic = "other"}, kKillLater, kLong));
+  CHECK(count_kills(node) == 0);
+  SECTION("By filter") { must(node.jobs().stop_all({.topic = "top"}, kKillLater, kLong)); }
+  SECTION("By ID") { must(node.jobs().stop(root.id(), kKillLater, kLong)); }
+  CHECK(count_kills(node) == 2);
+}
+
+TEST_CASE("A stop by filter does not list the jobs that were stopped before") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const std::array jobs{add_three_levels(node), must(node.jobs().add(spec("plain")))};
+  REQUIRE(must(node.jobs().stop_all({})).count == 5);
+  Interceptor caller(node);
+  std::size_t listed = 0;
+  caller.edit = [&](const call::Any&, Answer& answer) {
+    if (const auto* found = std::get_if<FoundJobs>(&answer)) listed += found->jobs.size();
+  };
+  must(caller.jobs.stop_all({}));
+  CHECK(listed == 0);
+}
+
+TEST_CASE("An interrupted removal of a finished root can be repeated") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const auto root = add_three_levels(node);
+  Interceptor caller(node);
+  caller.interrupt_after(1);
+  REQUIRE_FALSE(caller.jobs.stop(root.id()));
+  const bool by_id = GENERATE(true, false);
+  const auto remove = [&](JobControl jobs) {
+    return by_id ? jobs.remove(root.id()).has_value()
+                 : jobs.remove_all({.topic = "top"}).has_value();
+  };
+  caller.interrupt_after(1);
+  REQUIRE_FALSE(remove(caller.jobs));
+  CHECK(remove(node.jobs()));
+  CHECK(must(node.jobs().count({})).count == 3);
+  CHECK(count_in_state(node, JobState::kStopped) == 3);
+}
+
+TEST_CASE("The error about an offline owner names each stopped workflow") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const std::array roots{add_three_levels(node), add_three_levels(node)};
+  Interceptor caller(node);
+  caller.edit = add_offline_owner;
+  const auto stopped = caller.jobs.stop_all({.topic = "top"});
+  REQUIRE_FALSE(stopped);
+  for (const JobHandle& root : roots)
+    CHECK_THAT(stopped.error().message, Catch::Contains(workflow_tag(root.id())));
+}
+
+TEST_CASE("A removal keeps the root of a workflow that an offline owner may still run") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const auto root = add_three_levels(node);
+  must(node.jobs().stop(must(node.jobs().add(spec("top"))).id()));
+  Interceptor caller(node);
+  caller.interrupt_after(1);
+  REQUIRE_FALSE(caller.jobs.stop(root.id()));
+  caller.replace = {};
+  caller.edit = add_offline_owner;
+  const auto tally = must(caller.jobs.remove_all({.topic = "top"}));
+  CHECK((tally.count == 1 && tally.refused == 1));
+  CHECK_THAT(tally.why, Catch::Contains("birch is offline"));
+  CHECK(root.info());
+}
+
+TEST_CASE("An owner that goes offline after the search is away, and an old owner refuses") {
+  const TemporaryDirectory data, other_data;
+  auto node = open_owner(data);
+  auto other =
+      must(Node::open({.name = "birch", .data = other_data.path(), .join = {node.endpoint()}}));
+  REQUIRE(other.jobs().add(spec("work")));
+  REQUIRE(eventually([&] { return must(node.jobs().count({.everywhere = true})).count == 1; }));
+  const bool goes_offline = GENERATE(true, false);
+  bool is_offline = false;
+  Interceptor caller(node);
+  caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
+    const auto* find = std::get_if<call::FindJobs>(&call);
+    if (std::holds_alternative<call::ChangeJobs>(call)) {
+      is_offline = goes_offline;
+    } else if (!is_offline || find == nullptr || find->query.owner != other.id()) {
+      return std::nullopt;
+    }
+    return fail(Code::kUnreachable, "no way");
+  };
+  const auto tally =
+      must(GENERATE(true, false) ? caller.jobs.stop_all({.everywhere = true}, kKillLater, kLong)
+                                 : caller.jobs.change_all({.everywhere = true}, {.priority = 9}));
+  CHECK(tally.away.size() == (goes_offline ? 1U : 0U));
+  CHECK(tally.refused == (goes_offline ? 0U : 1U));
+}
+
+TEST_CASE("A change waits for a moving job, whatever the words of the refusal are") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const auto job = must(node.jobs().add(spec("work")));
+  Interceptor caller(node);
+  int refusals = 3;
+  caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
+    if (!std::holds_alternative<call::ChangeJobs>(call) || refusals-- <= 0) return std::nullopt;
+    return Answer{ChangedJobs{.refused = 1, .why = {Code::kUnreachable, "on its way"}}};
+  };
+  const auto tally =
+      must(caller.jobs.change_all({.everywhere = true}, {.priority = 9, .run_now = true}));
+  CHECK((tally.count == 1 && tally.refused == 0));
+  CHECK(must(job.info()).priority == 9);
+}
+
+TEST_CASE("run_now ends each delay once, whatever the clock of the owner shows") {
+  constexpr std::chrono::hours kHour{1};
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  JobSpec delayed = spec("work");
+  delayed.delay = kHour;
+  REQUIRE(node.jobs().add(delayed));
+  const bool hands_back = GENERATE(false, true);
+  std::atomic<int> runs{0};
+  const auto worker = must(node.consume("work", [&](RunningJob&) {
+    ++runs;
+    return hands_back ? JobOutcome::hand_back(Millis{kHour})
+                      : JobOutcome::fail("no", Millis{kHour});
+  }));
+  const auto skew = GENERATE_COPY(-kHour, kHour);
+  // The first search can miss the job, as it would miss a job that moves between two owners.
+  int misses = GENERATE(0, 1);
+  Interceptor caller(node);
+  caller.edit = [&](const call::Any& call, Answer& answer) {
+    if (auto* found = std::get_if<FoundJobs>(&answer)) {
+      if (misses-- > 0) found->jobs.clear();
+      for (JobInfo& one : found->jobs) {
+        one.added += skew;
+        if (one.started) *one.started += skew;
+      }
+    }
+    if (!std::holds_alternative<call::ChangeJobs>(call)) return;
+    // The job fails, and another delayed job arrives, before the next pass.
+    REQUIRE(eventually([&] { return count_in_state(node, JobState::kDelayed) > 0; }));
+    REQUIRE(node.jobs().add(delayed));
+  };
+  CHECK(must(caller.jobs.change_all({.everywhere = true}, {.run_now = true})).count == 1);
+  CHECK(runs == 1);
+}
+
+}  // namespace headrace::test
