@@ -1,5 +1,6 @@
 #include "core/outbox/inbox.h"
 
+#include "core/base/text.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/messages.h"
 
@@ -77,7 +78,7 @@ void Inbox::replay(Turn& turn, const EventId& id, WallTime since, Replayed done)
   if (id != head().replay.id) {
     if (head().replay.runs())
       return done(turn, fail(Code::kInUse, label() + " is still queueing an earlier replay"));
-    answer_replay(turn, head().replay.report);
+    answer_replay(turn);
     change(turn, Level::kDisk).replay = {id, since, head().purged, head().done};
   }
   replay_callers_.push_back(std::move(done));
@@ -90,21 +91,17 @@ void Inbox::set_room(bool room) {
 
 void Inbox::continue_replay(Turn& turn) {
   const Head::Replay& replay = head().replay;
-  if (!replay.runs()) return answer_replay(turn, replay.report);
+  if (!replay.runs()) return answer_replay(turn);
   if (reads_replay_ || !room_) return;
   reads_replay_ = true;
   look(turn, RowState::kSent, replay.after, [this, id = replay.id](Turn& later, Result<Page> page) {
     reads_replay_ = false;
     wake();
-    if (id != head().replay.id || !head().replay.runs()) return;
+    if (id != head().replay.id || !head().replay.runs() || !room_) return;
     if (page) return replay_page(later, *page);
-    Head::Replay& failed = change(later, Level::kDisk).replay;
-    const auto why = "the replay of " + label() + " has ended after " +
-                     std::to_string(failed.report.count) + " events: " + page.error().message;
-    failed = {};
+    change(later, Level::kDisk).replay.abort(page.error().message);
     later.found_damage();
-    later.note(LogCode::warning("durable.replay_failed"), why);
-    answer_replay(later, fail(Code::kStore, why));
+    later.note(LogCode::warning("durable.replay_failed"), describe_failed_replay());
   });
 }
 
@@ -128,8 +125,18 @@ void Inbox::replay_page(Turn& turn, Page& page) {
   replay.after = page.next != 0 ? page.next : replay.last;
 }
 
-void Inbox::answer_replay(Turn& turn, const Result<call::ReplayReport>& report) {
-  for (const Replayed& done : std::exchange(replay_callers_, {})) done(turn, report);
+std::string Inbox::describe_failed_replay() const {
+  const Head::Replay& replay = head().replay;
+  return "the replay of " + label() + " has ended after " + count_of(replay.report.count, "event") +
+         ", which the callback may have handled: " + replay.failure;
+}
+
+void Inbox::answer_replay(Turn& turn) {
+  if (replay_callers_.empty()) return;
+  Result<call::ReplayReport> answer = head().replay.report;
+  if (!head().replay.failure.empty())
+    answer = fail(Code::kOutcomeUnknown, describe_failed_replay());
+  for (const Replayed& done : std::exchange(replay_callers_, {})) done(turn, answer);
 }
 
 void Inbox::move(Turn& turn) {

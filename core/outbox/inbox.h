@@ -29,7 +29,8 @@ class Inbox final : public Line {
   bool busy() const { return first_ != 0; }
 
   // Calls `done` when all copies are appended. Report that only after the turn's sync. A call with
-  // the ID of the last replay gets that replay's report. kInUse: another replay is in progress.
+  // the ID of the last replay gets that replay's answer. kInUse: another replay is in progress.
+  // kOutcomeUnknown: a drop or a failed read has ended the replay.
   using Replayed = std::function<void(Turn&, const Result<call::ReplayReport>&)>;
   void replay(Turn& turn, const EventId& id, WallTime since, Replayed done);
   void set_room(bool room);  // A replay waits while the disk is full.
@@ -41,7 +42,8 @@ class Inbox final : public Line {
   bool record_outcome(Turn& turn);
   void continue_replay(Turn& turn);
   void replay_page(Turn& turn, Page& page);
-  void answer_replay(Turn& turn, const Result<call::ReplayReport>& report);
+  std::string describe_failed_replay() const;
+  void answer_replay(Turn& turn);
 
   Number first_ = 0;  // The first row that the callback has, or 0.
   std::optional<std::uint64_t> handled_;

@@ -317,7 +317,8 @@ void Line::nudge() {
 std::uint64_t Line::drop(Turn& turn) {
   const auto count = pending();
   if (count > 0) change(turn, Level::kDisk).drop_to = head_.tail;
-  if (head_.replay.runs()) change(turn, Level::kDisk).replay.last = head_.replay.after;
+  if (head_.replay.runs())
+    change(turn, Level::kDisk).replay.abort("the pending events were dropped");
   wake();
   return count;
 }

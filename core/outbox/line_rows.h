@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/words.h"
 #include "core/call/durable_calls.h"
 #include "core/call/fields.h"
 #include "core/store/record.h"
@@ -100,9 +101,16 @@ struct Head {
     WallTime since{};
     Number after = 0, last = 0;  // The SENT rows that remain to be read.
     call::ReplayReport report{};
+    std::string failure{};  // Why the replay has ended early.
 
     bool runs() const { return after < last; }
-    void fields(auto& f) { f.id(id).time(since).number(after).number(last).one(report); }
+    void abort(std::string_view why) {
+      last = after;
+      failure = fit_text(why, limits::kErrorBytes);
+    }
+    void fields(auto& f) {
+      f.id(id).time(since).number(after).number(last).one(report).later(failure, std::string{});
+    }
   } replay{};
 
   void fields(auto& f) {

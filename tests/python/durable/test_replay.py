@@ -1,6 +1,7 @@
 """Replaying the handled events that a durable registration has kept."""
 
 import asyncio
+import random
 import sys
 from datetime import datetime, timezone
 
@@ -58,6 +59,28 @@ def test_a_replay_says_what_is_missing(site):
     with pytest.raises(headrace.Invalid, match=r"several nodes.*bill@bank"):
         shop.outbox.replay("bill", ALWAYS)
     assert heard.numbers == [1]
+
+
+def test_a_replay_fails_if_the_disk_cannot_read_the_kept_events(site):
+    node = site.open("lone")
+    listen(node, durable=KEEPING)
+    noise = random.Random(1).randbytes  # The store must not be able to compress the payloads.
+    payloads = [noise(100_000) for _ in range(20)]
+    for number, payload in enumerate(payloads):
+        send(node, number, payload=payload)
+    settle(node)
+    node.close()
+    node = site.open("lone")  # The opening moves the events from the log to a table.
+    for table in site.folder.glob("lone/**/*.ldb"):
+        with table.open("r+b") as file:  # The kept copy follows the deleted pending copy.
+            if (at := file.read().rfind(payloads[15][50_000:50_016])) >= 0:
+                file.seek(at)
+                file.write(bytes(16))
+    with pytest.raises(headrace.OutcomeUnknown, match=r"has ended after 11 events.*checksum"):
+        node.outbox.replay("bill", ALWAYS)
+    heard = listen(node, durable=KEEPING)
+    send(node, 99)
+    heard.expect(*range(11), 99)  # The first page of 1 MiB was readable.
 
 
 # Kills itself as soon as the replay has queued its first events.

@@ -1,7 +1,7 @@
 add_library(outbox_world OBJECT stream_world.cc)
 target_link_libraries(outbox_world PUBLIC headrace_core_outbox PRIVATE headrace_warnings)
 headrace_kind(outbox_world cold)
-headrace_test(unit_outbox LABELS cpu SOURCES recent_ids_test.cc stream_test.cc LIBRARIES outbox_world headrace_core_outbox)
+headrace_test(unit_outbox LABELS cpu SOURCES recent_ids_test.cc replay_test.cc stream_test.cc LIBRARIES outbox_world headrace_core_outbox)
 if(HEADRACE_SANITIZE)
   return()
 endif()
