@@ -4,6 +4,7 @@
 
 #include "core/call/delivery_codec.h"
 #include "core/call/fields.h"
+#include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -60,8 +61,18 @@ void Job::drop_bulk() {
 }
 
 void Job::drop_large_params() {
-  params_dropped |= params.size() > limits::kToldParams;
+  if (params.size() > limits::kToldParams) {
+    dropped_hook_mark = has_failure_hook_mark();
+    params_dropped = true;
+  }
   if (params_dropped) Bytes().swap(params);
+}
+
+bool Job::has_failure_hook_mark() const {
+  if (params_dropped) return dropped_hook_mark;
+  // The search spares nearly all jobs the decoding.
+  return params.find(kFailureHookMark) != Bytes::npos &&
+         decode_params(params).value_or(ParamSet{}).contains(kFailureHookMark);
 }
 
 void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {

@@ -187,6 +187,9 @@ struct Standing {
   bool delayed(WallTime wall, StoreTime time) const { return waits() || before_due(wall, time); }
 };
 
+// The parameter of a job that a failure hook has caused. See bindings/python/headrace/_job_context.py.
+inline constexpr std::string_view kFailureHookMark = "$on_failure";
+
 struct Job : Standing {
   JobId id;
   std::string topic;
@@ -194,6 +197,7 @@ struct Job : Standing {
   Level level = Level::kDisk;
   AddedBy adder;
   bool params_dropped = false;     // `params` was too large to stay in memory.
+  bool dropped_hook_mark = false;  // The dropped `params` had kFailureHookMark.
   bool damaged = false;            // The errors or notes could not be read.
   std::uint32_t max_attempts = 0;  // 0 means the limit of the task or the queue.
   WallTime added{};
@@ -223,6 +227,7 @@ struct Job : Standing {
   std::size_t memory() const;
   void drop_bulk();  // Frees the payload and large params of a stored job.
   void drop_large_params();
+  bool has_failure_hook_mark() const;  // Also after the parameters were dropped.
   // Prefetches the job into the CPU cache. Thousands of jobs are in flight, which is more than that
   // cache holds. They are mostly handled in the order of their numbers, so code that handles one
   // job warms the job that is kWarmAhead numbers further on.

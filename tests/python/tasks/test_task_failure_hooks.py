@@ -83,6 +83,36 @@ def test_a_hook_needs_neither_a_retained_job_nor_room_in_its_queue(node):
     assert node.queues["alerts"].info().succeeded == 1
 
 
+def test_large_arguments_of_a_deleted_job_cause_a_warning_and_no_loop(node, caplog):
+    app, charge, failures = make_app()
+    large = "x" * 5000
+
+    @app.on_failure
+    def again(failure):
+        if len(failures) < 5:  # Ends the loop if the test fails.
+            charge.enqueue(Decimal(2), large)
+
+    node.queues["default"].set(keep_failed=0)
+    app.declare_tasks(node)
+    with working(app, node):
+        first = charge.enqueue(Decimal(1), large + "$on_failure")
+        settle(node)
+    assert [(failure.id, failure.arguments) for failure in failures] == [(first.id, {})]
+    assert f"gets no arguments for job {first.id}" in caplog.text
+    assert "because a failure hook has caused that job" in caplog.text
+
+
+def test_a_new_hook_skips_a_deleted_job_that_a_hook_has_caused(node):
+    expired = node.jobs.add("shop.charge", {"amount": "2", "$on_failure": True}, expires=0.001)
+    settle(node)
+    app, _, failures = make_app()
+    app.declare_tasks(node)
+    node.jobs.remove(expired.id)
+    with working(app, node):
+        settle(node)
+    assert failures == []
+
+
 def test_each_app_hears_of_its_own_jobs_in_a_workflow(node):
     shop, charge, shop_failures = make_app()
     blog, publish, blog_failures = make_app("blog")

@@ -47,10 +47,11 @@ class FailedJob(Protocol):
     def finished(self) -> datetime | None: ...
 
 
-def describe_failure(job: FailedJob) -> dict[str, Any]:
+def describe_failure(job: FailedJob, params: Mapping[str, Any] | None) -> dict[str, Any]:
     """Returns the parameters that the job of a hook needs, with the names that owners use."""
     names = "id", "topic", "state", "error", "attempt", "finished"
-    return {name: getattr(job, name) for name in names}
+    mark = {AFTER_FAILURE: True} if params and AFTER_FAILURE in params else {}
+    return {name: getattr(job, name) for name in names} | mark
 
 
 def task_function(hook: Callable[[TaskFailure], Any], app: _App) -> Callable[..., Any]:
@@ -91,8 +92,7 @@ def _read_failure(app: _App) -> TaskFailure | None:
     """Returns None if a hook has caused the failed job, so that a hook cannot cause a loop."""
     job = current_job()
     report = job.params
-    params = report["params"] if "params" in report else _fetch_params(app, report["id"])
-    if AFTER_FAILURE in params:
+    if AFTER_FAILURE in report:
         _log.warning(
             "task.hook_skipped",
             "the failure hook %s is not called for job %s at %s, because a failure hook has "
@@ -102,6 +102,7 @@ def _read_failure(app: _App) -> TaskFailure | None:
             report["topic"],
         )
         return None
+    params = report["params"] if "params" in report else _fetch_params(app, report["id"])
     return TaskFailure(
         id=report["id"],
         topic=report["topic"],
@@ -118,6 +119,13 @@ def _fetch_params(app: _App, id: str) -> Mapping[str, Any]:
     try:
         return app.client.jobs.get(id).params or {}
     except NotFound:
+        _log.warning(
+            "task.hook_without_arguments",
+            "the failure hook %s gets no arguments for job %s, because that job has been deleted; "
+            "raise the option keep_failed of the job's queue",
+            current_job().topic,
+            id,
+        )
         return {}
     except (Timeout, Unreachable) as error:  # The hook has not started, so this is no attempt.
         raise HandBack(f"cannot read the arguments of job {id}: {error}") from error

@@ -69,7 +69,7 @@ def _catch_up(
 def _hook_job(hook: str, failed: JobInfo) -> Any:
     """Workers that start together choose the same ID, so they add the job only once."""
     id = hashlib.sha256(f"{hook} {failed.id}".encode()).hexdigest()[:32]
-    return {"topic": hook, "params": describe_failure(failed), "id": id}
+    return {"topic": hook, "params": describe_failure(failed, failed.params), "id": id}
 
 
 def _checksum(topic: str) -> int:

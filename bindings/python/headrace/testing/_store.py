@@ -242,7 +242,7 @@ class MemoryStore:
             return
         app, exception = failed.task.app, failed._exception
         for topic in app._failure_hooks_of(failed.topic):
-            params = describe_failure(failed._info()) | {"params": failed._params}
+            params = describe_failure(failed._info(), failed._params) | {"params": failed._params}
             if exception is not None and failed._started is not None:
                 params["traceback"] = describe(exception, _TRACEBACK_BYTES)[1]
             hook = app.tasks[topic]

@@ -7,11 +7,12 @@
 namespace headrace::job {
 namespace {
 
-// The parameters of a notification, and the traceback.
+// The parameters of a notification, the traceback, and the mark that prevents a loop of hooks.
 Bytes describe_failure(const Job& failed, const ViewContext& from) {
   const Bytes notification = notification_params(failed, from);
   auto params = decode_params(notification).value_or(ParamSet{});
   params.set("traceback", fit_text(failed.traceback, wire::kTracebackBytes));
+  if (failed.has_failure_hook_mark()) params.set(std::string(kFailureHookMark), true);
   return encode(params).value_or(notification);
 }
 
