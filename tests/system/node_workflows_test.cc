@@ -253,9 +253,10 @@ TEST_CASE("The options of a queue apply to parts and parents (BullMQ 1148, 3319)
     for (int n = 0; n < count; ++n) workflow.parts.push_back(leaf(n, "small.part"));
     return workflow;
   };
-  CHECK(node.jobs().add_workflow(with_parts(4)).error().code == Code::kFull);
+  CHECK(node.jobs().add_workflow(with_parts(4)).error().code == Code::kInvalid);
   CHECK(must(node.jobs().count({})).count == 0);
   const auto root = must(node.jobs().add_workflow(with_parts(3)));
+  CHECK(node.jobs().add_workflow(with_parts(3)).error().code == Code::kFull);
   const auto consumer = must(node.consume("small.>", [](RunningJob& job) {
     return job.topic() == "small.part" && job.attempt() == 2 ? JobOutcome::ok()
                                                              : JobOutcome::fail("no");

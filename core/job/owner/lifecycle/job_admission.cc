@@ -1,6 +1,7 @@
 #include "core/job/owner/lifecycle/job_admission.h"
 
 #include <algorithm>
+#include <span>
 
 #include "core/base/check.h"
 
@@ -75,6 +76,29 @@ void apply_task(NewJob& job, const QueueTable& table) {
     job.priority = *task->priority;
     job.fixed_priority = true;
   }
+}
+
+// Fails with kInvalid if the workflow of `jobs[index]` would not even fit into empty queues.
+Result<void> check_workflow_fits(std::span<NewJob> jobs, std::size_t index,
+                                 const QueueTable& table) {
+  while (jobs[index].step->distance > 0) --index;
+  std::map<std::string_view, std::uint64_t> by_queue;
+  for (NewJob& job : jobs.subspan(index + 1)) {
+    if (job.step->distance == 0) break;
+    apply_task(job, table);
+    const std::string& named = job.extras->queue;
+    if (!job.step->wait && (named.empty() || table.find(named) != nullptr))
+      ++by_queue[table.of(job.topic, named).name];
+  }
+  for (const auto& [name, parts] : by_queue) {
+    const QueueSpec& spec = *table.find(std::string(name));
+    if (spec.drop_oldest || parts <= spec.max_length) continue;
+    return fail(Code::kInvalid, "the workflow has " + std::to_string(parts) + " parts in queue " +
+                                    spec.name + ", whose max_length is " +
+                                    std::to_string(spec.max_length) +
+                                    "; raise max_length, or split the workflow");
+  }
+  return {};
 }
 
 void set_times(Job& job, WallTime now, StoreTime time) {
@@ -313,8 +337,12 @@ Result<void> JobAdmission::check_room(const Now& now, AddRequest& add) {
                !is_duplicate(now, add.jobs[i], add, demand);
     if (!is_new) continue;
     auto good = count_job(now, add.jobs[i], add, demand);
-    if (!good) good = add.refuse(i, good.error());
-    if (!good) return good;
+    if (good) continue;
+    // kFull would make the caller try again for ever.
+    if (good.error().code == Code::kFull && add.parent == 0) {
+      if (auto fits = check_workflow_fits(add.jobs, i, *queues_.table()); !fits) good = fits;
+    }
+    if (auto refused = add.refuse(i, good.error()); !refused) return refused;
   }
   for (const auto& [queue, jobs] : demand.by_queue) claims_.added_here(queues_.of(*queue), jobs);
   if (add.joined) return {};
