@@ -126,6 +126,15 @@ def test_a_shell_command_gets_the_chosen_time(site):
             assert not is_running(process)
 
 
+def test_the_refusal_of_a_foreground_worker_names_the_option(site):
+    _, client = site.back_end("--foreground")
+    job, _ = hold(site, client, "held")
+    with pytest.raises(headrace.Invalid, match="`headrace worker` without --foreground"):
+        job.stop(kill_after=0)
+    site.release("held")
+    job.result(DEADLINE)
+
+
 def test_a_handler_that_cannot_be_killed_is_refused(tmp_path):
     def work(job):
         started.append(job.id)
@@ -139,7 +148,9 @@ def test_a_handler_that_cannot_be_killed_is_refused(tmp_path):
         wait_for(lambda: started)
         with pytest.raises(headrace.Invalid, match="kill_after: expected 0 or more"):
             job.stop(kill_after=-1)
-        with pytest.raises(headrace.Invalid, match=f"cannot kill job {job.id}.*neither as a shell"):
+        with pytest.raises(
+            headrace.Invalid, match=f"cannot kill job {job.id}.*needs a shell worker"
+        ):
             job.stop(kill_after=0)
         tally = node.jobs.stop(topic="*", kill_after=0)
         assert (tally, tally.refused, waiting.info().state) == (1, 1, "STOPPED")

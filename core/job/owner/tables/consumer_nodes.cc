@@ -75,8 +75,8 @@ Result<void> ConsumerNodes::check_kill(const Job& job, const Window* window) con
   if (!can_kill) return fail(Code::kUnreachable, refusal("is offline, or has stopped taking jobs"));
   if (node != nullptr && !supports(node->facts.level, Feature::kJobKills))
     return fail(Code::kInvalid, refusal("runs release 0.3 or earlier"));
-  return fail(Code::kInvalid,
-              refusal("runs it neither as a shell command nor in a process of `headrace worker`"));
+  return fail(Code::kInvalid, refusal("cannot kill it, because a kill needs a shell worker, or "
+                                      "`headrace worker` without --foreground"));
 }
 
 void ConsumerNodes::open_all_windows(Turn& turn) {
