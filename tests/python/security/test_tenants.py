@@ -7,6 +7,7 @@ import headrace
 import pydantic
 import pytest
 from credentials import environment, keygen
+from headrace import WorkflowSpec
 from processes import Daemon, run
 from waiting import wait_for
 
@@ -167,6 +168,61 @@ def test_a_tenant_enqueues_a_task_in_the_queue_of_its_topics(site, nodes, at):
         assert (info.queue, "$corrections" in info.params) == ("hall", True)
         with pytest.raises(headrace.Forbidden, match="the queue 'urgent'"):
             measure.using(queue="urgent").enqueue(Reading())
+
+
+@pytest.mark.parametrize("at", [0, 1], ids=["owner", "forwarded"])
+def test_every_job_of_a_tenants_workflow_must_have_one_of_its_topics(site, nodes, at):
+    def workflow(root="hall.sum", part="hall.part", handler="hall.sorry", **options):
+        leaf = WorkflowSpec({"topic": part, **options}, on_error={"topic": handler})
+        return WorkflowSpec({"topic": root}, [WorkflowSpec({"topic": "hall.sum"}, [leaf])])
+
+    with site.connect(nodes[at], "hall") as hall, site.connect(nodes[0], "admin") as admin:
+        admin.queues["of_shop"].set(topics="shop.>")
+        before = admin.jobs.count()
+        for wrong in (
+            workflow(root="shop.sum"),
+            workflow(part="shop.part"),
+            workflow(handler="shop.sorry"),
+            workflow(queue="of_shop"),
+            workflow(params={"$on_failure": True}),
+            WorkflowSpec({"topic": "hall.sum"}, on_error={"topic": "shop.sorry"}),
+        ):
+            with pytest.raises(headrace.Forbidden):
+                hall.jobs.add_workflow(wrong)
+            with pytest.raises(headrace.Forbidden), hall.transaction() as transaction:
+                transaction.add_workflow(wrong)
+        assert admin.jobs.count() == before
+        hall.jobs.add_workflow(workflow())
+        added = admin.jobs.find(newest=True, limit=4)
+        assert admin.jobs.count() == before + 4
+        assert {names(job) for job in added} == {("hall", "hall")}
+
+
+@pytest.mark.parametrize("at", [0, 1], ids=["owner", "forwarded"])
+def test_a_returned_workflow_keeps_the_tenant_who_sees_only_its_own_topics(site, nodes, at):
+    def split(job):
+        part = WorkflowSpec({"topic": "inner.part"}, on_error={"topic": "inner.sorry"})
+        return WorkflowSpec({"topic": "inner.sum"}, [part])
+
+    with (
+        site.node(nodes[0]) as worker,
+        site.connect(nodes[at], "hall") as hall,
+        site.connect(nodes[at], "shop") as shop,
+    ):
+        worker.consume("hall.split", split)
+        root = hall.jobs.add("hall.split")
+        wait_for(lambda: root.info().parts)
+        inner = worker.jobs.find(topic="inner.>", state=["QUEUED", "DELAYED"])
+        assert [names(job) for job in inner] == [("workers", "hall")] * 3
+        for client, id in (hall, inner[0].id), (shop, root.id):
+            with pytest.raises(headrace.Forbidden):
+                client.jobs.get(id)
+            with pytest.raises(headrace.Forbidden):
+                list(client.jobs.parts(id))
+        with pytest.raises(headrace.Forbidden):
+            hall.jobs.stop(root.id)
+        worker.consume("inner.>", lambda job: job.topic)
+        assert root.result(30) == "inner.sum"
 
 
 def test_a_client_cannot_take_the_id_of_a_scheduled_run(site, nodes):
