@@ -1,6 +1,6 @@
 """Run a small, busy render farm on this machine, and serve its web console until Ctrl-C.
 
-Other options, such as --listen, go to `headrace console`.
+Other options, such as --http, go to `headrace console`.
 """
 
 from __future__ import annotations
