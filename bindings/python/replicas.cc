@@ -4,6 +4,7 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "nodes/control/replica_survey.h"
 
 namespace headrace::python {
 namespace {
@@ -62,6 +63,25 @@ py::list list_all_replica_sets(const ReplicasObject& self, const py::object& tim
   return sets;
 }
 
+// Takes a list of OwnerInfo, and returns the names of some of these owners.
+py::list name_owners_with_hidden_jobs(const ReplicasObject& self, const py::list& offline) {
+  std::vector<OwnerInfo> owners;
+  for (const py::handle given : offline) {
+    OwnerInfo& owner = owners.emplace_back();
+    owner.id = NodeId::parse(given.attr("id").cast<std::string>()).value_or(NodeId{});
+    owner.name = given.attr("name").cast<std::string>();
+    if (const py::object jobs = given.attr("unfinished"); !jobs.is_none())
+      owner.unfinished = jobs.cast<std::uint64_t>();
+  }
+  const control::FanOut nodes(self.host->target(), Millis{5000});
+  const auto find = [&]() -> Result<std::vector<OwnerInfo>> {
+    return control::owners_with_hidden_jobs(nodes, owners);
+  };
+  py::list names;
+  for (const OwnerInfo& owner : waiting(find)) names.append(from_text(owner.name));
+  return names;
+}
+
 py::object add_replica_host(const ReplicasObject& self, const py::object& name,
                             const py::object& host, bool wait, const py::object& timeout) {
   const std::string node(to_text(host, "host"));
@@ -101,6 +121,7 @@ void bind_replicas(py::module_& module) {
   const auto host = py::arg("host");
   const auto wait = py::arg("wait").noconvert() = true;
   const auto timeout = [](double seconds) { return py::arg("timeout") = seconds; };
+  module.def("_owners_with_hidden_jobs", name_owners_with_hidden_jobs);
   py::class_<ReplicasObject>(module, "Replicas")
       .def("create", create_replica_set, name, py::arg("hosts"), py::kw_only(), wait,
            py::arg("force").noconvert() = false, timeout(60))

@@ -7,6 +7,7 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "core/base/words.h"
 #include "transport/address.h"
 
 namespace headrace::python {
@@ -41,6 +42,8 @@ void bind_supervised_node(py::module_& module) {
     return span == Millis::max() ? std::numeric_limits<double>::infinity()
                                  : std::chrono::duration<double>(span).count();
   });
+  module.def("_parse_size",
+             [](py::handle size) { return take(parse_size(to_text(size, "size"))); });
   module.def("_complete_address", [](py::handle address) {
     return from_text(transport::complete_address(to_text(address, "address")));
   });

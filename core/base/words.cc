@@ -69,8 +69,9 @@ double bytes_in_unit(std::string_view unit) {
   if (unit.empty() || unit == "b" || unit == "byte" || unit == "bytes") return 1;
   const auto power = std::string_view("kmgt").find(unit.front());
   const auto rest = unit.substr(1);
-  if (power == std::string_view::npos || !(rest.empty() || rest == "b" || rest == "ib")) return 0;
-  return std::pow(rest == "b" ? 1000.0 : 1024.0, static_cast<double>(power + 1));
+  const bool is_binary = rest.empty() || rest == "i" || rest == "ib";
+  if (power == std::string_view::npos || !(is_binary || rest == "b")) return 0;
+  return std::pow(is_binary ? 1024.0 : 1000.0, static_cast<double>(power + 1));
 }
 
 }  // namespace

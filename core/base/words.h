@@ -35,7 +35,7 @@ Result<WallTime> parse_time(std::string_view text);
 std::string format_time(WallTime time);
 
 // Parses bytes, or a number with a unit. kB, MB, GB and TB are powers of 1000. KiB, MiB, GiB and
-// TiB, and their first letters alone, are powers of 1024. kInvalid.
+// TiB, also shortened as in M or Mi, are powers of 1024. kInvalid.
 Result<std::uint64_t> parse_size(std::string_view text);
 // Formats a size in powers of 1000: "512 B", "1.5 MB", "410 GB".
 std::string format_size(std::uint64_t bytes);

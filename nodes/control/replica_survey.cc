@@ -296,4 +296,17 @@ Result<std::vector<ReplicaSetInfo>> list_replica_sets(FanOut nodes) {
   return sets;
 }
 
+std::vector<OwnerInfo> owners_with_hidden_jobs(FanOut nodes, std::vector<OwnerInfo> offline) {
+  if (offline.empty()) return offline;
+  const auto sets = list_replica_sets(std::move(nodes)).value_or(std::vector<ReplicaSetInfo>());
+  std::erase_if(offline, [&](const OwnerInfo& owner) {
+    const auto works_without_it = [&](const ReplicaSetInfo& set) {
+      return (set.state == "healthy" || set.state == "degraded") &&
+             std::ranges::count(set.hosts, owner.id, &ReplicaInfo::id) > 0;
+    };
+    return owner.unfinished == 0U && std::ranges::any_of(sets, works_without_it);
+  });
+  return offline;
+}
+
 }  // namespace headrace::control

@@ -46,6 +46,9 @@ std::string listed_names(const std::vector<std::string>& names);
 Result<ReplicaSurvey> survey_replicas(FanOut nodes);
 // The sets of such a survey.
 Result<std::vector<ReplicaSetInfo>> list_replica_sets(FanOut nodes);
+// Those `offline` owners that may have unfinished jobs. Any owner may have accepted jobs after its
+// last report, except a host of a working replica set, which stores new jobs in its set.
+std::vector<OwnerInfo> owners_with_hidden_jobs(FanOut nodes, std::vector<OwnerInfo> offline);
 
 // The two steps of a survey, for a caller that has the members and asks other questions in the same
 // round. Call nodes.wait() between the steps. `known` is the list of owners, if it has been asked for.

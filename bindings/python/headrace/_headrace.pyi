@@ -40,6 +40,8 @@ from ._schedules import Schedules
 from ._settings import Settings as Settings
 from ._sql.sources import Source
 from ._supervision import _complete_address as _complete_address
+from ._supervision import _owners_with_hidden_jobs as _owners_with_hidden_jobs
+from ._supervision import _parse_size as _parse_size
 from ._supervision import _open_supervised as _open_supervised
 from ._supervision import _options_to_join as _options_to_join
 from ._supervision import _Service as _Service

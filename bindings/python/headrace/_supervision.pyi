@@ -3,9 +3,13 @@
 from typing import Any
 
 from ._headrace import Node
+from ._replicas import Replicas
+from ._reports import OwnerInfo
 from ._types import Seconds
 
 def _complete_address(address: str, /) -> str: ...
+def _parse_size(size: str, /) -> int: ...
+def _owners_with_hidden_jobs(replicas: Replicas, offline: list[OwnerInfo], /) -> list[str]: ...
 def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str, Any]:
     """Completes the keywords of a `Node` that joins the node at `endpoint` as a worker.
 

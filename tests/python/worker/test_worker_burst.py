@@ -8,6 +8,7 @@ import sqlite3
 import headrace
 import pytest
 from headrace import outbox
+from headrace._worker.backlog import BacklogSurvey
 from processes import Daemon
 from replica_sets import Cluster
 from waiting import wait_for
@@ -73,6 +74,21 @@ def test_blocked_jobs_and_offline_owners_are_named_after_max_wait(site, owner):
     assert done.returncode == 1
     assert "excluded by the `nodes` option of queue gpu" in done.stderr
     assert "the owner node birch is offline" in done.stderr
+
+
+@pytest.mark.ci
+def test_an_offline_host_counts_if_its_replica_set_does_not_work(site):
+    with Cluster(site.folder) as cluster:
+        cluster.start("a", "b")
+        cluster.run("replicas", "create", "main", "a", "b")
+        options = {"cluster": cluster.name, "data": site.folder / "own", "owner": "own"}
+        with headrace.Node(name="own", join=cluster["a"].endpoint, **options) as node:
+            survey = BacklogSurvey(node, ["site.pid"], [])
+            wait_for(lambda: survey.measure([]).open_work == [], DEADLINE)
+            wait_for(lambda: len(node.queues["default"].info().owners) == 4, DEADLINE)
+            cluster["b"].kill()
+            offline = "the owner node b is offline or does not answer"
+            wait_for(lambda: offline in survey.measure([]).open_work, DEADLINE, interval=0.2)
 
 
 @pytest.mark.long

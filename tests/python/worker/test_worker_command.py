@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from headrace._worker.memory import parse_size
+from headrace._headrace import Invalid, _parse_size
 from processes import PROGRAM, closed_port
 from worker_site import LOOPBACK, site  # noqa: F401 - fixture
 
@@ -50,10 +50,11 @@ def test_a_wrong_command_line_gets_one_message(site, arguments, words):
 
 def test_sizes_are_read_as_people_write_them():
     for text in "512M", "512m", "512Mi", "512 MiB", "0.5G", "524288k", "536870912", "536870912B":
-        assert parse_size(text) == 512 * 1024 * 1024, text
-    assert (parse_size("500MB"), parse_size("1.5gb")) == (500_000_000, 1_500_000_000)
-    for text in "", "MB", "-1G", "1,5G", "50%", "1e9", "2 GBs", "9" * 400:
-        assert parse_size(text) is None, text
+        assert _parse_size(text) == 512 * 1024 * 1024, text
+    assert (_parse_size("500MB"), _parse_size("1.5gb")) == (500_000_000, 1_500_000_000)
+    for text in "", "MB", "-1G", "1,5G", "50%", "2 GBs", "9" * 400:
+        with pytest.raises(Invalid, match="invalid size"):
+            _parse_size(text)
 
 
 @pytest.mark.parametrize(

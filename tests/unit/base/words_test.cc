@@ -25,6 +25,7 @@ TEST_CASE("A size has a decimal or a binary unit") {
   CHECK(parse_size("512") == 512U);
   CHECK(parse_size("10MB") == 10'000'000U);
   CHECK(parse_size("10 MiB") == 10U << 20U);
+  CHECK(parse_size("10Mi") == 10U << 20U);
   CHECK(parse_size("1.5k") == 1536U);
   CHECK(parse_size("9223372036854775807") == std::uint64_t{INT64_MAX});
   for (const char* text : {"", "MB", "-1", "1 mile", "9223372036854775808", "1e9TB", "nan"}) {

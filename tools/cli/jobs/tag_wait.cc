@@ -40,22 +40,6 @@ int report_tag(const TagWait& wait, const TagCounts& counts) {
   return counts.failed + counts.stopped == 0 ? kDone : kFailure;
 }
 
-// Any other owner may have accepted jobs after its last report. But a host of a replica set stores
-// new jobs in its set, which is an owner of its own.
-std::string first_with_hidden_jobs(const control::FanOut& nodes,
-                                   const std::vector<OwnerInfo>& offline) {
-  if (offline.empty()) return {};
-  const auto sets = control::list_replica_sets(nodes).value_or(std::vector<ReplicaSetInfo>());
-  for (const OwnerInfo& owner : offline) {
-    const auto works_without_it = [&](const ReplicaSetInfo& set) {
-      return (set.state == "healthy" || set.state == "degraded") &&
-             std::ranges::count(set.hosts, owner.id, &ReplicaInfo::id) > 0;
-    };
-    if (owner.unfinished != 0U || std::ranges::none_of(sets, works_without_it)) return owner.name;
-  }
-  return {};
-}
-
 // For a tag that only the jobs of tenants have. Fails with kInvalid if several tenants use the tag.
 Result<TagTenant> only_tenant_of(control::FanOut& nodes, const std::string& tag) {
   JobFilter filter{.limit = 1, .tag = tag, .everywhere = true};
@@ -145,7 +129,8 @@ Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag,
   if (left == 0) left = count(unfinished);
   counts.active = std::min(counts.active, left);
   counts.waiting = left - counts.active;
-  if (good) counts.offline = first_with_hidden_jobs(nodes, offline);
+  if (good) offline = control::owners_with_hidden_jobs(nodes, std::move(offline));
+  if (!offline.empty()) counts.offline = offline.front().name;
   return good.map([&] { return counts; });
 }
 

@@ -6,11 +6,11 @@ import dataclasses
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
-from .._headrace import Error, JobInfo, Node
+from .._headrace import Error, JobInfo, Node, _owners_with_hidden_jobs
 from .._relay import count_pending_rows
 
 if TYPE_CHECKING:
-    from .._reports import OwnerInfo, QueueInfo
+    from .._reports import QueueInfo
     from .._types import JobState
 
 _OTHER_TOPICS = "(others)"  # Queues::kOtherTopics in core/job/queues/queues.h
@@ -56,7 +56,8 @@ class BacklogSurvey:
             queue = self._node.queues[name].info()
             offline |= {owner.id: owner for owner in queue.away}
             delayed_topics |= self._add_queue(backlog, queue, own_nodes)
-        backlog.open_work += self._describe_offline(list(offline.values()))
+        for name in _owners_with_hidden_jobs(self._node.replicas, list(offline.values())):
+            backlog.open_work.append(f"the owner node {name} is offline or does not answer")
         if delayed_topics:
             backlog.open_work += self._find_ready_parent(delayed_topics, offline)
         return backlog
@@ -108,16 +109,6 @@ class BacklogSurvey:
         except Error:
             return False
         return any(metrics[f"headrace_consumer_{kind}"].value for kind in kinds)
-
-    def _describe_offline(self, owners: list[OwnerInfo]) -> list[str]:
-        """A host of a replica set stores its jobs in the set, which is an owner of its own."""
-        sets = self._node.replicas.list() if owners else []
-        hosts = {host.id for one in sets for host in one.hosts}
-        return [
-            f"the owner node {owner.name} is offline or does not answer"
-            for owner in owners
-            if owner.id not in hosts or owner.unfinished
-        ]
 
     def _find_ready_parent(self, topics: set[str], offline: Collection[str]) -> list[str]:
         """The parent in a workflow stays DELAYED for a moment after its last part has finished."""

@@ -10,9 +10,9 @@ from dataclasses import dataclass, fields
 from functools import partial
 from typing import Any, NoReturn
 
-from .._headrace import Invalid, __version__, _complete_address, _to_seconds
+from .._headrace import Invalid, __version__, _complete_address, _parse_size, _to_seconds
 from .errors import UsageError
-from .memory import format_size, parse_size, resident_bytes
+from .memory import format_size, resident_bytes
 
 _MOST_AT_ONCE = 1024  # The limit for the slots of a consumer.
 _DEFAULT_MAX_WAIT = "1m"  # Longer than the default lease, after which a lost job is requeued.
@@ -133,11 +133,10 @@ def _check_modes(given: Mapping[str, Any]) -> None:
 
 
 def _memory_limit(text: str) -> int:
-    if (size := parse_size(text)) is None:
-        raise UsageError(
-            f"argument --max-memory: invalid size {text!r}; give a number with a unit, such as "
-            "500MB, 512MiB or 1.5G"
-        )
+    try:
+        size = _parse_size(text)
+    except Invalid as error:
+        raise UsageError(f"argument --max-memory: {error}") from None
     if size < (used := resident_bytes()):
         raise UsageError(
             f"argument --max-memory: {text!r} is {size} bytes, but a process uses "
