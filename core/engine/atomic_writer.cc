@@ -10,9 +10,12 @@ AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& rela
       owner_(owner),
       relay_(relay),
       of_schedules_{job::AddedBy().with(credential, {})} {
-  owner_.outcomes().publish_by([this](Turn&, const std::vector<BytesView>& events) {
-    return relay_.publish(turn_, events, true).map([&](const auto&) { return relay_.seal(turn_); });
-  });
+  owner_.outcomes().publish_by(
+      [this](Turn&, const std::vector<BytesView>& events, std::string_view holder) {
+        return relay_.publish(turn_, events, true, holder).map([&](const auto&) {
+          return relay_.seal(turn_);
+        });
+      });
 }
 
 void AtomicWriter::commit(Items items, Level level, bool look_up, const job::Origin& from,

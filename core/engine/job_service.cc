@@ -17,6 +17,27 @@ bool passes_failure_on(const job::Job& job) {
          (mode == PartsMode::kFail || mode == PartsMode::kTakeOver);
 }
 
+// A successful completion that outlasts the frame in which it has arrived.
+class HeldCompletion final {
+ public:
+  explicit HeldCompletion(const wire::JobDone& done)
+      : result_(done.result), notes_(done.notes), done_(done) {
+    done_.result = done_.notes = done_.error = done_.traceback = {};
+  }
+
+  std::size_t bytes() const { return result_.size() + notes_.size(); }
+  wire::JobDone done() const {  // Its views point into this object.
+    wire::JobDone whole = done_;
+    whole.result = result_;
+    whole.notes = notes_;
+    return whole;
+  }
+
+ private:
+  Bytes result_, notes_;
+  wire::JobDone done_;
+};
+
 }  // namespace
 
 Result<void> JobService::open(const Snapshot& store, job::QueueTablePtr queues) {
@@ -26,8 +47,10 @@ Result<void> JobService::open(const Snapshot& store, job::QueueTablePtr queues) 
   parts_.owner = std::make_unique<job::JobOwner>(
       node_.random, owner, [this](Turn&, const job::Job& job) { ended(job); });
   parts_.owner->outcomes().name_credentials_by([this](const NodeId& node) {
-    if (node == node_.config.id) return node_.config.credential;
-    return std::string(credential_of(router_.node_identities().find(node)));
+    using Credential = job::JobOutcomes::Credential;
+    if (node == node_.config.id) return Credential{node_.config.credential};
+    const IdentityPtr identity = router_.node_identities().find(node);
+    return Credential{std::string(credential_of(identity)), std::string(holder_of(identity))};
   });
   return parts_.owner->open(turn_, store);
 }
@@ -214,7 +237,7 @@ bool JobService::receive(const NodeId& from, Incarnation life, wire::Kind kind, 
         owner.reports().on_report(turn_, from, std::move(report));
       return true;
     case Kind::kJobFence:
-      if (job::Fence fence; read_message(in, fence)) parts_.job_transfer->on_fence(turn_, fence);
+      if (job::Fence fence; read_message(in, fence)) on_fence(from, fence);
       return true;
     default: return false;
   }
@@ -234,7 +257,51 @@ void JobService::on_done(const NodeId& from, wire::Reader& in) {
   if (!in.ok() || (for_results_.used_up() && done.result.size() > job::kResultInStanding)) return;
   for_results_.take(done.result.size());
   for_results_.hand_on(done.result.size());
+  if (done.outputs > 0 && static_cast<JobEnd::Kind>(done.end) == JobEnd::Kind::kOk) {
+    if (const IdentityPtr worker = router_.node_identities().find(from); is_limited(worker))
+      return check_outputs(from, *worker, done);
+  }
   parts_.owner->completions().on_done(turn_, from, done);
+}
+
+// The owner adds a handler's jobs without lookups, so a new job could take over the ID of a stored
+// job. The consumer repeats a completion that is dropped here.
+void JobService::check_outputs(const NodeId& from, const CallerIdentity& worker,
+                               const wire::JobDone& done) {
+  if (in_lookup_.contains({from, done.job_number})) return;
+  const BytesView outputs = done.result.substr(done.result.size() - done.outputs);
+  auto ids = authorize_outputs(worker, outputs, router_.cluster_facts());
+  if (!ids) return refuse_outputs(from, done, ids.error());
+  if (ids->empty()) return parts_.owner->completions().on_done(turn_, from, done);
+  if (bytes_in_lookup_ >= limits::kUnwrittenBytes || in_lookup_.size() >= limits::kPendingCalls)
+    return;
+  const auto held = std::make_shared<HeldCompletion>(done);
+  in_lookup_.emplace(from, done.job_number);
+  bytes_in_lookup_ += held->bytes();
+  const auto checked = [this, from, held](Turn&, const Result<void>& unused) {
+    in_lookup_.erase({from, held->done().job_number});
+    bytes_in_lookup_ -= held->bytes();
+    if (unused) return parts_.owner->completions().on_done(turn_, from, held->done());
+    if (unused.error().code == Code::kInvalid) refuse_outputs(from, held->done(), unused.error());
+  };
+  parts_.owner->admission().check_unused(std::move(*ids), checked);
+}
+
+void JobService::refuse_outputs(const NodeId& from, wire::JobDone done, const Error& why) {
+  const std::string error = job::outputs_error(why);
+  done.end = static_cast<std::uint8_t>(JobEnd::Kind::kFail);
+  done.error = error;
+  done.result = {};
+  done.outputs = 0;
+  parts_.owner->completions().on_done(turn_, from, done);
+}
+
+// A fence halts the queue. A consumer sends one only in answer to a job of that queue.
+void JobService::on_fence(const NodeId& from, const job::Fence& fence) {
+  if (is_limited(router_.node_identities().find(from)) &&
+      !parts_.owner->consumer_nodes().has_got_job(from, fence.queue))
+    return;
+  parts_.job_transfer->on_fence(turn_, fence);
 }
 
 }  // namespace headrace

@@ -1,6 +1,9 @@
 // JobService: the calls about jobs that this store answers, and the messages of consumers.
 #pragma once
 
+#include <set>
+#include <utility>
+
 #include "core/engine/store_parts.h"
 #include "core/router/add_parts.h"
 
@@ -34,10 +37,16 @@ class JobService final : public Service {
   void ended(const job::Job& job);
   void raise_alarm(const job::Job& job);
   void on_done(const NodeId& from, wire::Reader& in);
+  void check_outputs(const NodeId& from, const CallerIdentity& worker, const wire::JobDone& done);
+  void refuse_outputs(const NodeId& from, wire::JobDone done, const Error& why);
+  void on_fence(const NodeId& from, const job::Fence& fence);
 
   std::vector<Bytes> alarms_;  // EventRows that wait for the Relay to open.
   AddParts partial_adds_;
   ByteBudget for_results_;
+  // The completions that wait for the lookup of their outputs' IDs, by worker and job number.
+  std::set<std::pair<NodeId, std::uint64_t>> in_lookup_;
+  std::size_t bytes_in_lookup_ = 0;
 };
 
 }  // namespace headrace

@@ -26,7 +26,10 @@ void JobTransfer::on_queues_changed() {
 
 void JobTransfer::on_fence(const Now& now, const job::Fence& fence) {
   if (parts_.owner.queues().find(fence.queue) == nullptr) return;
-  fenced_[fence.queue] = {fence.number, now.mono + kFencedFor};
+  Until& fenced = fenced_[fence.queue];
+  // One consumer must not lift the fence of another.
+  if (fence.number < fenced.version && now.mono < fenced.time) return;
+  fenced = {fence.number, now.mono + kFencedFor};
   reconsider();
 }
 

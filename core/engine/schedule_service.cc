@@ -148,7 +148,7 @@ bool ScheduleService::knows_declarations() const {
 void ScheduleService::end_turn() {
   const auto& conditions = parts_.relay->conditions();
   parts_.waiting.release(Awaits::kSchedules, [&](Ticket ticket, call::Any& any) {
-    const auto& call = std::get<call::ChangeSchedule>(any);
+    auto& call = std::get<call::ChangeSchedule>(any);
     if (conditions.view && !parts_.scheduler->must_wait(call) &&
         (call.how != call::ChangeSchedule::How::kPrune || knows_declarations()))
       return change_schedule(ticket, call);
@@ -160,8 +160,60 @@ void ScheduleService::end_turn() {
     parts_.scheduler->move_to(turn_, set);
 }
 
-void ScheduleService::change_schedule(Ticket ticket, const call::ChangeSchedule& call) {
+// Refuses the change of a schedule that is not the worker's, and makes a prune keep all of those.
+Result<void> ScheduleService::limit_to_topics(const CallerIdentity& worker,
+                                              call::ChangeSchedule& call) const {
+  using How = call::ChangeSchedule::How;
+  const auto check = [&](std::string_view name, const StoredSetting& stored) -> Result<void> {
+    schedule::Record record;
+    if (!stored.value) return {};
+    if (!call::from_bytes(*stored.value, record))
+      return role_refusal(worker, "change a schedule that this node cannot read");
+    if (record.ended && call.how == How::kSet) return {};  // The name is free again.
+    return authorize_schedule_change(worker, name, record.definition, record.declarer.kind);
+  };
+  if (call.how == How::kPrune) {
+    parts_.records.for_each(schedule::kRecords, [&](std::string_view name, const auto& stored) {
+      name.remove_prefix(schedule::kRecords.size());
+      if (!check(name, stored)) call.keep.push_back(schedule::name_hash(name));
+    });
+    std::ranges::sort(call.keep);
+    return {};
+  }
+  if (const auto* stored = settings_.find(std::string(schedule::kRecords) + call.name))
+    return check(call.name, *stored);
+  // Two names with one hash would give their runs the same IDs.
+  if (!name_hashes_.contains(schedule::name_hash(call.name))) return {};
+  return role_refusal(worker, "use a name that has the hash of another schedule's name");
+}
+
+Result<ScheduleAnswer> ScheduleService::view_within_topics(const Caller& worker,
+                                                           call::ViewSchedules call) const {
+  const CallerIdentity& identity = *worker.identity;
+  const auto is_hidden = [&](const ScheduleRow& row) {
+    const ScheduleInfo& info = row.info;
+    // The worker would try to correct each outdated schedule that it sees.
+    if (call.outdated && info.declarer.kind != DeclaredBy::kProgram) return true;
+    return !may_see_schedule(identity, info.name, row.definition);
+  };
+  // The caller continues after the last row, so only the last page may be empty.
+  for (;;) {
+    auto answer = parts_.scheduler->view(turn_, call, worker.node);
+    if (!answer || answer->rows.empty()) return answer;
+    call.name = answer->rows.back().info.name;
+    std::erase_if(answer->rows, is_hidden);
+    if (!call.page && answer->rows.empty())
+      return role_refusal(identity, "see a schedule of another topic");
+    if (!answer->rows.empty() || !answer->more) return answer;
+  }
+}
+
+void ScheduleService::change_schedule(Ticket ticket, call::ChangeSchedule& call) {
   parts_.records.deliver();
+  if (const IdentityPtr identity = pending_calls_.at(ticket).caller.identity; is_worker(identity)) {
+    if (auto allowed = limit_to_topics(*identity, call); !allowed)
+      return router_.close_call(ticket, fail(allowed.error()));
+  }
   pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
   parts_.scheduler->change(turn_, call, parts_.room,
                            [this, ticket](Result<ScheduleAnswer> answer, const After& after) {
@@ -175,8 +227,9 @@ void ScheduleService::serve(Ticket ticket, call::ViewSchedules& call) {
   parts_.records.deliver();
   const Caller& caller = pending_calls_.at(ticket).caller;
   const auto asks = caller.kind == Caller::Kind::kNode ? caller.node : node_.config.id;
-  router_.close_call(ticket, body_of(parts_.scheduler->view(turn_, call, asks)),
-                     settings_.stored(turn_));
+  auto answer = is_worker(caller.identity) ? view_within_topics(caller, call)
+                                           : parts_.scheduler->view(turn_, call, asks);
+  router_.close_call(ticket, body_of(std::move(answer)), settings_.stored(turn_));
 }
 
 }  // namespace headrace

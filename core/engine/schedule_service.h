@@ -32,7 +32,9 @@ class ScheduleService final : public Service {
   bool has_consumer(const std::string& topic) const;
   void stop_anywhere(const JobId& job);
   bool knows_declarations() const;
-  void change_schedule(Ticket ticket, const call::ChangeSchedule& call);
+  void change_schedule(Ticket ticket, call::ChangeSchedule& call);
+  Result<void> limit_to_topics(const CallerIdentity& worker, call::ChangeSchedule& call) const;
+  Result<ScheduleAnswer> view_within_topics(const Caller& worker, call::ViewSchedules call) const;
 
   MonoTime prune_at_{};
   std::unordered_set<std::uint64_t> name_hashes_;  // Of all schedules in the shared records.

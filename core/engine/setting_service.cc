@@ -35,6 +35,20 @@ Result<void> check_store_record(const call::ChangeSetting& call, const SharedSet
   return refuse("the value must be a boolean, which is written :=false on the command line");
 }
 
+// The caller takes an empty page for the end of the list.
+std::vector<wire::SettingRecord> visible_page(const SharedSettings& settings,
+                                              const call::ReadSettings& call,
+                                              const IdentityPtr& identity) {
+  auto page = settings.page(call.name, call.after);
+  while (is_worker(identity) && !page.empty()) {
+    const std::string last(page.back().name);
+    std::erase_if(page, [&](const auto& one) { return !may_use_setting(*identity, one.name); });
+    if (!page.empty()) break;
+    page = settings.page(call.name, last);
+  }
+  return page;
+}
+
 }  // namespace
 
 Result<void> SettingService::open(const Snapshot& store) {
@@ -92,7 +106,7 @@ void SettingService::serve(Ticket ticket, call::ReadSettings& call) {
   const auto after = settings_.stored(turn_);
   std::vector<wire::SettingRecord> records;
   if (call.prefix) {
-    records = settings_.page(call.name, call.after);
+    records = visible_page(settings_, call, pending_calls_.at(ticket).caller.identity);
   } else if (const auto* setting = settings_.find(call.name)) {
     records.push_back(
         {call.name, setting->stamp.counter, setting->stamp.node, BytesView(*setting->value)});

@@ -11,7 +11,7 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bo
   std::size_t bytes = 0;
   RetainedRows::Changes retains;
   for (const auto row : rows) {
-    if (ids_.has(lines_.time(now.mono), EventRow::id_of(row))) continue;
+    if (!of_job && ids_.has(lines_.time(now.mono), EventRow::id_of(row))) continue;
     if (!conditions_.room && !of_job) {
       return fail(
           Code::kFull,

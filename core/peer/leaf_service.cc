@@ -7,6 +7,7 @@
 #include "core/base/words.h"
 #include "core/call/calls.h"
 #include "core/context/node_advert.h"
+#include "core/router/authorize.h"
 #include "headrace/limits/membership.h"
 
 namespace headrace {
@@ -38,6 +39,11 @@ bool claims_more_than_a_leaf(const wire::Description& about, const NodeAdvert& a
          !about.data_endpoint.empty() || !about.hosts.empty() || !advert.registrations.empty() ||
          advert.hears_jobs || !advert.succeeds.empty() || !advert.durables.empty() ||
          advert.role != OwnerRole{};
+}
+
+// The log of changes shows the verified credential after the name, which must not imitate that.
+bool is_one_word(std::string_view name) {
+  return std::ranges::none_of(name, [](unsigned char c) { return c <= ' ' || c == 0x7F; });
 }
 
 }  // namespace
@@ -84,10 +90,10 @@ Result<void> LeafService::check_connection(std::uint64_t cluster,
     return fail(Code::kForbidden, "it does not admit the user " + shown(identity->name) +
                                       "; start that node with --allow-user " + identity->name);
   }
-  if (!is_limited(identity)) return {};
+  if (!is_limited(identity) || is_worker(identity)) return {};
   return fail(Code::kForbidden, "the credential " + shown(identity->name) + " has the role " +
                                     std::string(trust::role_name(identity->role)) +
-                                    ", but a leaf needs the role node");
+                                    ", but a leaf needs the role node or worker");
 }
 
 Result<void> LeafService::check_hello(const LeafSource& from, const IdentityPtr& identity,
@@ -104,6 +110,13 @@ Result<void> LeafService::check_hello(const LeafSource& from, const IdentityPtr&
   if (hello.self.id != from.id || hello.self.numbers.incarnation != from.incarnation ||
       from.id != trust::leaf_id(advert->credential_key, hello.key))
     return fail(Code::kForbidden, "the leaf's ID does not follow from its keys");
+  if (!is_one_word(hello.self.about->name))
+    return fail(Code::kInvalid, "the leaf's name has a space or a control character");
+  if (!identity) return {};
+  // An owner takes the topics of its windows only from adverts.
+  for (const job::ConsumerAdvert& consumer : advert->consumers) {
+    if (auto allowed = authorize_consumer(*identity, consumer.topics); !allowed) return allowed;
+  }
   return {};
 }
 

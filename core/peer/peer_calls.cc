@@ -56,7 +56,14 @@ Result<Answer> Peer::answer(const Caller&, call::Hello& call) {
   return greeting;
 }
 
-Result<Answer> Peer::answer(const Caller&, call::ListMembers&) const { return members(turn_); }
+Result<Answer> Peer::answer(const Caller& caller, call::ListMembers&) const {
+  if (!is_worker(caller.identity)) return members(turn_);
+  std::vector<Member> rows;
+  for (const auto& member : node_.membership.members()) {
+    if (member.about().has_store || member.id() == node_.config.id) rows.push_back(describe(member, turn_));
+  }
+  return rows;
+}
 
 Result<Answer> Peer::answer(const Caller&, call::ListRegistrations&) const {
   return node_.events.registrations();

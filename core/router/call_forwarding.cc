@@ -180,8 +180,11 @@ void CallRouter::send_call(Ticket ticket) {
   const auto lane = call::lane_of(*call.question, message);
   if (call.caller.identity &&
       needs_identity(call.caller.identity, *call.question, node_.level_of(*owner))) {
+    auto identity = identity_to_forward(*call.caller.identity, *call.question,
+                                        node_.owners.name_of(*owner), node_.level_of(*owner));
+    if (!identity) return close_call(ticket, fail(identity.error()));
     const Bytes inner = std::exchange(message, {});
-    encode(message, CallOnBehalf{*call.caller.identity, inner});
+    encode(message, CallOnBehalf{std::move(*identity), inner});
   }
   turn_.send(*owner, lane, std::move(message));
   call.repeated = call.state == PendingCalls::State::kAsked;

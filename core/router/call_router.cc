@@ -30,6 +30,17 @@ void demand_id_lookup(call::Any& call) {
   if (auto* transaction = std::get_if<call::Transact>(&call)) transaction->repeat = true;
 }
 
+// Members are trusted with these fields. A leaf could use them to hear of jobs, to make the store
+// wait for records, or to define a schedule in the name of another node.
+void drop_claims_of_leaf(call::Any& call, const MemberRecord& leaf) {
+  if (auto* add = std::get_if<call::AddJobs>(&call)) add->hears = false;
+  if (auto* transaction = std::get_if<call::Transact>(&call)) transaction->announced.clear();
+  if (auto* change = std::get_if<call::ChangeSchedule>(&call)) {
+    change->by.node = leaf.id();
+    change->by.node_name = leaf.about().name;
+  }
+}
+
 // If all jobs of a joined add are refused alike, the call is refused. A node that has forwarded the
 // call then sees, for example, that its owner has retired.
 void tidy_refusals(Result<Answer>& answer, const std::string& node) {
@@ -90,7 +101,9 @@ bool CallRouter::receive_from_node(const NodeId& from, Incarnation life, wire::K
                       .identity = node_identities_.find(from),
                       .leaf = node_.membership.is_leaf(from)};
   switch (kind) {
-    case wire::Kind::kBlob: payloads_.add_piece(turn_.mono, source, in); return true;
+    case wire::Kind::kBlob:
+      payloads_.add_piece(turn_.mono, source, in, holder_of(caller.identity));
+      return true;
     case wire::Kind::kAnswer: on_reply(in, source); return true;
     case wire::Kind::kWaitCause: on_wait_cause(from, in); return true;
     case wire::Kind::kCallOnBehalf: return on_call_on_behalf(caller, in, source);
@@ -193,7 +206,11 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
 
 Result<void> CallRouter::may_call(const Caller& caller, const call::Any& call) const {
   if (!is_limited(caller.identity)) return authorize(caller, call, node_.config);
-  // A node without a store knows neither schedules nor queues. Its owner checks the call again.
+  return authorize(caller, call, node_.config, cluster_facts());
+}
+
+// A node without a store knows neither schedules nor queues. Its owner checks the call again.
+ClusterFacts CallRouter::cluster_facts() const {
   ClusterFacts facts;
   facts.is_of_node = [this](const JobId& job) {
     return std::ranges::any_of(node_.membership.members(),
@@ -203,11 +220,12 @@ Result<void> CallRouter::may_call(const Caller& caller, const call::Any& call) c
     facts.is_of_schedule = [this](const JobId& job) { return store_->is_schedule_id(job); };
     facts.queues = &store_->queues();
   }
-  return authorize(caller, call, node_.config, facts);
+  return facts;
 }
 
 void CallRouter::admit(Ticket ticket, call::Any& call) {
   const auto& open = pending_calls_.at(ticket);
+  if (open.caller.leaf) drop_claims_of_leaf(call, *node_.membership.find(open.caller.node));
   auto allowed = may_call(open.caller, call);
   if (!allowed) ++calls_refused_;
   if (is_limited(open.caller.identity)) demand_id_lookup(call);

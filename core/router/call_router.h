@@ -13,6 +13,7 @@
 
 #include "core/base/metric_list.h"
 #include "core/context/node_context.h"
+#include "core/router/authorize.h"
 #include "core/router/call_actions.h"
 #include "core/router/change_log.h"
 #include "core/router/client_subscriptions.h"
@@ -57,6 +58,7 @@ class CallRouter final {
   // The job that the call waits for has moved to `owner`.
   void follow_job(Ticket ticket, const JobId& job, const NodeId& owner);
   std::vector<OwnerInfo> owners() const;
+  ClusterFacts cluster_facts() const;  // Valid during this turn.
   void metrics(MetricList& out) const;
 
   // --- The node's owner.

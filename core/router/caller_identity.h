@@ -22,7 +22,7 @@ namespace headrace {
 struct CallerIdentity {
   std::string name{};  // Of the credential, or of the other user.
   trust::Role role = trust::Role::kViewer;
-  // If not empty, a client may use only these topics and the topics below them.
+  // If not empty, the caller may use only these topics and the topics below them.
   std::vector<std::string> topics{};
   // The client belongs to another user of this machine. Such an identity has the role node, and
   // stays at the node that verified it.
@@ -43,6 +43,10 @@ IdentityPtr identity_of_other_user(const std::string& user, bool admitted);
 // True for the roles client, viewer and worker.
 inline bool is_limited(const IdentityPtr& identity) {
   return identity && identity->role != trust::Role::kNode;
+}
+
+inline bool is_worker(const IdentityPtr& identity) {
+  return identity && identity->role == trust::Role::kWorker;
 }
 
 // The following three names are empty if the identity has no such name.

@@ -60,8 +60,11 @@ std::optional<Role> role_named(std::string_view name) {
 Result<void> check_certificate(const Certificate& certificate) {
   if (auto good = check_name(certificate.name); !good) return good;
   if (auto good = check_cluster_name(certificate.cluster); !good) return good;
-  if (!certificate.topics.empty() && certificate.role != Role::kClient)
-    return fail(Code::kInvalid, "only the role client can be limited to topics");
+  const bool is_worker = certificate.role == Role::kWorker;
+  if (!certificate.topics.empty() && certificate.role != Role::kClient && !is_worker)
+    return fail(Code::kInvalid, "only the roles client and worker can be limited to topics");
+  if (certificate.topics.empty() && is_worker)
+    return fail(Code::kInvalid, "the role worker needs at least one topic; name it with --topic");
   if (certificate.topics.size() > limits::kIdentityTopics) {
     return fail(Code::kInvalid, "a credential can have at most " +
                                     std::to_string(limits::kIdentityTopics) +

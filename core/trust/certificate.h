@@ -22,8 +22,9 @@ struct Certificate {
   Key key{};
   std::string name{};
   Role role = Role::kNode;
-  std::vector<std::string> topics{};  // Limits a client to these topics and the topics below them.
-  std::string cluster{};              // Limits the credential to this cluster. Empty: any cluster.
+  // Limits a client or a worker to these topics and the topics below them. A worker has some.
+  std::vector<std::string> topics{};
+  std::string cluster{};  // Limits the credential to this cluster. Empty: any cluster.
 
   // An empty name stands for a cluster that is not known yet.
   bool is_valid_in(std::string_view name_of_cluster) const {

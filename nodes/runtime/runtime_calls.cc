@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/answer_time.h"
+#include "core/router/authorize.h"
 #include "headrace/limits/node.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/handlers/job_rounds.h"
@@ -181,6 +182,13 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
   if (auto ours = usable(); !ours) return fail(ours.error());
   if (board_.closed()) return node_closed();
   if (auto valid = board_.check_credential(); !valid) return fail(valid.error());
+  // The stores would refuse the whole advert, and so the node's later consumers too.
+  if (const auto& credential = setup_.protection.security.credential) {
+    const IdentityPtr own = identity_of(credential->certificate);
+    for (const TopicPattern& pattern : config.topics.patterns()) {
+      if (auto allowed = authorize_consumer(*own, pattern.text()); !allowed) return fail(allowed.error());
+    }
+  }
   if (!setup_.internal.supervisor) warn_of_unprotected_authority();  // Otherwise the parent warns.
   auto threads = jobs_.reserve(one_thread ? 1 : config.parallel);
   if (!threads) return fail(threads.error());

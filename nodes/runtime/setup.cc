@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cstdlib>
 #include <set>
@@ -16,6 +17,7 @@
 #include "headrace/limits/shared_memory.h"
 #include "nodes/runtime/hosting.h"
 #include "nodes/storage/data_directory.h"
+#include "nodes/trust/credential_files.h"
 #include "transport/address.h"
 #include "transport/beacon.h"
 #include "transport/system/interfaces.h"
@@ -184,8 +186,23 @@ Result<std::uint16_t> beacon_port(const NodeOptions& options, const transport::E
   return invalid("HEADRACE_BEACON " + shown(text), "give a port from 1 to 65535, or off");
 }
 
+// A node that stays on loopback does not use the default credential, whatever its role is.
+bool runs_with_worker_role(const NodeOptions& options) {
+  const auto is_on_network = [](const std::string& address) {
+    const auto endpoint = in_numbers("", address);
+    return !endpoint || !endpoint->is_loopback();
+  };
+  const bool uses_credential = options.leaf || names_credential(options.credential) || options.lan ||
+                               (!options.listen.empty() && is_on_network(options.listen)) ||
+                               std::ranges::any_of(options.join, is_on_network);
+  const bool is_plain = options.insecure && !wants_migration(options.migrate).value_or(false);
+  return uses_credential && !is_plain && has_worker_role(options.credential);
+}
+
 // Turns off what only a node that listens can use, and refuses what the caller has asked for.
-Result<void> prepare_leaf(NodeOptions& options) {
+Result<void> prepare_leaf(NodeOptions& options, bool has_role) {
+  options.leaf = true;
+  const std::string leaf = has_role ? "a credential with the role worker runs only a leaf, which" : "a leaf";
   const std::pair<const char*, bool> unusable[] = {
       {"data", !options.data.empty()},
       {"listen", !options.listen.empty()},
@@ -195,10 +212,13 @@ Result<void> prepare_leaf(NodeOptions& options) {
       {"allow_users", !options.allow_users.empty()},
       {"shared_memory_size", options.shared_memory_size != 0}};
   for (const auto& [name, given] : unusable) {
-    if (given) return invalid(name, "a leaf stores nothing and listens nowhere; leave out this option or `leaf`");
+    if (given) {
+      return invalid(name, leaf + " stores nothing and listens nowhere; leave out this option" +
+                               (has_role ? ", or use a credential with the role node" : " or `leaf`"));
+    }
   }
   if (options.join.empty() && (options.owner.empty() || is_node_name(options.owner)))
-    return invalid("leaf", "a leaf discovers no nodes; name at least one node in `join`");
+    return invalid("leaf", leaf + " discovers no nodes; name at least one node in `join`");
   options.beacon = options.unix_sockets = options.shared_memory = false;
   return {};
 }
@@ -213,7 +233,9 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   if (auto good = check_tags(options.tags); !good) return fail(good.error());
   complete_peers(options);
   if (auto good = check_peers(options); !good) return fail(good.error());
-  if (auto good = options.leaf ? prepare_leaf(options) : Result<void>(); !good) return fail(good.error());
+  if (const bool has_role = !internal.set && runs_with_worker_role(options); has_role || options.leaf) {
+    if (auto good = prepare_leaf(options, has_role); !good) return fail(good.error());
+  }
   if (auto good = check_kept(options); !good) return fail(good.error());
   if (auto good = check_pool_size(options.shared_memory_size); !good) return fail(good.error());
   options.data = data_directory(options.data);

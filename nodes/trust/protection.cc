@@ -72,9 +72,14 @@ Result<void> choose_cluster(transport::Security& security, const std::string& cl
                   "; change --cluster (Python: cluster=), or use another credential");
 }
 
-Result<void> check_may_be_node(const Protection& protection) {
+tl::unexpected<Error> has_wrong_role(const trust::Certificate& certificate, const char* need) {
+  return fail(Code::kForbidden, "the credential " + shown(certificate.name) + " has the role " +
+                                    std::string(role_name(certificate.role)) + ", but " + need);
+}
+
+Result<void> check_may_be_node(const Protection& protection, bool is_leaf) {
   const auto& own = protection.security.credential->certificate;
-  if (auto good = check_node_role(own); !good) return good;
+  if (auto good = is_leaf ? check_worker_role(own) : check_node_role(own); !good) return good;
   if (!protection.revocations->contains(own.key)) return {};
   return fail(Code::kForbidden, "the credential " + shown(own.name) +
                                     " has been revoked; get a new one with `headrace pair`");
@@ -114,9 +119,17 @@ void warn_of_mode(Protection& protection, const transport::Endpoint& listen) {
 
 Result<void> check_node_role(const trust::Certificate& certificate) {
   if (certificate.role == trust::Role::kNode) return {};
-  return fail(Code::kForbidden, "the credential " + shown(certificate.name) + " has the role " +
-                                    std::string(role_name(certificate.role)) +
-                                    ", but a node or a worker needs the role node");
+  return has_wrong_role(certificate, "a member of the cluster needs the role node");
+}
+
+Result<void> check_worker_role(const trust::Certificate& certificate) {
+  if (certificate.role == trust::Role::kNode || certificate.role == trust::Role::kWorker) return {};
+  return has_wrong_role(certificate, "a worker needs the role node or worker");
+}
+
+bool has_worker_role(std::string_view credential_option) {
+  const auto found = find_credential(credential_option);
+  return found && found->credential && found->credential->certificate.role == trust::Role::kWorker;
 }
 
 Result<Protection> protect_node(const NodeOptions& options, const transport::Endpoint& listen) {
@@ -127,7 +140,7 @@ Result<Protection> protect_node(const NodeOptions& options, const transport::End
     protection = with_credential(options.credential, *mode, options.data);
     if (!protection) return protection;
     if (!protection->security.credential) return fail(lacks_credential(*mode, options, listen));
-    if (auto good = check_may_be_node(*protection); !good) return fail(good.error());
+    if (auto good = check_may_be_node(*protection, false); !good) return fail(good.error());
     if (auto good = choose_cluster(protection->security, options.cluster); !good)
       return fail(good.error());
   }
@@ -151,7 +164,7 @@ Result<Protection> protect_leaf(const NodeOptions& options) {
     return fail(lacks_credential(*mode, options, anywhere));
   }
   security.trusts_local_users = !names_credential(options.credential);
-  if (auto good = check_may_be_node(*protection); !good) return fail(good.error());
+  if (auto good = check_may_be_node(*protection, true); !good) return fail(good.error());
   if (auto good = choose_cluster(security, options.cluster); !good) return fail(good.error());
   return protection;
 }

@@ -21,8 +21,12 @@ struct Protection {
   std::vector<Note> warnings{};                       // To log when the node starts.
 };
 
-// kForbidden: the role of the certificate may not run a node.
+// kForbidden: the role of the certificate may not run a member. Only the role node may.
 Result<void> check_node_role(const trust::Certificate& certificate);
+// kForbidden: the role of the certificate may not run a leaf. The roles node and worker may.
+Result<void> check_worker_role(const trust::Certificate& certificate);
+// Whether the program's credential has the role worker. False if it has none or cannot read it.
+bool has_worker_role(std::string_view credential_option);
 
 // For a node that listens at `listen`. kInvalid, kNotFound, kForbidden.
 Result<Protection> protect_node(const NodeOptions& options, const transport::Endpoint& listen);

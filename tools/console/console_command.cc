@@ -53,10 +53,11 @@ Result<void> read_console_rights(const Options& options, const ClientOptions& li
   if (!protection->security.credential) return {};
   const trust::Certificate& certificate = protection->security.credential->certificate;
   session.role = trust::role_name(certificate.role);
-  if (certificate.role == trust::Role::kClient) {
-    return fail(Code::kForbidden, "the credential " + shown(certificate.name) +
-                                      " has the role client, which may not list what the cluster "
-                                      "holds; use a credential with the role viewer or node");
+  if (certificate.role != trust::Role::kNode && certificate.role != trust::Role::kViewer) {
+    return fail(Code::kForbidden, "the credential " + shown(certificate.name) + " has the role " +
+                                      session.role +
+                                      ", which may not list what the cluster holds; use a "
+                                      "credential with the role viewer or node");
   }
   if (certificate.role == trust::Role::kViewer) {
     session.why_read_only = "The console's credential " + shown(certificate.name) +

@@ -53,6 +53,13 @@ void WorkflowService::metrics(MetricList& out) const {
 // --- Calls that arrive.
 
 void WorkflowService::serve(Ticket ticket, call::ReadParts& call) {
+  // The numbers of jobs count up, and the parts of a workflow may have any topic.
+  const Caller& caller = pending_calls_.at(ticket).caller;
+  if (is_worker(caller.identity) &&
+      !(caller.leaf && parts_.owner->queries().is_dispatched_to(call.number, caller.node))) {
+    return router_.close_call(
+        ticket, role_refusal(*caller.identity, "read the parts of a job that it does not run"));
+  }
   job::read_parts(turn_, table(), call, [this, ticket](Turn& later, Result<Bytes> page) {
     router_.close_call(ticket, std::move(page), later.visible());
   });

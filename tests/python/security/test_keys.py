@@ -64,6 +64,7 @@ def test_keygen_overwrites_nothing_and_uses_up_no_name_when_it_fails(tmp_path):
         ([""], "1 to 128 bytes"),
         (["a", "--role", "admin"], "node, client or viewer"),
         (["a", "--topic", "t"], "--role client"),
+        (["a", "--role", "worker"], "needs at least one topic"),
         (["a", "--role", "client", "--topic", "t..u"], "'t..u'"),
     ],
 )

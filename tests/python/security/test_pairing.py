@@ -47,14 +47,15 @@ def test_the_printed_line_joins_a_machine_that_can_then_use_the_cluster(tmp_path
         run("members", "--node", node.endpoint, **inside(second))
 
 
-def test_the_machine_that_shows_the_code_decides_the_rights_and_the_name(tmp_path):
-    rights = ["--name", "hall", "--role", "client", "--topic", "sensor"]
+@pytest.mark.parametrize("role", ["client", "worker"])
+def test_the_machine_that_shows_the_code_decides_the_rights_and_the_name(tmp_path, role):
+    rights = ["--name", "hall", "--role", role, "--topic", "sensor"]
     with Invitation(tmp_path / "first", *rights) as invitation:
         joined = invitation.join(tmp_path / "second", "--name", "other", "--json")
         code, output, _ = invitation.outcome()
     assert code == 0
     for key in json.loads(joined.stdout), json.loads(output), *listed(tmp_path / "second"):
-        assert (key["name"], key["role"], key["topics"]) == ("hall", "client", ["sensor"])
+        assert (key["name"], key["role"], key["topics"]) == ("hall", role, ["sensor"])
 
 
 def test_a_new_machine_gets_the_revocations_so_far(tmp_path):

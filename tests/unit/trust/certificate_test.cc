@@ -60,6 +60,13 @@ TEST_CASE("A certificate that is altered, cut, extended or foreign is forbidden"
   CHECK(forbidden(test::kSignedRevocation));
 }
 
+TEST_CASE("A certificate with the role worker must name topics") {
+  const auto bytes = kAuthority.certify({kPublicKey, "farm", Role::kWorker, {"shop"}}).value();
+  CHECK(open_certificate(bytes, kAuthority.public_key()).value().role == Role::kWorker);
+  CHECK_FALSE(kAuthority.certify({kPublicKey, "farm", Role::kWorker}));
+  CHECK_FALSE(decode_certificate(contents(4, "worker")));
+}
+
 TEST_CASE("A certificate with an unknown role or field is refused") {
   REQUIRE(decode_certificate(contents(4, "node")));
   CHECK_FALSE(decode_certificate(contents(4, "admin")));

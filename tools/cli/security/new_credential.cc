@@ -24,10 +24,10 @@ void declare_rights(Options& options) {
   auto add = options.group("Rights");
   add("role", text_value("ROLE"),
       "What the credential allows. The role node allows everything, including running a node. The "
-      "role client may publish, subscribe and add jobs. The role viewer may only read. Default: "
-      "node.");
+      "role client may publish, subscribe and add jobs. The role worker may also run jobs, and "
+      "needs --topic. The role viewer may only read. Default: node.");
   add("topic", texts_value("TOPIC"),
-      "Limit a client to TOPIC and the topics below it. May be repeated.");
+      "Limit a client or a worker to TOPIC and the topics below it. May be repeated.");
   add("cluster", text_value("NAME"),
       "Bind the credential to this cluster. Every node and client of the cluster then needs "
       "release 0.4. Default: the credential opens every cluster of the authority.");
@@ -37,11 +37,11 @@ Result<trust::Certificate> requested_certificate(const Options& options, std::st
   const auto role_text = options.has("role") ? options.text("role") : "node";
   const auto role = trust::role_named(plain_name(role_text));
   if (!role) {
-    return fail(Code::kInvalid,
-                "option --role: invalid role " + shown(role_text) + "; use node, client or viewer");
+    return fail(Code::kInvalid, "option --role: invalid role " + shown(role_text) +
+                                    "; use worker, node, client or viewer");
   }
-  if (options.has("topic") && *role != trust::Role::kClient)
-    return fail(Code::kInvalid, "option --topic needs --role client");
+  if (options.has("topic") && *role != trust::Role::kClient && *role != trust::Role::kWorker)
+    return fail(Code::kInvalid, "option --topic needs --role client or --role worker");
   // An unset shell variable must not silently give a credential for all clusters.
   if (options.has("cluster") && options.text("cluster").empty())
     return fail(Code::kInvalid, "option --cluster: the name is empty");
@@ -94,7 +94,12 @@ Result<void> check_can_write_credential(const std::filesystem::path& path, bool 
 }
 
 void tell_needed_release(const trust::Certificate& certificate, bool has_two_authorities) {
-  if (certificate.cluster.empty() && !has_two_authorities) return;
+  if (certificate.cluster.empty() && !has_two_authorities) {
+    if (certificate.role == trust::Role::kWorker)
+      std::cerr
+          << "The role worker needs release 0.4 or later at each node with a data directory.\n";
+    return;
+  }
   std::cerr << "This credential "
             << (has_two_authorities ? "trusts two authorities" : "is bound to a cluster")
             << ", so all nodes and clients need release 0.4 or later.\n";

@@ -178,6 +178,8 @@ void print_joined(const Options& options, const trust::Certificate& certificate,
   }
   std::cout << "Paired as " << certificate_summary(certificate) << ". The credential is in "
             << printable(path.native()) << ".\n";
+  if (certificate.role == trust::Role::kWorker)
+    std::cout << "Start a worker with: headrace worker MODULE:APP --node HOST\n";
   if (certificate.role != trust::Role::kNode) return;
   std::cout << "Start a node with: headrace node --lan"
             << (certificate.cluster.empty() ? "" : " --cluster " + shell_word(certificate.cluster))

@@ -248,6 +248,35 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
   return added;
 }
 
+void JobAdmission::check_unused(std::vector<JobId> ids,
+                                std::function<void(Turn&, Result<void>)> done) {
+  struct Check {
+    std::vector<JobId> ids;
+    std::function<void(Turn&, Result<void>)> done;
+    std::uint64_t began = 0;
+    std::size_t answered = 0;
+    Result<void> good{};
+
+    void refuse(const JobId& id) {
+      good = fail(Code::kInvalid, "the id " + id.hex() + " belongs to another job");
+    }
+  };
+  const auto check =
+      std::make_shared<Check>(Check{std::move(ids), std::move(done), storage_.caller_ids().now()});
+  for (const JobId& id : check->ids) {
+    storage_.caller_ids().begin_lookup(id);
+    storage_.look_up(id, [this, check, id](Turn& turn, const Result<Lookups::Found>& found) {
+      if (!found) check->good = fail(found.error());
+      if (found && found->job) check->refuse(id);
+      if (++check->answered < check->ids.size()) return;
+      for (const JobId& one : check->ids) {
+        if (storage_.caller_ids().end_lookup(one, check->began)) check->refuse(one);
+      }
+      check->done(turn, check->good);
+    });
+  }
+}
+
 Result<void> JobAdmission::check_workflows(const AddRequest& add) const {
   if (std::ranges::none_of(add.jobs, [](const NewJob& job) { return static_cast<bool>(job.step); }))
     return {};

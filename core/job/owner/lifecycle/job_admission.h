@@ -64,6 +64,9 @@ class JobAdmission final {
   // The answer has no IDs for the jobs of a workflow other than its root.
   // Adds without lookups. The jobs share a batch with all rows up to the journal's next cut.
   Result<Added> admit(Turn& turn, AddRequest add);
+  // Looks up the IDs of jobs that go to admit() from an untrusted sender. `ids` must not be empty.
+  // `done` is called in a later turn, with kInvalid if a stored job has one of the IDs, or kStore.
+  void check_unused(std::vector<JobId> ids, std::function<void(Turn&, Result<void>)> done);
   // Stores a numbered job that `lane` has admitted, and makes the job wait.
   void insert(Turn& turn, Job&& job, Lane& lane);
   // While a reason is set, new jobs are refused with it, for example because the disk is full.

@@ -8,6 +8,11 @@
 
 namespace headrace::job {
 
+std::string outputs_error(const Error& why) {
+  return fit_text("a job or event that its handler added was refused: " + why.message,
+                  limits::kErrorBytes);
+}
+
 void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
   if (Notes notes; !done.notes.empty() && call::from_bytes(done.notes, notes))
     storage_.set_notes(turn, *job, std::move(notes));
@@ -28,9 +33,7 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
   if (is_terminal(job->state) || job->waits()) return;
   ++job->attempts;
-  constexpr const char* kRefused = "a job or event that its handler added was refused: ";
-  job->error =
-      added ? Bytes(done.error) : fit_text(kRefused + added.error().message, limits::kErrorBytes);
+  job->error = added ? Bytes(done.error) : outputs_error(added.error());
   job->traceback = done.traceback;
   if (kind == JobEnd::Kind::kCancel) {
     storage_.log_delivery(turn, *job, DeliveryOutcome::kCancelled, job->error);
@@ -49,11 +52,11 @@ Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::Job
   if (done.outputs > 0) {
     auto outputs = read_items(done.result.substr(result.size()), limits::kOutputJobs);
     if (!outputs) return fail(outputs.error());
-    const AddedBy worker =
-        AddedBy{*job->consumer}.with(credential_of_(*job->consumer), job->adder.names->tenant);
+    const Credential credential = credential_of_(*job->consumer);
+    const AddedBy worker = AddedBy{*job->consumer}.with(credential.name, job->adder.names->tenant);
     AddRequest add{std::move(outputs->jobs), worker, job->number};
     if (!outputs->events.empty())
-      add.extra_rows = [&](Turn& now) { return publish_(now, outputs->events); };
+      add.extra_rows = [&](Turn& now) { return publish_(now, outputs->events, credential.holder); };
     if (std::ranges::any_of(add.jobs, [](const NewJob& one) { return one.step->returned; })) {
       const auto link = link_to(turn, *job);
       if (!link) return fail(link.error());

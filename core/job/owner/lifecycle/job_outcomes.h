@@ -7,6 +7,9 @@
 
 namespace headrace::job {
 
+// The error of an attempt whose jobs or events the owner has refused.
+std::string outputs_error(const Error& why);
+
 class JobOutcomes final {
  public:
   JobOutcomes(Random& random, JobStorage& storage, Queues& queues, ActiveJobs& active,
@@ -24,11 +27,15 @@ class JobOutcomes final {
         admission_(admission) {}
 
   // Returns the rows of the events that a handler publishes with its success, or refuses them.
-  using Publish =
-      std::function<Result<WriteBatch>(Turn& turn, const std::vector<BytesView>& events)>;
+  using Publish = std::function<Result<WriteBatch>(Turn& turn, const std::vector<BytesView>& events,
+                                                   std::string_view holder)>;
   void publish_by(Publish publish) { publish_ = std::move(publish); }
-  // Returns the name of a worker's credential, for the jobs that its handlers add.
-  using CredentialOf = std::function<std::string(const NodeId& node)>;
+  // A worker's credential, for the jobs and events that its handlers add.
+  struct Credential {
+    std::string name{};
+    std::string holder{};  // Whose share its retained events use (see Shares). Empty: no limit.
+  };
+  using CredentialOf = std::function<Credential(const NodeId& node)>;
   void name_credentials_by(CredentialOf credential) { credential_of_ = std::move(credential); }
 
   // For a job whose dispatch has ended.
@@ -58,7 +65,7 @@ class JobOutcomes final {
   JobRequeuer& requeuer_;
   JobAdmission& admission_;
   Publish publish_;
-  CredentialOf credential_of_ = [](const NodeId&) { return std::string(); };
+  CredentialOf credential_of_ = [](const NodeId&) { return Credential(); };
   MonoTime workers_met_at_{};
   std::uint64_t retried_ = 0, rerouted_ = 0;
 };

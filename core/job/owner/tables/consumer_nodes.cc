@@ -120,6 +120,12 @@ Window* ConsumerNodes::find_window(const NodeId& node, const wire::WindowId& id)
   return dispatcher_.find({node, id.consumer, queue->second});
 }
 
+bool ConsumerNodes::has_got_job(const NodeId& node, std::string_view queue) const {
+  return std::ranges::any_of(dispatcher_.of(node), [queue](const Window* window) {
+    return window->queue->spec.name == queue && window->newest != 0;
+  });
+}
+
 std::uint64_t ConsumerNodes::unfinished_for_others() const {
   std::map<std::string_view, TopicPattern> patterns;
   for (const auto& [id, node] : nodes_) {

@@ -47,6 +47,8 @@ class ConsumerNodes final {
   }
   Window* find_window(const NodeId& node, const wire::WindowId& id);
 
+  // Whether a present window of the node in this queue has carried a job.
+  bool has_got_job(const NodeId& node, std::string_view queue) const;
   // The unfinished jobs whose topics other live nodes consume. This looks at all lane sets.
   std::uint64_t unfinished_for_others() const;
 

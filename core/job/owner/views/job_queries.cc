@@ -95,6 +95,11 @@ bool JobQueries::surely_runs(const JobId& id) const {
   return active != nullptr && active->job->id == id;
 }
 
+bool JobQueries::is_dispatched_to(std::uint64_t number, const NodeId& node) const {
+  const ActiveJob* active = active_.find(number);
+  return active != nullptr && active->job->dispatch->consumer == node;
+}
+
 void JobQueries::name_workers(JobInfo& info) const {
   if (info.worker.empty() && info.consumer) info.worker = worker_names().find(*info.consumer);
   for (JobDelivery& delivery : info.delivery_log) {

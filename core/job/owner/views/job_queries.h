@@ -22,6 +22,7 @@ class JobQueries final {
   std::vector<JobInfo> find_in_memory(const Now& now, const JobFilter& filter) const;
   bool made(const JobId& id) const { return storage_.numbers().number_in(id) != 0; }
   bool surely_runs(const JobId& id) const;  // False may be wrong.
+  bool is_dispatched_to(std::uint64_t number, const NodeId& node) const;
   // Whether a caller has given this ID to one of the newest jobs.
   bool has_added_lately(const JobId& id) const { return storage_.caller_ids().may_be_recent(id); }
   const WorkerNames& worker_names() const { return storage_.journal().worker_names(); }

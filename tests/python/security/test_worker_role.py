@@ -1,0 +1,110 @@
+"""The role worker, tried with real processes at a secure daemon on loopback."""
+
+import json
+import sys
+import textwrap
+
+import headrace
+import pytest
+from credentials import keygen
+from processes import DEADLINE, Process, run
+from secure_machines import machines  # noqa: F401 - a fixture
+from waiting import wait_for
+
+# ruff: noqa: F811 - the tests take the imported fixture as an argument
+
+REFUSAL = "the credential 'farm' has the role worker for 'shop', so it may not "
+
+BUSY_LEAF = """
+import headrace, sys, time
+with headrace.Node(join=sys.argv[1]) as node:
+    @node.consumer("shop.slow")
+    def slow(job):
+        print("started", flush=True)
+        while not job.stopping:
+            time.sleep(0.01)
+        print("stopped", flush=True)
+
+    try:
+        node.run()
+    except headrace.Forbidden as error:
+        print(error, flush=True)
+"""
+
+
+@pytest.fixture
+def daemon(machines):
+    machines.issue("anvil")
+    keygen(machines.admin, "farm", "worker", ["shop"])
+    return machines.start("anvil")
+
+
+@pytest.fixture
+def farm(machines, daemon):
+    """The path of a credential with the role worker for the topic `shop`."""
+    return str(machines.admin / "farm.cred")
+
+
+def show(machines, daemon, job):
+    return json.loads(machines.command(daemon, "job", "show", job, "--json"))
+
+
+@pytest.mark.ci
+def test_a_worker_runs_the_jobs_of_its_topics_and_is_refused_elsewhere(machines, daemon, farm):
+    foreign = machines.command(daemon, "job", "add", "pay.out").strip()
+    with headrace.Node(join=daemon.endpoint, credential=farm, name="picker") as node:
+        node.consumer("shop.order")(lambda job: job.add(job.params["next"]))
+        node.wait_ready(DEADLINE)
+        assert machines.members(daemon, "leaf") == {"anvil": False, "picker": True}
+
+        next_id = node.jobs.add("shop.order", {"next": "shop.mail"}).result(DEADLINE)
+        assert node.jobs.get(next_id).topic == "shop.mail"
+        forged = node.jobs.add("shop.order", {"next": "pay.out"}, max_attempts=1)
+        with pytest.raises(headrace.JobFailed, match=REFUSAL + "use the topic 'pay.out'"):
+            forged.result(DEADLINE)
+
+        for refused in (
+            lambda: node.consumer("pay.out")(print),
+            lambda: node.consumer("*")(print),
+            lambda: node.jobs.add("pay.out"),
+            lambda: node.jobs.get(foreign),
+            node.jobs.find,
+            node.queues["shop"].set,
+            lambda: node.settings.get("colour"),
+        ):
+            with pytest.raises(headrace.Forbidden, match=REFUSAL):
+                refused()
+
+        listed = run("members", "--json", "--node", daemon.endpoint, env=machines.env("farm"))
+        assert [row["name"] for row in json.loads(listed.stdout)] == ["anvil"]
+    assert show(machines, daemon, foreign)["state"] == "QUEUED"
+    assert machines.command(daemon, "job", "count", "--topic", "pay.out").strip() == "1"
+
+
+@pytest.mark.ci
+def test_the_role_runs_no_member_and_no_console(machines, daemon, farm, tmp_path):
+    for option in ({"data": tmp_path}, {"listen": "127.0.0.1:*"}, {"lan": True}):
+        with pytest.raises(headrace.Invalid, match="the role worker runs only a leaf"):
+            headrace.Node(join=daemon.endpoint, credential=farm, **option)
+    console = run("console", "--node", daemon.endpoint, env=machines.env("farm"), code=1)
+    assert "has the role worker, which may not list" in console.stderr
+
+
+@pytest.mark.ci
+def test_a_revocation_requeues_the_running_job_and_stops_the_leaf(machines, daemon):
+    command = [sys.executable, "-c", textwrap.dedent(BUSY_LEAF), daemon.endpoint]
+    leaf = machines.enter_context(Process(command, env=machines.env("farm")))
+    job = machines.command(daemon, "job", "add", "shop.slow").strip()
+    leaf.stdout.line_with("started")
+    machines.command(daemon, "revoke", "farm")
+    leaf.stdout.line_with("stopped")
+    leaf.stdout.line_with("'farm' has been revoked")
+    assert leaf.wait() == 0
+    wait_for(lambda: show(machines, daemon, job)["state"] == "QUEUED", DEADLINE)
+    assert show(machines, daemon, job)["errors"] == []
+    keys = {key["name"]: key for key in json.loads(machines.administer("keys", "--json").stdout)}
+    assert [keys["farm"][key] for key in ("role", "topics", "revoked")] == [
+        "worker",
+        ["shop"],
+        True,
+    ]
