@@ -16,6 +16,7 @@
 #include "bindings/python/settings.h"
 #include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
+#include "nodes/client/follow_node.h"
 #include "transport/endpoint.h"
 
 namespace headrace::python {
@@ -67,6 +68,7 @@ py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
   options.insecure = is_set("insecure");
   options.migrate = is_set("migrate");
   options.is_private = is_set("private");
+  options.leaf = is_set("leaf");
   const auto named = named_endpoint(node);
   const auto endpoint = named.value_or(std::string(kDefaultEndpoint));
   if (!named)
@@ -83,12 +85,19 @@ py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
   keywords["insecure"] = joining.insecure;
   keywords["migrate"] = joining.migrate;
   keywords["private"] = joining.is_private;
+  keywords["leaf"] = joining.leaf;
   if (!joining.listen.empty()) keywords["listen"] = from_text(joining.listen);
   if (joining.credential != options.credential) {
     keywords["credential"] =
         py::module_::import("os").attr("fsdecode")(from_bytes(joining.credential));
   }
   return keywords;
+}
+
+py::object leaf_advice(const NodeObject& node) {
+  const auto note = client::recommend_leaf(node.node->get().members());
+  if (!note) return py::none();
+  return py::make_tuple(note->code.name(), from_text(note->text));
 }
 
 void close_client(OpenClient& self, const py::object& drain) {
@@ -128,6 +137,7 @@ void bind_client(py::module_& module) {
   bind_client_publish(client);
   bind_client_subscribe(client);
   module.def("_open_client", open_client).def("_options_to_join", keywords_to_join);
+  module.def("_recommend_leaf", leaf_advice);
 }
 
 }  // namespace headrace::python

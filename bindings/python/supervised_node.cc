@@ -16,13 +16,13 @@ namespace {
 // Carries the supervisor past the constructor of Node, which has no argument for it.
 thread_local std::optional<runtime::Supervisor> next_supervisor;
 
-py::object open_supervised(const py::dict& keywords, int socket, const std::string& key,
-                           const py::object& drain, const py::list& cancellable, int stack_signal) {
+py::object open_supervised(const py::object& node_class, const py::dict& keywords, int socket,
+                           const std::string& key, const py::object& drain,
+                           const py::list& cancellable, int stack_signal) {
   runtime::Supervisor supervisor{{to_millis(drain, "drain")}, socket, key, stack_signal};
   for (const auto& topic : cancellable) {
     supervisor.rules.cancellable.emplace(to_text(topic, "topic"));
   }
-  const py::object node_class = py::module_::import("headrace._headrace").attr("Node");
   next_supervisor = std::move(supervisor);
   PyObject* const node = PyObject_Call(node_class.ptr(), py::tuple().ptr(), keywords.ptr());
   next_supervisor.reset();

@@ -1,5 +1,8 @@
 #include "nodes/client/follow_node.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "core/rows/hosts.h"
 #include "core/trust/mode.h"
 #include "headrace/limits/messages.h"
@@ -7,6 +10,9 @@
 
 namespace headrace::client {
 namespace {
+
+// Each member connects to every other member, so the cost for each of them grows with their number.
+constexpr std::ptrdiff_t kMembersWithoutAdvice = 100;
 
 // A mode of a later release counts as the strictest one.
 trust::Mode mode_of(const Listening& listening) {
@@ -19,11 +25,30 @@ bool has_credential(const FollowedNode& node) {
 
 bool chooses_address(const NodeOptions& worker) { return worker.lan || !worker.listen.empty(); }
 
+Result<void> check_can_be_leaf(const FollowedNode& node, const NodeOptions& worker) {
+  const std::pair<const char*, bool> unusable[] = {{"--listen", !worker.listen.empty()},
+                                                   {"--lan", worker.lan},
+                                                   {"--private", worker.is_private},
+                                                   {"--allow-user", !worker.allow_users.empty()}};
+  for (const auto& [option, given] : unusable) {
+    if (!given) continue;
+    return fail(Code::kInvalid,
+                "--leaf or a credential with the role worker makes this worker a leaf, which "
+                "listens nowhere; leave out " +
+                    std::string(option));
+  }
+  if (supports(node.level, Feature::kLeaves)) return {};
+  return fail(Code::kProtocol, "node " + node.name + " runs release " +
+                                   std::string(release_of_level(node.level)) +
+                                   ", which serves no leaves; upgrade that node, or run this "
+                                   "worker without --leaf and with the role node");
+}
+
 Result<void> check_can_meet(const FollowedNode& node, const NodeOptions& worker) {
   const trust::Mode mode = mode_of(node.listening);
   if (mode == trust::Mode::kSecure && worker.insecure) {
     return fail(Code::kInvalid, "node " + node.name +
-                                    " is secure, and does not connect to a worker that listens in "
+                                    " is secure, and does not connect to a worker that uses "
                                     "plain text; leave out --insecure");
   }
   if (mode != trust::Mode::kPlain) return {};
@@ -38,7 +63,10 @@ Result<void> check_can_meet(const FollowedNode& node, const NodeOptions& worker)
     return fail(Code::kInvalid,
                 "node " + node.name +
                     " listens on the network in plain text, and this machine has a credential; to "
-                    "let anyone who can reach this worker run jobs on it, pass --insecure");
+                    "let anyone who can " +
+                    (worker.leaf ? "pose as that node run jobs on this worker"
+                                 : "reach this worker run jobs on it") +
+                    ", pass --insecure");
   }
   return {};
 }
@@ -73,8 +101,10 @@ void follow_host(const FollowedNode& node, NodeOptions& worker) {
 }  // namespace
 
 Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker) {
+  if (auto good = worker.leaf ? check_can_be_leaf(node, worker) : Result<void>(); !good)
+    return fail(good.error());
   if (auto good = check_can_meet(node, worker); !good) return fail(good.error());
-  follow_users(node, worker);
+  if (!worker.leaf) follow_users(node, worker);
   follow_host(node, worker);
 
   const trust::Mode mode = mode_of(node.listening);
@@ -84,6 +114,12 @@ Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker) {
   // On loopback, a node uses the default credential only if the options name it.
   if (mode != trust::Mode::kPlain && !node.credential_named)
     worker.credential = node.default_credential;
+  if (worker.leaf) {
+    // A leaf would use the default credential even beside a plain node on loopback.
+    if (mode == trust::Mode::kPlain && has_credential(node) && !worker.migrate)
+      worker.insecure = true;
+    return worker;
+  }
 
   // The node's choice of plain text does not extend to an address that the caller has chosen. Nor
   // does it extend to a worker with a credential, because a plain node cannot prove who it is.
@@ -95,6 +131,16 @@ Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker) {
     worker.insecure = true;
   }
   return worker;
+}
+
+std::optional<Note> recommend_leaf(const std::vector<Member>& members) {
+  const auto count = std::ranges::count_if(
+      members, [](const Member& member) { return member.state == "alive" && !member.leaf; });
+  if (count <= kMembersWithoutAdvice) return std::nullopt;
+  return Note{LogCode::warning("worker.leaf_recommended"),
+              "the cluster has " + std::to_string(count) +
+                  " members, and each connects to all the others; start the workers with --leaf, "
+                  "so that they connect only to the nodes that have a data directory"};
 }
 
 }  // namespace headrace::client

@@ -1,12 +1,16 @@
 // The rule behind options_to_join(): how a worker listens, given how the node that it joins
-// listens. A pure function; any thread.
+// listens. Pure functions; any thread.
 #pragma once
 
 #include <sys/types.h>
 
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
+#include "core/base/log.h"
+#include "core/wire/protocol_level.h"
 #include "headrace/client.h"
 
 namespace headrace::client {
@@ -25,10 +29,15 @@ struct FollowedNode {
   // and no tags.
   std::string host{};
   std::map<std::string, std::string> tags{};
+  ProtocolLevel level = kProtocolLevel;
 };
 
 // Fills in the options that `worker` leaves open. kInvalid: the node could not connect to a worker
-// with these options.
+// with these options. kProtocol: the worker is a leaf, and the node's release serves no leaves.
 Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker);
+
+// The advice for a worker that is one of these members, if they are so many that it should be a
+// leaf instead.
+std::optional<Note> recommend_leaf(const std::vector<Member>& members);
 
 }  // namespace headrace::client

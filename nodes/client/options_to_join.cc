@@ -8,6 +8,7 @@
 #include <climits>
 #include <utility>
 
+#include "core/trust/mode.h"
 #include "headrace/client.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/endpoint_list.h"
@@ -76,7 +77,8 @@ Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& 
   client::FollowedNode node{.name = client.node_name(),
                             .listening = client.listening(),
                             .on_this_machine = is_own_address(announced->host),
-                            .own_user = ::geteuid()};
+                            .own_user = ::geteuid(),
+                            .level = client::connection_of(client)->greeting().level()};
   node.host = node.on_this_machine ? member->host : short_machine_name();
   if (node.on_this_machine) node.tags = member->tags;
   std::string& host = node.listening.host;
@@ -93,13 +95,20 @@ Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& 
   return node;
 }
 
-// Without this check, a secure node would refuse to list its members, and advise the role viewer.
-Result<void> check_worker_role(Client& client, const ClientOptions& via) {
-  if (!client.listening().security.starts_with("secure")) return {};
+// Whether the credential that the worker will use has the role worker. kForbidden: the role can run
+// no worker. A secure node would otherwise refuse to list its members, and advise the role viewer.
+Result<bool> role_implies_leaf(Client& client, const ClientOptions& via) {
+  const std::string security = client.listening().security;
+  const bool is_plain = trust::mode_named(security) == trust::Mode::kPlain;
+  if (is_plain && !runtime::names_credential(via.credential)) return false;
   const auto found = runtime::find_credential(via.credential);
   if (!found) return fail(found.error());
-  if (!found->credential) return {};
-  return runtime::check_node_role(found->credential->certificate);
+  if (!found->credential) return false;
+  const trust::Certificate& own = found->credential->certificate;
+  if (security.starts_with("secure")) {
+    if (const auto good = runtime::check_worker_role(own); !good) return fail(good.error());
+  }
+  return own.role == trust::Role::kWorker;
 }
 
 }  // namespace
@@ -111,8 +120,10 @@ Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
                           .insecure = options.insecure};
   auto client = Client::connect(via);
   if (!client) return fail(client.error());
-  if (const auto good = check_worker_role(*client, via); !good) return fail(good.error());
-  auto node = describe_node(*client, via, !options.lan && options.listen.empty());
+  const auto implied = role_implies_leaf(*client, via);
+  if (!implied) return fail(implied.error());
+  options.leaf = options.leaf || *implied;
+  auto node = describe_node(*client, via, !options.leaf && !options.lan && options.listen.empty());
   if (!node) return fail(node.error());
 
   node->credential_named = runtime::names_credential(options.credential);

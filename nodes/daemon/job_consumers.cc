@@ -14,7 +14,6 @@
 #include "headrace/limits/messages.h"
 #include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/actions/child_process.h"
-#include "nodes/daemon/actions/command_environment.h"
 #include "nodes/daemon/actions/memory_file.h"
 #include "nodes/daemon/actions/retry.h"
 #include "nodes/daemon/event_json.h"
@@ -98,13 +97,14 @@ Millis grace_of(const RunningJob& job, const std::stop_token& shutdown) {
 }
 
 JobOutcome run_command(const std::vector<std::string>& arguments, const ExitCodes& retry_on,
-                       const Node& node, const std::stop_token& shutdown, RunningJob& job) {
-  auto event = as_event(job, node.id());
+                       const NodeId& node, const NodeAccess& access,
+                       const std::stop_token& shutdown, RunningJob& job) {
+  auto event = as_event(job, node);
   event.payload.clear();
   const auto whole = MemoryFile::with(line(to_json(event.params)) + '\n');
   if (!whole) return outcome_of_failed_start(whole.error().message, 0, retry_on);
   LogLines log(job);
-  ChildProcess child{arguments, command_environment(event, access_to(node), environ), job.payload(),
+  ChildProcess child{arguments, command_environment(event, access, environ), job.payload(),
                      kLongestDuration, limits::kJobPayloadBytes};
   child.environment.push_back("HEADRACE_PARAMS_FILE=" + whole->path());
   child.environment.push_back("HEADRACE_ATTEMPT=" + std::to_string(job.attempt()));
@@ -258,7 +258,8 @@ Result<void> check_consumer(const Declared& declared, const DaemonOptions& optio
 JobConsumers::Handler JobConsumers::command(std::vector<std::string> arguments,
                                             const ExitCodes& retry_on) const {
   return [this, arguments = std::move(arguments), retry_on](RunningJob& job) {
-    return run_command(arguments, retry_on, node_, stop_.get_token(), job);
+    return run_command(arguments, retry_on, node_.id(), access_ ? *access_ : access_to(node_),
+                       stop_.get_token(), job);
   };
 }
 

@@ -14,7 +14,10 @@
 
 #include <atomic>
 #include <list>
+#include <optional>
+#include <utility>
 
+#include "nodes/daemon/actions/command_environment.h"
 #include "nodes/daemon/command_syntax.h"
 #include "nodes/daemon/daemon.h"
 
@@ -30,7 +33,9 @@ class JobConsumers final {
  public:
   using Handler = std::function<JobOutcome(RunningJob&)>;
 
-  explicit JobConsumers(Node& node) : node_(node) {}
+  // The commands call `node`, unless `access` names other nodes. A leaf needs `access`.
+  explicit JobConsumers(Node& node, std::optional<NodeAccess> access = {})
+      : node_(node), access_(std::move(access)) {}
 
   // The first of `arguments` is the program's path.
   Handler command(std::vector<std::string> arguments, const ExitCodes& retry_on) const;
@@ -55,6 +60,7 @@ class JobConsumers final {
   };
 
   Node& node_;
+  const std::optional<NodeAccess> access_;
   std::stop_source stop_;
   std::list<Entry> entries_;
 };

@@ -23,6 +23,8 @@ struct Protection {
 
 // kForbidden: the role of the certificate may not run a node.
 Result<void> check_node_role(const trust::Certificate& certificate);
+// kForbidden: the role of the certificate is neither node nor worker.
+Result<void> check_worker_role(const trust::Certificate& certificate);
 
 // For a node that listens at `listen`. kInvalid, kNotFound, kForbidden.
 Result<Protection> protect_node(const NodeOptions& options, const transport::Endpoint& listen);

@@ -42,6 +42,7 @@ from ._sql.sources import Source
 from ._supervision import _complete_address as _complete_address
 from ._supervision import _open_supervised as _open_supervised
 from ._supervision import _options_to_join as _options_to_join
+from ._supervision import _recommend_leaf as _recommend_leaf
 from ._supervision import _Service as _Service
 from ._types import Overflow, Params, Payload, Seconds
 from .outbox import Relay

@@ -13,8 +13,12 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
     forms and the default of `connect()`.
     """
 
+def _recommend_leaf(node: Node, /) -> tuple[str, str] | None:
+    """Returns the code and the text of a log message if the node sees too many members."""
+
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(
+    node_class: type[Node],
     keywords: dict[str, Any],
     socket: int,
     key: bytes,

@@ -7,7 +7,8 @@
 //   TRACEPARENT, TRACESTATE                         these two headers, if they are valid
 //   HEADRACE_SCHEDULE  _DUE                         the parameters `$schedule` and `$due`
 //   HEADRACE_NODE                                   where `headrace` reaches the daemon
-//   HEADRACE_CREDENTIAL                             the path of the node's credential, never its text
+//   HEADRACE_CREDENTIAL                             the path of the node's credential. Only a
+//                                                   credential of the role worker may be a text.
 //   HEADRACE_MIGRATE                                1 while the node migrates
 //
 // `exec` adds HEADRACE_EVENT: the file that has all of the event as JSON, whatever its size, until
@@ -31,7 +32,8 @@ namespace headrace::daemon {
 // What a command needs to call the node that runs it.
 struct NodeAccess {
   std::string endpoint;
-  std::string credential{};  // An absolute path. Empty if the node has no credential file.
+  // An absolute path, or the text of a credential with the role worker. Otherwise empty.
+  std::string credential{};
   bool migrate = false;
 };
 NodeAccess access_to(const Node& node);

@@ -236,7 +236,9 @@ class Client {
 // `listen` or `lan`, the worker listens on the network in plain text only if you set `insecure`.
 // A worker on the node's machine takes the node's host and tags. On another machine, the worker's
 // host is that machine's name. See docs/operations/hosts.md.
-// kInvalid: the node could not connect to a worker with your `insecure` or `credential`.
+// A leaf gets no address. A credential with the role worker sets `leaf`.
+// kInvalid: the node could not connect to a worker with your `insecure` or `credential`, or a leaf
+// has an option for listening. kProtocol: the node's release serves no leaves.
 Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options = {});
 
 }  // namespace headrace

@@ -93,3 +93,51 @@ TEST_CASE("a worker admits the users of a private node on the same machine") {
   CHECK(remote.is_private);
   CHECK(remote.allow_users.empty());
 }
+
+TEST_CASE("a leaf takes the host and the credential of its node, but no address and no users") {
+  const FollowedNode node{
+      .listening = {.host = "*", .lan = true, .security = "secure", .admitted_users = {0, 1000}},
+      .default_credential = "/paired",
+      .host = "birch"};
+  const auto leaf = follow_node(node, {.leaf = true}).value();
+  CHECK(leaf.listen.empty());
+  CHECK_FALSE((leaf.lan || leaf.insecure || leaf.is_private));
+  CHECK(leaf.allow_users.empty());
+  CHECK(leaf.credential == "/paired");
+  CHECK(leaf.tags.at("headrace.host") == "birch");
+}
+
+TEST_CASE("a leaf with a default credential follows a plain node only on loopback") {
+  FollowedNode node{.listening = {.host = "127.0.0.1"}, .default_credential = "/paired"};
+  CHECK(follow_node(node, {.leaf = true}).value().insecure);
+  node.listening.host = "*";
+  const auto refused = follow_node(node, {.leaf = true});
+  REQUIRE_FALSE(refused);
+  CHECK_THAT(refused.error().message, Catch::Contains("pass --insecure"));
+  CHECK(follow_node(node, {.insecure = true, .leaf = true}));
+}
+
+TEST_CASE("a leaf refuses the options for listening, and a node of an older release") {
+  const auto refusal = [](ProtocolLevel level, NodeOptions leaf) {
+    leaf.leaf = true;
+    const auto refused = follow_node({.listening = {.host = "127.0.0.1"}, .level = level}, leaf);
+    REQUIRE_FALSE(refused);
+    return refused.error().message;
+  };
+  CHECK_THAT(refusal(kProtocolLevel, {.listen = "tcp://*:1"}), Catch::EndsWith("out --listen"));
+  CHECK_THAT(refusal(kProtocolLevel, {.lan = true}), Catch::EndsWith("out --lan"));
+  CHECK_THAT(refusal(kProtocolLevel, {.is_private = true}), Catch::EndsWith("out --private"));
+  CHECK_THAT(refusal(kProtocolLevel, {.allow_users = {"ada"}}), Catch::EndsWith("--allow-user"));
+  CHECK_THAT(refusal(3, {}), Catch::Contains("release 0.3, which serves no leaves"));
+}
+
+TEST_CASE("a worker is advised to be a leaf if over 100 members are alive") {
+  Member member;
+  member.state = "alive";
+  std::vector<Member> members(102, member);
+  members[0].state = "dead";
+  members[1].leaf = true;
+  CHECK_FALSE(client::recommend_leaf(members));
+  members.push_back(member);
+  CHECK_THAT(client::recommend_leaf(members).value().text, Catch::Contains("101 members"));
+}

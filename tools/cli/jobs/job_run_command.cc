@@ -7,9 +7,12 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "headrace/limits/jobs.h"
+#include "nodes/client/endpoint_list.h"
+#include "nodes/client/follow_node.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/service_manager.h"
 #include "nodes/runtime/setup.h"
+#include "nodes/trust/credential_files.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/daemon/daemon_signals.h"
 #include "tools/cli/json.h"
@@ -38,7 +41,11 @@ void declare_run(Options& options) {
       "retry-on", text_value("CODES"),
       "More exit codes that only fail the attempt, as 75 does: for example 1,3-5, or \"any\".")(
       "no-pause", "Keep receiving jobs after 10 failures in a row, even if other workers succeed.");
-  options.group("Network")("lan", "Listen on all interfaces, and discover nodes on the LAN.")(
+  options.group("Network")(
+      "leaf",
+      "Listen nowhere, and connect only to the nodes that have a data directory. A credential with "
+      "the role worker implies this.")("lan",
+                                       "Listen on all interfaces, and discover nodes on the LAN.")(
       "listen", text_value("ENDPOINT"),
       "The address or interface to listen on. Without --listen and --lan, the worker listens as "
       "its --node does.");
@@ -156,8 +163,10 @@ Result<NodeOptions> wait_for_daemon(const Options& options, const NodeOptions& g
   }
 }
 
-Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSignals& signals,
+// Completes `given`, so that it holds the options of the returned node.
+Result<Node> join_as_worker(const Options& options, NodeOptions& given, DaemonSignals& signals,
                             const LogWriter& writer) {
+  given.leaf = options.has("leaf");
   given.name = options.text_or_empty("name");
   given.listen = transport::complete_address(options.text_or_empty("listen"));
   const auto client = client_options(options, {}, {});
@@ -168,6 +177,7 @@ Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSig
   const auto chosen = wait_for_daemon(options, given, signals, writer.log());
   if (!chosen) return fail(chosen.error());
   const bool follows = chosen->listen != given.listen;
+  given = *chosen;
   const runtime::InternalOptions internal{.log = writer.sink()};
   auto node =
       follows ? open_beside_daemon(*chosen, internal) : runtime::open_node(*chosen, internal);
@@ -175,10 +185,42 @@ Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSig
   if (follows) tell_followed_address(*node, *chosen);
   if (node->wait_ready(Millis{10'000})) return node;
   if (const auto valid = runtime::check_credential(*node); !valid) return fail(valid.error());
-  return fail(Code::kUnreachable,
-              "the node at " + options.text("node") + " cannot reach this worker at " +
-                  node->endpoint() +
-                  "; check the firewall, or choose another address with --listen or --lan");
+  if (chosen->leaf) {
+    return fail(Code::kUnreachable,
+                "no node with a data directory has admitted this leaf, which has joined through " +
+                    chosen->join.front() +
+                    "; check that such a node runs, and that this machine reaches all its ports "
+                    "at the address that `headrace members` shows");
+  }
+  return fail(
+      Code::kUnreachable,
+      "the node at " + options.text("node") + " cannot reach this worker at " + node->endpoint() +
+          "; check the firewall, or choose another address with --listen or --lan, or pass --leaf");
+}
+
+// A leaf listens nowhere, so its commands call the nodes that the leaf has joined through.
+std::optional<daemon::NodeAccess> access_for_commands(const Node& node, const NodeOptions& chosen) {
+  if (!chosen.leaf) return std::nullopt;
+  auto access = daemon::access_to(node);
+  access.endpoint = client::join_endpoints(chosen.join);
+  const char* text = std::getenv("HEADRACE_CREDENTIAL");
+  if (!access.credential.empty() || text == nullptr) return access;
+  const auto found = runtime::find_credential(text);
+  if (found && found->credential && found->credential->certificate.role == trust::Role::kWorker)
+    access.credential = text;
+  return access;
+}
+
+// Returns at a signal, or when the node's credential has been revoked.
+void wait_for_end(const Node& node, bool is_leaf, DaemonSignals& signals, const Log& log) {
+  bool may_advise = !is_leaf;
+  while (signals.next(Millis{1'000}) != DaemonSignals::Wish::kEnd &&
+         runtime::check_credential(node)) {
+    if (const auto advice = may_advise ? client::recommend_leaf(node.members()) : std::nullopt) {
+      log(advice->code, advice->text);
+      may_advise = false;
+    }
+  }
 }
 
 }  // namespace
@@ -213,14 +255,14 @@ int run_job_run(const Arguments& arguments) {
 
   DaemonSignals signals;
   daemon::ServiceManager manager;
-  auto node = join_as_worker(options, std::move(chosen), signals, writer);
+  auto node = join_as_worker(options, chosen, signals, writer);
   if (!node) return node.error().code == Code::kClosed ? kDone : ended(options, node.error());
   writer.set_node(node->name());
   auto command = options.all("command");
   auto program = daemon::find_program(command.front());
   if (!program) return ended(options, program.error());
   command.front() = std::move(*program);
-  daemon::JobConsumers consumers(*node);
+  daemon::JobConsumers consumers(*node, access_for_commands(*node, chosen));
   const auto handler = [run = consumers.command(std::move(command), *retry_on),
                         lines = run_lines_of(options)](RunningJob& job) {
     return run_and_tell(run, job, lines);
@@ -233,9 +275,7 @@ int run_job_run(const Arguments& arguments) {
   std::cerr << "headrace: " + node->name() + " runs the jobs at " + options.text("topic") + '\n';
   auto watcher = manager.watch(*node);
   manager.ready(node->name() + " runs the jobs at " + options.text("topic"));
-  while (signals.next(Millis{1'000}) != DaemonSignals::Wish::kEnd &&
-         runtime::check_credential(*node))
-    continue;
+  wait_for_end(*node, chosen.leaf, signals, writer.log());
   manager.stopping("Waiting for running jobs");
   signals.end_at_the_next([] {});
   consumers.drain(*drain);

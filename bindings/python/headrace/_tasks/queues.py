@@ -6,11 +6,11 @@ that differ from that declaration, so an operator's change outlasts a restart of
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from .. import _log
-from .._headrace import Full, Node
+from .._headrace import Forbidden, Full, Node
 from .records import READY_WITHIN, is_running, keep_checking, setting_name
 
 Queues = Mapping[str, Mapping[str, Any]]
@@ -33,6 +33,25 @@ def declare(app_name: str, wanted: Queues, node: Node) -> None:
         _log.warning("task.queues_not_applied", message, error)
     subject = f"the queues of the app {app_name}"
     keep_checking(subject, lambda: _apply(name, wanted, node, overrule=False), _CHECK_EVERY)
+
+
+def create_missing(names: Collection[str], node: Node) -> list[str]:
+    """Creates the queues that do not exist, with the default options. Returns their names."""
+    missing = sorted(names)
+    try:
+        missing = sorted(set(names) - set(node.queues)) if names else []
+        for name in missing:
+            node.queues[name].set()
+    except Forbidden as error:
+        _log.warning(
+            "task.queues_not_created",
+            "cannot make sure that these queues exist: %s; create each with `headrace queue set "
+            "NAME`, because a job cannot be added to a missing queue (%s)",
+            ", ".join(missing),
+            error,
+        )
+        return []
+    return missing
 
 
 def _apply(name: str, wanted: Queues, node: Node, *, overrule: bool) -> bool:

@@ -48,6 +48,7 @@ class Assignment:
     max_memory: int | None
     drain: float
     log_level: str | None
+    file_limit: int | None = None  # The soft limit of open files. None keeps the parent's limit.
     node_key: str = ""
 
     def to_line(self) -> str:

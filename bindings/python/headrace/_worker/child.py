@@ -12,13 +12,15 @@ import time
 from typing import TYPE_CHECKING
 
 from .. import _failure, _log
-from .._headrace import _open_supervised
+from .._headrace import Node, _open_supervised
 from .._tasks.app import App
 from . import channel, logs, stacks
 from .channel import Assignment, Channel
 from .consumers import LOOK_EVERY, RETURN_WITHIN, Consumers
 from .exit_limit import limit_exit
+from .file_limit import set_file_limit
 from .handlers import Budget, JobBudget, MemoryBudget
+from .leaves import LeafNode
 from .lifeline import die_with_parent, kill_process_group
 from .loading import load_app
 from .ports import open_on_admitted_ports
@@ -50,10 +52,11 @@ class Child:
         given = self._assignment
         key = bytes.fromhex(given.node_key)
         cancellable = [topic for topic, task in self._app.tasks.items() if task.is_async]
+        kind = LeafNode if given.node_keywords.get("leaf") else Node
         node = open_on_admitted_ports(
             given.node_keywords,
             lambda chosen: _open_supervised(
-                chosen, self._parent.fileno(), key, given.drain, cancellable, stacks.SIGNAL
+                kind, chosen, self._parent.fileno(), key, given.drain, cancellable, stacks.SIGNAL
             ),
         )
         with node, self._app.running_on(node):
@@ -164,6 +167,8 @@ def main() -> None:
 
 
 def _run(assignment: Assignment, parent: Channel) -> Child:
+    if assignment.file_limit is not None:
+        set_file_limit(assignment.file_limit)
     with contextlib.suppress(OSError):  # A deploy may have removed the folder.
         os.chdir(assignment.folder)
     sys.path[:], sys.argv[:] = assignment.path, assignment.argv

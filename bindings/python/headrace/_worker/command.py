@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import os
 import signal
@@ -12,8 +13,9 @@ from collections.abc import Callable
 
 from .. import _log
 from .._connect import connect
-from .._headrace import Error, Invalid, Node
+from .._headrace import Error, Forbidden, Invalid, Node
 from .._tasks.app import App
+from .._tasks.queues import create_missing
 from . import logs, reloader
 from .backlog import BacklogSurvey
 from .burst import Burst
@@ -23,6 +25,7 @@ from .exit_limit import limit_exit
 from .file_limit import raise_file_limit
 from .foreground import Foreground
 from .launcher import Launcher
+from .leaves import LeafAdvice, with_current_seeds
 from .loading import load_app
 from .nodes import open_node
 from .options import Options, parse
@@ -65,7 +68,7 @@ def _start(
             logs.configure(options.log_level)
             with Signals(signal.SIGCHLD) as signals:
                 return reloader.Reloader(options.app, signals).run()
-        raise_file_limit()
+        file_limit = raise_file_limit()
         service = Service(options.http)
         launcher = Launcher(options)
         reset_signals()
@@ -73,7 +76,7 @@ def _start(
         reset_signals()
         logs.configure(options.log_level)
         with service.serving():
-            _run(launcher.anchor(options), app, prepare, service, launcher)
+            _run(launcher.anchor(options), app, prepare, service, launcher, file_limit)
     except (WorkerError, Error) as error:
         return _report(error, json_errors)
     except KeyboardInterrupt:  # No job has started yet.
@@ -120,6 +123,7 @@ def _run(
     prepare: Callable[[Node], None],
     service: Service,
     launcher: Launcher,
+    first_file_limit: int,
 ) -> None:
     node, child_keywords = open_node(options, app)
     endpoint = node.endpoint if options.data is not None else child_keywords["join"][0]
@@ -136,10 +140,24 @@ def _run(
         max_memory=options.max_memory,
         drain=options.drain,
         log_level=options.log_level,
+        # A leaf needs few files, and some programs that tasks start fail with a high limit.
+        file_limit=first_file_limit if child_keywords["leaf"] else None,
     )
+    advice = LeafAdvice(node, uses_leaves=child_keywords["leaf"])
+
+    def assign() -> Assignment:
+        keywords = with_current_seeds(child_keywords, node)
+        return dataclasses.replace(assignment, node_keywords=keywords)
+
+    def check() -> None:
+        node._check_credential()
+        advice.check()
+
     with Signals(signal.SIGCHLD) as signals, node, service.watching(node):
         service.set_trouble("the worker has not started its processes yet")
         node._warn_of_unprotected_authority()
+        if options.burst and child_keywords["leaf"]:
+            _check_may_count_jobs(node)
         _create_queues(options, app, node)
         app.declare_tasks(node)
         prepare(node)
@@ -151,7 +169,7 @@ def _run(
         else:
             # Generated names coincide by chance, and the processes of two workers must differ.
             name = options.name or f"{node.name}-{node.id[:4]}"
-            runner = Supervisor(launcher, assignment, options.processes, name, signals, outcomes)
+            runner = Supervisor(launcher, assign, options.processes, name, signals, outcomes)
         burst = Burst(BacklogSurvey(node, app.tasks, options.queues), options.max_wait, signals)
 
         def on_ready() -> None:
@@ -168,7 +186,7 @@ def _run(
                 on_ready=on_ready,
                 on_stop=service.stopping,
                 set_trouble=service.set_trouble,
-                check=node._check_credential,
+                check=check,
             )
     if options.burst:
         burst.conclude()
@@ -191,18 +209,26 @@ def _client_environment(
     return environment
 
 
+def _check_may_count_jobs(node: Node) -> None:
+    try:
+        node.queues.info()
+    except Forbidden as error:
+        raise WorkerError(f"--burst must count the waiting jobs, but {error}") from None
+    except Error:  # The burst waits for an owner that is offline.
+        pass
+
+
 def _create_queues(options: Options, app: App, node: Node) -> None:
     """Creates the missing queues that a task or --queues names, because a job needs its queue."""
     named = {task.options.get("queue") or "default" for task in app.tasks.values()}
     named = named.union(options.queues) - {"default", *app.queues}  # The app creates its own.
-    for name in sorted(named - set(node.queues)) if named else ():
-        node.queues[name].set()
+    for name in create_missing(named, node):
         _log.info("worker.queue_created", "created the queue %s with the default options", name)
 
 
 def _announce(options: Options, app: App, node: Node, endpoint: str, service: Service) -> None:
     tasks = sorted(app.tasks)
-    place = f"has joined {endpoint}"
+    place = f"has joined {endpoint}" + ("" if node.endpoint else " as a leaf")
     if options.data is not None:
         place = f"stores jobs in {options.data} and listens on {endpoint}"
     sizes = "in the foreground" if options.foreground else f"processes: {options.processes}"

@@ -8,9 +8,15 @@ import resource
 _WANTED = 65_536
 
 
-def raise_file_limit() -> None:
-    """Raises the soft limit as far as the hard limit allows. Never lowers it."""
+def raise_file_limit() -> int:
+    """Raises the soft limit as far as the hard limit allows, and returns the earlier soft limit."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft < _WANTED:
-        with contextlib.suppress(OSError, ValueError):  # A sandbox may refuse the change.
-            resource.setrlimit(resource.RLIMIT_NOFILE, (min(_WANTED, hard), hard))
+        set_file_limit(min(_WANTED, hard))
+    return soft
+
+
+def set_file_limit(soft: int) -> None:
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    with contextlib.suppress(OSError, ValueError):  # A sandbox may refuse the change.
+        resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))

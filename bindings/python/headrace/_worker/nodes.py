@@ -11,6 +11,7 @@ from .._connect import connect
 from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _options_to_join
 from .._tasks.app import App
 from .errors import UsageError, WorkerError
+from .leaves import LeafNode
 from .options import Options
 from .ports import open_on_admitted_ports
 
@@ -34,7 +35,9 @@ def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
 def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Node, dict[str, Any]]:
     endpoint = named or _DEFAULT_ENDPOINT
     try:
-        keywords = _options_to_join(named, **_shared_keywords(options), **_own_keywords(options))
+        keywords = _options_to_join(
+            named, leaf=options.leaf, **_shared_keywords(options), **_own_keywords(options)
+        )
     except (Unreachable, Timeout) as error:
         raise WorkerError(
             f"no node answers at {endpoint}; pass --data DIR to store the jobs in this worker, "
@@ -45,6 +48,8 @@ def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Nod
             f"the node at {endpoint} belongs to the cluster {keywords['cluster']!r}, not "
             f"{cluster!r}; check --node and --cluster"
         )
+    if keywords["leaf"]:
+        return _open_leaf(keywords, runs_jobs=options.foreground), keywords
     _check_release(options, endpoint)
     node = open_on_admitted_ports(keywords, lambda chosen: Node(**chosen))
     try:
@@ -53,13 +58,27 @@ def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Nod
         node.close()
         raise WorkerError(
             f"the node at {endpoint} cannot reach this worker at {node.endpoint}; check the "
-            "firewall, or choose another address with --listen or --lan"
+            "firewall, or choose another address with --listen or --lan, or pass --leaf"
         ) from None
     # Through the parent, a new child finds the cluster even if the first seed has gone.
     keywords["join"] = [*keywords["join"], node.endpoint]
     if keywords.get("listen"):
         keywords["listen"] = re.sub(r":\d+$", ":*", keywords["listen"])
     return node, keywords
+
+
+def _open_leaf(keywords: dict[str, Any], runs_jobs: bool) -> Node:
+    node = (LeafNode if runs_jobs else Node)(**keywords)
+    try:
+        node.wait_ready(_JOIN_WITHIN)
+    except Timeout:
+        node.close()
+        raise WorkerError(
+            "no node with a data directory has admitted this leaf, which has joined through "
+            f"{keywords['join'][0]}; check that such a node runs, and that this machine reaches "
+            "all its ports at the address that `headrace members` shows"
+        ) from None
+    return node
 
 
 def _check_release(options: Options, endpoint: str) -> None:
@@ -89,7 +108,7 @@ def _open_store(
             f"{error}; to add a worker to a running daemon or worker, leave out --data"
         ) from None
     try:
-        return node, _options_to_join(node.endpoint, **shared)
+        return node, _options_to_join(node.endpoint, leaf=options.leaf, **shared)
     except BaseException:
         node.close()
         raise

@@ -46,6 +46,7 @@ class Options:
     database: list[str]
     database_password_file: str | None
     name: str | None
+    leaf: bool
     listen: str | None
     replica_listen: str | None
     http: str | None
@@ -276,6 +277,12 @@ def _add_node_options(add: Callable[..., object]) -> None:
         help="Read the password for each PostgreSQL URL of --database from FILE.",
     )
     add("--name", help="Display name. The processes are called NAME-1, NAME-2 and so on.")
+    flag(
+        "--leaf",
+        help="Listen nowhere, and connect only to the nodes that have a data directory. With "
+        "--data, this applies to the processes that run jobs. A credential with the role worker "
+        "implies this.",
+    )
     add(
         "--listen",
         metavar="ENDPOINT",

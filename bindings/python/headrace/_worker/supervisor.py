@@ -30,7 +30,7 @@ class Supervisor:
     def __init__(
         self,
         launcher: Launcher,
-        assignment: Assignment,
+        assign: Callable[[], Assignment],
         size: int,
         name: str,
         signals: Signals,
@@ -39,7 +39,8 @@ class Supervisor:
         self.node_ids: frozenset[str] = frozenset()  # Of all children so far, for any thread.
         self._outcomes = outcomes
         self._launcher = launcher
-        self._assignment = assignment
+        self._assign = assign  # The seeds in an assignment change with the cluster.
+        self._assignment = assign()
         self._size = size
         self._signals = signals
         self._children: list[Process] = []
@@ -191,7 +192,7 @@ class Supervisor:
             try:
                 identity = self._free_identities[-1]
                 self._children.append(
-                    Process(self._launcher, self._assignment, identity, self._outcomes)
+                    Process(self._launcher, self._assign(), identity, self._outcomes)
                 )
             except OSError as error:
                 self._note_failed_start(f"a new process failed ({error})", is_final=False)

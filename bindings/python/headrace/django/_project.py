@@ -23,6 +23,7 @@ from .._headrace import Invalid, JobInfo, Node, RunningJob
 from .._job_context import current_job
 from .._task_options import checked_queues
 from .._tasks.app import App, Task
+from .._tasks.queues import create_missing
 from .._threads import threads_are_greenlets
 from .._worker.outcomes import RunWatcher
 from . import _database, _running
@@ -129,9 +130,7 @@ class Project(App):
         self._warn_of_async_tasks_under_gevent()
         backend = self._backend
         source = _database.relay_source(backend.database)
-        if named := backend.queues - {"default"}:
-            for name in sorted(named - set(node.queues)):
-                node.queues[name].set()
+        create_missing(backend.queues - {"default"}, node)
         _database.retry_dead_rows(backend.database, f"{backend.prefix}.")
         for table in sorted({app.table for app in self._apps}):
             if table == outbox.TABLE and _takes_any_queue(backend.database):
