@@ -81,6 +81,11 @@ prove_replicas() {
 subject workers "Workers that start and die for a minute"
 prove_workers() { HEADRACE_CHAOS_SECONDS=60 pytest_all tests/fault/test_workers.py; }
 
+subject leaves "The tests of headrace worker and of Django's worker, with --leaf"
+prove_leaves() {
+  HEADRACE_TEST_LEAVES=1 pytest_all tests/python/{worker,tracing,django_backend} tests/python/replicas/test_several_endpoints.py
+}
+
 subject shared-memory "500 kills of publishers and subscribers that use shared memory"
 prove_shared_memory() { HEADRACE_KILLS=500 pytest_all tests/fault/test_shared_memory_kills.py; }
 

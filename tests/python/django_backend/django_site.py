@@ -11,6 +11,7 @@ from pathlib import Path
 
 import postgres
 from processes import Process, closed_port, run_command
+from worker_site import LEAF
 
 PROJECT = Path(__file__).parent / "project"
 PRELUDE = """
@@ -104,7 +105,7 @@ class Site:
 
     def start_worker(self, *arguments, **variables):
         command = [sys.executable, "manage.py", "headrace_worker", "--json", "--processes", "1"]
-        return Process([*command, *arguments], **self._context(**variables))
+        return Process([*command, *LEAF, *arguments], **self._context(**variables))
 
     def _run(self, *arguments):
         return run_command([sys.executable, *arguments], code=None, **self._context())

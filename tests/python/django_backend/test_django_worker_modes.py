@@ -7,6 +7,7 @@ import os
 import postgres
 import pytest
 from django_site import Site, postgresql
+from worker_site import LEAF
 
 ERRANDS = """\
 from shop.compat import task
@@ -38,7 +39,7 @@ def store(site):
 
 
 def check_burst(site, *arguments):
-    done = site.manage("headrace_worker", "--burst", *arguments, *store(site))
+    done = site.manage("headrace_worker", "--burst", *LEAF, *arguments, *store(site))
     assert done.returncode == 0, done.stderr
     assert sorted(done.stdout.splitlines()) == ["errand 1 False", "errand 1 True"]
 

@@ -14,6 +14,9 @@ from waiting import wait_for
 DEADLINE = 90
 LOOPBACK = ("--listen", "tcp://127.0.0.1:*")
 COMMAND = (sys.executable, "-m", "headrace", "worker")
+# With HEADRACE_TEST_LEAVES=1, the tests of workers start their workers as leaves. A case about
+# members passes `leaf=()`.
+LEAF = ("--leaf",) if os.environ.get("HEADRACE_TEST_LEAVES") else ()
 
 
 class Site:
@@ -25,13 +28,13 @@ class Site:
         environment = os.environ | {"PYTHONPATH": Path(__file__).parents[1] / "worker"}
         return {"cwd": self.folder, "env": environment | (env or {}), "timeout": DEADLINE}
 
-    def run(self, *arguments, command=COMMAND, env=None):
+    def run(self, *arguments, command=COMMAND, env=None, leaf=LEAF):
         """Runs a worker that exits by itself."""
-        return run_command([*command, *arguments], code=None, **self._options(env))
+        return run_command([*command, *arguments, *leaf], code=None, **self._options(env))
 
-    def launch(self, *arguments, app="worker_app:app", command=COMMAND, env=None):
+    def launch(self, *arguments, app="worker_app:app", command=COMMAND, env=None, leaf=LEAF):
         """Starts a worker with one process, unless the arguments ask for more."""
-        command = [*command, app, "--json", "--processes=1", *arguments]
+        command = [*command, app, "--json", "--processes=1", *leaf, *arguments]
         return self._cleanup.enter_context(Process(command, **self._options(env)))
 
     def start(self, *arguments, **options):

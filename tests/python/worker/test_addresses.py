@@ -54,5 +54,6 @@ def test_a_worker_takes_ports(site):
     port = str(reserved_port())
     store = site.start("--data=data", env={"HEADRACE_NODE": port})
     assert store.ready["listen"] == f"tcp://127.0.0.1:{port}"
-    joined = site.start("--node", port, "--join", port, "--listen", "0", "--drain", "1m")
+    # A leaf refuses --listen.
+    joined = site.start("--node", port, "--join", port, "--listen", "0", "--drain", "1m", leaf=())
     assert joined.ready["listen"].startswith("tcp://127.0.0.1:")

@@ -11,7 +11,7 @@ import pytest
 from processes import DEADLINE, Daemon, Program, children_of
 from sandbox import needs_root
 from waiting import wait_for
-from worker_site import COMMAND, LOOPBACK, site  # noqa: F401 - fixture
+from worker_site import COMMAND, LEAF, LOOPBACK, site  # noqa: F401 - fixture
 
 pytestmark = needs_root
 
@@ -57,7 +57,16 @@ def test_the_daemon_collects_zombies(tmp_path):
 
 
 def shell_worker(node, *command):
-    arguments = "orphans", "--node", node.endpoint, "--no-pause", "--drain=10m", "--", *command
+    arguments = (
+        "orphans",
+        "--node",
+        node.endpoint,
+        "--no-pause",
+        "--drain=10m",
+        *LEAF,
+        "--",
+        *command,
+    )
     return Program("job", "run", *arguments, prefix=ALONE)
 
 

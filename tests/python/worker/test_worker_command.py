@@ -117,7 +117,7 @@ class TestProgram:
         folders = [program.parent, site.folder / "venv/bin", site.folder / "path"]
         env = {"VIRTUAL_ENV": str(site.folder / "venv"), "PATH": str(site.folder / "path")}
         for python in [self.fake_python(folder) for folder in folders]:
-            done = site.run("a:app", "--lan", command=[program, "worker"], env=env)
+            done = site.run("a:app", "--lan", command=[program, "worker"], env=env, leaf=())
             assert done.stdout == f"{python} -m headrace worker a:app --lan\n"
             self.fake_python(python.parent, has_package=False)
         line = complaint(site.run("a:app", command=[program, "worker"], env=env), 1)

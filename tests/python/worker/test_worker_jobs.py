@@ -10,7 +10,7 @@ import headrace
 import pytest
 from processes import closed_port
 from waiting import wait_for
-from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
+from worker_site import DEADLINE, LEAF, LOOPBACK, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixture `site` is an argument
 
@@ -74,7 +74,8 @@ def test_a_worker_takes_only_its_tasks_from_its_queues(site, node):
 def test_a_joining_worker_follows_its_node(site, tmp_path):
     with headrace.Node(data=tmp_path / "owner", cluster="blue") as owner:
         owner.queues["gpu"].set(nodes="gpu = 'a100'")
-        site.start("--node", owner.endpoint, "--name=w", "--tag=gpu=a100", *LOOPBACK)
+        address = () if LEAF else LOOPBACK
+        site.start("--node", owner.endpoint, "--name=w", "--tag=gpu=a100", *address)
         job = owner.jobs.add("site.pid", queue="gpu")
         job.result(DEADLINE)
         assert {member.id: member.name for member in owner.members()}[job.info().consumer] == "w-1"
@@ -92,7 +93,8 @@ def test_a_worker_with_a_store_listens_where_its_clients_look(site):
 
 @pytest.mark.parametrize("users", [[], ["4321"]])
 def test_a_worker_with_a_store_and_its_processes_are_private(site, users):
-    _, client = site.back_end(*(f"--allow-user={user}" for user in users))
+    # A leaf has no listener that could be private.
+    _, client = site.back_end(*(f"--allow-user={user}" for user in users), leaf=())
     wait_for(lambda: len(client.members()) == 2)
     for member in client.members():
         followed = headrace._headrace._options_to_join(member.endpoint)

@@ -13,7 +13,7 @@ from headrace import WorkflowSpec
 from processes import PROGRAM, Daemon, Process, is_running, reserved_endpoint, run
 from replica_sets import cluster  # noqa: F401 - fixture
 from waiting import wait_for
-from worker_site import DEADLINE, site  # noqa: F401 - fixture
+from worker_site import DEADLINE, LEAF, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixtures are arguments
 
@@ -102,7 +102,7 @@ def test_a_shell_command_gets_the_chosen_time(site):
         headrace.connect(daemon.endpoint) as client,
     ):
         at = ("--node", daemon.endpoint)
-        command = [PROGRAM, "job", "run", "site.shell", "--parallel=2", "--drain=0", *at]
+        command = [PROGRAM, "job", "run", "site.shell", "--parallel=2", "--drain=0", *LEAF, *at]
         with Process([*command, "--", "sh", "-c", DEAF_COMMAND], cwd=site.folder) as worker:
             patient, first = hold(site, client, "patient", "shell")
             usual, _ = hold(site, client, "usual", "shell")

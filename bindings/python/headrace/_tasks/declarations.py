@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from .. import _log
-from .._headrace import Forbidden, Node
+from .._headrace import Node
 from . import hook_records, queues, records
 
 
 def declare(app_name: str, tasks: Mapping[str, Any], own_queues: queues.Queues, node: Node) -> None:
     """The tasks may belong to several apps, and each task has the failure hooks of its own app."""
+    if own_queues:
+        queues.declare(app_name, own_queues, node)
     options_by_topic = {}
     topics_by_hook: dict[str, list[str]] = {}
     for topic, task in tasks.items():
@@ -20,18 +21,5 @@ def declare(app_name: str, tasks: Mapping[str, Any], own_queues: queues.Queues, 
             options["on_failure"] = hooks
         for hook in hooks:
             topics_by_hook.setdefault(hook, []).append(topic)
-    try:
-        if own_queues:
-            queues.declare(app_name, own_queues, node)
-        records.declare(options_by_topic, node)
-    except Forbidden as error:
-        if own_queues or any(map(records.declared_options, options_by_topic.values())):
-            _log.warning(
-                "task.not_declared",
-                "cannot declare the queues, the task options and the failure hooks of the app %s; "
-                "they apply only after a worker with the role node has started with this code (%s)",
-                app_name,
-                error,
-            )
-        return
+    records.declare(options_by_topic, node)
     hook_records.declare(app_name, topics_by_hook, node)

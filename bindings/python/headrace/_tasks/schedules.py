@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from .. import _log
-from .._headrace import Error, Forbidden, Invalid, Node, NotFound
+from .._headrace import Error, Invalid, Node, NotFound
 from .._schedule_spec import schedule_fields, when_texts
 from .._task_options import check_jitter, with_tag
 from .._values import Signature
@@ -61,8 +61,7 @@ def declare(app_name: str, schedules: Definitions, node: Node) -> None:
         _define(node, topic, schedules[topic])
 
     def check(is_start: bool = False) -> bool:
-        with suppress(Forbidden):  # The role worker has no access to the settings.
-            _restore(schedules, node)
+        _restore(schedules, node)
         return _remove_outdated(app_name, schedules, node, is_start)
 
     check(is_start=True)

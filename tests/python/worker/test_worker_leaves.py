@@ -1,0 +1,124 @@
+"""Workers that are leaves. With HEADRACE_TEST_LEAVES=1, the other files test leaves too."""
+
+import os
+import resource
+import signal
+
+import credentials
+import headrace
+import pytest
+from processes import PROGRAM, Daemon, Program, run_command
+from waiting import wait_for
+from worker_site import COMMAND, DEADLINE, site  # noqa: F401 - fixture
+
+# ruff: noqa: F811 - the fixture `site` is an argument
+
+USED_CLIENT = {"heard": 7, "reply": 8, "durable": "Stored", "stores": ["hub"], "part": "done"}
+
+
+def answer_requests(node):
+    node.on("farm.double", lambda event: event.reply({"number": 2 * event.params["number"]}))
+
+
+def leaves_of(node):
+    return [one for one in node.members() if one.leaf and one.state == "alive"]
+
+
+@pytest.mark.parametrize(("mode", "processes"), [("--threads=1", 2), ("--foreground", 1)])
+def test_a_leaf_listens_nowhere_and_its_tasks_can_use_events(site, mode, processes):
+    with headrace.Node(name="hub", data=site.folder / "hub") as hub:
+        answer_requests(hub)
+        worker = site.start("--leaf", "--node", hub.endpoint, mode, app="leaf_app:app")
+        assert hub.jobs.add("farm.use_client").result(DEADLINE) == USED_CLIENT
+        assert worker.ready["listen"] == ""
+        assert len(leaves_of(hub)) == processes == len(hub.members()) - 1
+        assert "farm.nothing" in hub.schedules and "farm.mail" in hub.queues
+
+
+def test_only_the_store_of_a_worker_raises_its_limit_of_open_files(site):
+    worker, client = site.back_end("--leaf", command=("prlimit", "--nofile=256:1000", *COMMAND))
+    child = client.jobs.add("site.pid").result(DEADLINE)
+    assert [one.leaf for one in client.members()] == [False, True]
+    assert resource.prlimit(worker.pid, resource.RLIMIT_NOFILE) == (1000, 1000)
+    assert resource.prlimit(child, resource.RLIMIT_NOFILE) == (256, 1000)
+
+
+def test_a_new_process_finds_a_store_after_the_named_node_has_gone(site):
+    with headrace.Node(data=site.folder / "hub") as hub:
+        with headrace.Node(join=hub.endpoint) as seed:
+            seed.wait_ready(DEADLINE)
+            site.start("--leaf", "--node", seed.endpoint)
+        os.kill(site.started("hook.entered"), signal.SIGKILL)
+        replacement = site.started("hook.entered", 2)
+        assert hub.jobs.add("site.pid").result(DEADLINE) == replacement
+
+
+def test_a_leaf_knows_whether_another_leaf_still_runs(node):
+    from headrace._tasks.records import is_running  # noqa: PLC0415 - only this case is internal
+
+    with headrace.Node(leaf=True, join=node.endpoint) as one:
+        with headrace.Node(leaf=True, join=node.endpoint) as other:
+            for leaf in one, other:
+                leaf.wait_ready(DEADLINE)
+            assert is_running(other.id, one)
+        wait_for(lambda: not is_running(other.id, one))
+
+
+@pytest.mark.parametrize("option", ["--listen=0", "--lan", "--private", "--allow-user=root"])
+def test_a_leaf_refuses_the_options_for_listening(site, node, option):
+    options = "--leaf", "--node", node.endpoint, option
+    shell = run_command([PROGRAM, "job", "run", "a", *options, "--", "true"], code=None)
+    for done in shell, site.run("worker_app:app", *options):
+        assert done.returncode == 2
+        assert f"listens nowhere; leave out {option.partition('=')[0]}" in done.stderr
+
+
+def test_the_command_of_a_leaf_can_call_the_cluster(node):
+    command = "--", PROGRAM, "job", "add", "inner"
+    with Program("job", "run", "outer", "--leaf", "--node", node.endpoint, *command):
+        inner = node.jobs.add("outer").result(DEADLINE).split()[0]
+        assert node.jobs.get(inner).topic == "inner"
+        assert len(leaves_of(node)) == 1
+
+
+@pytest.fixture
+def secure(tmp_path):
+    """A secure store, and a credential with the role worker."""
+    admin = credentials.keygen(tmp_path / "home", "admin")
+    limited = credentials.keygen(tmp_path / "home", "farm", "worker", ["farm"])
+    with headrace.Node(name="hub", data=tmp_path / "hub", credential=admin) as hub:
+        yield hub, limited
+
+
+def test_a_worker_with_the_role_worker_works_and_says_what_it_cannot_do(site, secure):
+    hub, limited = secure
+    answer_requests(hub)
+    options = "--node", hub.endpoint, "--credential", limited
+    worker = site.start(*options, app="leaf_app:app")
+    assert len(leaves_of(hub)) == 2
+    assert hub.jobs.add("farm.use_client").result(DEADLINE) == USED_CLIENT
+    assert "farm.nothing" in hub.schedules
+    hub.jobs.add("farm.fail")
+    wait_for((site.folder / "failed").exists, DEADLINE)
+    worker.wait_for_log("cannot make sure that these queues exist: farm.mail")
+    worker.wait_for_log("cannot apply the app's options to these queues: farm.slow")
+    assert list(hub.queues) == ["default"]
+
+    assert "--burst must count" in site.run("leaf_app:app", "--burst", *options).stderr
+    other_topics = site.run("worker_app:app", "--processes=1", *options)
+    assert other_topics.returncode == 1
+    assert "has the role worker for 'farm'" in other_topics.stderr
+
+
+def test_a_shell_worker_passes_on_the_text_of_a_credential_with_the_role_worker(secure):
+    hub, limited = secure
+    env = os.environ | {"HEADRACE_CREDENTIAL": limited.read_text()}
+    command = "--", PROGRAM, "job", "add", "farm.inner"
+    with Program("job", "run", "farm.outer", "--node", hub.endpoint, *command, env=env):
+        inner = hub.jobs.add("farm.outer").result(DEADLINE).split()[0]
+        assert hub.jobs.get(inner).credential == "farm"
+
+
+def test_a_daemon_raises_its_limit_of_open_files_for_its_leaves(tmp_path):
+    with Daemon("--data", tmp_path, prefix=("prlimit", "--nofile=256:1000")) as daemon:
+        assert resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE) == (1000, 1000)
