@@ -12,7 +12,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from .. import _log
-from .._headrace import Error, JobInfo, Node
+from .._headrace import Error, Forbidden, JobInfo, Node
 from .failure_hooks import describe_failure
 from .records import READY_WITHIN, setting_name
 
@@ -33,6 +33,8 @@ def declare(app_name: str, topics_by_hook: Mapping[str, Collection[str]], node: 
         ours = {hook for hook, record in stored.items() if record.get("app") == app_name}
         if removed := ours - topics_by_hook.keys():
             _warn_of_stranded_jobs(removed, node)
+    except Forbidden:  # The role worker may not search for failed jobs.
+        return
     except Error as error:  # The worker must start, and the next start repeats these steps.
         _warn_of_missed_failures(f"{error}; restart a worker to try again")
 

@@ -28,6 +28,15 @@ def declare(app_name: str, wanted: Queues, node: Node) -> None:
     try:
         _apply(name, wanted, node, overrule=True)
         _warn_of_differences(wanted, node)
+    except Forbidden as error:
+        _log.warning(
+            "task.queues_not_declared",
+            "cannot apply the app's options to these queues: %s; set them with `headrace queue "
+            "set`, or start one worker of the app with the role node (%s)",
+            ", ".join(sorted(wanted)),
+            error,
+        )
+        return
     except Full as error:  # The worker must start, because its work may free the disk.
         message = "cannot apply the options of the app's queues yet, and will try again: %s"
         _log.warning("task.queues_not_applied", message, error)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from .. import _headrace, _log
-from .._headrace import Closed, Error, Full, Node, NotFound, Unreachable
+from .._headrace import Closed, Error, Forbidden, Full, Node, NotFound, Unreachable
 from .._task_options import BACKOFF_KEYWORDS, DECLARED_OPTIONS
 from .._threads import NativeThread, unpatched
 
@@ -35,7 +35,7 @@ _LOG_FAILURE_AFTER = 30.0  # A shorter failure is usual while the owner node res
 
 def declare(options_by_topic: Mapping[str, Mapping[str, Any]], node: Node) -> None:
     """Stores the options now, and again whenever a worker with other options has stopped."""
-    wanted = {topic: declared_options(options) for topic, options in options_by_topic.items()}
+    wanted = {topic: _declared_options(options) for topic, options in options_by_topic.items()}
     node.wait_ready(READY_WITHIN)
     try:
         _store(wanted, node, overrule=True)
@@ -89,7 +89,7 @@ def keep_checking(subject: str, check: Callable[[], bool], interval: float) -> N
     NativeThread(run, "hr-task-checks")
 
 
-def declared_options(options: Mapping[str, Any]) -> dict[str, Any]:
+def _declared_options(options: Mapping[str, Any]) -> dict[str, Any]:
     declared = {name: options[name] for name in DECLARED_OPTIONS if name in options}
     for_owner = {name: options[name] for name in _OWNER_OPTIONS if name in options}
     return dict(_native._row_options(declared)) | for_owner
@@ -123,6 +123,8 @@ def is_running(worker: object, node: Node) -> bool:
         node.metrics(worker)  # Only the stores list the leaves, and a leaf lists no other worker.
     except (NotFound, Unreachable):
         return False
+    except Forbidden:  # Workers with the role worker would otherwise overrule each other forever.
+        pass
     return True
 
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from .. import _log
-from .._headrace import Error, Invalid, Node, NotFound
+from .._headrace import Error, Forbidden, Invalid, Node, NotFound
 from .._schedule_spec import schedule_fields, when_texts
 from .._task_options import check_jitter, with_tag
 from .._values import Signature
@@ -74,6 +74,10 @@ def _define(node: Node, topic: str, fields: dict[str, Any]) -> None:
         info = node.schedules._set(topic, fields)
     except Invalid as error:
         raise Invalid(f"the schedule of the task {topic} is invalid: {error}") from None
+    except Forbidden as error:
+        message = "the schedule of the task %s does not follow the app's code: %s"
+        _log.warning("task.schedule_refused", message, topic, error)
+        return
     if info.state == "removed":  # A rollback of the code has brought the schedule back.
         node.schedules[topic].resume()
 

@@ -17,7 +17,7 @@ _COUNT_MEMBERS_EVERY = 5.0
 
 
 def live_stores(node: Node) -> list[str]:
-    """Returns the endpoints of the stores that `node` is in touch with, as many as a client takes."""
+    """Returns the endpoints of the live stores, as many as a client takes."""
     stores = (one for one in Node.members(node) if one.has_store and one.state == "alive")
     return [store.endpoint for store in stores][:_MOST_ENDPOINTS]
 
