@@ -6,11 +6,11 @@ that differ from that declaration, so an operator's change outlasts a restart of
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from .. import _log
-from .._headrace import Full, Node
+from .._headrace import Forbidden, Full, Node
 from .records import READY_WITHIN, is_running, keep_checking, setting_name
 
 Queues = Mapping[str, Mapping[str, Any]]
@@ -28,11 +28,39 @@ def declare(app_name: str, wanted: Queues, node: Node) -> None:
     try:
         _apply(name, wanted, node, overrule=True)
         _warn_of_differences(wanted, node)
+    except Forbidden as error:
+        _log.warning(
+            "task.queues_not_declared",
+            "cannot apply the app's options to these queues: %s; set them with `headrace queue "
+            "set`, or start one worker of the app with the role node (%s)",
+            ", ".join(sorted(wanted)),
+            error,
+        )
+        return
     except Full as error:  # The worker must start, because its work may free the disk.
         message = "cannot apply the options of the app's queues yet, and will try again: %s"
         _log.warning("task.queues_not_applied", message, error)
     subject = f"the queues of the app {app_name}"
     keep_checking(subject, lambda: _apply(name, wanted, node, overrule=False), _CHECK_EVERY)
+
+
+def create_missing(names: Collection[str], node: Node) -> list[str]:
+    """Creates the queues that do not exist, with the default options. Returns their names."""
+    missing = sorted(names)
+    try:
+        missing = sorted(set(names) - set(node.queues)) if names else []
+        for name in missing:
+            node.queues[name].set()
+    except Forbidden as error:
+        _log.warning(
+            "task.queues_not_created",
+            "cannot make sure that these queues exist: %s; create each with `headrace queue set "
+            "NAME`, because a job cannot be added to a missing queue (%s)",
+            ", ".join(missing),
+            error,
+        )
+        return []
+    return missing
 
 
 def _apply(name: str, wanted: Queues, node: Node, *, overrule: bool) -> bool:
