@@ -45,11 +45,13 @@ struct NodeReport {
   std::string silent_seed{};
   Bytes progress{};  // An encoded ProgressReport. Empty from release 0.3.
   Bytes security{};  // An encoded SecurityReport. Empty from release 0.3.
+  // The store has just restarted, and misses earlier workers. Those may be leaves that still run jobs.
+  bool awaits_leaves = false;
 
   void fields(auto& f) {
     f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
     f.bin(outbox, limits::kFrameBytes).later(move, Bytes{}).later(silent_seed, Bytes{});
-    f.later(progress, Bytes{}).later(security, Bytes{});
+    f.later(progress, Bytes{}).later(security, Bytes{}).later(awaits_leaves, false);
   }
 };
 

@@ -79,6 +79,10 @@ std::vector<NodeId> WorkerNames::matching(std::string_view worker) const {
   return nodes;
 }
 
+bool WorkerNames::misses_any(const IsPresent& is_present) const {
+  return std::ranges::any_of(entries_, [&](const auto& entry) { return !is_present(entry.first); });
+}
+
 void WorkerNames::write(Turn& turn) {
   if (!std::exchange(changed_, false)) return;
   for (const NodeId& node : std::exchange(forgotten_, {})) {

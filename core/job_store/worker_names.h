@@ -30,6 +30,8 @@ class WorkerNames final {
   std::string_view find(const NodeId& node) const;
   // The nodes that JobFilter::worker selects, by HOST/NAME or by either part.
   std::vector<NodeId> matching(std::string_view worker) const;
+  // Whether the table names a worker for which `is_present` is false.
+  bool misses_any(const IsPresent& is_present) const;
   // Writes the changes since the last call into the turn's batch.
   void write(Turn& turn);
 

@@ -7,6 +7,18 @@
 #include "core/peer/progress_watch.h"
 
 namespace headrace {
+namespace {
+
+// A store that has restarted knows its leaves only once they have dialled it again.
+bool awaits_leaves(const NodeContext& node, const StoreParts& parts) {
+  constexpr std::chrono::seconds kLeavesReturnWithin{15};
+  const Membership& membership = node.membership;
+  return node.turn.mono - membership.find(node.config.id)->since < kLeavesReturnWithin &&
+         parts.owner->queries().worker_names().misses_any(
+             [&](const NodeId& worker) { return membership.find(worker) != nullptr; });
+}
+
+}  // namespace
 
 void Peer::ask(const Now& now, CallNumber number, call::Any call, MonoTime deadline) {
   at(now);
@@ -86,6 +98,7 @@ Result<Answer> Peer::answer(const Caller&, call::ReadReport& call) {
       report.last_backup = turn_.wall - std::clamp(*backup, WallTime{}, turn_.wall);
     report.outbox = call::to_body(parts->relay->info(turn_.mono, {}));
     report.move = call::to_bytes(report_move(*parts));
+    report.awaits_leaves = awaits_leaves(node_, *parts);
   }
   auto facts = progress();
   if (const StoreParts* parts = store()) facts.workflows = parts->owner->statistics().workflows();

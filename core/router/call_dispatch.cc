@@ -208,7 +208,13 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
     }
     const NodeId next =
         to.is_zero() && server == call::Server::kAnyStore ? routing_.any_owner(call) : to;
-    if (const auto* need = call::need_of(call); need != nullptr && !need->only_to_forward)
+    PendingCalls::Entry& open = pending_calls_.at(ticket);
+    open.relayable = server == call::Server::kNode && !open.changes;
+    // A leaf's advert arrives with its greeting, so its store knows what the leaf supports.
+    const bool may_be_leaf = open.relayable && (node_.membership.find(next) == nullptr ||
+                                                node_.membership.is_leaf(next));
+    if (const auto* need = call::need_of(call);
+        need != nullptr && !need->only_to_forward && !may_be_leaf)
       refuse_if_unsupported(ticket, next, *need);
     pass_on(ticket, which, next);
   };

@@ -35,11 +35,14 @@ bool needs_identity(const IdentityPtr& identity, const call::Any& call, Protocol
 
 }  // namespace
 
-// A node asks one that has a store, which passes the call on only to its own owner.
+// A node asks one that has a store, which passes the call on only to its own owner, or as a relay.
 void CallRouter::forward(Ticket ticket, call::Any question, const NodeId& to) {
   PendingCalls::Entry& call = pending_calls_.at(ticket);
-  if (call.caller.kind == Caller::Kind::kNode && (store_ == nullptr || !to.is_zero()))
-    return close_call(ticket, fail(has_no_store()));
+  if (call.caller.kind == Caller::Kind::kNode && (store_ == nullptr || !to.is_zero()) &&
+      !relays_for(call, to)) {
+    if (store_ == nullptr || !call.relayable) return close_call(ticket, fail(has_no_store()));
+    return close_call(ticket, fail(Code::kUnreachable, "node " + to.hex() + " is offline"));
+  }
   if (to.is_zero() && !routing_.choice().choose() && !routing_.choice().may_find_owner()) {
     return close_call(ticket, fail(routing_.why_not_asked(call)));
   }
@@ -141,7 +144,9 @@ void CallRouter::ask_owner(Ticket ticket) {
 void CallRouter::send_call(Ticket ticket) {
   PendingCalls::Entry& call = pending_calls_.at(ticket);
   if (routing_.is_held_back(call)) return;
-  const auto owner = call.to.is_zero() ? routing_.choice().choose() : call.to;
+  const auto owner = call.to.is_zero()   ? routing_.choice().choose()
+                     : needs_relay(call) ? choose_relay(ticket)
+                                         : call.to;
   // Its own is not met, or away: asked again until the deadline.
   if (!owner || !node_.is_live(*owner)) return call.to.is_zero() ? void() : is_away(ticket);
   if (std::exchange(call.asked_of, *owner) != *owner && call.changes &&
@@ -241,8 +246,13 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   PendingCalls::Entry* call = pending_calls_.find(reply.call);
   if (call == nullptr || call->question == nullptr) return;
   const NodeId from = NodeId::from_raw(source);
-  if (from != (call->to.is_zero() ? routing_.choice().chosen() : call->to))
+  const bool is_relayed = call->relays && call->relays->asked.contains(from);
+  if (!is_relayed && from != (call->to.is_zero() ? routing_.choice().chosen() : call->to))
     return;  // of one that was asked before
+  if (is_relayed && reply.code == static_cast<std::uint8_t>(Code::kUnreachable)) {
+    if (call->relays->failed.insert(from).second) ask_owner(reply.call);
+    return;
+  }
   if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
     call->searched->insert(from);
     take_hint(*call, reply.body.inlined);

@@ -135,6 +135,11 @@ class CallRouter final {
   void part_arrived(Ticket ticket, BytesView body);
   void on_reply(wire::Reader& in, const Bytes& source);
 
+  // leaf_relay.cc
+  bool relays_for(const PendingCalls::Entry& call, const NodeId& to) const;
+  bool needs_relay(const PendingCalls::Entry& call) const;
+  std::optional<NodeId> choose_relay(Ticket ticket);
+
   // owner_change.cc
   void change_owner();
   void serve_forwarded_calls_here();
@@ -148,6 +153,7 @@ class CallRouter final {
   void seek_on(Ticket ticket, const Error& not_found);
 
   static constexpr Millis kAskAgain{1000};
+  static constexpr Millis kAskNextRelay{250};
 
   NodeContext& node_;
   Turn& turn_ = node_.turn;

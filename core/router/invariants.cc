@@ -10,8 +10,9 @@ void PendingCalls::invariants() const {
     HEADRACE_INVARIANT(call.state == State::kHere || call.question != nullptr,
                        "A forwarded call keeps its question, so that it can be repeated.");
     HEADRACE_INVARIANT(
-        call.state == State::kHere || call.caller.kind != Caller::Kind::kNode || call.to.is_zero(),
-        "The call of another node is forwarded only to this node's owner.");
+        call.state == State::kHere || call.caller.kind != Caller::Kind::kNode ||
+            call.to.is_zero() || (call.relayable && !call.relays),
+        "The call of another node goes only to this node's owner, or straight to its addressee.");
     HEADRACE_INVARIANT(call.deadline == kNever || deadlines_.contains(call.deadline),
                        "Each deadline has a timer.");
     HEADRACE_INVARIANT(call.ask_at == kNever || asks_.contains(call.ask_at),

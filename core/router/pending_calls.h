@@ -41,6 +41,12 @@ class PendingCalls final {
     Added answer;
     std::size_t unanswered = 0;
   };
+  // The stores through which a call has tried to reach its node. See leaf_relay.cc.
+  struct Relays {
+    std::map<NodeId, unsigned> asked{};  // How often each store was asked.
+    std::set<NodeId> failed{};           // These stores do not reach the node.
+  };
+
   struct Entry {
     Caller caller{};
     bool changes = false;  // As call::changes().
@@ -59,6 +65,8 @@ class PendingCalls final {
     bool request = false;                   // The call waits for the replies to an event.
     bool last_part = false;                 // The call completes a remote caller's add in parts.
     NodeId to{};                            // The node that answers. Zero means this node's owner.
+    bool relayable = false;                 // The call only reads the state of the node `to`.
+    std::unique_ptr<Relays> relays{};
     // Set during a search for a job at all owners. These owners do not have the job.
     std::optional<std::set<NodeId>> searched{};
     std::set<NodeId> denied{};  // The owners that were searched in earlier rounds.

@@ -20,6 +20,8 @@ inline constexpr std::size_t kConsoleLongestToken = 256;
 inline constexpr std::size_t kConsoleCacheEntries = 256;
 inline constexpr std::size_t kConsoleCacheBytes = 32 << 20;
 inline constexpr Millis kConsoleAnswerAge{1'000};
+// With more leaves, the console asks for the details of one host's leaves at a time.
+inline constexpr std::size_t kConsoleDetailedLeaves = 64;
 // A scan makes a node look at each job. With two threads, one long scan does not block the others.
 inline constexpr std::size_t kConsoleScanThreads = 2;
 // A request waits this long for a scan, and holds one of the browser's connections meanwhile.
