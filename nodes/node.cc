@@ -455,7 +455,7 @@ std::vector<Member> Node::members() const {
 }
 
 Result<std::vector<Metric>> Node::metrics(std::string_view node, Millis timeout) const {
-  return read_metrics(*runtime_, node, timeout);
+  return read_metrics(runtime_, node, timeout);
 }
 
 Jobs& Node::jobs() { return *jobs_; }

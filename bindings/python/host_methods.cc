@@ -78,7 +78,7 @@ py::dict metrics_of(const py::object& self, const py::object& member, const py::
   const auto target = host_of(self)->target();
   const auto name = text_or_empty(member, "node");
   const auto wait = to_millis(timeout, "timeout");
-  const auto all = waiting([&] { return read_metrics(*target, name, wait); });
+  const auto all = waiting([&] { return read_metrics(target, name, wait); });
   const py::object make = reports().attr("Metric");
   py::dict by_name;
   for (const Metric& metric : all) {

@@ -191,7 +191,7 @@ Result<std::vector<RegistrationInfo>> Client::registrations(Millis timeout) {
 }
 
 Result<std::vector<Metric>> Client::metrics(std::string_view node, Millis timeout) {
-  return read_metrics(*connection_, node, timeout);
+  return read_metrics(connection_, node, timeout);
 }
 
 Result<void> Client::revoke(std::vector<Bytes> revocations, Millis timeout) {

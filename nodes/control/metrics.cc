@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "core/base/utf8.h"
+#include "nodes/control/member_survey.h"
 
 namespace headrace {
 namespace {
@@ -31,14 +32,16 @@ Result<NodeId> member_named(const std::vector<Member>& members, std::string_view
 
 }  // namespace
 
-Result<std::vector<Metric>> read_metrics(CallTarget& target, std::string_view node,
-                                         Millis timeout) {
-  if (node.empty()) return ask(target, call::ReadMetrics{}, timeout);
-  const auto members = ask(target, call::ListMembers{}, timeout);
+Result<std::vector<Metric>> read_metrics(const std::shared_ptr<CallTarget>& target,
+                                         std::string_view node, Millis timeout) {
+  if (node.empty()) return ask(*target, call::ReadMetrics{}, timeout);
+  const auto members = control::members_including({target, timeout}, [&](const Member& one) {
+    return one.name == node || one.id.hex() == node;
+  });
   if (!members) return fail(members.error());
   const auto id = member_named(*members, node);
   if (!id) return fail(id.error());
-  return ask(target, call::ReadMetrics{*id}, timeout);
+  return ask(*target, call::ReadMetrics{*id}, timeout);
 }
 
 }  // namespace headrace

@@ -9,6 +9,7 @@
 #include "headrace/limits/fields.h"
 #include "headrace/settings.h"
 #include "nodes/control/fan_out_calls.h"
+#include "nodes/control/member_survey.h"
 #include "nodes/control/owners.h"
 #include "nodes/threads/interrupt.h"
 
@@ -213,10 +214,10 @@ Result<JobTally> Queues::purge(const std::string& name, Millis timeout) {
 }
 
 Result<void> Queues::suspend_node(const std::string& node, Millis timeout) {
-  const auto members = control::Line{target_, timeout}(call::ListMembers{});
+  const auto is_named = [&](const Member& one) { return one.name == node || one.id.hex() == node; };
+  const auto members = control::members_including({target_, timeout}, is_named);
   if (!members) return fail(members.error());
-  if (std::none_of(members->begin(), members->end(),
-                   [&](const Member& one) { return one.name == node || one.id.hex() == node; })) {
+  if (std::ranges::none_of(*members, is_named)) {
     return fail(Code::kNotFound, "no node has the name or id " + shown(node) +
                                      "; `headrace members` lists the nodes");
   }

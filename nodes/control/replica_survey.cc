@@ -236,7 +236,7 @@ const SurveyedSet* ReplicaSurvey::set(const NodeId& id) const {
   return at != sets.end() ? &*at : nullptr;
 }
 
-bool is_set_node(const Member& member) { return member.tags.contains(kSetNodeTag); }
+bool is_set_node(const Member& member) { return !member.leaf && member.tags.contains(kSetNodeTag); }
 
 bool predates_replicas(const Member& member) {
   return is_known_to_lack(member.protocol_level, Feature::kReplicaSets);

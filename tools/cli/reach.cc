@@ -27,7 +27,10 @@ std::string endpoint_of_named_member(const Options& options, const std::string& 
   }
   const auto member = reach_at(options, usual)
                           .and_then([](Client client) { return client.members(); })
-                          .and_then([&](const auto& all) { return find_member(all, name); });
+                          .and_then([&](auto all) {
+                            std::erase_if(all, [](const Member& one) { return one.leaf; });
+                            return find_member(all, name);
+                          });
   if (!member && member.error().code == Code::kInvalid) print_warning(member.error().message);
   return member ? member->endpoint : "";
 }

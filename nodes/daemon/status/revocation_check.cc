@@ -22,6 +22,8 @@ RevocationState state_of_live_node(const SurveyedNode& node,
     return RevocationState{node.member.id, display_name(node.member), kind, std::move(detail)};
   };
   const auto& report = node.security;
+  if (node.member.leaf && !node.report && !node.silent)
+    return row(Kind::kNoStores, "is a leaf, which a node of release 0.3 cannot ask; use --node");
   if (!report) return node.silent ? row(Kind::kSilent, "does not answer") : row(Kind::kTooOld);
   if (report->authorities.empty())
     return row(Kind::kLacking, "has no credential, and admits anyone");
@@ -64,6 +66,7 @@ std::vector<RevocationState> check_revocation(const Survey& survey,
     if (is_cut_off && is_replica_set(survey, member.id)) continue;
     rows.push_back(is_cut_off ? RevocationState{member.id, display_name(member), Kind::kRevoked}
                               : state_of_live_node(node, revoked));
+    rows.back().leaf = member.leaf;
   }
   // The node of a replica set starts with the revocations of its host.
   for (const OwnerInfo& owner : survey.owners) {

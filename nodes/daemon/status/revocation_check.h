@@ -28,6 +28,7 @@ struct RevocationState {
   std::string name{};
   Kind kind = Kind::kConfirmed;
   std::string detail{};  // For a missing confirmation, completes the sentence "The node ...".
+  bool leaf = false;
 
   bool is_missing() const { return kind >= Kind::kOtherKey; }
   // Another survey may soon show a confirmation.

@@ -6,6 +6,7 @@
 
 #include "core/rows/hosts.h"
 #include "core/store/space.h"
+#include "nodes/daemon/status/status_leaves.h"
 #include "nodes/daemon/status/status_relays.h"
 #include "nodes/daemon/status/status_security.h"
 #include "nodes/daemon/status/status_single_disk.h"
@@ -77,9 +78,11 @@ HostStatus& row_of(const Survey& survey, const SurveyedNode& node, std::vector<H
   }
   if (found != nullptr) return *found;
   const auto daemon = std::ranges::find_if(survey.nodes, [&](const SurveyedNode& one) {
-    return one.member.name == name && is_live(one.member);
+    return !one.member.leaf && one.member.name == name && is_live(one.member);
   });
   if (daemon != survey.nodes.end()) return hosts.emplace_back(host_of_node(*daemon, survey.time));
+  // Leaves need no daemon on their machine.
+  if (member.leaf) return hosts.emplace_back(HostStatus{name, {}, "up", {}, member.version});
   return hosts.emplace_back(HostStatus{name, {}, "offline"});
 }
 
@@ -92,10 +95,14 @@ std::vector<HostStatus> hosts_of(const Survey& survey) {
   }
   const auto paused = paused_nodes(survey);
   for (const SurveyedNode& node : survey.nodes) {
-    if (!is_live(node.member) || is_replica_set(survey, node.member.id)) continue;
+    if (!is_live(node.member) || is_replica_set(survey, node.member)) continue;
     if (node.report && node.report->consumers.empty() && node.member.id != survey.asked) continue;
     HostStatus& host = row_of(survey, node, hosts);
     host.workers_known &= node.report.has_value();
+    if (node.member.leaf) {
+      ++host.leaves;
+      host.draining |= node.member.draining;
+    }
     if (!node.report || node.report->consumers.empty()) continue;
     ++host.workers;
     host.paused_workers += paused.count(node.member.id);
@@ -201,7 +208,7 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   count_durable_events(survey, status);
   status.troubles = find_troubles(survey, status.queues, criteria);
   for (const auto find : {find_security_troubles, find_single_disk_work, find_stuck_workflows,
-                          find_outdated_relays}) {
+                          find_outdated_relays, find_unserved_leaves}) {
     for (Trouble& found : find(survey, criteria))
       (found.severity == Severity::kOk ? status.notes : status.troubles)
           .push_back(std::move(found));

@@ -48,6 +48,7 @@ struct HostStatus {
   std::optional<std::uint64_t> owns{};  // Unfinished jobs.
   bool last_known = false;              // `owns` and `last_backup` are from an earlier report.
   std::optional<Micros> clock_skew{};
+  std::uint64_t leaves = 0;  // The host's live leaves, whether or not they consume jobs.
 };
 
 struct QueueStatus {

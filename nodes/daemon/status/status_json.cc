@@ -45,7 +45,8 @@ Json json_of(const HostStatus& host) {
           {"slots", value_if(host.workers_known, host.slots)},
           {"owns", value_if(host.owns.has_value(), host.owns.value_or(0))},
           {"last_known", host.last_known},
-          {"clock_skew", seconds_or_null(host.clock_skew)}};
+          {"clock_skew", seconds_or_null(host.clock_skew)},
+          {"leaves", host.leaves}};
 }
 
 Json json_of(const QueueStatus& queue) {

@@ -30,7 +30,7 @@ class SecurityFinder final {
       : survey_(survey), criteria_(criteria) {
     // The node of a replica set has the credential and the mode of its primary.
     for (const SurveyedNode& node : survey.nodes) {
-      if (is_live(node.member) && !is_replica_set(survey, node.member.id)) nodes_.push_back(&node);
+      if (is_live(node.member) && !is_replica_set(survey, node.member)) nodes_.push_back(&node);
     }
   }
 

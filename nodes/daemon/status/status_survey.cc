@@ -6,6 +6,7 @@
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 #include "headrace/schedules.h"
+#include "nodes/control/member_survey.h"
 #include "nodes/control/replica_survey.h"
 
 namespace headrace::status {
@@ -92,6 +93,44 @@ std::vector<OwnerInfo> owners_among(const std::vector<Member>& members) {
   return owners;
 }
 
+SurveyedNode surveyed_node(Member member) {
+  if (member.revoked && is_live(member)) member.state = "dead";
+  return {std::move(member)};
+}
+
+// `list` is the store's own list, which begins with the store.
+void note_absent_leaves(SurveyedNode& store, const std::vector<Member>& list,
+                        const std::vector<Member>& members) {
+  if (list.empty()) return;
+  for (const Member& leaf : members) {
+    if (leaf.leaf && is_live(leaf))
+      store.absent_leaves.emplace(leaf.id, std::max(leaf.since, list.front().since));
+  }
+  for (const Member& row : list) {
+    const auto absent = store.absent_leaves.find(row.id);
+    if (absent == store.absent_leaves.end()) continue;
+    absent->second = std::max(absent->second, row.since);
+    if (is_live(row)) store.absent_leaves.erase(absent);
+  }
+}
+
+// `all.members` begins with the nodes that the survey has. Asks the leaves that were not asked yet.
+void add_leaves(FanOut& nodes, const control::MemberSurvey& all, Survey& survey) {
+  const std::size_t known = survey.nodes.size();
+  survey.nodes.resize(all.members.size());
+  for (std::size_t i = 0; i < all.members.size(); ++i) {
+    SurveyedNode& node = survey.nodes[i];
+    if (const auto list = all.lists.find(node.member.id); list != all.lists.end())
+      note_absent_leaves(node, list->second, all.members);
+    if (i < known && (!node.member.leaf || is_live(node.member))) continue;
+    node = surveyed_node(all.members[i]);
+    // A node of release 0.3 cannot pass a call on to a leaf.
+    if (is_live(node.member) && supports(all.members.front().protocol_level, Feature::kLeaves))
+      ask_for_report(nodes, node);
+  }
+  nodes.wait();
+}
+
 }  // namespace
 
 QueueHomes read_queue_homes(const std::shared_ptr<CallTarget>& target, Millis timeout) {
@@ -126,10 +165,9 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
   if (!members) return fail(members.error());
 
   Survey survey{greeting->cluster, greeting->id};
-  for (Member& member : *members) {
-    if (member.revoked && is_live(member)) member.state = "dead";
-    survey.nodes.push_back({member});
-  }
+  for (const Member& member : *members) survey.nodes.push_back(surveyed_node(member));
+  control::MemberSurvey with_leaves{*members};
+  control::ask_for_leaves(nodes, with_leaves);
   control::ReplicaSurvey replicas{std::move(*members)};
   // A node without a store forwards this call to its owner, which may be frozen.
   Result<QueueView> known;
@@ -150,6 +188,7 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
   const bool lists_stores = std::ranges::any_of(replicas.members, &Member::has_store);
   if (lists_stores) read_schedules(target, timeout, survey);
   nodes.wait();
+  add_leaves(nodes, with_leaves, survey);
   if (survey.owners.empty()) {
     survey.schedules.emplace();
   } else if (!lists_stores) {

@@ -2,7 +2,8 @@
 // survey into a verdict.
 //
 // take_survey() asks all live members at once, so a member that does not answer costs the timeout
-// only once. No question makes a node look at each job. Any thread except the node's loop.
+// only once. The leaves that only other stores know are asked in a second round.
+// No question makes a node look at each job. Any thread except the node's loop.
 #pragma once
 
 #include <map>
@@ -42,6 +43,8 @@ struct SurveyedNode {
   std::optional<trust::SecurityReport> security{};  // Decoded from the report, if it has one.
   // For a node that does not know the headers of jobs: the rows that its relays have marked DEAD.
   std::uint64_t dead_rows_of_old_relay = 0;
+  // For a store: the live leaves that it does not list as live, each with the time since which.
+  std::map<NodeId, WallTime> absent_leaves{};
 };
 
 // The ID of the home node of each cluster queue. QueueInfo has only the home's name, which a host

@@ -25,8 +25,9 @@ constexpr Millis kLargestSkew{5'000};
 // By then, a new member has been pinged, or has been suspected if no node reaches it. A node pings
 // one member a second, and a new member may have to wait for the end of the next round.
 Millis pinged_within(const Survey& survey) {
-  const auto members = std::ranges::count_if(
-      survey.nodes, [](const SurveyedNode& node) { return is_live(node.member); });
+  const auto members = std::ranges::count_if(survey.nodes, [](const SurveyedNode& node) {
+    return !node.member.leaf && is_live(node.member);
+  });
   return std::max<Millis>(Millis{10'000}, 2 * members * Millis{1'000});
 }
 
@@ -191,7 +192,7 @@ class TroubleFinder final {
   void check_node(const SurveyedNode& node) {
     const Member& member = node.member;
     // The hosts of a replica set stand for its disk and its clock.
-    if (!is_live(member) || is_replica_set(survey_, member.id)) return;
+    if (!is_live(member) || is_replica_set(survey_, member)) return;
     const auto name = display_name(member);
     if (node.silent) report_silent(member);
     if (member.state == "duplicate") {
@@ -231,7 +232,7 @@ class TroubleFinder final {
     const auto severity = member.has_store ? kCritical : kWarning;
     const SurveyedNode* asked = find_node(survey_, survey_.asked);
     // A member stays alive only while some node reaches it.
-    if (asked != nullptr && member.id != survey_.asked && member.state == "alive" &&
+    if (asked != nullptr && member.id != survey_.asked && member.state == "alive" && !member.leaf &&
         !member.round_trip && survey_.time - member.since >= pinged_within(survey_)) {
       return add(
           "node.silent", severity, name,
@@ -565,6 +566,11 @@ bool is_replica_set(const Survey& survey, const NodeId& id) {
   const SurveyedNode* node = find_node(survey, id);
   return std::ranges::count(survey.replica_sets, id, &ReplicaSetInfo::id) > 0 ||
          (node != nullptr && control::is_set_node(node->member));
+}
+
+bool is_replica_set(const Survey& survey, const Member& member) {
+  return std::ranges::count(survey.replica_sets, member.id, &ReplicaSetInfo::id) > 0 ||
+         control::is_set_node(member);
 }
 
 // The member's own word is newer than the owner's shared record.

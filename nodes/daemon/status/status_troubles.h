@@ -13,6 +13,7 @@ std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<Queue
 
 const SurveyedNode* find_node(const Survey& survey, const NodeId& id);  // Null if not a member.
 bool is_replica_set(const Survey& survey, const NodeId& id);
+bool is_replica_set(const Survey& survey, const Member& member);  // Needs no search of the nodes.
 bool is_revoked(const Survey& survey, const OwnerInfo& owner);
 job::QueueSpec spec_of(const QueueInfo& queue);
 inline std::uint64_t unfinished_in(const JobFigures& figures) {

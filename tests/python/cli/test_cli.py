@@ -190,7 +190,7 @@ def test_members_lists_the_nodes(daemon: Daemon, tmp_path: pathlib.Path) -> None
             set(row)
             == {"id", "name", "state", "endpoint", "incarnation", "tags", "endpoints"}
             | {"advert_version", "since", "round_trip_us", "clock_skew_ms", "security", "credential"}
-            | {"host", "version", "has_store", "draining", "key", "revoked"}
+            | {"host", "version", "has_store", "draining", "key", "revoked", "leaf"}
             for row in rows
         )
         return {row["name"]: row["state"] for row in rows}

@@ -40,7 +40,7 @@ class Row:
 
 
 MEMBER = """id name state endpoint incarnation tags endpoints advert_version since round_trip_us
-    clock_skew_ms security credential host version has_store draining key revoked"""
+    clock_skew_ms security credential host version has_store draining key revoked leaf"""
 JOB = """id topic queue state level priority attempt max_attempts deliveries owner consumer added
     not_before started finished result error errors traceback params kept payload_bytes added_by
     by_client key unique title tags correlation_id expires progress log log_dropped probation

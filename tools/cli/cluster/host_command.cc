@@ -22,10 +22,17 @@ std::string host_name_list(const std::vector<std::string>& names) {
   return text;
 }
 
+std::string awaited_names(std::vector<std::string> names) {
+  constexpr std::size_t kMostAwaitedNames = 10;
+  const std::size_t more = names.size() - std::min(names.size(), kMostAwaitedNames);
+  names.resize(names.size() - more);
+  return host_name_list(names) + (more > 0 ? " and " + std::to_string(more) + " more" : "");
+}
+
 std::string describe_host_load(const HostLoad& load) {
   if (load.idle()) return "it is idle";
   if (load.jobs > 0) return "it still runs " + count_of(load.jobs, "job");
-  return "no confirmation yet from " + host_name_list(load.awaited);
+  return "no confirmation yet from " + awaited_names(load.awaited);
 }
 
 // A job may be in transit during one check, so the host must be idle twice in a row.
@@ -34,10 +41,12 @@ Result<HostLoad> wait_until_host_is_idle(Client& client, const std::string& host
   constexpr Millis kLookEvery{250};
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   std::uint64_t told = 0;
+  HostLoad earlier;
   for (bool was_idle = false;; std::this_thread::sleep_for(kLookEvery)) {
-    auto load = load_of_host(client, host);
+    auto load = load_of_host(client, host, earlier);
     if (!load || (load->idle() && was_idle)) return load;
     was_idle = load->idle();
+    earlier = *load;
     if (!was_idle && std::chrono::steady_clock::now() >= deadline) return load;
     if (!quiet && load->jobs > 0 && std::exchange(told, load->jobs) != load->jobs) {
       std::cerr << "headrace: waiting for " << count_of(load->jobs, "job") << " on " << cell(host)
@@ -112,6 +121,8 @@ Result<Member> find_daemon_to_retire(const std::vector<Member>& members, const s
   auto member = find_member(members, name);
   if (!member) return member;
   const auto label = cell(display_name(*member));
+  if (member->leaf)
+    return fail(Code::kInvalid, label + " is a leaf, not a daemon; to remove a leaf, stop it");
   if (!is_live(*member)) {
     return fail(Code::kUnreachable,
                 label + " is offline, so it cannot hand over its jobs; start its daemon, or give " +
@@ -145,7 +156,7 @@ int run_host_retire(const Arguments& arguments) {
   if (!drain) return options.wrong(drain.error().message);
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  const auto members = client->members();
+  const auto members = members_and_leaves(*client);
   if (!members) return failure(members.error());
   const auto member = find_daemon_to_retire(*members, options.text("name"));
   if (!member) return ended(options, member.error());

@@ -12,7 +12,7 @@
 #include "core/settings/shared_settings.h"
 #include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
-#include "nodes/control/fan_out.h"
+#include "nodes/control/member_survey.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_survey.h"
 
@@ -22,7 +22,6 @@ namespace {
 using DaemonView = call::ViewDaemon::View;
 
 constexpr Millis kHostAnswersWithin{10'000};
-constexpr Millis kHostMemberAnswersWithin{2'000};
 
 control::Line host_line(const Client& client) {
   return {client::connection_of(client), kHostAnswersWithin};
@@ -45,7 +44,7 @@ bool ignores_drains(const Member& member) {
 
 // A node of release 0.1 or 0.2 reports neither versions nor stores, not even its own.
 Result<std::vector<Member>> members_with_hosts(Client& client, const call::Need& need) {
-  auto members = client.members();
+  auto members = members_and_leaves(client);
   if (!members) return members;
   const auto own = std::ranges::find(*members, client.node(), &Member::id);
   const ProtocolLevel level = own != members->end() ? own->protocol_level : kUnknownLevel;
@@ -76,12 +75,6 @@ Result<void> check_host_is_known(const Client& client, const std::vector<Member>
 bool is_only_a_set(std::vector<Member> members, const std::string& host) {
   std::erase_if(members, [&](const Member& member) { return member.host != host; });
   return !members.empty() && std::ranges::all_of(members, control::is_set_node);
-}
-
-bool confirms_drain(const Result<std::vector<Member>>& seen, const std::string& host) {
-  return seen && std::ranges::all_of(*seen, [&](const Member& member) {
-           return member.host != host || member.draining;
-         });
 }
 
 Result<DaemonView> view_daemon(const Client& daemon) {
@@ -153,10 +146,17 @@ Result<void> check_no_replica_set_needs(const Client& client, const NodeId& node
 
 }  // namespace
 
+Result<std::vector<Member>> members_and_leaves(const Client& client) {
+  return control::survey_members(host_line(client)).map([](control::MemberSurvey survey) {
+    return std::move(survey.members);
+  });
+}
+
 std::vector<Member> workers_of(const std::vector<Member>& members, const std::string& host) {
   std::vector<Member> workers;
   for (const Member& member : members) {
-    if (member.host == host && member.name != host && is_live(member)) workers.push_back(member);
+    if (member.host == host && (member.leaf || member.name != host) && is_live(member))
+      workers.push_back(member);
   }
   return workers;
 }
@@ -180,34 +180,8 @@ Result<std::vector<std::string>> drain_host(Client& client, const std::string& h
   return ignoring;
 }
 
-Result<HostLoad> load_of_host(Client& client, const std::string& host) {
-  const auto members = client.members();
-  if (!members) return fail(members.error());
-  HostLoad load;
-  control::FanOut nodes(client::connection_of(client), kHostMemberAnswersWithin);
-  // The owners come first, because a node that holds no job can get one until they all know.
-  for (const Member& member : *members) {
-    if (!is_live(member) || !member.has_store) continue;
-    nodes.ask(member.id, call::ListMembers{member.id}, [&](const auto& seen) {
-      if (!confirms_drain(seen, host)) load.awaited.push_back(member.name);
-    });
-  }
-  nodes.wait();
-  for (const Member& member : *members) {
-    if (!is_live(member) || member.host != host) continue;
-    const call::ViewQueues call{call::ViewQueues::Part::kConsumers, member.id};
-    nodes.ask(member.id, call, [&](const Result<QueueView>& view) {
-      if (!view) return load.awaited.push_back(display_name(member));
-      for (const auto& consumer : view->consumers)
-        load.jobs += std::max(consumer.held, consumer.running);
-    });
-  }
-  nodes.wait();
-  return load;
-}
-
 Result<Resumed> resume_host(Client& client, const std::string& host) {
-  const auto members = client.members();
+  const auto members = members_and_leaves(client);
   if (!members) return fail(members.error());
   const auto was_drained = remove_drain_record(client, host);
   if (!was_drained) return fail(was_drained.error());
@@ -287,7 +261,7 @@ Result<void> forget_host(Client& client, const OwnerInfo& owner) {
   if (auto offline = find_offline_owner(client, owner.id.hex()); !offline) {
     return fail(offline.error());
   }
-  const auto members = client.members();
+  const auto members = members_and_leaves(client);
   if (!members) return fail(members.error());
   auto set = client.set_setting(std::string(kStoreNames) + owner.id.hex(), false);
   const bool name_in_use = std::ranges::any_of(

@@ -11,6 +11,9 @@
 
 namespace headrace::cli {
 
+// The members, and the leaves of all stores that answer.
+Result<std::vector<Member>> members_and_leaves(const Client& client);
+
 // The live members of the host, other than the node that has the host's name.
 std::vector<Member> workers_of(const std::vector<Member>& members, const std::string& host);
 
@@ -20,13 +23,17 @@ Result<std::vector<std::string>> drain_host(Client& client, const std::string& h
 
 struct HostLoad {
   std::uint64_t jobs = 0;  // The jobs that the host's nodes run or hold.
-  // The host's nodes that did not answer, and the owners that have not confirmed the drain.
+  // The host's nodes that did not answer, and the owners that have not confirmed the drain or may
+  // not know all leaves yet.
   std::vector<std::string> awaited{};
+  std::vector<Member> leaves{};  // The host's leaves that may be running.
 
   bool idle() const { return jobs == 0 && awaited.empty(); }
 };
-// The work that a drained host still has.
-Result<HostLoad> load_of_host(Client& client, const std::string& host);
+// The work that a drained host still has. A caller that waits passes the previous result as
+// `earlier`, so that a leaf still counts after its store has gone offline.
+Result<HostLoad> load_of_host(Client& client, const std::string& host,
+                              const HostLoad& earlier = {});
 
 struct Resumed {
   bool was_drained = false;

@@ -2,11 +2,16 @@
 #include <algorithm>
 #include <csignal>
 #include <iostream>
+#include <map>
+#include <set>
+#include <utility>
 
+#include "core/base/text.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
+#include "nodes/control/member_survey.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/cluster/host_command.h"
 #include "tools/cli/json.h"
@@ -31,6 +36,9 @@ constexpr Millis kStep{100};      // the longest that an interrupt waits
 constexpr int kStepsPerLook = 5;  // an event of `$sys.member` makes us look at once
 constexpr Millis kAnswerTime{1000};
 constexpr int kSilentLooks = 5;  // before it is said that the node does not answer
+constexpr Millis kListWithin{5000};
+constexpr std::size_t kLeavesOnScreen = 40;
+constexpr std::size_t kHostsOfLeavesOnScreen = 20;
 
 volatile std::sig_atomic_t watch_ended = 0;
 
@@ -53,7 +61,8 @@ std::vector<std::string> suspended_nodes(const Client& client, const std::vector
 
 std::string marks_of(const Member& member, const std::vector<std::string>& suspended) {
   std::string marks = member.has_store ? ",owner" : "";
-  if (member.tags.contains("replica_set")) marks += ",replicated";
+  if (member.leaf) marks += ",leaf";
+  if (!member.leaf && member.tags.contains("replica_set")) marks += ",replicated";
   if (member.draining) marks += ",drained";
   const auto names_it = [&](const auto& one) { return one == member.name || one == member.id.hex(); };
   if (std::ranges::any_of(suspended, names_it)) marks += ",suspended";
@@ -81,7 +90,7 @@ void print_table(const std::vector<Member>& members, const std::vector<std::stri
     std::vector row{cell(member.name), member.revoked ? "revoked" : cell(member.state),
                     format_age(std::max(now() - member.since, Micros{0})),
                     cell(host_of(member.name, member.tags)), marks_of(member, suspended),
-                    or_dash(member.version), cell(member.endpoint), round_trip(member),
+                    or_dash(member.version), or_dash(member.endpoint), round_trip(member),
                     skew_text(member.clock_skew), member.id.hex(), or_dash(tags_of(member))};
     if (secure) row.insert(row.end() - 1, {cell(member.security), or_dash(member.credential)});
     table.add(std::move(row));
@@ -95,6 +104,46 @@ bool is_former_worker(const Member& member) {
   return !is_live(member) && !member.has_store && member.protocol_level != kUnknownLevel;
 }
 
+// Removes the leaves that are alive, if they are too many for a screen. Returns their number by host.
+std::map<std::string, std::size_t> fold_leaves(std::vector<Member>& members) {
+  const auto folds = [](const Member& one) { return one.leaf && one.state == "alive" && !one.revoked; };
+  std::map<std::string, std::size_t> hosts;
+  if (std::cmp_less_equal(std::ranges::count_if(members, folds), kLeavesOnScreen)) return hosts;
+  for (const Member& member : members) {
+    if (folds(member)) ++hosts[member.host];
+  }
+  std::erase_if(members, folds);
+  return hosts;
+}
+
+void print_folded_leaves(const std::map<std::string, std::size_t>& hosts) {
+  if (hosts.empty()) return;
+  Table table({{"HOST", Fit::kShrink}, {"LEAVES", Fit::kKeep, Align::kRight}});
+  std::size_t total = 0;
+  for (const auto& [host, leaves] : hosts) {
+    table.add({cell(host), std::to_string(leaves)});
+    total += leaves;
+  }
+  std::cout << '\n' << (hosts.size() <= kHostsOfLeavesOnScreen ? table.text(false) : "") << total
+            << " leaves on " << count_of(hosts.size(), "host")
+            << " are alive. To list them, use --host NAME or --all.\n";
+}
+
+void keep_only_host(const Options& options, std::vector<Member>& members) {
+  if (!options.has("host")) return;
+  std::erase_if(members, [host = options.text("host")](const Member& one) { return one.host != host; });
+}
+
+// A leaf is not gone because its store is silent.
+void keep_unseen_leaves(control::MemberSurvey& survey, const std::vector<Member>& earlier) {
+  if (survey.silent.empty()) return;
+  std::set<NodeId> listed;
+  for (const Member& member : survey.members) listed.insert(member.id);
+  for (const Member& member : earlier) {
+    if (member.leaf && !listed.contains(member.id)) survey.members.push_back(member);
+  }
+}
+
 void print(const MemberChange& change, bool json) {
   if (json) {
     auto object = to_json(change);
@@ -105,7 +154,7 @@ void print(const MemberChange& change, bool json) {
   std::cout << format_rfc3339(now()) << ' ' << cell(change.member.name) << ' '
             << to_string(change.what) << ' ';
   if (change.what == MemberChange::What::kState) std::cout << cell(change.before) << " -> ";
-  std::cout << cell(change.member.state) << ' ' << cell(change.member.endpoint) << ' '
+  std::cout << cell(change.member.state) << ' ' << (change.member.leaf ? "-" : cell(change.member.endpoint)) << ' '
             << change.member.id.hex() << std::endl;
 }
 
@@ -128,14 +177,18 @@ int watch(const Options& options, Client& client) {
   auto events = client.subscribe("$sys.member.>");
   if (!events) return ended(options, events.error());
   MembersWatch seen;
+  std::vector<Member> members;
   for (int silent = 0; watch_ended == 0;) {
-    const auto members = client.members(kAnswerTime);
-    if (members) {
+    auto survey = control::survey_members({client::connection_of(client), kAnswerTime});
+    if (survey) {
       silent = 0;
-      for (const auto& change : seen.changes(*members)) print(change, options.json());
+      keep_unseen_leaves(*survey, members);
+      members = std::move(survey->members);
+      keep_only_host(options, members);
+      for (const auto& change : seen.changes(members)) print(change, options.json());
       if (!std::cout) return failure({Code::kInternal, "cannot write the output"});
     } else if (++silent == kSilentLooks) {
-      std::cerr << "headrace: " << members.error().message << "; still trying\n";
+      std::cerr << "headrace: " << survey.error().message << "; still trying\n";
     }
     if (const auto waited = wait_for_news(*events); !waited) return failure(waited.error());
   }
@@ -153,13 +206,15 @@ int run_members(const Arguments& arguments) {
   }
   Options options(
       "members", "[OPTION...]",
-      "List the nodes of the cluster as one node sees them. In the column NOTE, an \"owner\" has a "
-      "data directory, and a \"drained\" or \"suspended\" node receives no jobs.\n\n"
+      "List the nodes of the cluster as one node sees them, and the leaves of all nodes with a data "
+      "directory. In the column NOTE, an \"owner\" has a "
+      "data directory, a \"leaf\" has no endpoint, and a \"drained\" or \"suspended\" node receives no jobs.\n\n"
       "In a terminal, the table leaves out dead and departed nodes without a data directory, such "
-      "as earlier runs of a worker. "
+      "as earlier runs of a worker. It counts the leaves by host if there are more than 40. "
       "To remove an owner that will not return, use \"headrace host forget NAME\".");
   options.add()("alive", "List only the nodes that are running.")(
-      "all", "List all dead and departed nodes too, as in a pipe.")(
+      "all", "List every leaf, and all dead and departed nodes too, as in a pipe.")(
+      "host", text_value("NAME"), "List only the nodes of the host NAME.")(
       "watch", "Print a line for each node, then a line for each change, until interrupted.");
   options.prints_table();
   options.example("headrace members --alive");
@@ -170,16 +225,26 @@ int run_members(const Arguments& arguments) {
   auto client = reach(options);
   if (!client) return ended(options, client.error());
   if (options.has("watch")) return watch(options, *client);
-  auto members = client->members();
-  if (!members) return ended(options, members.error());
-  if (options.has("alive")) std::erase_if(*members, [](const Member& one) { return !is_live(one); });
+  auto survey = control::survey_members({client::connection_of(*client), kListWithin});
+  if (!survey) return ended(options, survey.error());
+  for (const Member& store : survey->silent)
+    print_warning("node " + cell(store.name) + " does not answer, so leaves may be missing");
+  std::vector<Member>& members = survey->members;
+  const auto suspended = options.json() ? std::vector<std::string>() : suspended_nodes(*client, members);
+  keep_only_host(options, members);
+  if (options.has("alive")) std::erase_if(members, [](const Member& one) { return !is_live(one); });
   if (options.json()) {
     Json rows = Json::array();
-    for (const auto& member : *members) rows.push_back(to_json(member));
+    for (const auto& member : members) rows.push_back(to_json(member));
     std::cout << line(rows) << '\n';
   } else {
-    if (!options.has("all") && stdout_is_terminal()) std::erase_if(*members, is_former_worker);
-    print_table(*members, suspended_nodes(*client, *members), options.wide());
+    std::map<std::string, std::size_t> folded;
+    if (!options.has("all") && stdout_is_terminal()) {
+      std::erase_if(members, is_former_worker);
+      if (!options.has("host")) folded = fold_leaves(members);
+    }
+    print_table(members, suspended, options.wide());
+    print_folded_leaves(folded);
   }
   return kDone;
 }

@@ -3,6 +3,7 @@
 
 #include "core/rows/hosts.h"
 #include "nodes/client/connection.h"
+#include "nodes/control/member_survey.h"
 #include "nodes/daemon/http/scrape.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"
@@ -38,9 +39,11 @@ std::string metrics_as_table(const std::vector<Metric>& metrics) {
 Result<std::string> metrics_for_prometheus(Client& client, const std::string& name) {
   constexpr Millis kTimeout{5000};
   const auto& node = client::connection_of(client);
-  const auto members = client.members();
+  const std::string wanted = name.empty() ? node->greeting().id.hex() : name;
+  const auto members = control::members_including(
+      {node, kTimeout}, [&](const Member& one) { return find_member({one}, wanted).has_value(); });
   if (!members) return fail(members.error());
-  const auto member = find_member(*members, name.empty() ? node->greeting().id.hex() : name);
+  const auto member = find_member(*members, wanted);
   if (!member) return fail(member.error());
   return daemon::read_scrape(node, *member, kTimeout).map(daemon::prometheus_text);
 }

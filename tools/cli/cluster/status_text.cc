@@ -1,6 +1,7 @@
 #include "tools/cli/cluster/status_text.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
@@ -15,6 +16,7 @@ using status::QueueStatus;
 using status::Severity;
 
 constexpr std::size_t kTroublesOnScreen = 10;
+constexpr std::size_t kLeafHostsOnScreen = 20;
 constexpr std::size_t kParentsOnScreen = 5;
 
 std::string status_headline(const status::Status& all) {
@@ -87,6 +89,25 @@ std::string host_owns_cell(const HostStatus& host) {
   return (host.owns ? std::to_string(*host.owns) : "") + (host.last_known ? "?" : "");
 }
 
+// Whether a sum can stand for the host's row.
+bool is_plain_leaf_host(const HostStatus& host) {
+  return !host.id && host.state == "up" && !host.draining && host.paused_workers == 0;
+}
+
+std::string leaf_hosts_sentence(const std::vector<HostStatus>& hosts) {
+  HostStatus sum;
+  for (const HostStatus& host : hosts) {
+    if (!is_plain_leaf_host(host)) continue;
+    sum.workers_known &= host.workers_known;
+    sum.workers += host.workers;
+    sum.running += host.running;
+    sum.slots += host.slots;
+  }
+  return std::to_string(std::ranges::count_if(hosts, is_plain_leaf_host)) +
+         " more hosts have only leaves: " + host_workers_cell(sum) + " workers, running " +
+         host_running_cell(sum) + ". --wide lists them.\n";
+}
+
 std::string hosts_text(const std::vector<HostStatus>& hosts, bool wide) {
   Table table({{"HOST", Fit::kShrink},
                {"STATE"},
@@ -97,13 +118,16 @@ std::string hosts_text(const std::vector<HostStatus>& hosts, bool wide) {
                {"RUNNING", Fit::kKeep, Align::kRight},
                {"OWNS", Fit::kKeep, Align::kRight},
                {"CLOCK", Fit::kDrop, Align::kRight}});
+  const bool folds = !wide && std::cmp_greater(std::ranges::count_if(hosts, is_plain_leaf_host),
+                                               kLeafHostsOnScreen);
   for (const HostStatus& host : hosts) {
+    if (folds && is_plain_leaf_host(host)) continue;
     table.add({cell(host.name), host_state_cell(host),
                host.version.empty() ? "?" : cell(host.version), host_disk_cell(host),
                host_backup_cell(host), host_workers_cell(host), host_running_cell(host),
                host_owns_cell(host), skew_text(host.clock_skew)});
   }
-  return table.text(wide);
+  return table.text(wide) + (folds ? leaf_hosts_sentence(hosts) : "");
 }
 
 std::string set_hosts_cell(const ReplicaSetInfo& set) {

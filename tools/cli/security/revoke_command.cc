@@ -108,9 +108,12 @@ std::string confirmation_lines(const std::vector<RevocationState>& states) {
   std::string text;
   const auto list = [&](Kind kind, const char* heading) {
     std::vector<std::string> names;
+    std::size_t leaves = 0;
     for (const RevocationState& one : states) {
-      if (one.kind == kind) names.push_back(printable(one.name));
+      if (one.kind == kind && !one.leaf) names.push_back(printable(one.name));
+      if (one.kind == kind && one.leaf) ++leaves;
     }
+    if (leaves > 0) names.push_back(std::to_string(leaves) + (leaves == 1 ? " leaf" : " leaves"));
     if (!names.empty()) text += heading + join_texts(names) + '\n';
   };
   list(Kind::kConfirmed, "Confirmed: ");
