@@ -11,6 +11,7 @@
 #include "core/call/activity_calls.h"
 #include "core/call/event_row.h"
 #include "core/wire/protocol_level.h"
+#include "headrace/limits/console.h"
 #include "tools/console/member_answers.h"
 #include "tools/console/routes.h"
 
@@ -50,13 +51,14 @@ Json cluster_node_json(const Member& member, Json consumers) {
           {"endpoint", member.endpoint},
           {"tags", member.tags},
           {"has_store", member.has_store},
+          {"leaf", member.leaf},
           {"draining", member.draining},
           {"round_trip", member.round_trip ? Json(round_trip.count()) : Json(nullptr)},
           {"consumers", std::move(consumers)}};
 }
 
 // A link is listed only if the answer also lists both of its nodes.
-Json cluster_links_json(const status::Survey& survey,
+Json cluster_links_json(const std::vector<const Member*>& listed,
                         const MemberAnswers<call::NodeActivity>& all) {
   struct Rates {
     double events = 0, dropped = 0, durable_events = 0, jobs = 0, moved_jobs = 0;
@@ -64,7 +66,7 @@ Json cluster_links_json(const status::Survey& survey,
     bool operator==(const Rates&) const = default;
   };
   std::set<NodeId> members;
-  for (const auto& node : survey.nodes) members.insert(node.member.id);
+  for (const Member* member : listed) members.insert(member->id);
   std::map<std::pair<NodeId, NodeId>, Rates> links;
   for (const auto& [member, activity] : all.answers) {
     for (const call::LinkCounts& link : activity.links) {
@@ -91,13 +93,37 @@ Json cluster_links_json(const status::Survey& survey,
   return list;
 }
 
+// All leaves if they are few, and otherwise those of the host with this name or this node.
+std::set<NodeId> detailed_leaves(const status::Survey& survey, std::string host) {
+  std::size_t present = 0;
+  for (const status::SurveyedNode& node : survey.nodes) {
+    const Member& member = node.member;
+    if (member.leaf && member.state != "left") ++present;
+    if (display_name(member) == host || member.id.hex() == host) host = member.host;
+  }
+  std::set<NodeId> leaves;
+  for (const status::SurveyedNode& node : survey.nodes) {
+    const Member& member = node.member;
+    if (member.leaf && member.state != "left" &&
+        (present <= limits::kConsoleDetailedLeaves || member.host == host))
+      leaves.insert(member.id);
+  }
+  return leaves;
+}
+
 Result<Json> answer_cluster(const Request& request) {
   const auto survey = request.survey().value();
   auto asked = activity_fan_out(request);
   // Nodes of release 0.2 answer this call too.
   std::map<NodeId, Json> windows;
   std::vector<const Member*> members;
+  const auto leaves = detailed_leaves(*survey, request.text("host"));
+  std::size_t unlisted_leaves = 0;
   for (const status::SurveyedNode& node : survey->nodes) {
+    if (node.member.leaf && !leaves.contains(node.member.id)) {
+      if (is_live(node.member)) ++unlisted_leaves;
+      continue;
+    }
     members.push_back(&node.member);
     if (!is_live(node.member) || node.silent) continue;
     if (is_known_to_lack(node.member.protocol_level, Feature::kQueues)) continue;
@@ -106,7 +132,7 @@ Result<Json> answer_cluster(const Request& request) {
       if (view) windows[node.member.id] = consumer_windows_json(view->consumers);
     });
   }
-  auto all = collect_answers<call::NodeActivity>(asked, *survey, call::ReadActivity{});
+  auto all = collect_answers<call::NodeActivity>(asked, *survey, call::ReadActivity{}, leaves);
   std::ranges::sort(members, {}, [](const Member* member) {
     return std::tie(member->host, member->name, member->id);
   });
@@ -116,7 +142,8 @@ Result<Json> answer_cluster(const Request& request) {
   return Json{{"time", format_rfc3339(activity_time())},
               {"node", survey->asked.hex()},
               {"nodes", std::move(nodes)},
-              {"links", cluster_links_json(*survey, all)},
+              {"unlisted_leaves", unlisted_leaves},
+              {"links", cluster_links_json(members, all)},
               {"missing", std::move(all.missing)}};
 }
 
@@ -219,7 +246,7 @@ Result<Json> answer_topics(const Request& request) {
 }  // namespace
 
 void add_activity_routes(Routes& routes) {
-  routes.get("/api/cluster", {}, answer_cluster);
+  routes.get("/api/cluster", {"host"}, answer_cluster);
   routes.get("/api/topics", {}, answer_topics);
 }
 

@@ -28,7 +28,7 @@ Json unasked_members(const status::Survey& survey) {
                                      [](const auto& node) { return node.member.id; });
   const bool own_is_released = own != survey.nodes.end() && is_released(*own);
   for (const status::SurveyedNode& node : survey.nodes) {
-    if (node.report || !is_live(node.member)) continue;
+    if (node.report || !is_live(node.member) || node.member.leaf) continue;
     const auto name = display_name(node.member);
     if (node.silent) {
       missing.push_back(missing_member_json(node.member.id, name, "silent",

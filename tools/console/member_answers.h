@@ -1,6 +1,7 @@
 // Collects the members' answers to one question, and notes whose answer is missing and why.
 #pragma once
 
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,14 +28,15 @@ Json unasked_members(const status::Survey& survey);
 void note_unanswered(Json& missing, const Member& member, const Error& error);
 
 // Adds a call for each member with a report to the round of `nodes`, and waits for the round.
-// `call` has a field `node`, and its answer is an encoded Body.
+// `call` has a field `node`, and its answer is an encoded Body. A leaf has no events, so only
+// those in `leaves` are asked.
 template <typename Body, typename Call>
-MemberAnswers<Body> collect_answers(control::FanOut& nodes, const status::Survey& survey,
-                                    Call call) {
+MemberAnswers<Body> collect_answers(control::FanOut& nodes, const status::Survey& survey, Call call,
+                                    const std::set<NodeId>& leaves = {}) {
   MemberAnswers<Body> all;
   all.missing = unasked_members(survey);
   for (const status::SurveyedNode& node : survey.nodes) {
-    if (!node.report) continue;
+    if (!node.report || (node.member.leaf && !leaves.contains(node.member.id))) continue;
     call.node = node.member.id;
     nodes.ask(call.node, call, [&all, &member = node.member](const Result<Bytes>& bytes) {
       if (!bytes) {

@@ -31,7 +31,10 @@ Result<Json> show_one_queue(const Request& request) {
   auto json = std::move(report["queues"][0]);
   json["away"] = std::move(report["away"]);
   json["names"] = Json::object();
-  const auto names = member_names(request);
+  std::vector<Member> members;  // The survey also has the leaves of other stores.
+  members.reserve(survey->nodes.size());
+  for (const auto& node : survey->nodes) members.push_back(node.member);
+  const cli::JobNodeNames names(members);
   for (const auto& consumer : found.queues.front().consumers) {
     json["names"][consumer.node.hex()] = names.of(consumer.node);
   }

@@ -30,6 +30,7 @@ import { disclosure, empty, meter, notice, row } from "./ui.js";
  * @property {string} endpoint
  * @property {Record<string, string>} tags
  * @property {boolean} has_store
+ * @property {boolean} leaf
  * @property {boolean} draining
  * @property {number | null} round_trip
  * @property {Consumer[] | null} consumers
@@ -37,7 +38,11 @@ import { disclosure, empty, meter, notice, row } from "./ui.js";
 /** @typedef {"jobs" | "moved_jobs" | "events" | "durable_events" | "dropped"} FlowKind */
 /** @typedef {{from: string, to: string} & Record<FlowKind, number>} Link */
 /** @typedef {{id: string, name: string, reason: string, message: string}} Missing */
-/** @typedef {{node: string, nodes: ClusterNode[], links: Link[], missing: Missing[]}} Cluster */
+/**
+ * @typedef {{
+ *   node: string, nodes: ClusterNode[], unlisted_leaves: number, links: Link[], missing: Missing[],
+ * }} Cluster
+ */
 
 const MOST_FLOW_ROWS = 50;
 const MOST_MISSING_SHOWN = 3;
@@ -96,6 +101,16 @@ export function windowMeter({ held, running, slots, lwm, hwm }) {
 export function tagChips(node) {
   const tags = Object.entries(node.tags).filter(([name]) => name !== "headrace.host");
   return tags.length > 0 && row(tags.map(([name, value]) => chip(`${name}=${value}`)));
+}
+
+/** @param {import("./session.js").HostStatus} host */
+export function hasOnlyLeaves({ id, leaves }) {
+  return !id && leaves > 0;
+}
+
+/** @param {number} leaves */
+export function countOfLeaves(leaves) {
+  return `${count(leaves)} ${leaves === 1 ? "leaf" : "leaves"}`;
 }
 
 /**

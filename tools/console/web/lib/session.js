@@ -35,6 +35,7 @@ import { Poll } from "./poll.js";
  * @property {number | null} owns
  * @property {boolean} last_known
  * @property {number | null} clock_skew
+ * @property {number} leaves
  */
 /**
  * @typedef {object} QueueStatus

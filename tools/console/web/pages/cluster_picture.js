@@ -3,8 +3,10 @@
 
 import { h, redraw } from "../lib/dom.js";
 import { count, plural, printable, rate } from "../lib/format.js";
-import { FLOW_KINDS, FLOW_NAMES, isDrained, presentNodes, stateOfNode, windowMeter }
-  from "../lib/nodes.js";
+import {
+  FLOW_KINDS, FLOW_NAMES, countOfLeaves, hasOnlyLeaves, isDrained, presentNodes, stateOfNode,
+  windowMeter,
+} from "../lib/nodes.js";
 import { link, muted, text } from "../lib/text.js";
 import { stateBadge, toneOf } from "../lib/ui.js";
 import { arrows } from "./cluster_arrows.js";
@@ -16,13 +18,17 @@ import { arrows } from "./cluster_arrows.js";
 
 const MOST_ARROWS = 80;
 const MOST_WINDOWS = 4;
+const MOST_LEAF_HOSTS = 20;
 const MOST_ROOMY_NODES = 16;
 
 /** @param {Cluster} cluster @param {Status | undefined} status @returns {Host[]} */
 function hostsOf(cluster, status) {
+  const rows = status?.hosts ?? [];
+  const crowded = rows.filter(hasOnlyLeaves).length > MOST_LEAF_HOSTS;
   // An owner that has been offline since the console's node started is not a member.
   /** @type {Map<string, ClusterNode[]>} */
-  const hosts = new Map(status?.hosts.map(({ name }) => [name, []]));
+  const hosts = new Map(
+    rows.filter((row) => !crowded || !hasOnlyLeaves(row)).map(({ name }) => [name, []]));
   for (const node of presentNodes(cluster)) {
     const others = hosts.get(node.host) ?? [];
     hosts.set(node.host, node.display_name === node.host ? [node, ...others] : [...others, node]);
@@ -134,7 +140,7 @@ export class Picture {
     const title = [
       h("strong.one-line", { title: printable(name) }, link(name, "/host", { name })),
       state && state !== "up" && stateBadge(state),
-      isDrained(name, cluster) && stateBadge("drained"),
+      (row?.draining || isDrained(name, cluster)) && stateBadge("drained"),
       row?.has_store && h("span.owns.muted", null, `owns ${plural(row.owns, "job")}`),
       set && h("span.owns.muted", null, `replica set, owns ${plural(set.owns, "job")}`),
     ];
@@ -147,7 +153,11 @@ export class Picture {
           h("span.one-line", { title: printable(node.display_name) }, text(label)),
           own !== "up" && stateBadge(own),
         ]);
-      }));
+      }),
+      cluster.unlisted_leaves > 0 && row && row.leaves > 0 && h("div.node", { key: "leaves" },
+        h("div.node-title", null, link(countOfLeaves(row.leaves), "/host", { name }),
+          row.slots !== null && h("span.owns.muted", null,
+            `${count(row.running)} of ${plural(row.slots, "slot")} busy`))));
   }
 
   /** @param {ClusterNode} node @param {import("../lib/dom.js").Child} title */

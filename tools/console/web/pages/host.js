@@ -7,6 +7,7 @@ import { href } from "../lib/links.js";
 import {
   flowTable, hostButtons, isDrained, missingNodes, presentNodes, stateOfNode, tagChips, windowMeter,
 } from "../lib/nodes.js";
+import { Pager } from "../lib/pager.js";
 import { replicaSets } from "../lib/replicas.js";
 import { table } from "../lib/table.js";
 import { clipped, code, link, muted, text } from "../lib/text.js";
@@ -38,6 +39,8 @@ import { troubleItem } from "./troubles.js";
  * @property {number} answer_age
  */
 /** @typedef {{host: string, active: Active | null, at_stake: Losses[], missing: string[]}} Host */
+
+const MOST_TROUBLES = 10;
 
 /** @param {HostStatus} host @param {Status} status */
 function figures(host, status) {
@@ -131,10 +134,10 @@ function activeJobs({ host, active, missing }, nodes) {
     link("Search all active jobs of this host", "/jobs", search), "."));
 }
 
-/** @param {ClusterNode[]} nodes */
-function consumerTable(nodes) {
+/** @param {ClusterNode[]} nodes @param {Pager} pager */
+function consumerTable(nodes, pager) {
   const known = nodes.every(({ consumers, state }) => consumers || state !== "alive");
-  return table({
+  return pager.table(({ node, topics }) => `${node.display_name} ${topics}`, {
     label: "Consumers",
     rows: nodes.flatMap((node) => (node.consumers ?? []).map((one) => ({ ...one, node }))),
     key: ({ node, number }) => `${node.id} ${number}`,
@@ -159,9 +162,9 @@ function consumerTable(nodes) {
   });
 }
 
-/** @param {ClusterNode[]} nodes @param {Status | undefined} status */
-function nodeTable(nodes, status) {
-  return table({
+/** @param {ClusterNode[]} nodes @param {Status | undefined} status @param {Pager} pager */
+function nodeTable(nodes, status, pager) {
+  return pager.table((node) => `${node.display_name} ${stateOfNode(node, status)}`, {
     label: "Nodes",
     rows: nodes,
     key: ({ id }) => id,
@@ -175,15 +178,24 @@ function nodeTable(nodes, status) {
         cell: ({ round_trip: ping, state }) =>
           (ping && state === "alive" ? duration(ping) : muted(NONE)),
       },
-      { title: "Endpoint", optional: true, cell: ({ endpoint }) => code(endpoint) },
+      {
+        title: "Endpoint",
+        optional: true,
+        cell: ({ leaf, endpoint }) => (leaf ? muted("none (leaf)") : code(endpoint)),
+      },
       { title: "Tags", kind: "text", cell: tagChips },
     ],
     empty: empty("No nodes", "The host has not been online since the console's node started."),
   });
 }
 
-/** @param {Host} data @param {Cluster} cluster @param {Status | undefined} status */
-function details(data, cluster, status) {
+/**
+ * @param {Host} data
+ * @param {Cluster} cluster
+ * @param {Status | undefined} status
+ * @param {{consumers: Pager, nodes: Pager}} pagers
+ */
+function details(data, cluster, status, pagers) {
   const nodes = presentNodes(cluster).filter(({ host }) => host === data.host);
   const isOwn = (/** @type {string} */ id) => nodes.some((node) => node.id === id);
   const missing = cluster.missing.filter(({ id, reason }) => isOwn(id) && reason !== "offline");
@@ -192,15 +204,15 @@ function details(data, cluster, status) {
   return [
     missingNodes(missing),
     (live || Boolean(data.active?.jobs.length)) && activeJobs(data, nodes),
-    live && card({ title: "Consumers" }, consumerTable(nodes)),
-    card({ title: "Nodes" }, nodeTable(nodes, status)),
+    live && card({ title: "Consumers" }, consumerTable(nodes, pagers.consumers)),
+    card({ title: "Nodes" }, nodeTable(nodes, status, pagers.nodes)),
     live && card({ title: "Flows" }, flowTable(links, cluster.nodes, missing.length === 0)),
   ];
 }
 
 /** @param {import("../lib/session.js").Trouble} trouble @param {string} host */
 function concerns({ code, subject }, host) {
-  return /^(owner|node|worker|disk|backup|clock|replicas|store|host|relay)\./.test(code) &&
+  return /^(owner|node|worker|disk|backup|clock|replicas|store|host|relay|leaf)\./.test(code) &&
     (subject === host || subject.startsWith(`${host}/`));
 }
 
@@ -209,7 +221,8 @@ export default function host(page) {
   /** @type {import("../lib/poll.js").Poll<Host>} */
   const poll = page.poll("/api/host", { name: page.param("name") });
   /** @type {import("../lib/poll.js").Poll<Cluster>} */
-  const cluster = page.poll("/api/cluster");
+  const cluster = page.poll("/api/cluster", { host: page.param("name") });
+  const pagers = { consumers: new Pager(), nodes: new Pager() };
   return () => {
     const name = poll.data?.host ?? page.param("name");
     const status = page.status.data;
@@ -233,12 +246,14 @@ export default function host(page) {
       loaded(poll, (data) => [
         troubles.length > 0 &&
           card({ title: "Troubles" },
-            h("ul.troubles.of-host.flush", null, troubles.map(troubleItem))),
+            h("ul.troubles.of-host.flush", null, troubles.slice(0, MOST_TROUBLES).map(troubleItem)),
+            troubles.length > MOST_TROUBLES &&
+              h("p.muted", null, link(`All ${count(troubles.length)} troubles`, "/"))),
         current && status && figures(current, status),
         data.missing.map((message) => notice("warning", sentence(message))),
         replicaSets(set ? [set] : hosted),
         !set && data.at_stake.map(atStake),
-        !set && loaded(cluster, (nodes) => details(data, nodes, status)),
+        !set && loaded(cluster, (nodes) => details(data, nodes, status, pagers)),
       ]),
     ];
   };

@@ -5,6 +5,7 @@ import { h } from "../lib/dom.js";
 import { NONE, age, count, plural, size } from "../lib/format.js";
 import { historyCard } from "../lib/history.js";
 import { href } from "../lib/links.js";
+import { hasOnlyLeaves } from "../lib/nodes.js";
 import { replicaSets } from "../lib/replicas.js";
 import { lost } from "../lib/session.js";
 import { table } from "../lib/table.js";
@@ -141,7 +142,8 @@ function hosts(all) {
   const isWell = (/** @type {HostStatus} */ host) => Number(host.state === "up" && !host.draining);
   return card({ title: "Hosts", actions: seeAll(all.length, "host", "/cluster") }, table({
     label: "Hosts",
-    rows: [...all].sort((a, b) => isWell(a) - isWell(b)).slice(0, MOST_ROWS),
+    rows: [...all].sort((a, b) => isWell(a) - isWell(b) ||
+      Number(hasOnlyLeaves(a)) - Number(hasOnlyLeaves(b))).slice(0, MOST_ROWS),
     key: (host) => host.id ?? host.name,
     empty: empty("No hosts", "A host appears here when its daemon joins the cluster."),
     columns: [

@@ -5,6 +5,7 @@ import { h } from "../lib/dom.js";
 import { age, count, json, plural, sentence } from "../lib/format.js";
 import { historyCard } from "../lib/history.js";
 import { href } from "../lib/links.js";
+import { Pager } from "../lib/pager.js";
 import { table } from "../lib/table.js";
 import { clipped, code, figure, link, relativeTime, text } from "../lib/text.js";
 import { badge, card, empty, facts, loaded, notice, pageHeader, row, stats } from "../lib/ui.js";
@@ -51,14 +52,14 @@ function remarks({ barred, paused_until: until, failures_in_a_row: failures, las
   ];
 }
 
-/** @param {Figures} queue */
-function consumerTable(queue) {
+/** @param {Figures} queue @param {Pager} pager */
+function consumerTable(queue, pager) {
   /** @type {Figures[]} */
   const rows = queue.consumers;
   // A consumer whose node did not answer has a prefetch limit of 0.
   /** @param {Figures} one @param {number} value @param {number} most */
   const load = (one, value, most) => (one.hwm > 0 ? `${count(value)} of ${count(most)}` : "?");
-  return table({
+  return pager.table((one) => `${queue.names[one.node]} ${one.topics}`, {
     label: "Consumers", rows, key: (one) => `${one.node} ${one.topics}`,
     empty: empty("No consumers", "Start a worker, for example with ",
       code("headrace job run TOPIC -- COMMAND"), "."),
@@ -98,15 +99,16 @@ function partsCard(title, parts, cell) {
 /**
  * @param {Figures} queue
  * @param {import("../lib/dom.js").Child} history
+ * @param {Pager} pager
  */
-function content(queue, history) {
+function content(queue, history, pager) {
   const options = Object.entries({ ...queue.options, type: queue.type });
   return [
     missingFigures(queue),
     queue.why && notice("info", "Jobs are waiting: ", sentence(queue.why)),
     headline(queue),
     history,
-    card({ title: "Consumers" }, consumerTable(queue)),
+    card({ title: "Consumers" }, consumerTable(queue, pager)),
     partsCard("Topic", queue.topics, ({ name }) =>
       (name === "(others)" ? name : link(name, "/jobs", { queue: queue.name, topic: name }))),
     partsCard("Owner node", queue.owners, ({ name }) => link(name, "/host", { name })),
@@ -121,6 +123,7 @@ export default function queue(page) {
   const name = page.param("name");
   const found = page.poll("/api/queue", { name });
   const history = historyCard(page, name);
+  const pager = new Pager();
   return () => [
     pageHeader({
       title: name || "Queue", parent: { label: "Queues", href: href("/queues") },
@@ -129,7 +132,7 @@ export default function queue(page) {
         ["Home node: ", link(found.data.home, "/host", { name: found.data.home })],
       actions: found.data && [actionButton(editLimits(name)), suspendButton(found.data)],
     }),
-    loaded(found, (data) => content(data, history())),
+    loaded(found, (data) => content(data, history(), pager)),
     // The charts matter most while no owner node can describe the queue.
     name && !found.data && found.error && found.error.status !== 404 && history(),
   ];
