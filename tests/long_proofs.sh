@@ -47,6 +47,9 @@ prove_membership() {
   timeout 600 python3 -B tests/system/mesh/mesh.py "$bin/headrace" hundred_peers
 }
 
+subject farm "A simulated primary fails under 1,000 leaves, and each leaf works again within 15 s"
+prove_farm() { "$bin/headrace-sim" --scenario farm --nodes 1004 --seeds 4; }  # Four of the nodes are stores.
+
 subject unit "What CI runs only under a sanitizer, in the optimized build, and a million keys"
 prove_unit() {
   build release sanitized_tests

@@ -14,8 +14,8 @@ endif()
 headrace_seeds(sim_seeds --fixed 50 --fresh 50 LABELS cpu seeds COST 500)
 
 headrace_test(sim OPTIMIZED LABELS cpu ci COST 100
-  SOURCES client_ledger_test.cc clients_test.cc durable_test.cc durable_start_test.cc ledger_test.cc plants_test.cc
-          raft_test.cc replica_sets_test.cc scenarios_test.cc schedules_test.cc travel_test.cc
+  SOURCES client_ledger_test.cc clients_test.cc durable_test.cc durable_start_test.cc leaves_test.cc ledger_test.cc
+          plants_test.cc raft_test.cc replica_sets_test.cc scenarios_test.cc schedules_test.cc travel_test.cc
           workflows_test.cc
   LIBRARIES headrace_sim_core headrace_sim_replicas)
 headrace_test(sim_members OPTIMIZED LABELS cpu ci SOURCES members_test.cc LIBRARIES headrace_sim_members)

@@ -31,6 +31,8 @@ void World::plan_faults() {
   plan(scenario_.clock_jumps, [this, last] { jump_clock(site_of(some(0, last))); });
   // The last one stays, so that there is somebody to take over.
   plan(scenario_.hand_backs, [this, last] { hand_back(some(scenario_.owners, last - 1)); });
+  constexpr unsigned kBrokenConnections = 8;
+  if (has_leaves() && !scenario_.exact) plan(kBrokenConnections, [this] { leaf_connections_.break_one(); });
   retry_adds();
 }
 
@@ -42,7 +44,7 @@ void World::retry_adds() {
 }
 
 // Whoever was connected to a killed process is refused when he dials again; a machine without power
-// says nothing.
+// says nothing. Nobody dials a leaf.
 void World::end(MachineNumber number, bool power) {
   number = site_of(number);
   Machine& victim = machine(number);
@@ -52,7 +54,7 @@ void World::end(MachineNumber number, bool power) {
   else
     victim.kill();
   if (clients_ && !power) clients_->on_killed(number);
-  for (MachineNumber other = 0; other < machines_.size() && !power; ++other) {
+  for (MachineNumber other = 0; other < machines_.size() && !power && !leaves_[number]; ++other) {
     if (other == number || !network_.reaches(other, number) || random_.chance(0.2)) continue;
     events_.after(Millis{random_.between(1, 200)}, [this, other, number] {
       if (!machine(number).up()) machine(other).refused(machine(number).id());

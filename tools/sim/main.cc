@@ -223,9 +223,10 @@ int main_of(int argc, char** argv) {
   if (given.contains("nodes")) request.scenario.nodes = nodes;
   if (given.contains("jobs")) request.scenario.jobs = jobs;
   const auto least = scenario->owners + scenario->late + 1;
-  if (request.scenario.nodes < least || request.scenario.nodes > 100) {
+  const unsigned most = scenario->is_farm ? kPortStep : 100;
+  if (request.scenario.nodes < least || request.scenario.nodes > most) {
     return usage("--nodes " + std::to_string(request.scenario.nodes) + " is not between " +
-                 std::to_string(least) + " and 100, which " + name + " needs");
+                 std::to_string(least) + " and " + std::to_string(most) + ", which " + name + " needs");
   }
   if (request.scenario.jobs < 1 || request.scenario.jobs > 100'000) {
     return usage("--jobs " + std::to_string(request.scenario.jobs) +

@@ -19,7 +19,7 @@ namespace headrace::sim {
 
 using MachineNumber = unsigned;
 // A machine's number is also its address. Adding a multiple of this gives another port of that machine.
-inline constexpr MachineNumber kPortStep = 1000;
+inline constexpr MachineNumber kPortStep = 2000;
 
 struct Weather {
   Nanos delay{Micros{50}};
@@ -39,6 +39,8 @@ class Network final {
       : events_(events), random_(random), deliver_(std::move(deliver)) {}
 
   void set_weather(const Weather& weather) { weather_ = weather; }
+  const Weather& weather() const { return weather_; }
+  Nanos delay() { return weather_.delay + Nanos{random_.between(0, weather_.jitter.count())}; }
   void send(MachineNumber from, MachineNumber to, wire::Lane lane, Bytes frame);
   // One direction; what is on its way is lost as well.
   void cut(MachineNumber from, MachineNumber to) { cuts_.emplace(from, to); }
@@ -58,7 +60,6 @@ class Network final {
   };
   void carry(MonoTime when, MachineNumber from, MachineNumber to, wire::Lane lane,
              std::shared_ptr<const Bytes> frame);
-  Nanos delay() { return weather_.delay + Nanos{random_.between(0, weather_.jitter.count())}; }
 
   EventQueue& events_;
   Random& random_;

@@ -1,5 +1,7 @@
 #include "tools/sim/scenario.h"
 
+#include <algorithm>
+
 namespace headrace::sim {
 namespace {
 
@@ -453,6 +455,10 @@ Scenario schedules_apart() {
 std::vector<Scenario> and_other_families(std::vector<Scenario> all) {
   for (const Scenario& one : replica_set_scenarios()) all.push_back(one);
   for (const Scenario& one : workflow_scenarios(all)) all.push_back(one);
+  // The scenarios that are derived from these keep members only.
+  for (const std::string_view name :
+       {"chaos", "queues", "homes", "schedules", "replicas", "replicas-failover", "workflows"})
+    std::ranges::find(all, name, &Scenario::name)->leaves = true;
   return all;
 }
 

@@ -69,6 +69,11 @@ struct Scenario {
   unsigned clients = 0;
   unsigned client_jobs() const { return clients > 0 ? jobs / 4 : 0; }
 
+  // Leaves. With `leaves`, most workers without a store are leaves in four of every eight seeds.
+  bool leaves = false;
+  bool is_farm = false;  // All those workers are leaves, and the primary fails once. See workload_leaves.cc.
+  bool has_leaves(std::uint64_t seed) const { return is_farm || (leaves && (seed - 1) % 8 < 4); }
+
   // The faults, how often each happens to some machine.
   unsigned late = 0;  // machines that start later
   unsigned broken = 0;  // machines that can run no job, just before the last; with these, some jobs run nowhere

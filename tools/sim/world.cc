@@ -4,6 +4,7 @@
 
 #include "core/job/owner/job_owner.h"
 #include "headrace/limits/fields.h"
+#include "tools/sim/checks/leaf_views.h"
 #include "tools/sim/checks/store_format.h"
 #include "tools/sim/clients/client_programs.h"
 #include "tools/sim/workloads/durable_programs.h"
@@ -38,6 +39,7 @@ bool Report::holds() const {
 World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ostream* trace)
     : scenario_(scenario),
       plant_(plant),
+      leaves_(choose_leaves(scenario, seed)),
       random_(seed),
       trace_(trace),
       network_(events_, random_,
@@ -45,15 +47,14 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
                  if (to >= kClientAddresses) return clients_->receive(to, *frame);
                  if (plant_ == Plant::kDeafMachine && to + 1 == scenario_.nodes) return;
                  Machine& at = machine(to < kPortStep ? to : 0);
-                 if (from >= kClientAddresses) return at.receive_from_client(from, lane, frame);
+                 if (from >= kClientAddresses) return at.receive_from_client(std::to_string(from), lane, frame);
                  if (at.address() == to) at.receive(lane, frame);
                }),
       ledger_(scenario.exact),
       event_ledger_(ledger_) {
   ledger_.on_broken = [this](const std::string& what) { trace_.detail(events_.now(), "BROKEN: " + what); };
   network_.set_weather(scenario_.weather);
-  const Surroundings around{events_, random_,        network_, ledger_, event_ledger_,
-                            trace_,  scenario_.disk, plant_,   calm_};
+  const Surroundings around = surroundings();
   for (MachineNumber i = 0; i < scenario_.nodes; ++i) {
     machines_.push_back(std::make_unique<Machine>(around, plan_machine(i)));
   }
@@ -76,6 +77,10 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
 }
 
 World::~World() = default;
+
+Surroundings World::surroundings() {
+  return {events_, random_, network_, leaf_connections_, ledger_, event_ledger_, trace_, scenario_.disk, plant_, calm_};
+}
 
 MachinePlan World::plan_machine(MachineNumber number) {
   MachinePlan plan;
@@ -102,7 +107,11 @@ MachinePlan World::plan_machine(MachineNumber number) {
   if (scenario_.has_set()) plan_for_set(plan);
   // Older releases can run parts, but they can neither store a workflow nor run a parent.
   if (scenario_.workflows > 0) plan.is_current = plan.has_store || number + 1 == scenario_.nodes;
-  if (plan.is_set || (plan.has_store && !scenario_.owners_consume)) return plan;
+  if (leaves_[number]) plan.leaf_key = std::to_string(random_.next()).append(32, '.').substr(0, 32);
+  // An older store would give its jobs to no leaf.
+  plan.is_current |= plan.is_leaf() || (plan.has_store && has_leaves());
+  if (scenario_.is_farm) plan_for_farm(plan);
+  if (plan.is_set || scenario_.is_farm || (plan.has_store && !scenario_.owners_consume)) return plan;
   // The last machine takes everything, so that no job is left without a consumer.
   static constexpr const char* kTopics[] = {"work.>", "work.*", "work.a", "work.b.c", "*"};
   const bool all = number + 1 == scenario_.nodes;
@@ -159,6 +168,7 @@ Report World::run() {
   if (durable_) durable_->prepare();
   if (schedules_) schedules_->prepare();
   if (travels()) prepare_travel();
+  if (scenario_.is_farm) plan_farm();
   plan_inherited();
   durable_ ? durable_->plan() : plan_adds();
   if (clients_) clients_->plan();
@@ -176,6 +186,7 @@ Report World::run() {
     gone_[0] = true;
     ledger_.retired.insert(machine(0).id());
   }
+  if (!await_leaf_views(surroundings(), machines_)) return report();
   if (clients_) clients_->settle();
   if (durable_) durable_->drain();
   if (schedules_) schedules_->stop();
@@ -221,6 +232,7 @@ void World::settle() {
     events_.run_until(events_.now() + std::chrono::seconds{1});
   }
   views_agree(true);
+  await_leaf_views(surroundings(), machines_);
 }
 
 bool World::settled() {
@@ -244,9 +256,10 @@ bool World::settled() {
 bool World::views_agree(bool tell) {
   bool agree = true;
   for (const auto& one : machines_) {
-    if (!one->up()) continue;
+    if (!one->up() || one->plan().is_leaf()) continue;
+    const auto rows = one->peer()->members(one->now());
     for (const auto& other : machines_) {
-      const auto rows = one->peer()->members(one->now());
+      if (other->plan().is_leaf()) continue;
       const auto row = std::find_if(rows.begin(), rows.end(),
                                     [&](const auto& r) { return r.id == other->id(); });
       const bool seen =
@@ -342,6 +355,8 @@ Report World::report() const {
   if (set_) figures.durable.insert(set_->seen().begin(), set_->seen().end());
   if (clients_) figures.durable.insert(clients_->seen().begin(), clients_->seen().end());
   if (workflows_) figures.durable.insert(workflows_->seen().begin(), workflows_->seen().end());
+  figures.durable.insert(leaf_connections_.seen().begin(), leaf_connections_.seen().end());
+  if (scenario_.is_farm) figures.durable["ms until the farm worked again"] = static_cast<std::uint64_t>(farm_resumed_after_.count());
   figures.stalls = standstills_->seen();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();

@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "tools/sim/machine/leaf_connections.h"
 #include "tools/sim/machine/machine.h"
 #include "tools/sim/scenario.h"
 #include "tools/sim/workloads/shared_records.h"
@@ -46,6 +47,7 @@ class World final {
 
  private:
   // world.cc
+  Surroundings surroundings();
   MachinePlan plan_machine(MachineNumber number);
   void plan_for_set(MachinePlan& plan);
   Machine& machine(MachineNumber number) { return *machines_.at(number); }
@@ -93,6 +95,13 @@ class World final {
   bool records_agree(bool tell);
   void settle_records();
 
+  // workload_leaves.cc
+  static std::vector<bool> choose_leaves(const Scenario& scenario, std::uint64_t seed);
+  bool has_leaves() const { return std::ranges::find(leaves_, true) != leaves_.end(); }
+  static void plan_for_farm(MachinePlan& plan);
+  void plan_farm();
+  void await_farm(std::vector<Tag> waiting, MonoTime failed_at);
+
   // event_workload.cc
   Wish plan_wish(MachineNumber machine, bool counted);
   void plan_events();
@@ -119,6 +128,7 @@ class World final {
 
   const Scenario scenario_;
   const Plant plant_;
+  const std::vector<bool> leaves_;  // For each machine, whether it runs a leaf.
   Random random_;
   Trace trace_;
   EventQueue events_;
@@ -128,6 +138,7 @@ class World final {
   EventLedger event_ledger_;
   bool calm_ = false;
   std::vector<std::unique_ptr<Machine>> machines_;
+  LeafConnections leaf_connections_{surroundings(), machines_};
   std::unique_ptr<DurablePrograms> durable_;  // if the scenario has any
   std::unique_ptr<SchedulePrograms> schedules_;  // likewise
   std::unique_ptr<ReplicaSet> set_;              // likewise
@@ -137,6 +148,7 @@ class World final {
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;
   unsigned lookups_to_repeat_ = 0;
+  Millis farm_resumed_after_{0};
 };
 
 }  // namespace headrace::sim

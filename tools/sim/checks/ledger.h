@@ -29,7 +29,7 @@ enum class Check : unsigned {
   kDeliveries,    // no job is handed out without end
   kAnswers,       // each call is answered once, with what is so
   kWhole,         // a job arrives as it was added
-  kViews,         // live nodes agree on who lives
+  kViews,         // live members agree on who lives
   kRest,          // with nothing to do nothing is said of jobs
   kProtocol,      // no frame was unreadable, no loop went round for nothing
   kRecordsAgree,  // all stores hold the same shared records
@@ -67,8 +67,10 @@ enum class Check : unsigned {
   kNotStuck,        // No parent is reported as stuck, because no simulated owner loses its disk.
   kOutcomesErased,  // See outcome_ledger.h.
   kStoreFormat,     // See store_format.h.
+  kLeafViews,       // See leaf_views.h.
+  kFarmResumes,     // Every leaf of a farm runs a job within 15 s after the primary has failed.
 };
-inline constexpr std::size_t kChecks = 47;
+inline constexpr std::size_t kChecks = 49;
 const char* name_of(Check check);
 
 class Ledger final {

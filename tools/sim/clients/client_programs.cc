@@ -53,15 +53,20 @@ ClientPrograms::ClientPrograms(const Surroundings& world, const Scenario& scenar
   }
 }
 
-// Two to four machines, with or without a store. One of them is the first store, which never leaves.
+// Two to four members, with or without a store. One of them is the first store, which never leaves.
 std::vector<MachineNumber> ClientPrograms::choose_endpoints() {
   std::vector<MachineNumber> nodes{scenario_.first_program()};
-  const auto count = std::min<std::size_t>(2 + world_.random.below(3),
-                                           scenario_.nodes - scenario_.first_program());
+  const auto listens = [](const auto& one) {
+    return !one->plan().is_set && !one->plan().is_leaf();
+  };
+  const auto count =
+      std::min<std::size_t>(2 + world_.random.below(3),
+                            static_cast<std::size_t>(std::ranges::count_if(machines_, listens)));
   while (nodes.size() < count) {
     const auto node = static_cast<MachineNumber>(
         world_.random.between(scenario_.first_program(), scenario_.nodes - 1));
-    if (std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
+    if (listens(machines_[node]) && std::ranges::find(nodes, node) == nodes.end())
+      nodes.push_back(node);
   }
   std::swap(nodes.front(), nodes[world_.random.below(nodes.size())]);
   return nodes;

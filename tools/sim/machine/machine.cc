@@ -7,8 +7,10 @@
 #include "core/base/invariant.h"
 #include "core/job_store/numbering.h"
 #include "core/store/meta.h"
+#include "core/trust/key.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
+#include "tools/sim/machine/leaf_connections.h"
 #include "tools/sim/machine/process.h"
 
 namespace headrace::sim {
@@ -45,6 +47,7 @@ Machine::Machine(Surroundings world, MachinePlan plan)
       shadow_([this](const Shadow::Row* before, std::uint64_t, const Shadow::Row& row) {
         world_.ledger.row_put(plan_.number, before, row);
       }) {
+  if (plan_.is_leaf()) id_ = trust::leaf_id({}, plan_.leaf_key);
   if (plan_.has_store) store_ = std::make_unique<MemoryStore>();
   world_.ledger.add_machine(&shadow_, id_);
 }
@@ -113,8 +116,11 @@ void Machine::begin_process() {
   config.incarnation = incarnation_;
   config.seed = world_.random.next();
   config.name = plan_.is_set ? kSetName : named();
-  config.control_endpoint = control_endpoint(address_);
-  config.data_endpoint = data_endpoint(address_);
+  config.leaf_key = plan_.leaf_key;
+  if (!plan_.is_leaf()) {
+    config.control_endpoint = control_endpoint(address_);
+    config.data_endpoint = data_endpoint(address_);
+  }
   config.seeds = plan_.seeds;
   config.owner = plan_.owner;
   // Some nodes count as release 0.2, which gets no joined adds.
@@ -171,6 +177,8 @@ void Machine::end_process(bool power) {
   world_.trace.line(world_.events.now(), named() + (power ? " loses power" : " is killed"));
   world_.ledger.process_ended(plan_.number, power);
   if (!kept_event_program_) world_.event_ledger.program_ended(plan_.number);
+  // A process that opens anew keeps its listeners, but closes the links that it has dialled.
+  if (!kept_event_program_ || plan_.is_leaf()) world_.leaf_connections.process_ended(*this, power);
   process_->disk.interrupt(power);
   ++life_;
   process_.reset();
@@ -250,17 +258,23 @@ void Machine::receive(wire::Lane lane, const std::shared_ptr<const Bytes>& frame
   });
 }
 
-void Machine::receive_from_client(MachineNumber address, wire::Lane lane,
+void Machine::receive_from_client(const Bytes& route, wire::Lane lane,
                                   const std::shared_ptr<const Bytes>& frame) {
   if (!up()) return;
   world_.trace.mix(*frame);
-  input([address, lane, frame](Peer& peer, const Now& at) {
-    peer.on_frame(at, lane, std::to_string(address), *frame, frame);
+  input([route, lane, frame](Peer& peer, const Now& at) { peer.on_frame(at, lane, route, *frame, frame); });
+}
+
+void Machine::connection_closed(const Bytes& route, Nanos seen_after) {
+  input_soon(seen_after, [this, route](Peer& peer, const Now& at) {
+    tell("sees the end of " + route);
+    peer.on_connection_closed(at, route);
   });
 }
 
+// A leaf probes no ports.
 void Machine::refused(const NodeId& node) {
-  if (!up()) return;
+  if (!up() || plan_.is_leaf()) return;
   input([node](Peer& peer, const Now& at) { peer.on_refused(at, node); });
 }
 
@@ -354,7 +368,9 @@ void Machine::check_marks() {
 }
 
 void Machine::check_invariants() {
-  if (process_->broke_invariant) return;
+  // The check walks all leaves, so a store with many leaves checks a sample of its turns.
+  constexpr std::size_t kLeavesPerCheck = 16;
+  if (process_->broke_invariant || turns_ % (1 + process_->peer->live_leaves() / kLeavesPerCheck) != 0) return;
   if (world_.plant == Plant::kMiscountsLaneSets && store_) {
     auto& owner = const_cast<job::JobOwner&>(*process_->peer->owner());
     ++const_cast<job::Queue&>(owner.queue(owner.queues().all().begin()->second)).lane_sets;

@@ -89,6 +89,9 @@ enum class Plant : std::uint8_t {
   kKeepsOutcomes,         // The disk does not erase outcomes.
   kRaisesFormat,          // Each commit writes the format of a store with workflows.
   kLowersFormat,          // Each commit writes the format of a store without workflows.
+  kBlocksLeafData,        // No leaf can open a data connection.
+  kEchoesLeaves,          // A leaf stops without a farewell, and its last frames arrive again and again.
+  kDialsSlowly,           // Once jobs run, a leaf needs 15 s to open a connection.
 };
 
 // Ways in which work stands still although all processes run: see stall_faults.h.
@@ -142,6 +145,9 @@ struct MachinePlan {
   bool broken = false;            // it can run no job
   bool is_current = false;        // It never counts as an older release.
   bool is_set = false;            // it is the node of the replica set
+  Bytes leaf_key{};               // Empty unless the machine runs a leaf.
+
+  bool is_leaf() const { return !leaf_key.empty(); }
 };
 
 inline constexpr const char* kSetName = "main";
@@ -150,11 +156,14 @@ std::string control_endpoint(MachineNumber machine);
 std::string data_endpoint(MachineNumber machine);
 MachineNumber machine_at(const std::string& endpoint);
 
+class LeafConnections;
+
 // What a Machine is given of the world around it.
 struct Surroundings {
   EventQueue& events;
   Random& random;
   Network& network;
+  LeafConnections& leaf_connections;
   Ledger& ledger;
   EventLedger& event_ledger;
   Trace& trace;
@@ -194,7 +203,8 @@ class Machine final {
   void set_consumes(bool consumes) { consumes_ = consumes; }
 
   void receive(wire::Lane lane, const std::shared_ptr<const Bytes>& frame);
-  void receive_from_client(MachineNumber address, wire::Lane lane, const std::shared_ptr<const Bytes>& frame);
+  void receive_from_client(const Bytes& route, wire::Lane lane, const std::shared_ptr<const Bytes>& frame);  // or a leaf
+  void connection_closed(const Bytes& route, Nanos seen_after);  // The control connection of a leaf.
   void refused(const NodeId& node);
 
   // --- A program's calls; `answered` is not called if the process ends first.

@@ -2,6 +2,7 @@
 #include "core/wire/kinds.h"
 #include "headrace/limits/jobs.h"
 #include "tools/sim/describe.h"
+#include "tools/sim/machine/leaf_connections.h"
 #include "tools/sim/machine/process.h"
 
 namespace headrace::sim {
@@ -80,6 +81,7 @@ void Machine::act(Send& action) {
   const auto kind = kind_of(in);
   if (world_.plant == Plant::kSwallowsEnds && kind == wire::Kind::kJobDone) return;
   if (world_.plant == Plant::kHidesRecords && is_of_records(kind)) return;
+  if (world_.plant == Plant::kEchoesLeaves && kind == wire::Kind::kLeave) return;
   if (action.to == id_) {
     watch(action.to, action.message);
     process_->own[index(action.lane)]->append(action.message);
@@ -95,14 +97,21 @@ void Machine::act(SendEndpoint& action) {
   wire::FrameBuilder frame(
       {wire::kProtocolVersion, wire::cluster_hash("default"), id_, incarnation_, {}, 0});
   frame.append(action.message);
-  world_.network.send(address_, machine_at(action.endpoint), wire::Lane::kControl,
-                      frame.take());
+  const MachineNumber to = machine_at(action.endpoint);
+  if (!plan_.is_leaf()) return world_.network.send(address_, to, wire::Lane::kControl, frame.take());
+  Bytes& route = process_->seed_routes[action.endpoint];
+  if (route.empty()) route = world_.leaf_connections.open(address_, to);
+  world_.leaf_connections.send(route, wire::Lane::kControl, frame.take());
 }
 
 // The routing ID of a simulated client is its address.
 void Machine::act(SendClient& action) {
   wire::FrameBuilder frame(
       {wire::kProtocolVersion, wire::cluster_hash("default"), id_, incarnation_, {}, 0});
+  if (LeafConnections::is_route(action.routing_id)) {
+    process_->leaf_answers.try_emplace(action.routing_id, std::move(frame)).first->second.append(action.message);
+    return;
+  }
   frame.append(action.message);
   world_.network.send(address_, static_cast<MachineNumber>(std::stoul(action.routing_id)),
                       wire::Lane::kControl, frame.take());
@@ -110,17 +119,26 @@ void Machine::act(SendClient& action) {
 
 void Machine::act(Reach& action) {
   const auto link = process_->links.find(action.node);
-  if (link != process_->links.end() && link->second.reach.incarnation == action.incarnation &&
-      link->second.reach.control == action.control) {
-    return;
+  const bool same_way = link != process_->links.end() && link->second.reach.control == action.control &&
+                        link->second.reach.route == action.route;
+  if (same_way && link->second.reach.incarnation == action.incarnation) return;
+  Bytes route = action.route;
+  // A leaf keeps its connections to a store that has restarted at the same address.
+  if (plan_.is_leaf()) {
+    route = same_way ? std::exchange(link->second.route, {})
+                     : world_.leaf_connections.open(address_, machine_at(action.control));
   }
-  process_->links.erase(action.node);
+  Unreach before{action.node};
+  act(before);
   const wire::FrameBuilder frames({wire::kProtocolVersion, wire::cluster_hash("default"), id_,
                                    incarnation_, action.node, action.incarnation});
-  process_->links.emplace(action.node, Process::Link{action, {frames, frames}});
+  process_->links.emplace(action.node, Process::Link{action, {frames, frames}, std::move(route)});
 }
 
-void Machine::act(Unreach& action) { process_->links.erase(action.node); }
+void Machine::act(Unreach& action) {
+  const auto link = process_->links.extract(action.node);
+  if (plan_.is_leaf() && link && !link.mapped().route.empty()) world_.leaf_connections.close(link.mapped().route);
+}
 
 void Machine::act(AnswerCall& action) {
   const auto call = process_->calls.find(action.call);
@@ -149,15 +167,25 @@ void Machine::act(Note& action) {
 
 void Machine::flush_links() {
   for (auto& [node, link] : process_->links) {
-    for (unsigned lane = 0; lane < 2; ++lane) {
-      auto& frames = link.lanes[lane];
-      const auto& endpoint = lane == 0 ? link.reach.control : link.reach.data;
+    for (const auto lane : {wire::Lane::kControl, wire::Lane::kData}) {
+      auto& frames = link.lanes[index(lane)];
+      const auto& endpoint = lane == wire::Lane::kControl ? link.reach.control : link.reach.data;
       while (!frames.empty()) {
-        world_.network.send(address_, machine_at(endpoint), static_cast<wire::Lane>(lane),
-                            frames.take());
+        if (link.route.empty()) {
+          world_.network.send(address_, machine_at(endpoint), lane, frames.take());
+        } else if (plan_.is_leaf()) {
+          world_.leaf_connections.send(link.route, lane, frames.take());
+        } else {
+          world_.leaf_connections.reply(link.route, lane, frames.take());
+        }
       }
     }
   }
+  // As in a real node, these answers follow the turn's other frames.
+  for (auto& [route, frames] : process_->leaf_answers) {
+    while (!frames.empty()) world_.leaf_connections.reply(route, wire::Lane::kControl, frames.take());
+  }
+  process_->leaf_answers.clear();
 }
 
 // --- Handlers.

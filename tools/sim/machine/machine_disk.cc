@@ -1,6 +1,7 @@
 // The store of a simulated machine before its first start, and after a failure.
 #include "core/job_store/upgrade.h"
 #include "tools/sim/format1.h"
+#include "tools/sim/machine/leaf_connections.h"
 #include "tools/sim/machine/process.h"
 
 namespace headrace::sim {
@@ -46,6 +47,7 @@ void Machine::begin_anew(const Error& why) {
   end_process(power);
   reopened_ = true;
   start();
+  if (!up()) world_.leaf_connections.process_ended(*this, false);
 }
 
 }  // namespace headrace::sim

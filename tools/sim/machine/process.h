@@ -12,6 +12,7 @@ struct Machine::Process {
   struct Link {
     Reach reach;
     std::array<wire::FrameBuilder, 2> lanes;
+    Bytes route;  // Empty unless one end is a leaf.
   };
   struct Consumer {
     std::uint64_t occupancy = 0;  // after the last turn
@@ -25,6 +26,8 @@ struct Machine::Process {
   std::shared_ptr<EventProgram> event_program;
   std::unique_ptr<Peer> peer;
   std::map<NodeId, Link> links;
+  std::map<std::string, Bytes> seed_routes;          // At a leaf, by endpoint.
+  std::map<Bytes, wire::FrameBuilder> leaf_answers;  // Of this turn, by routing ID.
   std::array<std::unique_ptr<wire::FrameBuilder>, 2> own;
   std::map<job::ConsumerNumber, Consumer> consumers;
   std::map<CallNumber, Answered> calls;

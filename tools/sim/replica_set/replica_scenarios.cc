@@ -105,11 +105,24 @@ Scenario set_dissolved() {
   return s;
 }
 
+Scenario farm() {
+  Scenario s = with_hosts(3, 3, 3);
+  s.name = "farm";
+  s.line = "a primary fails under many leaves, and each leaf works again within 15 s";
+  s.nodes = s.owners + 6;
+  s.jobs = 20;
+  s.clients = s.owner_kills = s.power_cuts = 0;
+  s.span = std::chrono::seconds{5};
+  s.delayed = s.failing = 0;
+  s.is_farm = s.exact = true;
+  return s;
+}
+
 }  // namespace
 
 std::vector<Scenario> replica_set_scenarios() {
-  return {set_of_one(),  set_of_several(), set_failover(),
-          set_durable(), set_schedules(),  set_dissolved()};
+  return {set_of_one(),    set_of_several(), set_failover(), set_durable(),
+          set_schedules(), set_dissolved(),  farm()};
 }
 
 }  // namespace headrace::sim
