@@ -78,6 +78,7 @@ class CallRouter final {
   void on_forgotten(const NodeId& node) {
     routing_.forget(node);
     node_identities_.forget(node);
+    payloads_.forget(Bytes(node.raw()));
   }
   void on_advert(const NodeId& node, const NodeAdvert& advert);  // Also for this node's own store.
   // A message from `sender` was addressed to this incarnation, so `sender` knows this node.

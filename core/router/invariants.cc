@@ -54,7 +54,16 @@ void ClientSubscriptions::invariants() const {
                      "A timer watches the clients for silence.");
 }
 
+void LargePayloads::invariants(const Membership& membership) const {
+  for (const auto& [source, pieces] : blobs_) {
+    const bool is_node = source.size() == NodeId{}.raw().size();  // A routing ID is longer.
+    HEADRACE_INVARIANT(!is_node || membership.find(NodeId::from_raw(source)) != nullptr,
+                       "No piece of a payload is kept for a node that is forgotten.");
+  }
+}
+
 void CallRouter::invariants() const {
+  payloads_.invariants(node_.membership);
   pending_calls_.invariants();
   subscriptions_.invariants();
   HEADRACE_INVARIANT(!node_.config.is_replica_set || !forwards_adds(),

@@ -16,6 +16,8 @@
 
 namespace headrace {
 
+class Membership;
+
 class LargePayloads final {
  public:
   // Reads a Blob message. Fails `in` if the message is malformed. For `holder`, see Shares.
@@ -25,6 +27,8 @@ class LargePayloads final {
   void forget(const Bytes& source) { blobs_.erase(source); }
   // Whether a payload of `source` is incomplete, and a piece has arrived after `since`.
   bool is_arriving(const Bytes& source, MonoTime since) const;
+
+  void invariants(const Membership& membership) const;
 
  private:
   struct Pieces {

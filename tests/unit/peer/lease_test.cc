@@ -1,4 +1,6 @@
 // What becomes of a run when its worker and its owner cannot reach each other.
+#include "core/value/value_codec.h"
+#include "headrace/limits/messages.h"
 #include "tests/unit/peer/job_world.h"
 
 namespace headrace {
@@ -194,4 +196,28 @@ TEST_CASE("A job that was stopped during the outage stays stopped, and its run i
 }
 
 }  // namespace
+// The world checks the invariants about forgotten nodes after each step.
+TEST_CASE("An owner keeps no piece from a worker that died in the middle of a large result") {
+  JobWorld w;
+  TestPeer& worker = GENERATE(false, true) ? w.add_leaf(2) : w.add(2, false);
+  worker.peer->add_consumer(w.now, {*TopicPattern::parse("*"), 1, {}});
+  w.add_jobs(1);
+  REQUIRE(w.until([&] { return !worker.started.empty(); }));
+
+  unsigned pieces = 0;
+  w.loses = [&](BytesView message) {
+    return kind_of(message) == wire::Kind::kJobDone ||
+           (kind_of(message) == wire::Kind::kBlob && ++pieces > 1);
+  };
+  const Value result(Blob{Bytes(4 << 20, 'r')});
+  w.finish(worker, 0, {JobEnd::Kind::kOk, encode(result, limits::kResultBytes).value(), {}, {}});
+  REQUIRE(w.until([&] { return pieces > 1; }));
+  worker.cut = true;
+  w.advance(std::chrono::seconds{40});
+  REQUIRE(w.until([&] { return !w.owner.events.forgotten.empty(); }));
+
+  CHECK(w.owner.peer->members(w.now).size() == 1);
+  CHECK(w.count(JobState::kQueued) == 1);
+}
+
 }  // namespace headrace
