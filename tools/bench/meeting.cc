@@ -32,10 +32,9 @@ Result<std::string> MeetingPoint::wait() const {
   return std::string(endpoint.data());
 }
 
-Result<Node> join(const MeetingPoint& point) {
+Result<Node> join(const MeetingPoint& point, NodeOptions options) {
   auto endpoint = point.wait();
   if (!endpoint) return fail(endpoint.error());
-  NodeOptions options;
   options.join = {*endpoint};
   auto node = point.open(std::move(options));
   if (!node) return node;

@@ -31,6 +31,6 @@ struct MeetingPoint {
 };
 
 // A node without a store that has joined there and knows what the others registered.
-Result<Node> join(const MeetingPoint& point);
+Result<Node> join(const MeetingPoint& point, NodeOptions options = {});
 
 }  // namespace headrace::bench

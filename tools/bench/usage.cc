@@ -2,6 +2,8 @@
 
 #include <sys/resource.h>
 
+#include <ctime>
+#include <filesystem>
 #include <fstream>
 #include <string>
 
@@ -34,6 +36,22 @@ Result<Memory> memory_of(pid_t process) {
   }
   if (memory.rss_mb <= 0) return fail(Code::kInternal, path + ": no memory figures there");
   return memory;
+}
+
+Result<std::chrono::nanoseconds> cpu_time_of(pid_t process) {
+  clockid_t clock{};
+  timespec time{};
+  if (clock_getcpuclockid(process, &clock) != 0 || clock_gettime(clock, &time) != 0)
+    return fail(Code::kInternal, "cannot read the CPU time of process " + std::to_string(process));
+  return std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec};
+}
+
+Result<std::size_t> descriptors_of(pid_t process) {
+  const std::string path = "/proc/" + std::to_string(process) + "/fd";
+  std::error_code error;
+  const std::filesystem::directory_iterator all(path, error);
+  if (error) return fail(Code::kInternal, path + ": " + error.message());
+  return static_cast<std::size_t>(std::distance(begin(all), end(all)));
 }
 
 std::chrono::microseconds cpu_time() { return spent_by(RUSAGE_SELF); }

@@ -4,6 +4,7 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <cstddef>
 
 #include "headrace/error.h"
 
@@ -16,6 +17,9 @@ struct Memory {
 
 // kInternal if there is no such process.
 Result<Memory> memory_of(pid_t process);
+// The same for these two. The time is that of all threads, in user and kernel mode.
+Result<std::chrono::nanoseconds> cpu_time_of(pid_t process);
+Result<std::size_t> descriptors_of(pid_t process);
 // Of all threads of the process that calls, in user and kernel.
 std::chrono::microseconds cpu_time();
 // Of the calling thread.

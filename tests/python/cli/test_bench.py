@@ -191,3 +191,12 @@ def test_core_nats_is_measured_in_turns_with_tcp_and_unix_sockets() -> None:
             lowest, highest = sorted(report["every_round"][measurement])
             assert row[f"{side}_range"] == [lowest, highest] and lowest > 0
             assert row[side] == pytest.approx((lowest + highest) / 2)
+
+
+@pytest.mark.ci
+def test_a_worker_starts_with_leaves_and_with_members() -> None:
+    done = bench("--only=ready", "--processes=2", f"--python={sys.executable}", "--json", what="leaves")
+    assert (done.returncode, done.stderr) == (0, "")
+    report = json.loads(done.stdout)
+    assert report["ready_s_ratio"] == pytest.approx(report["ready_s"] / report["ready_s_members"])
+    assert (report["processes"], report["ready_warnings"], report["ready_warnings_members"]) == (2, 0, 0)

@@ -338,6 +338,21 @@ def replicas():
     in_scratch(check)
 
 
+def leaves():
+    def check(folder):
+        report = measure("leaves", "--only", "idle", "--only", "failover", "--only", "rate", "--leaves", "6",
+                         "--few", "2", "--per-process", "3", "--seconds", "1.2", "--count", "500", "--rounds", "1",
+                         "--dir", folder)
+        expect(report, {"leaves": 6, "few": 2, "per_process": 3, "seconds": 1.2, "count": 500, "rounds": 1},
+               ["store_cpu_percent", "store_rss_mb", "leaf_cpu_percent", "leaf_cpu_percent_few", "leaf_descriptors",
+                "failover_s", "jobs_per_s", "jobs_per_s_members", "jobs_per_s_ratio"])
+        assert report["leaf_descriptors"] == report["leaf_descriptors_few"], report
+        assert report["store_descriptors"] > report["store_descriptors_few"], report
+        assert "ready_s" not in report
+
+    in_scratch(check)
+
+
 def headline():
     """Without a compiler and without Python, the other systems are skipped and the rest is measured."""
     def check(folder):
@@ -397,6 +412,8 @@ def bad_input():
         (["idle", "--seconds", "soon"], ["soon"]),
         (["replicas", "--only", "speed"], ["speed", "failover"]),
         (["replicas", "--rounds", "0"], ["rounds 0"]),
+        (["leaves", "--only", "speed"], ["speed", "failover"]),
+        (["leaves", "--leaves", "8001"], ["leaves 8001"]),
         (["mesh", "--nodes", "1"], ["nodes 1"]),
         (["mesh", "--nodes", "501"], ["nodes 501"]),
         (["mesh", "--restart", "--away", "21"], ["away"]),
@@ -413,5 +430,5 @@ CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
                         compare, table, bad_input, join, secure, compare_secure, user_credentials, console,
-                        replicas, jobs_in_queues, headline)}
+                        replicas, leaves, jobs_in_queues, headline)}
 CHECKS[sys.argv[2]]()

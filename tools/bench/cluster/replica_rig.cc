@@ -25,11 +25,23 @@ NodeOptions quiet_node_options(std::string name) {
   return options;
 }
 
-[[noreturn]] void live_until_killed() {
+}  // namespace
+
+void live_until_killed() {
   for (;;) ::pause();
 }
 
-}  // namespace
+unsigned await_healthy_primary(Node& node) {
+  std::string primary;
+  const auto is_healthy = [&] {
+    const auto sets = node.replicas().list();
+    if (!sets || sets->empty() || sets->front().state != "healthy") return false;
+    primary = sets->front().primary;
+    return true;
+  };
+  must(await_that(is_healthy, kCase, "a healthy replica set", Millis{100}));
+  return static_cast<unsigned>(primary.at(0) - 'a');
+}
 
 JobSpec ReplicaRig::job(std::uint64_t number) {
   JobSpec spec;
@@ -44,7 +56,11 @@ Result<void> ReplicaRig::run(const std::filesystem::path& directory, const Lead&
   auto scratch = Scratch::make(directory);
   if (!scratch) return fail(scratch.error());
   scratch_ = std::move(*scratch);
-  for (unsigned host = 0; host < shape_.hosts; ++host) board_->hosts.at(host).wanted = true;
+  const Security security(shape_.secure);
+  for (unsigned host = 0; host < shape_.hosts; ++host) {
+    board_->hosts.at(host).point.security = security;
+    board_->hosts.at(host).wanted = true;
+  }
   Result<void> state =
       keep_hosts()
           .and_then([&] { return worker_.start("worker", {}, [&] { return be_worker(); }); })
@@ -93,19 +109,23 @@ Result<void> ReplicaRig::be_host(unsigned host) const {
   for (unsigned other = 0; other < (restarts ? shape_.hosts : host); ++other) {
     if (other != host) options.join.push_back(must(board_->hosts.at(other).point.wait()));
   }
-  const Node node = must(Node::open(std::move(options)));
+  const Node node = must(own.point.open(std::move(options)));
+  own.process = ::getpid();
   own.point.endpoint = {};
   own.point.tell(node.endpoint());
   live_until_killed();
 }
 
-Node ReplicaRig::join_hosts(const std::string& name) const {
-  NodeOptions options = quiet_node_options(name);
+Node ReplicaRig::open_at_hosts(NodeOptions options) const {
   for (unsigned host = 0; host < shape_.hosts; ++host) {
     options.join.push_back(must(board_->hosts.at(host).point.wait()));
   }
   if (shape_.replicas > 0) options.owner = kRigSet;
-  Node node = must(Node::open(std::move(options)));
+  return must(board_->hosts[0].point.open(std::move(options)));
+}
+
+Node ReplicaRig::join_hosts(const std::string& name) const {
+  Node node = open_at_hosts(quiet_node_options(name));
   must(node.wait_ready(kStart));
   return node;
 }
@@ -135,7 +155,10 @@ Result<void> ReplicaRig::be_producer(const Lead& lead) const {
   if (shape_.replicas > 0) {
     std::vector<std::string> names(shape_.replicas);
     for (unsigned host = 0; host < shape_.replicas; ++host) names[host] = host_name(host);
-    Client client = must(Client::connect({.endpoint = must(board_->hosts[0].point.wait())}));
+    const MeetingPoint& first = board_->hosts[0].point;
+    ClientOptions options{.endpoint = must(first.wait())};
+    options.credential = must(first.security.new_credential());
+    Client client = must(Client::connect(std::move(options)));
     must_reach("the hosts to meet", [&] {
       const auto is_known = [](const Member& member) { return !member.version.empty(); };
       return std::cmp_greater_equal(std::ranges::count_if(must(client.members()), is_known),

@@ -1,5 +1,5 @@
-// ReplicaRig: the processes of one part of `headrace bench replicas`. Hosts store the jobs, a
-// worker runs them, and the producer leads the measurement.
+// ReplicaRig: the processes of one part of `headrace bench replicas` or `bench leaves`. Hosts store
+// the jobs, a worker runs them, and the producer leads the measurement.
 //
 // The rig belongs to a process without threads (see Crew), which only starts and kills the others.
 // The producer asks for that through the ReplicaBoard. The destructor kills all processes.
@@ -29,6 +29,7 @@ struct ReplicaBoard {
     MeetingPoint point;
     std::atomic<bool> wanted{false};  // The rig kills or starts the host when this changes.
     std::atomic<std::int64_t> killed_ns{0};
+    std::atomic<pid_t> process{0};
   };
   std::array<Host, kRigHosts> hosts{};
   std::atomic<std::uint32_t> consume{0};
@@ -37,12 +38,17 @@ struct ReplicaBoard {
   std::atomic<double> done{0};             // For the progress bar, from 0 to 1.
 };
 
+[[noreturn]] void live_until_killed();
+// Waits until all hosts have caught up, and returns the number of the primary. It may throw.
+unsigned await_healthy_primary(Node& node);
+
 class ReplicaRig final {
  public:
   struct Shape {
     unsigned hosts = kRigHosts;
     unsigned replicas = kRigHosts;  // The first hosts form the set. With 0 there is no set.
     std::uint64_t jobs = 0;         // The most jobs that the worker will run.
+    bool secure = false;
   };
   // Runs in the producer's process, once the worker has run a job. It may throw.
   using Lead = std::function<void(Node& producer)>;
@@ -59,6 +65,8 @@ class ReplicaRig final {
   // When the handler of that job first started. 0: not yet.
   std::int64_t start_ns(std::uint64_t number) const { return starts_[number]; }
   static std::string host_name(unsigned host) { return {static_cast<char>('a' + host)}; }
+  // Opens a node that joins all hosts and uses the set. Any process may call this. It may throw.
+  Node open_at_hosts(NodeOptions options) const;
 
  private:
   Result<void> keep_hosts();

@@ -54,19 +54,6 @@ void expect_unfinished_jobs(Node& node, std::uint64_t expected) {
                            " are unfinished instead of " + std::to_string(expected));
 }
 
-// Waits until all hosts have caught up, and returns the number of the primary.
-unsigned await_healthy_primary(Node& node) {
-  std::string primary;
-  const auto is_healthy = [&] {
-    const auto sets = node.replicas().list();
-    if (!sets || sets->empty() || sets->front().state != "healthy") return false;
-    primary = sets->front().primary;
-    return true;
-  };
-  must(await_that(is_healthy, kCase, "a healthy replica set", Millis{100}));
-  return static_cast<unsigned>(primary.at(0) - 'a');
-}
-
 class ReplicaParts final {
  public:
   ReplicaParts(const ReplicasOptions& options, const Progress& progress, nlohmann::json& report)

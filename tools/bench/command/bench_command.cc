@@ -9,6 +9,7 @@
 #include "tools/bench/command/bench_changes.h"
 #include "tools/bench/command/bench_console.h"
 #include "tools/bench/command/bench_jobs.h"
+#include "tools/bench/command/bench_leaves.h"
 #include "tools/bench/command/bench_options.h"
 #include "tools/bench/command/bench_replicas.h"
 #include "tools/bench/command/bench_scrape.h"
@@ -461,6 +462,7 @@ const std::vector<cli::Command>& benches() {
       {"scrape", "the cost of a scrape of the metrics", run_scrape},
       {"console", "the cost of the web console", run_console_bench},
       {"mesh", "the cost of a cluster with many nodes", run_mesh},
+      {"leaves", "the cost of many workers that are leaves", run_leaves_bench},
       {"join", "how long a node needs to join a cluster", run_joining},
       {"compare", "Headrace beside libzmq, LevelDB and the disk alone", run_compare}};
   return kBenches;

@@ -109,6 +109,7 @@ Result<void> Phases::run_phase(std::string_view what, std::uint64_t jobs, unsign
   *times_ = Times{};
   JobsBoard& board = **board_;
   board.owner.security = Security(options_.secure);
+  board.owner.tcp = options_.tcp;
   auto tick = [&] {
     if (!progress_) return;
     const auto steps = workers > 0 ? board.answered + board.ran() : board.answered.load();

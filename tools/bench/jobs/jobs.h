@@ -34,6 +34,8 @@ struct JobsOptions {
   bool pin = false;               // a CPU for each process, where there are two
   std::filesystem::path directory{"/var/tmp"};  // a scratch folder on the disk to measure
   bool secure = false;                          // The nodes and the client use secure links.
+  bool tcp = false;                             // The nodes use only TCP, as between machines.
+  bool leaves = false;                          // The workers are leaves.
 };
 
 struct JobsResult {

@@ -16,7 +16,9 @@ constexpr Millis kWarmUpRound{20};
 constexpr Millis kEnd{60'000};
 
 Result<void> work(JobsBoard& board, WorkerBoard& own, Starts& starts, const JobsOptions& options) {
-  auto node = join(board.owner);
+  NodeOptions node_options;
+  node_options.leaf = options.leaves;
+  auto node = join(board.owner, std::move(node_options));
   if (!node) return fail(node.error());
   ++board.joined;
   auto told = [&] { return board.consume != 0 || board.over != 0; };
@@ -64,7 +66,7 @@ Result<void> own(JobsBoard& board, const JobsOptions& options, const std::string
   node_options.note = [&board](const NodeNote& note) {
     if (note.level == NoteLevel::kWarning && board.over == 0) std::cerr << note.text << '\n';
   };
-  auto node = board.owner.security.open(std::move(node_options));
+  auto node = board.owner.open(std::move(node_options));
   if (!node) return fail(node.error());
   board.owner_process = getpid();
   board.owner.tell(node->endpoint());

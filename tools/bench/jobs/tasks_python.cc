@@ -46,6 +46,10 @@ Result<double> measure_task_workflow(const TasksOptions& options) {
   });
 }
 
+Result<nlohmann::json> measure_worker_start(const TasksOptions& options, const Progress& progress) {
+  return run_task_program("start", options, progress);
+}
+
 nlohmann::json to_json(const TasksOptions& options, nlohmann::json figures) {
   figures["count"] = options.count;
   figures["processes"] = options.processes;

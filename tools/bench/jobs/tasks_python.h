@@ -25,6 +25,8 @@ Result<TasksOptions> checked(TasksOptions options);
 Result<nlohmann::json> measure_tasks(const TasksOptions& options, const Progress& progress);
 // Returns the seconds from building a workflow with `count` parts to the result of its root.
 Result<double> measure_task_workflow(const TasksOptions& options);
+// Returns the seconds until `headrace worker` is ready and its warnings, with and without --leaf.
+Result<nlohmann::json> measure_worker_start(const TasksOptions& options, const Progress& progress);
 nlohmann::json to_json(const TasksOptions& options, nlohmann::json figures);
 
 }  // namespace headrace::bench

@@ -1,4 +1,4 @@
-"""The processes of `headrace bench tasks` and `bench workflows --python` (see python_pair.h).
+"""The Python processes of `bench tasks`, `bench workflows` and `bench leaves` (see python_pair.h).
 
 The owner stores the jobs. The producer enqueues them as a client, and starts the workers.
 """
@@ -205,6 +205,27 @@ def run_workflow(tasks: ModuleType, count: int, processes: int, folder: Path) ->
         print(json.dumps({"seconds": run(count)}), flush=True)
 
 
+def compare_starts(tasks: ModuleType, _count: int, processes: int, folder: Path) -> None:
+    """Starts a worker of leaves, and then a worker of members."""
+    log = folder / "log"
+    figures: dict[str, float] = {}
+    for suffix, flags in ("", ["--leaf"]), ("_members", []):
+        command = worker_command(processes, "--log-level", "warning", *flags)
+        began = time.monotonic()
+        with running([command], log):
+            figures[f"ready_s{suffix}"] = time.monotonic() - began
+            if tasks.increment.enqueue(1).result(60) != 2:
+                sys.exit("a job has a wrong result")
+            live = [one for one in tasks.app.client.members() if one.state in ("alive", "suspect")]
+            known = sum(one.leaf == bool(flags) and not one.has_store for one in live)
+            if known < processes:
+                sys.exit(f"the worker is ready, but the owner knows {known} of its processes")
+            figures[f"ready_warnings{suffix}"] = len(log.read_text().splitlines())
+        print(len(figures) / 4, flush=True)
+    figures["ready_s_ratio"] = figures["ready_s"] / figures["ready_s_members"]
+    print(json.dumps(figures), flush=True)
+
+
 def produce(tasks: ModuleType, count: int, processes: int, folder: Path) -> None:
     client = tasks.app.client
     logged = worker_command(processes)
@@ -259,6 +280,11 @@ role, count, processes, folder = sys.argv[1:]
 if role == "owner":
     own(Path(folder))
 else:
-    measure = {"workflow": run_workflow, "traced": compare_traced, "producer": produce}[role]
+    measure = {
+        "workflow": run_workflow,
+        "traced": compare_traced,
+        "start": compare_starts,
+        "producer": produce,
+    }[role]
     with imported_tasks(Path(folder)) as module:
         measure(module, int(count), int(processes), Path(folder))
