@@ -27,7 +27,8 @@ def say(event, **fields):
 
 def open_node(args):
     return headrace.Node(name=args.name, join=args.join, owner=args.owner, data=args.data,
-                         listen=args.listen, insecure=args.insecure)
+                         listen=args.listen, insecure=args.insecure, cluster=args.cluster,
+                         leaf=args.leaf)
 
 
 def work(args):
@@ -92,6 +93,8 @@ def main():
     parser.add_argument("--data")
     parser.add_argument("--listen")
     parser.add_argument("--insecure", action="store_true")
+    parser.add_argument("--cluster", default="default")
+    parser.add_argument("--leaf", action="store_true")
     parser.add_argument("--topic", default=TOPIC)
     parser.add_argument("--seconds", type=float, default=0.1, help="that a run takes")
     parser.add_argument("--obeys", action="store_true", help="runs end when they are to stop")

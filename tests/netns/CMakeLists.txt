@@ -20,3 +20,6 @@ headrace_network_checks(tampering.py plain_recording secure_recording altered st
 
 # A replica set on a network that fails.
 headrace_network_checks(replicas.py replica_link replica_partition replica_ports)
+
+# Leaves behind a NAT and a firewall.
+headrace_network_checks(leaves.py leaf_nat_plain leaf_nat_secure leaf_blocked_port)
