@@ -282,6 +282,11 @@ Result<ReplicaSurvey> survey_replicas(FanOut nodes) {
   nodes.set_strict_timeout(std::min(nodes.line().timeout, kReplicaAnswersWithin));
   ask_for_replica_views(nodes, survey);
   nodes.wait();
+  // The role worker may list the stores but not their replicas, so there would seem to be no set.
+  if (survey.views.empty() && std::ranges::none_of(survey.members, predates_replicas)) {
+    const auto own = nodes.ask_and_wait(call::ViewReplica{});
+    if (!own && own.error().code == Code::kForbidden) return fail(own.error());
+  }
   // An interrupted round has no views, so each set would seem to be unavailable.
   if (runtime::interrupted()) return fail(Code::kTimeout, "the wait was interrupted");
   find_replica_sets(nodes.line(), survey);

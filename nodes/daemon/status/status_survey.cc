@@ -188,6 +188,8 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
   const bool lists_stores = std::ranges::any_of(replicas.members, &Member::has_store);
   if (lists_stores) read_schedules(target, timeout, survey);
   nodes.wait();
+  // The role worker may list the stores, which would then all seem to be silent.
+  if (!known && known.error().code == Code::kForbidden) return fail(known.error());
   add_leaves(nodes, with_leaves, survey);
   if (survey.owners.empty()) {
     survey.schedules.emplace();

@@ -91,6 +91,15 @@ def test_the_role_runs_no_member_and_no_console(machines, daemon, farm, tmp_path
 
 
 @pytest.mark.ci
+@pytest.mark.parametrize("command", ["status", "replicas list"])
+def test_a_survey_is_refused_although_it_can_list_the_stores(machines, daemon, command):
+    done = run(*command.split(), "--node", daemon.endpoint, env=machines.env("farm"), code=None)
+    assert done.returncode != 0
+    assert done.stdout == ("NO ANSWER\n" if command == "status" else "")
+    assert REFUSAL in done.stderr
+
+
+@pytest.mark.ci
 def test_a_revocation_requeues_the_running_job_and_stops_the_leaf(machines, daemon):
     command = [sys.executable, "-c", textwrap.dedent(BUSY_LEAF), daemon.endpoint]
     leaf = machines.enter_context(Process(command, env=machines.env("farm")))
