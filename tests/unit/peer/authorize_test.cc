@@ -377,7 +377,8 @@ TEST_CASE("A limited identity reaches the owner to which its call is forwarded")
   in.u64();
   CallOnBehalf read;
   REQUIRE(decode(in, read));
-  CHECK(read.identity == *who);
+  // The key stays at the node that has verified it.
+  CHECK(read.identity == CallerIdentity{who->name, who->role, who->topics});
 
   // The owner checks the identity too.
   const auto forbidden = test::encoded(99, add({"other"}));
