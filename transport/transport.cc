@@ -18,6 +18,7 @@
 #include "transport/listening/acceptor.h"
 #include "transport/sockets.h"
 #include "transport/system/waker.h"
+#include "transport/turn_share.h"
 
 namespace headrace::transport {
 
@@ -217,20 +218,20 @@ bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
   bool& untold = untold_[static_cast<std::size_t>(lane)];
   const bool was_empty = !std::exchange(untold, true);
   auto& router = acceptor_->router(lane);
-  std::size_t bytes = 0;
+  TurnShare share;
   zmq::message_t id;
   zmq::message_t rest;
-  for (std::size_t frames = 0; frames < limits::kTurnFrames && bytes < limits::kTurnBytes;
-       ++frames) {
+  for (std::size_t frames = 0; !share.is_used_up(); ++frames) {
     if (!take_part(router, id)) return untold = false;
     zmq::message_t body;
     const bool has_body = id.more() && take_part(router, body);
     const bool one_part = has_body && !body.more();
+    std::size_t bytes = body.size();
     for (bool more = has_body && body.more(); more; more = rest.more()) {
       if (!take_part(router, rest)) break;
       bytes += rest.size();
     }
-    bytes += body.size();
+    share.count(bytes);
     const auto from = RoutingId::parse({id.data<char>(), id.size()});
     if (!one_part || !from) {
       ++stats_.malformed;
@@ -250,18 +251,18 @@ bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
 
 // As drain(), for the Unix sockets. Each round takes one frame from each socket.
 bool Transport::Impl::drain_receivers(TransportEvents& events) {
-  std::size_t frames = 0;
-  std::size_t bytes = 0;
+  TurnShare share;
   while (std::ranges::any_of(receivers_, &UnixReceiver::has_more)) {
-    if (frames >= limits::kTurnFrames || bytes >= limits::kTurnBytes) return true;
-    for (const auto& receiver : receivers_) {
-      auto frame = receiver->take();
+    if (share.is_used_up()) return true;
+    auto next = receivers_.begin();
+    for (; next != receivers_.end() && !share.is_used_up(); ++next) {
+      auto frame = (*next)->take();
       if (!frame) continue;
-      ++frames;
-      bytes += frame->size();
+      share.count(frame->size());
       count_received(frame->size());
       events.on_frame(Lane::kData, RoutingId::nameless(), std::move(*frame), Origin{});
     }
+    std::ranges::rotate(receivers_, next);  // The sockets that were left out go first next time.
     std::erase_if(receivers_, std::mem_fn(&UnixReceiver::has_ended));
   }
   return false;

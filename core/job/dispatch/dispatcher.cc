@@ -11,7 +11,7 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kServedAtOnce = 4096;  // Keeps each turn short.
+constexpr std::size_t kServedAtOnce = 1024;  // Keeps each turn short.
 // If a commit takes longer than this, the window gives up the credit that the consumer has asked
 // back, so that other owners need not wait for this disk.
 constexpr Millis kLeavesWithin{50};

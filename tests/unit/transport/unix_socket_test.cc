@@ -5,10 +5,12 @@
 #include <sys/resource.h>
 
 #include <future>
+#include <thread>
 
 #include "headrace/limits/messages.h"
 #include "tests/unit/transport/other_user.h"
 #include "tests/unit/transport/secure_support.h"
+#include "transport/turn_share.h"
 #include "transport/unix/unix_listener.h"
 
 namespace headrace::transport::test {
@@ -94,6 +96,66 @@ TEST_CASE("frames of every size cross a Unix socket unchanged and in order") {
   a.close_link(route.link);
   CHECK(metric(a, "sockets_unix") == 0);
   CHECK(turn_until(b, route.inbox, [&] { return metric(b, "connections_incoming") == 0; }));
+}
+
+// Takes a lane's whole time for each frame.
+class SlowInbox final : public TransportEvents {
+ public:
+  explicit SlowInbox(Inbox& inbox) : inbox_(inbox) {}
+  void on_frame(Lane lane, const RoutingId& from, Frame frame, const Origin& origin) override {
+    std::this_thread::sleep_for(TurnShare::kTime);
+    inbox_.on_frame(lane, from, std::move(frame), origin);
+  }
+  void on_room(LinkId /*link*/, Lane /*lane*/) override {}
+
+ private:
+  Inbox& inbox_;
+};
+
+TEST_CASE("a turn ends when its frames have used up its time, and the next turn goes on") {
+  const bool is_unix = GENERATE(false, true);
+  auto a = is_unix ? open_near(1) : open_node(1);
+  auto b = open_near(2);
+  DataLink route(a, b);
+  constexpr std::size_t kFrames = 8;
+  while (route.sizes.size() < kFrames)
+    REQUIRE(route.send(TurnShare::kBytesPerReading) == Sent::kQueued);
+  SlowInbox slow(route.inbox);
+  const auto end = steady_now() + kDeadline;
+  while (route.inbox.mail.size() < kFrames && steady_now() < end) {
+    a.poll(Millis{0}, route.at_sender);
+    const auto before = route.inbox.mail.size();
+    const bool more = b.poll(Millis{20}, slow).more;
+    const auto taken = route.inbox.mail.size() - before;
+    REQUIRE(taken <= 1);
+    if (taken == 1 && route.inbox.mail.size() < kFrames) CHECK(more);
+  }
+  CHECK(route.delivers());
+  CHECK(route.came_over_tcp() != is_unix);
+}
+
+TEST_CASE("Unix sockets take turns if a turn has time for only one frame") {
+  auto a = open_near(1);
+  auto b = open_near(2);
+  auto receiver = open_near(3);
+  DataLink first(a, receiver), second(b, receiver);
+  for (DataLink* route : {&first, &second}) {
+    REQUIRE(route->send(1) == Sent::kQueued);
+    REQUIRE(route->delivers());
+  }
+  // A send writes to the socket at once, so all frames have arrived. Their sizes show the sender.
+  constexpr std::size_t kEach = 3;
+  for (std::size_t i = 0; i < kEach; ++i) {
+    REQUIRE(first.send(TurnShare::kBytesPerReading) == Sent::kQueued);
+    REQUIRE(second.send(TurnShare::kBytesPerReading + 1) == Sent::kQueued);
+  }
+  Inbox inbox;
+  SlowInbox slow(inbox);
+  for (std::size_t turn = 0; turn < 2 * kEach; ++turn) {
+    receiver.poll(kDeadline, slow);
+    REQUIRE(inbox.mail.size() == turn + 1);
+    if (turn > 0) CHECK(inbox.mail[turn].frame.size() != inbox.mail[turn - 1].frame.size());
+  }
 }
 
 TEST_CASE("a Unix socket that is not read becomes full, and loses nothing") {
