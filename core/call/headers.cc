@@ -1,5 +1,7 @@
 #include "headrace/headers.h"
 
+#include <algorithm>
+
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
 #include "core/wire/codec.h"
@@ -14,6 +16,13 @@ tl::unexpected<Error> invalid(const std::string& name, const std::string& why) {
   return fail(Code::kInvalid, "header " + shown(name) + " " + why);
 }
 
+std::size_t most_encoded_bytes(const Headers& headers) {
+  constexpr std::size_t kLengthBytes = 3;  // Before the map and before each string.
+  std::size_t bytes = kLengthBytes;
+  for (const auto& [name, text] : headers) bytes += 2 * kLengthBytes + name.size() + text.size();
+  return bytes;
+}
+
 }  // namespace
 
 Result<Bytes> encode_headers(const Headers& headers) {
@@ -23,6 +32,7 @@ Result<Bytes> encode_headers(const Headers& headers) {
     return fail(Code::kInvalid, std::to_string(headers.size()) + " headers; the limit is " +
                                     std::to_string(limits::kHeaders));
   }
+  bytes.reserve(std::min(most_encoded_bytes(headers), limits::kHeadersBytes));
   wire::Writer out(bytes);
   out.map(headers.size());
   for (const auto& [name, text] : headers) {

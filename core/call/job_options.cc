@@ -279,11 +279,11 @@ template <typename Holder>
 Bytes encode_by_name(std::span<const JobOption> options, const Holder& holder) {
   ParamSet named;
   for (const auto& option : options) {
-    Value value;
-    with_members(row_of(option), [&](const auto& members) {
-      if (const auto* member = member_in(members, holder)) value = value_if_set(*member);
+    with_members(row_of(option), [&]<typename T>(const OptionMembers<T>& members) {
+      const T* const member = member_in(members, holder);
+      if (member != nullptr && *member != T{})
+        named.set(std::string(option.name), plain_value(*member));
     });
-    if (!value.is_nil()) named.set(std::string(option.name), std::move(value));
   }
   return named.empty() ? Bytes{} : encode(named).value_or(Bytes{});
 }
@@ -403,8 +403,10 @@ void restore_options(const JobExtras& extras, JobSpec& spec) {
   spec.headers = decode_headers(extras.headers);
 }
 
-Result<void> check_options(const JobExtras& extras) {
+// Unrolled like store_options(), as is the next function.
+[[gnu::flatten]] Result<void> check_options(const JobExtras& extras) {
   Result<void> good;
+#pragma GCC unroll 64
   for (const auto& row : kOptionRows) {
     with_members(row, [&]<typename T>(const OptionMembers<T>& members) {
       const T& value = extras.*members.extras;
@@ -414,8 +416,9 @@ Result<void> check_options(const JobExtras& extras) {
   return good;
 }
 
-std::size_t option_heap_bytes(const JobExtras& extras) {
+[[gnu::flatten]] std::size_t option_heap_bytes(const JobExtras& extras) {
   std::size_t bytes = 0;
+#pragma GCC unroll 64
   for (const auto& row : kOptionRows) {
     with_members(row, [&](const auto& members) { bytes += heap_bytes(extras.*members.extras); });
   }

@@ -144,7 +144,12 @@ bool decode_standing(BytesView body, Standing& job, BytesView& tail) {
 
 void encode_contents(Bytes& bytes, const Job& job) {
   wire::Writer out(bytes);
-  out.id(job.id).text(job.topic).raw(job.extras ? call::to_bytes(*job.extras) : kNoExtras);
+  out.id(job.id).text(job.topic);
+  if (job.extras) {
+    call::Put::whole(bytes, const_cast<JobExtras&>(*job.extras));
+  } else {
+    out.raw(kNoExtras);
+  }
   out.u64(job.priority).u64(static_cast<std::uint64_t>(job.level)).u64(job.max_attempts);
   out.time(job.added).bin(job.params).u64(job.payload_bytes);
   out.bin(job.payload_apart() ? BytesView{} : job.payload);

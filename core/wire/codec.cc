@@ -3,8 +3,19 @@
 #include "headrace/limits/messages.h"
 
 namespace headrace::wire {
+namespace {
 
-[[gnu::flatten]] void Writer::head(unsigned char tag, std::uint64_t value, unsigned bytes) {
+[[gnu::noinline]] void grow_and_put(Bytes& out, char byte) { out.push_back(byte); }
+
+// Most fields are one byte. With the growth apart, writing that byte needs no call.
+void put_byte(Bytes& out, std::uint64_t byte) {
+  if (out.size() + 1 > out.capacity()) return grow_and_put(out, static_cast<char>(byte));
+  out.push_back(static_cast<char>(byte));
+}
+
+}  // namespace
+
+[[gnu::flatten, gnu::noinline]] void Writer::head(unsigned char tag, std::uint64_t value, unsigned bytes) {
   out_.push_back(static_cast<char>(tag));
   if (bytes <= 2) {
     if (bytes == 2) out_.push_back(static_cast<char>(value >> 8));
@@ -15,19 +26,19 @@ namespace headrace::wire {
   out_.append(text, bytes);
 }
 
-Writer& Writer::nil() {
-  out_.push_back(static_cast<char>(0xc0));
+[[gnu::flatten]] Writer& Writer::nil() {
+  put_byte(out_, 0xc0);
   return *this;
 }
 
-Writer& Writer::boolean(bool value) {
-  out_.push_back(static_cast<char>(value ? 0xc3 : 0xc2));
+[[gnu::flatten]] Writer& Writer::boolean(bool value) {
+  put_byte(out_, value ? 0xc3 : 0xc2);
   return *this;
 }
 
 [[gnu::flatten]] Writer& Writer::u64(std::uint64_t value) {
   if (value < 128) {
-    out_.push_back(static_cast<char>(value));
+    put_byte(out_, value);
   } else if (value <= UINT8_MAX) {
     head(0xcc, value, 1);
   } else if (value <= UINT16_MAX) {
@@ -44,7 +55,7 @@ Writer& Writer::i64(std::int64_t value) {
   if (value >= 0) return u64(static_cast<std::uint64_t>(value));
   const auto bits = static_cast<std::uint64_t>(value);
   if (value >= -32) {
-    out_.push_back(static_cast<char>(bits));
+    put_byte(out_, bits);
   } else if (value >= INT8_MIN) {
     head(0xd0, bits, 1);
   } else if (value >= INT16_MIN) {
@@ -57,10 +68,10 @@ Writer& Writer::i64(std::int64_t value) {
   return *this;
 }
 
-Writer& Writer::text(std::string_view value) {
+[[gnu::flatten]] Writer& Writer::text(std::string_view value) {
   const auto size = value.size();
   if (size < 32) {
-    out_.push_back(static_cast<char>(0xa0 | size));
+    put_byte(out_, 0xa0 | size);
   } else if (size <= UINT8_MAX) {
     head(0xd9, size, 1);
   } else if (size <= UINT16_MAX) {
@@ -68,7 +79,7 @@ Writer& Writer::text(std::string_view value) {
   } else {
     head(0xdb, size, 4);
   }
-  out_.append(value);
+  if (size > 0) out_.append(value);
   return *this;
 }
 
@@ -81,13 +92,13 @@ Writer& Writer::bin(BytesView value) {
   } else {
     head(0xc6, size, 4);
   }
-  out_.append(value);
+  if (size > 0) out_.append(value);
   return *this;
 }
 
-Writer& Writer::array(std::size_t size) {
+[[gnu::flatten]] Writer& Writer::array(std::size_t size) {
   if (size < 16) {
-    out_.push_back(static_cast<char>(0x90 | size));
+    put_byte(out_, 0x90 | size);
   } else if (size <= UINT16_MAX) {
     head(0xdc, size, 2);
   } else {
@@ -98,7 +109,7 @@ Writer& Writer::array(std::size_t size) {
 
 Writer& Writer::map(std::size_t size) {
   if (size < 16) {
-    out_.push_back(static_cast<char>(0x80 | size));
+    put_byte(out_, 0x80 | size);
   } else if (size <= UINT16_MAX) {
     head(0xde, size, 2);
   } else {

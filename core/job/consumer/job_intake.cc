@@ -7,6 +7,7 @@
 #include "core/base/check.h"
 #include "core/flow/period.h"
 #include "core/job/limited.h"
+#include "core/job/terms_codec.h"
 #include "core/wire/blob.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/fields.h"
@@ -136,7 +137,7 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   const auto at = consumers_.find(item.window.consumer);
   if (at == consumers_.end()) return hand_back(turn, from, {{{item.job_number, item.token}}});  // its handler is gone
   Rare<Terms> terms;
-  if (!item.terms.empty() && !call::from_bytes(item.terms, terms.edit())) return;
+  if (!item.terms.empty() && !decode_terms(item.terms, terms.edit())) return;
   Consumer& consumer = at->second;
   const SenderKey sender{from, item.window.queue};
   if (consumer.window.on_item(sender, life, item.head) != Arrival::kTaken) return;

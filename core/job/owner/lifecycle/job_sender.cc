@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/job/limited.h"
+#include "core/job/terms_codec.h"
 #include "core/wire/blob.h"
 #include "headrace/limits/messages.h"
 
@@ -60,9 +61,12 @@ Bytes terms_of(const Job& job, const Lane& lane, const TaskTable& tasks, WallTim
     soft_time_limit = either(task->soft_time_limit, soft_time_limit);
   }
   const bool timed = time_limit + soft_time_limit != Millis{};
-  if (!job.extended && !job.extras && !job.notes && !job.wait && job.error.empty() && !timed &&
+  if (!job.extended && !job.notes && !job.wait && job.error.empty() && !timed &&
       queue.weight == 1 && !is_limited(lane) && !queue.cluster && place == 0) {
-    return {};
+    if (!job.extras) return {};
+    const JobExtras& extras = *job.extras;
+    if (extras.key.empty() && extras.time_limit + extras.soft_time_limit == Millis{})
+      return encode_default_terms(extras.headers);
   }
   Terms terms{.fenced = job.extended->fenced,
               .alone = job.extended->alone,
