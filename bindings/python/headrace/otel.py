@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
+from contextvars import Token
 from types import TracebackType
 from typing import Any, Literal
 
@@ -24,7 +25,7 @@ from . import __version__, _failure, _log
 from ._headrace import Invalid, RunningJob
 from ._outcome import Cancel, HandBack, deciding
 from ._tasks.enqueue_hooks import EnqueueHooks, with_trace
-from ._tasks.hooks import Hook, shared_job_hooks
+from ._tasks.runner import TaskRunner
 
 __all__ = ["headers", "instrument", "process", "uninstrument"]
 
@@ -42,6 +43,8 @@ _OUTCOME = "messaging.headrace.outcome"
 _ERROR_TYPE = "error.type"
 
 _PROMPT_SECONDS = 60.0  # A job that starts later would stretch the trace of its request.
+_CONSUMER = trace.SpanKind.CONSUMER
+_NO_CONTEXT = context.Context()  # A context is immutable.
 
 
 class _Tracing:
@@ -51,11 +54,15 @@ class _Tracing:
         self._tracer = trace.get_tracer("headrace", __version__, provider, _SCHEMA)
         self._parent = parent
         self._has_warned = False
-        self.hook = Hook("around_job", self._around_job, "job")
 
     @contextmanager
     def enqueue(self, topic: str, count: int) -> Iterator[_EnqueueSpan]:
-        attributes = _attributes("enqueue", "send", topic)
+        attributes: dict[str, str | int] = {
+            _SYSTEM: "headrace",
+            _OPERATION_NAME: "enqueue",
+            _OPERATION_TYPE: "send",
+            _DESTINATION: topic,
+        }
         if count != 1:
             attributes[_MESSAGE_COUNT] = count
         span = self._tracer.start_span(
@@ -72,32 +79,57 @@ class _Tracing:
             span.end()
 
     def process(self, message: Any, template: str | None = None) -> _ProcessSpan:
-        topic, is_job = message.topic, hasattr(message, "deliveries")
-        attempt = message.attempt
-        attributes = _attributes("process", "process", topic)
-        attributes[_MESSAGE_ID] = message.id
-        attributes[_ATTEMPT] = attempt
+        is_job = hasattr(message, "deliveries")
+        return _ProcessSpan(*self._start(message, template, is_job), message if is_job else None)
+
+    def run_in_span(
+        self, call: Callable[..., Any], function: Callable[..., Any], job: RunningJob
+    ) -> Any:
+        span, received = self._start(job, None, True)
+        token = context.attach(trace.set_span_in_context(span, received))
+        try:
+            result = call(function, job)
+        except BaseException as error:
+            _end(span, token, error, job.stop_reason)
+            raise
+        _end(span, token, None, job.stop_reason)
+        return result
+
+    def _start(
+        self, message: Any, template: str | None, is_job: bool
+    ) -> tuple[trace.Span, context.Context]:
+        """Returns the span, and a context with the sender's baggage."""
+        topic, attempt = message.topic, message.attempt
+        attributes = {
+            _SYSTEM: "headrace",
+            _OPERATION_NAME: "process",
+            _OPERATION_TYPE: "process",
+            _DESTINATION: topic,
+            _MESSAGE_ID: message.id,
+            _ATTEMPT: attempt,
+        }
         if template is not None:
             attributes[_TEMPLATE] = template
 
-        received = propagate.extract(message.headers, context.Context())
+        received = propagate.extract(message.headers, _NO_CONTEXT)
         sender = trace.get_current_span(received).get_span_context()
-        links = [trace.Link(sender)] if sender.is_valid else None
-        if links and not self._is_child(message, attempt, is_job):
-            received = trace.set_span_in_context(trace.INVALID_SPAN, received)
-        span = self._tracer.start_span(
-            f"process {template or topic}", received, trace.SpanKind.CONSUMER, attributes, links
-        )
-        return _ProcessSpan(span, received, message if is_job else None)
+        if sender.is_valid:
+            links = (trace.Link(sender),)
+            is_child = self._parent == "always"
+            if self._parent == "prompt" and attempt == 1:
+                sent = message.added if is_job else message.time
+                is_child = time.time() - sent.timestamp() < _PROMPT_SECONDS
+            if not is_child:
+                received = trace.set_span_in_context(trace.INVALID_SPAN, received)
+        else:
+            links = None
+            if is_job and message.is_last_attempt is None:
+                self._warn_of_old_owner(message)
+        name = f"process {template or topic}"
+        return self._tracer.start_span(name, received, _CONSUMER, attributes, links), received
 
-    def _is_child(self, message: Any, attempt: int, is_job: bool) -> bool:
-        if self._parent != "prompt":
-            return self._parent == "always"
-        sent = message.added if is_job else message.time
-        return bool(attempt == 1 and time.time() - sent.timestamp() < _PROMPT_SECONDS)
-
-    def _around_job(self, job: RunningJob) -> _ProcessSpan:
-        if job.is_last_attempt is None and not self._has_warned:
+    def _warn_of_old_owner(self, job: RunningJob) -> None:
+        if not self._has_warned:
             self._has_warned = True
             _log.warning(
                 "task.trace_unavailable",
@@ -105,7 +137,6 @@ class _Tracing:
                 "of its jobs begins a new trace; upgrade that node",
                 job.id,
             )
-        return self.process(job)
 
 
 class _EnqueueSpan:
@@ -132,23 +163,24 @@ class _ProcessSpan:
     def __exit__(
         self, _: type[BaseException] | None, error: BaseException | None, __: TracebackType | None
     ) -> None:
-        context.detach(self._token)
-        span = self._span
-        if span.is_recording():
-            outcome, error_type = _outcome(error, self._job.stop_reason if self._job else None)
-            span.set_attribute(_OUTCOME, outcome)
-            if error_type is not None:
-                _set_error(span, error_type)
-        span.end()
+        _end(self._span, self._token, error, self._job.stop_reason if self._job else None)
 
 
-def _attributes(operation: str, kind: str, topic: str) -> dict[str, str | int]:
-    return {
-        _SYSTEM: "headrace",
-        _OPERATION_NAME: operation,
-        _OPERATION_TYPE: kind,
-        _DESTINATION: topic,
-    }
+def _end(
+    span: trace.Span,
+    token: Token[context.Context],
+    error: BaseException | None,
+    stop_reason: str | None,
+) -> None:
+    context.detach(token)
+    if error is None and stop_reason is None:
+        span.set_attribute(_OUTCOME, "succeeded")
+    elif span.is_recording():
+        outcome, error_type = _outcome(error, stop_reason)
+        span.set_attribute(_OUTCOME, outcome)
+        if error_type is not None:
+            _set_error(span, error_type)
+    span.end()
 
 
 def _outcome(error: BaseException | None, stop_reason: str | None) -> tuple[str, str | None]:
@@ -205,7 +237,7 @@ def instrument(
         raise Invalid(f'parent: expected "prompt", "always" or "never", found {parent!r}')
     if _current is _default:
         _current = _Tracing(tracer_provider, parent)
-        shared_job_hooks.insert(0, _current.hook)
+        TaskRunner.tracer = _current
         EnqueueHooks.start_span = _current.enqueue
 
 
@@ -213,7 +245,7 @@ def uninstrument() -> None:
     """Undoes `instrument()`."""
     global _current  # noqa: PLW0603 - tracing is a setting of the process
     if _current is not _default:
-        shared_job_hooks.remove(_current.hook)
+        TaskRunner.tracer = None
         EnqueueHooks.start_span = None
         _current = _default
 

@@ -234,7 +234,7 @@ class Task(Generic[P, R_co]):
 
         Workers call this method. It is a handler that you can also pass to `Node.consume()`.
         """
-        has_hooks = self.app._job_hooks or shared_job_hooks
+        has_hooks = self.app._job_hooks or shared_job_hooks or TaskRunner.tracer
         call = self._runner.call_in_hooks if has_hooks else self._runner.call
         if self._retry_filter is not None:
             return Context().run(self._retry_filter.call, call, self.function, job)
@@ -245,7 +245,7 @@ class Task(Generic[P, R_co]):
 
         It uses the caller's context, because an async consumer starts each job in an empty one.
         """
-        has_hooks = self.app._job_hooks or shared_job_hooks
+        has_hooks = self.app._job_hooks or shared_job_hooks or TaskRunner.tracer
         call = self._runner.acall_in_hooks if has_hooks else self._runner.acall
         if self._retry_filter is not None:
             return await self._retry_filter.acall(call, self.function, job)

@@ -57,4 +57,4 @@ class Hook:
 
 
 shared_job_hooks: list[Hook] = []
-"""The hooks of `headrace.otel` and `headrace.sentry`, which enclose the job hooks of every app."""
+"""The hooks of integrations such as `headrace.sentry`, which enclose the job hooks of every app."""

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AsyncExitStack, ExitStack
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack
 from functools import partial
 from itertools import chain
 from types import CoroutineType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from .._headrace import Invalid, RunningJob
 from .._job_context import AFTER_FAILURE, AppOfJob, has_failed, is_after_failure, running
@@ -25,12 +25,26 @@ if TYPE_CHECKING:
     from .retries import RetryFilter
 
 
+class JobTracer(Protocol):
+    """Makes the span of an attempt. The tracer is no hook, because entering a hook is slow."""
+
+    def process(self, job: RunningJob, /) -> AbstractContextManager[object]: ...
+
+    def run_in_span(
+        self, call: Callable[..., Any], function: Callable[..., Any], job: RunningJob
+    ) -> Any:
+        """Runs `call(function, job)` inside `process(job)`, but at a lower cost."""
+
+
 class TaskRunner:
     """Decodes a job's arguments, calls the task's function and encodes the result.
 
     Each method marks the job as running in the current context, so every job needs a context of
     its own. The function is an argument, because a test may replace `Task.function`.
     """
+
+    tracer: ClassVar[JobTracer | None] = None
+    """Set by `headrace.otel`, for all apps."""
 
     def __init__(
         self,
@@ -59,7 +73,13 @@ class TaskRunner:
         return self._encode(job, await function(*args, **kwargs))
 
     def call_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
+        """Calls the function inside the hooks, and the hooks inside the tracer's span."""
         running.set((job, self._app))
+        call = self._enter_hooks_and_call if any(self._hooks) else self.call
+        tracer = TaskRunner.tracer
+        return call(function, job) if tracer is None else tracer.run_in_span(call, function, job)
+
+    def _enter_hooks_and_call(self, function: Callable[..., Any], job: RunningJob) -> Any:
         with ExitStack() as stack:
             for hook in chain(*self._hooks):
                 if not hook.is_async:
@@ -70,6 +90,8 @@ class TaskRunner:
     async def acall_in_hooks(self, function: Callable[..., Any], job: RunningJob) -> Any:
         running.set((job, self._app))
         async with AsyncExitStack() as stack:
+            if (tracer := TaskRunner.tracer) is not None:
+                stack.enter_context(tracer.process(job))
             for hook in chain(*self._hooks):
                 await hook.aenter(stack, job)
                 stack.push(_note_failure)
