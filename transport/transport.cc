@@ -229,10 +229,7 @@ Turn Transport::Impl::poll(Nanos at_most, TransportEvents& events) {
 void Transport::Impl::tell_news(TransportEvents& events) {
   auto items = news_.take();
   for (auto& receiver : items.connected) receivers_.push_back(std::move(receiver));
-  for (const auto& peer : items.ended) {
-    if (const auto node = peer.node()) events.on_ended(*node);
-    if (peer.is_client()) events.on_client_ended(peer);
-  }
+  for (const auto& peer : items.ended) events.on_ended(peer);
   for (auto& note : items.notes) events.on_note(std::move(note));
   for (const auto& revocation : items.revocations) events.on_revocation(revocation);
 }
@@ -294,11 +291,10 @@ bool Transport::Impl::drain_receivers(TransportEvents& events) {
 
 // As drain(), for the DEALERs of a leaf.
 bool Transport::Impl::drain_dealers(Lane lane, TransportEvents& events) {
-  std::size_t bytes = 0;
-  for (std::size_t frames = 0; frames < limits::kTurnFrames && bytes < limits::kTurnBytes; ++frames) {
+  for (TurnShare share; !share.is_used_up();) {
     auto received = dealers_.receive(lane);
     if (!received) return false;
-    bytes += received->frame.size();
+    share.count(received->frame.size());
     count_received(received->frame.size());
     if (received->first) events.on_answered(received->link);
     events.on_frame(lane, RoutingId::nameless(), Frame(std::move(received->frame)), Origin{});

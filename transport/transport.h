@@ -99,10 +99,8 @@ class TransportEvents {
   virtual void on_frame(Lane lane, const RoutingId& from, Frame frame, const Origin& origin) = 0;
   // A lane whose last send was kFull takes frames again.
   virtual void on_room(LinkId link, Lane lane) = 0;
-  // A control connection from that node has ended: its process, or just its need for one.
-  virtual void on_ended(const NodeId& /*node*/) {}
-  // The control connection of a client or a leaf has ended.
-  virtual void on_client_ended(const RoutingId& /*client*/) {}
+  // A control connection from that node, client or leaf has ended: its process, or just its need for one.
+  virtual void on_ended(const RoutingId& /*peer*/) {}
   // At a leaf: the first frame has come over a new connection of this link. on_frame() follows.
   virtual void on_answered(LinkId /*link*/) {}
   // A log message, for example about a peer that was refused.

@@ -4,11 +4,7 @@
 
 namespace headrace {
 
-void Peer::invariants() const {
-  node_.membership.invariants();
-  intake_.invariants();
-  router_.invariants();
-  if (engine_) engine_->invariants();
+void MemberDetails::invariants() const {
   for (const auto& [node, figures] : pings_) {
     HEADRACE_INVARIANT(node_.membership.find(node) != nullptr,
                        "No round trip is kept for a node that is forgotten.");
@@ -17,6 +13,14 @@ void Peer::invariants() const {
     HEADRACE_INVARIANT(node_.membership.find(node) != nullptr,
                        "No release is kept for a node that is forgotten.");
   }
+}
+
+void Peer::invariants() const {
+  node_.membership.invariants();
+  intake_.invariants();
+  router_.invariants();
+  if (engine_) engine_->invariants();
+  member_details_.invariants();
   HEADRACE_INVARIANT(gate_.reached().synced <= gate_.reached().written,
                      "A commit is written before it is synced.");
   HEADRACE_INVARIANT(gate_.reached().written < turn_.commit(),

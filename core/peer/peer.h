@@ -23,9 +23,8 @@
 #include "core/peer/commit_gate.h"
 #include "core/peer/host_report.h"
 #include "core/peer/leaf_service.h"
-#include "core/peer/member_security.h"
+#include "core/peer/member_details.h"
 #include "core/peer/loopback_warning.h"
-#include "core/peer/ping_figures.h"
 #include "core/peer/revocation_exchange.h"
 #include "core/peer/schedule_declarations.h"
 #include "core/peer/topic_list_warning.h"
@@ -152,19 +151,16 @@ class Peer final : private NodePort {
   Now by_clock_of(const NodeId& node, const Now& now) const;
   void follow_membership();
   void follow(SendMember& send);
-  void follow(const DialStore& dial);
   void follow(const MemberChanged& change);
   void follow(const MemberRestarted& restart);
   void follow(const AdvertChanged& change);
   void reach(const NodeId& node, bool moved = false);
   void publish_advert();
-  Member describe(const MemberRecord& member, const Now& now) const;
 
   // peer_mail.cc
   void on_leaf_frame(wire::Lane lane, BytesView route, wire::FrameReader& reader, const IdentityPtr& identity);
   void on_store_frame(wire::FrameReader& reader);
-  void count_message(bool known_kind, const wire::Reader& in);
-  bool on_node_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
+  void on_node_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
   bool on_job_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
 
   // peer_calls.cc: the calls of Server::kNode.
@@ -184,7 +180,6 @@ class Peer final : private NodePort {
   // peer_activity.cc
   call::HistorySample present_sample() const;
   call::LinkTotals link_totals() const;
-  Micros clock_skew() const;
   void sample_activity();
   Result<Answer> answer(const Caller& caller, call::ReadHistory& call) const;
   Result<Answer> answer(const Caller& caller, call::ReadActivity& call) const;
@@ -198,6 +193,7 @@ class Peer final : private NodePort {
   ScheduleDeclarations declarations_{node_, router_};
   RevocationExchange revocations_{node_};
   MemberSecurity member_security_{node_};
+  MemberDetails member_details_{node_, member_security_};
   LeafService leaf_service_{node_};
   HostReport host_report_{node_};
   TopicListWarning topic_list_warning_{node_, router_};
@@ -207,12 +203,6 @@ class Peer final : private NodePort {
   AfterQueue<Continuation> later_;
   bool resumes_ = false;  // some of these need not wait
   Bytes registrations_;
-  std::map<NodeId, PingFigures> pings_;
-  struct Release {
-    std::string version;
-    ProtocolLevel level = kUnknownLevel;
-  };
-  std::map<NodeId, Release> releases_;  // From the adverts. Kept while a member is offline.
   LoopbackWarning loopback_warning_;
   MonoTime held_up_at_ = MonoTime::min();
   std::optional<HostedSet> stored_set_;  // The router's UsedSet, as the store has it.

@@ -26,21 +26,6 @@ call::LinkTotals Peer::link_totals() const {
   return links;
 }
 
-// The median, so that one wrong clock among three or more does not make the others look wrong.
-Micros Peer::clock_skew() const {
-  std::vector<Micros> skews;
-  for (const auto& [id, pings] : pings_) {
-    const auto* member = node_.membership.find(id);
-    const auto skew = pings.clock_skew();
-    // The node of a replica set has the clock of its primary.
-    if (skew && member != nullptr && member->live() && member->about().has_store &&
-        !node_.owners.is_set(id))
-      skews.push_back(std::chrono::abs(*skew));
-  }
-  std::ranges::sort(skews);
-  return skews.empty() ? Micros{0} : skews[(skews.size() - 1) / 2];
-}
-
 void Peer::sample_activity() {
   activity_.record(turn_.mono, present_sample(), link_totals());
   node_.events.begin_activity_period();

@@ -69,11 +69,9 @@ Result<Answer> Peer::answer(const Caller&, call::Hello& call) {
 }
 
 Result<Answer> Peer::answer(const Caller& caller, call::ListMembers&) const {
-  if (!is_worker(caller.identity)) return members(turn_);
-  std::vector<Member> rows;
-  for (const auto& member : node_.membership.members()) {
-    if (member.about().has_store || member.id() == node_.config.id) rows.push_back(describe(member, turn_));
-  }
+  auto rows = members(turn_);
+  if (is_worker(caller.identity))
+    std::erase_if(rows, [&](const Member& row) { return !row.has_store && row.id != node_.config.id; });
   return rows;
 }
 

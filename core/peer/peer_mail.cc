@@ -64,7 +64,8 @@ void Peer::on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView
       // Before its hello is answered a client knows neither the cluster nor who lives here.
       if ((ours && this_life) || kind == call::Hello::kKind) {
         follow_listening();
-        count_message(router_.receive_from_client(client, identity, kind, in), in);
+        if (!router_.receive_from_client(client, identity, kind, in)) ++unknown_kinds_;
+        if (!in.ok()) ++bad_frames_;
       } else {
         ++strange_mail_;
       }
@@ -84,15 +85,10 @@ void Peer::on_frame(const Now& now, wire::Lane lane, BytesView client, BytesView
       }
       node_.events.receive(now, head.sender, head.sender_incarnation, *message, hold);
     } else {
-      count_message(on_node_mail(head.sender, head.sender_incarnation, kind, in), in);
+      on_node_mail(head.sender, head.sender_incarnation, kind, in);
     }
   }
   if (!reader.ok()) ++bad_frames_;
-}
-
-void Peer::count_message(bool known_kind, const wire::Reader& in) {
-  if (!known_kind) ++unknown_kinds_;
-  if (!in.ok()) ++bad_frames_;
 }
 
 // Nothing that a leaf sends reaches gossip, the event plane or the messages between stores.
@@ -118,7 +114,7 @@ void Peer::on_leaf_frame(wire::Lane lane, BytesView route, wire::FrameReader& re
     } else if (!known || !node_.is_live(from.id)) {
       ++strange_mail_;
     } else if (LeafService::accepts(kind)) {
-      count_message(on_node_mail(from.id, from.incarnation, kind, in), in);
+      on_node_mail(from.id, from.incarnation, kind, in);
     } else {
       leaf_service_.count_refused_message();
     }
@@ -145,7 +141,7 @@ void Peer::on_store_frame(wire::FrameReader& reader) {
     }
     const auto* store = node_.membership.find(from);
     if (for_me && store != nullptr && store->live() && store->life->incarnation == life) {
-      count_message(on_node_mail(from, life, kind, in), in);
+      on_node_mail(from, life, kind, in);
     } else {
       ++strange_mail_;
     }
@@ -153,19 +149,22 @@ void Peer::on_store_frame(wire::FrameReader& reader) {
   if (!reader.ok()) ++bad_frames_;
 }
 
-bool Peer::on_node_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in) {
+void Peer::on_node_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in) {
+  bool known_kind = true;
   if (kind == wire::Kind::kRevocations) {
     revocations_.receive(from, in);
-    return true;
-  }
-  if (kind == wire::Kind::kReplica) {
+  } else if (kind == wire::Kind::kReplica) {
     if (node_.config.replicas != nullptr) node_.config.replicas->receive(from, in);
-    return true;
+  } else if (StoreEngine::takes(kind)) {
+    known_kind = !engine_ || engine_->receive(from, life, kind, in);
+  } else if (!is_call_kind(kind)) {
+    known_kind = on_job_mail(from, life, kind, in);
+  } else {
+    follow_listening();
+    known_kind = router_.receive_from_node(from, life, kind, in);
   }
-  if (StoreEngine::takes(kind)) return !engine_ || engine_->receive(from, life, kind, in);
-  if (!is_call_kind(kind)) return on_job_mail(from, life, kind, in);
-  follow_listening();
-  return router_.receive_from_node(from, life, kind, in);
+  if (!known_kind) ++unknown_kinds_;
+  if (!in.ok()) ++bad_frames_;
 }
 
 bool Peer::on_job_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in) {

@@ -5,7 +5,6 @@
 #include "core/context/node_advert.h"
 #include "core/engine/store_engine.h"
 #include "core/peer/peer.h"
-#include "core/rows/hosts.h"
 
 namespace headrace {
 namespace {
@@ -28,8 +27,7 @@ Reach reach_of(const MemberRecord& member, bool moved, BytesView route) {
 // Only who has stood still must know how old the mail is.
 Now Peer::by_clock_of(const NodeId& node, const Now& now) const {
   constexpr std::chrono::seconds kCatchUp{5};
-  const auto pings = now.mono - kCatchUp > held_up_at_ ? pings_.end() : pings_.find(node);
-  const auto skew = pings == pings_.end() ? std::nullopt : pings->second.clock_skew();
+  const auto skew = now.mono - kCatchUp > held_up_at_ ? std::nullopt : member_details_.clock_skew(node);
   return {now.mono, now.wall + skew.value_or(Micros{0})};
 }
 
@@ -45,7 +43,8 @@ void Peer::follow_membership() {
       if (engine_ && !node_.membership.is_leaf(moved->id)) engine_->remember_peers();
       reach(moved->id, true);
     } else if (const auto* dial = std::get_if<DialStore>(&output)) {
-      follow(*dial);
+      const auto* dialled = dial->open ? node_.membership.find(dial->id) : nullptr;
+      dialled != nullptr ? turn_.act(reach_of(*dialled, false, {})) : turn_.act(Unreach{dial->id});
     } else if (const auto* advert = std::get_if<AdvertChanged>(&output)) {
       node_.members_changed = true;
       follow(*advert);
@@ -55,7 +54,7 @@ void Peer::follow_membership() {
       if (engine_) engine_->parts().generation.learn(turn_, higher->seen);
     } else if (const auto* trip = std::get_if<RoundTrip>(&output)) {
       if (node_.membership.find(trip->member) == nullptr) continue;
-      pings_[trip->member].answered(turn_.mono, trip->took, trip->clock, turn_.wall);
+      member_details_.on_round_trip(*trip);
       intake_.on_round_trip(trip->member, trip->took);
     } else if (auto* text = std::get_if<Note>(&output)) {
       turn_.note(std::move(*text));
@@ -83,11 +82,6 @@ void Peer::reach(const NodeId& node, bool moved) {
   if (member != nullptr && member->live()) turn_.act(reach_of(*member, moved, node_.membership.leaves().route(node)));
 }
 
-void Peer::follow(const DialStore& dial) {
-  const auto* store = node_.membership.find(dial.id);
-  dial.open && store != nullptr ? turn_.act(reach_of(*store, false, {})) : turn_.act(Unreach{dial.id});
-}
-
 void Peer::follow(const MemberChanged& change) {
   const NodeId& id = change.id;
   if (id == node_.config.id) return;
@@ -108,8 +102,7 @@ void Peer::follow(const MemberChanged& change) {
   } else if (liveness == Liveness::kForgotten) {
     if (change.before == MemberState::kLeft) node_.events.remove_leaving_member(id);
     node_.events.forget_member(id);
-    pings_.erase(id);
-    releases_.erase(id);
+    member_details_.forget(id);
     node_.owners.forget(id);
     member_security_.forget(id);
     router_.on_forgotten(id);
@@ -127,7 +120,7 @@ void Peer::follow(const MemberRestarted& restart) {
   node_.members_changed = true;
   intake_.on_incarnation(restart.id, restart.now);
   node_.events.remove_member(restart.id);
-  pings_.erase(restart.id);
+  member_details_.on_restarted(restart.id);
   node_.declared.set(restart.id, {});
   if (engine_) engine_->on_restarted(restart);
   router_.payloads().forget(Bytes(restart.id.raw()));  // the next life numbers them anew
@@ -147,8 +140,7 @@ void Peer::follow(const AdvertChanged& change) {
     return turn_.note(LogCode::warning("member.metadata_invalid"),
                       "ignoring an update from node " + change.id.hex() + ": " + advert.error().message);
   node_.declared.set(change.id, advert->declared, advert->declared_hashes);
-  const ProtocolLevel level = advert->level();
-  releases_[change.id] = {std::string(advert->version.empty() ? release_of_level(level) : advert->version), level};
+  member_details_.on_advert(change.id, *advert);
   member_security_.on_advert(*member, *advert);
   node_.owners.set(change.id, advert->role);
   router_.on_advert(change.id, *advert);
@@ -183,41 +175,14 @@ void Peer::publish_advert() {
 std::vector<Member> Peer::members(const Now& now) const {
   std::vector<Member> rows;
   rows.reserve(node_.membership.members().size() + node_.membership.leaves().all().size());
-  for (const auto& member : node_.membership.members()) rows.push_back(describe(member, now));
-  for (const auto& leaf : node_.membership.leaves().all()) rows.push_back(describe(leaf, now));
+  for (const auto* table : {&node_.membership.members(), &node_.membership.leaves().all()}) {
+    for (const auto& member : *table) {
+      Member& row = rows.emplace_back(member_details_.describe(member, now));
+      row.draining = owner() != nullptr && owner()->queues().drained_hosts().contains(row.host);
+    }
+  }
+  if (is_superseded()) rows.front().state = "duplicate";
   return rows;
-}
-
-Member Peer::describe(const MemberRecord& member, const Now& now) const {
-  const auto& about = member.about();
-  Member row;
-  row.id = member.id();
-  row.name = about.name;
-  row.state = std::string(member_state_name(member.state));
-  if (row.id == node_.config.id && (!node_.membership.twin().empty() || is_superseded())) row.state = "duplicate";
-  row.endpoint = about.control_endpoint;
-  row.incarnation = member.life->incarnation;
-  row.tags = about.tags;
-  row.data_endpoint = about.data_endpoint;
-  row.advert_version = member.advert_version;
-  row.since = now.wall - std::chrono::duration_cast<Millis>(std::max(now.mono - member.since, Nanos{0}));
-  if (const auto pings = pings_.find(row.id); pings != pings_.end()) {
-    row.round_trip = pings->second.round_trip();
-    row.clock_skew = pings->second.clock_skew();
-  }
-  row.leaf = row.id == node_.config.id ? node_.config.is_leaf() : node_.membership.is_leaf(row.id);
-  member_security_.describe(row);
-  row.host = host_of(about.name, about.tags);
-  if (row.id == node_.config.id) {
-    row.version = node_.config.version;
-    row.protocol_level = node_.config.advertised_level;
-  } else if (const auto release = releases_.find(row.id); release != releases_.end()) {
-    row.version = release->second.version;
-    row.protocol_level = release->second.level;
-  }
-  row.has_store = about.has_store;
-  row.draining = owner() != nullptr && owner()->queues().drained_hosts().contains(row.host);
-  return row;
 }
 
 }  // namespace headrace

@@ -45,7 +45,7 @@ Result<void> Loop::open(std::unique_ptr<Storage> storage, Incarnation incarnatio
   }
   now_ = now();
   if (auto begun = begin_life(incarnation); !begun) return begun;
-  show_members();  // nobody finds a node that does not know itself
+  members_.publish(*peer_, now_);  // nobody finds a node that does not know itself
   return {};
 }
 
@@ -176,7 +176,7 @@ void Loop::send_events() {
 MonoTime Loop::next_deadline() const {
   auto next = std::min({parts_.plane.next_timer(), open_again_at_, discovery_.next(), network_.next_timer()});
   if (peer_) next = std::min({next, peer_->next_timer(now_), peer_->next_sample(), links_->next_sweep()});
-  if (peer_ && members_changed_) next = std::min(next, members_due_at());
+  if (peer_) next = std::min(next, members_.next_timer(*peer_));
   if (hosting_) next = std::min(next, hosting_->next_timer());
   if (!conditions_.empty()) next = std::min(next, now_.mono + kConditionEvery);
   for (const auto& call : later_) next = std::min(next, call.waiter.begin_at);
@@ -216,15 +216,12 @@ void Loop::on_room(transport::LinkId link, wire::Lane lane) {
   if (const auto node = links_->on_room(link, lane)) parts_.plane.on_room(*node);
 }
 
-void Loop::on_ended(const NodeId& node) {
+void Loop::on_ended(const transport::RoutingId& peer) {
   woke_up();
-  const auto endpoint = links_ ? links_->endpoint_of(node) : std::nullopt;
-  if (endpoint) discovery_.ended(node, *endpoint, now_.mono);
-}
-
-void Loop::on_client_ended(const transport::RoutingId& client) {
-  woke_up();
-  if (peer_) peer_->on_connection_closed(now_, client.raw());
+  if (peer_ && peer.is_client()) peer_->on_connection_closed(now_, peer.raw());
+  const auto node = peer.node();
+  const auto endpoint = node && links_ ? links_->endpoint_of(*node) : std::nullopt;
+  if (endpoint) discovery_.ended(*node, *endpoint, now_.mono);
 }
 
 void Loop::on_answered(transport::LinkId link) {

@@ -36,7 +36,7 @@
 #include "nodes/runtime/hosting.h"
 #include "nodes/runtime/job_runner.h"
 #include "nodes/runtime/links.h"
-#include "nodes/runtime/member_news.h"
+#include "nodes/runtime/member_publisher.h"
 #include "nodes/runtime/network_watch.h"
 #include "nodes/runtime/revocation_keeper.h"
 #include "nodes/runtime/setup.h"
@@ -171,8 +171,7 @@ class Loop final : private transport::TransportEvents {
   void on_frame(wire::Lane lane, const transport::RoutingId& from, transport::Frame frame,
                 const transport::Origin& origin) override;
   void on_room(transport::LinkId link, wire::Lane lane) override;
-  void on_ended(const NodeId& node) override;
-  void on_client_ended(const transport::RoutingId& client) override;
+  void on_ended(const transport::RoutingId& peer) override;
   void on_answered(transport::LinkId link) override;
   void on_note(Note&& note) override { act(note); }
   void on_revocation(BytesView revocation) override;
@@ -200,14 +199,12 @@ class Loop final : private transport::TransportEvents {
   void act(ClientUnsubscribe& action);
   void act(ClientPublish& action);
   void act(ServeCall& action);
-  void act(MembersChanged&) { members_changed_ = true; }
+  void act(MembersChanged&) { members_.on_changed(); }
   void act(ReadyNow&) { parts_.board.set_ready(); }
   void act(RevocationsChanged&);
   void act(IncarnationNeeded& action);
   void act(Note& action) { parts_.note(action.code, std::move(action.text)); }
   void flush();
-  MonoTime members_due_at() const;
-  void show_members();
 
   // loop_life.cc: the lives of the Peer.
   DiscoveryHooks discovery_hooks();
@@ -272,11 +269,8 @@ class Loop final : private transport::TransportEvents {
   bool lent_ = false;   // to a callback, after which the loop goes on without being woken
   unsigned ticks_put_off_ = 0;
   std::uint64_t slow_iterations_ = 0;
-  bool members_changed_ = true;
-  MonoTime show_members_at_{};
-  MonoTime members_shown_at_ = MonoTime::min();
   MonoTime linger_until_{};
-  MemberNews member_news_;
+  MemberPublisher members_{parts_.board, parts_.plane, parts_.note};
   std::vector<Item> items_;
   std::vector<Bytes> gone_clients_;
 };

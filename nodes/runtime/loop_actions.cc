@@ -8,8 +8,6 @@ namespace headrace::runtime {
 
 namespace {
 
-constexpr Millis kShowMembersEvery{1000};
-
 template <typename Action>
 concept JobAction = requires(JobRunner& jobs, Action& action) { jobs.act(action); };
 
@@ -39,7 +37,7 @@ void Loop::carry_out(TurnOutput output) {
   for (auto& read : output.reads) waiting_reads_.push_back(std::move(read));
   submit_reads();
   act_all();
-  show_members();
+  members_.publish(*peer_, now_);
 }
 
 // What is read may be told to others: so all of it is as safe as it was to be.
@@ -156,27 +154,6 @@ void Loop::flush() {
   gone_clients_.clear();
   jobs_.runs().flush();
   calls_.flush();
-}
-
-// Each update copies all rows, so a store with many leaves collects the changes of a moment.
-MonoTime Loop::members_due_at() const {
-  constexpr std::size_t kManyLeaves = 32;
-  constexpr Millis kBetweenUpdates{100};
-  return members_shown_at_ + (peer_->live_leaves() >= kManyLeaves ? kBetweenUpdates : Millis{0});
-}
-
-// Also now and then without a change: round trips are worth less the older they are.
-void Loop::show_members() {
-  if (now_.mono < (members_changed_ ? members_due_at() : show_members_at_)) return;
-  members_changed_ = false;
-  members_shown_at_ = now_.mono;
-  show_members_at_ = now_.mono + kShowMembersEvery;
-  auto members = peer_->members(now_);
-  for (const auto& event : member_news_.changes(members)) {
-    parts_.plane.publish_system(event.topic, event.params);
-  }
-  for (auto& note : member_news_.take_notes()) act(note);
-  parts_.board.set_members(std::move(members));
 }
 
 }  // namespace headrace::runtime

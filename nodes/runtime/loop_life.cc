@@ -228,7 +228,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
   jobs_.runs().bind(now_, *peer_, era_);
   for (const auto& name : parts_.durables.names()) follow_durable(name);
   if (!registrations_.empty()) peer_->set_registrations(now_, registrations_);
-  members_changed_ = true;
+  members_.on_changed();
   return {};
 }
 

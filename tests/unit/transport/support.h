@@ -31,8 +31,10 @@ class Inbox final : public TransportEvents {
     mail.push_back({lane, from, std::move(frame), origin});
   }
   void on_room(LinkId link, Lane lane) override { room.emplace_back(link, lane); }
-  void on_ended(const NodeId& node) override { ended.push_back(node); }
-  void on_client_ended(const RoutingId& client) override { clients_ended.push_back(client); }
+  void on_ended(const RoutingId& peer) override {
+    if (const auto node = peer.node()) ended.push_back(*node);
+    if (peer.is_client()) clients_ended.push_back(peer);
+  }
   void on_note(Note&& note) override { notes.push_back(std::move(note)); }
   void on_readable(int fd) override { readable.push_back(fd); }
 
