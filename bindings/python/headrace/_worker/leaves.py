@@ -8,7 +8,7 @@ from typing import Any
 
 from .. import _log
 from .._connect import connect
-from .._headrace import Client, Member, Node, Unreachable, _recommend_leaf
+from .._headrace import Client, Member, Node, _recommend_leaf
 
 _MOST_ENDPOINTS = 16  # The limit of a client.
 _LINK_KEYWORDS = "cluster", "credential", "migrate", "insecure"
@@ -41,7 +41,6 @@ class LeafNode(Node):
         self._link = {name: keywords[name] for name in _LINK_KEYWORDS}
         # By their endpoints. An outdated client stays open for the sake of its subscriptions.
         self._clients: dict[frozenset[str], Client] = {}
-        self._client: Client | None = None
 
     def __exit__(self, *exception: Any) -> None:
         try:
@@ -53,36 +52,31 @@ class LeafNode(Node):
     def publish(self, *args: Any, **kwargs: Any) -> Any:
         if kwargs.get("durable") or any(args[_DURABLE_ARGUMENT : _DURABLE_ARGUMENT + 1]):
             return super().publish(*args, **kwargs)
-        return self._through_client("publish", *args, **kwargs)
+        return self._client().publish(*args, **kwargs)
 
     def request(self, *args: Any, **kwargs: Any) -> Any:
-        return self._through_client("request", *args, **kwargs)
+        return self._client().request(*args, **kwargs)
 
     def request_all(self, *args: Any, **kwargs: Any) -> Any:
-        return self._through_client("request_all", *args, **kwargs)
+        return self._client().request_all(*args, **kwargs)
 
     def subscribe(self, *args: Any, **kwargs: Any) -> Any:
-        return self._through_client("subscribe", *args, **kwargs)
+        return self._client().subscribe(*args, **kwargs)
 
     def members(self) -> list[Member]:
-        members: list[Member] = self._through_client("members")
-        return members
+        return self._client().members()
 
-    def _through_client(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
-        client = self._client or self._choose_client()
-        try:
-            return getattr(client, method)(*args, **kwargs)
-        except Unreachable:  # Nothing was sent, and the stores may have changed.
-            if (current := self._choose_client()) is client:
-                raise
-        return getattr(current, method)(*args, **kwargs)
+    def _client(self) -> Client:
+        """Prefers an earlier client that has a live store.
 
-    def _choose_client(self) -> Client:
-        """Needs no lock, because a client opens nothing until its first use."""
-        endpoints = live_stores(self) or self._seeds
-        new = connect(endpoints, **self._link)
-        self._client = client = self._clients.setdefault(frozenset(endpoints), new)
-        return client
+        This needs no lock, because a client opens nothing until its first use.
+        """
+        stores = live_stores(self)
+        for endpoints, client in self._clients.copy().items():
+            if not stores or not endpoints.isdisjoint(stores):
+                return client
+        stores = stores or self._seeds
+        return self._clients.setdefault(frozenset(stores), connect(stores, **self._link))
 
 
 class LeafAdvice:
