@@ -7,6 +7,18 @@
 #include "core/peer/progress_watch.h"
 
 namespace headrace {
+namespace {
+
+// A store that has restarted knows its leaves only once they have dialled it again.
+bool awaits_leaves(const NodeContext& node, const StoreParts& parts) {
+  constexpr std::chrono::seconds kLeavesReturnWithin{15};
+  const Membership& membership = node.membership;
+  return node.turn.mono - membership.find(node.config.id)->since < kLeavesReturnWithin &&
+         parts.owner->queries().worker_names().misses_any(
+             [&](const NodeId& worker) { return membership.find(worker) != nullptr; });
+}
+
+}  // namespace
 
 void Peer::ask(const Now& now, CallNumber number, call::Any call, MonoTime deadline) {
   at(now);
@@ -56,7 +68,14 @@ Result<Answer> Peer::answer(const Caller&, call::Hello& call) {
   return greeting;
 }
 
-Result<Answer> Peer::answer(const Caller&, call::ListMembers&) const { return members(turn_); }
+Result<Answer> Peer::answer(const Caller& caller, call::ListMembers&) const {
+  if (!is_worker(caller.identity)) return members(turn_);
+  std::vector<Member> rows;
+  for (const auto& member : node_.membership.members()) {
+    if (member.about().has_store || member.id() == node_.config.id) rows.push_back(describe(member, turn_));
+  }
+  return rows;
+}
 
 Result<Answer> Peer::answer(const Caller&, call::ListRegistrations&) const {
   return node_.events.registrations();
@@ -86,6 +105,7 @@ Result<Answer> Peer::answer(const Caller&, call::ReadReport& call) {
       report.last_backup = turn_.wall - std::clamp(*backup, WallTime{}, turn_.wall);
     report.outbox = call::to_body(parts->relay->info(turn_.mono, {}));
     report.move = call::to_bytes(report_move(*parts));
+    report.awaits_leaves = awaits_leaves(node_, *parts);
   }
   auto facts = progress();
   if (const StoreParts* parts = store()) facts.workflows = parts->owner->statistics().workflows();

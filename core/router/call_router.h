@@ -13,6 +13,7 @@
 
 #include "core/base/metric_list.h"
 #include "core/context/node_context.h"
+#include "core/router/authorize.h"
 #include "core/router/call_actions.h"
 #include "core/router/change_log.h"
 #include "core/router/client_subscriptions.h"
@@ -57,6 +58,7 @@ class CallRouter final {
   // The job that the call waits for has moved to `owner`.
   void follow_job(Ticket ticket, const JobId& job, const NodeId& owner);
   std::vector<OwnerInfo> owners() const;
+  ClusterFacts cluster_facts() const;  // Valid during this turn.
   void metrics(MetricList& out) const;
 
   // --- The node's owner.
@@ -78,6 +80,7 @@ class CallRouter final {
   void on_forgotten(const NodeId& node) {
     routing_.forget(node);
     node_identities_.forget(node);
+    payloads_.forget(Bytes(node.raw()));
   }
   void on_advert(const NodeId& node, const NodeAdvert& advert);  // Also for this node's own store.
   // A message from `sender` was addressed to this incarnation, so `sender` knows this node.
@@ -135,6 +138,11 @@ class CallRouter final {
   void part_arrived(Ticket ticket, BytesView body);
   void on_reply(wire::Reader& in, const Bytes& source);
 
+  // leaf_relay.cc
+  bool relays_for(const PendingCalls::Entry& call, const NodeId& to) const;
+  bool needs_relay(const PendingCalls::Entry& call) const;
+  std::optional<NodeId> choose_relay(Ticket ticket);
+
   // owner_change.cc
   void change_owner();
   void serve_forwarded_calls_here();
@@ -148,6 +156,7 @@ class CallRouter final {
   void seek_on(Ticket ticket, const Error& not_found);
 
   static constexpr Millis kAskAgain{1000};
+  static constexpr Millis kAskNextRelay{250};
 
   NodeContext& node_;
   Turn& turn_ = node_.turn;

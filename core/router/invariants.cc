@@ -10,8 +10,9 @@ void PendingCalls::invariants() const {
     HEADRACE_INVARIANT(call.state == State::kHere || call.question != nullptr,
                        "A forwarded call keeps its question, so that it can be repeated.");
     HEADRACE_INVARIANT(
-        call.state == State::kHere || call.caller.kind != Caller::Kind::kNode || call.to.is_zero(),
-        "The call of another node is forwarded only to this node's owner.");
+        call.state == State::kHere || call.caller.kind != Caller::Kind::kNode ||
+            call.to.is_zero() || (call.relayable && !call.relays),
+        "The call of another node goes only to this node's owner, or straight to its addressee.");
     HEADRACE_INVARIANT(call.deadline == kNever || deadlines_.contains(call.deadline),
                        "Each deadline has a timer.");
     HEADRACE_INVARIANT(call.ask_at == kNever || asks_.contains(call.ask_at),
@@ -54,7 +55,16 @@ void ClientSubscriptions::invariants() const {
                      "A timer watches the clients for silence.");
 }
 
+void LargePayloads::invariants(const Membership& membership) const {
+  for (const auto& [source, pieces] : blobs_) {
+    const bool is_node = source.size() == NodeId{}.raw().size();  // A routing ID is longer.
+    HEADRACE_INVARIANT(!is_node || membership.find(NodeId::from_raw(source)) != nullptr,
+                       "No piece of a payload is kept for a node that is forgotten.");
+  }
+}
+
 void CallRouter::invariants() const {
+  payloads_.invariants(node_.membership);
   pending_calls_.invariants();
   subscriptions_.invariants();
   HEADRACE_INVARIANT(!node_.config.is_replica_set || !forwards_adds(),

@@ -236,7 +236,7 @@ const SurveyedSet* ReplicaSurvey::set(const NodeId& id) const {
   return at != sets.end() ? &*at : nullptr;
 }
 
-bool is_set_node(const Member& member) { return member.tags.contains(kSetNodeTag); }
+bool is_set_node(const Member& member) { return !member.leaf && member.tags.contains(kSetNodeTag); }
 
 bool predates_replicas(const Member& member) {
   return is_known_to_lack(member.protocol_level, Feature::kReplicaSets);
@@ -294,6 +294,19 @@ Result<std::vector<ReplicaSetInfo>> list_replica_sets(FanOut nodes) {
   std::vector<ReplicaSetInfo> sets;
   for (SurveyedSet& set : survey->sets) sets.push_back(std::move(set.info));
   return sets;
+}
+
+std::vector<OwnerInfo> owners_with_hidden_jobs(FanOut nodes, std::vector<OwnerInfo> offline) {
+  if (offline.empty()) return offline;
+  const auto sets = list_replica_sets(std::move(nodes)).value_or(std::vector<ReplicaSetInfo>());
+  std::erase_if(offline, [&](const OwnerInfo& owner) {
+    const auto works_without_it = [&](const ReplicaSetInfo& set) {
+      return (set.state == "healthy" || set.state == "degraded") &&
+             std::ranges::count(set.hosts, owner.id, &ReplicaInfo::id) > 0;
+    };
+    return owner.unfinished == 0U && std::ranges::any_of(sets, works_without_it);
+  });
+  return offline;
 }
 
 }  // namespace headrace::control

@@ -40,7 +40,7 @@ class Row:
 
 
 MEMBER = """id name state endpoint incarnation tags endpoints advert_version since round_trip_us
-    clock_skew_ms security credential host version has_store draining key revoked"""
+    clock_skew_ms security credential host version has_store draining key revoked leaf"""
 JOB = """id topic queue state level priority attempt max_attempts deliveries owner consumer added
     not_before started finished result error errors traceback params kept payload_bytes added_by
     by_client key unique title tags correlation_id expires progress log log_dropped probation
@@ -178,7 +178,7 @@ ROWS = [
 # These print as the two benchmarks above do, but together they take too long. Only their errors are
 # tested here. tests/system/bench and cli/test_bench.py check their reports.
 SLOW_BENCHMARKS = """limits events jobs tasks backlog travel schedules turns outbox idle scrape mesh
-    console join compare replicas workflows changes all"""
+    console join compare replicas leaves workflows changes all"""
 ALL_ROWS = ROWS + [Row(f"bench {name}", "", "") for name in SLOW_BENCHMARKS.split()]
 # These need a set of several hosts, or end the set. replicas/test_replica_commands.py checks their
 # output.
