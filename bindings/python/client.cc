@@ -97,7 +97,7 @@ py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
 py::object leaf_advice(const NodeObject& node) {
   const auto note = client::recommend_leaf(node.node->get().members());
   if (!note) return py::none();
-  return py::make_tuple(note->code.name(), from_text(note->text));
+  return from_text(note->text);
 }
 
 void close_client(OpenClient& self, const py::object& drain) {

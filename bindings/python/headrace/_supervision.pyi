@@ -17,8 +17,8 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
     forms and the default of `connect()`.
     """
 
-def _recommend_leaf(node: Node, /) -> tuple[str, str] | None:
-    """Returns the code and the text of a log message if the node sees too many members."""
+def _recommend_leaf(node: Node, /) -> str | None:
+    """Returns the advice to use leaves if the node sees too many members."""
 
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(

@@ -19,6 +19,8 @@ Result<void> check_readiness(const std::shared_ptr<CallTarget>& target, Millis t
     const call::ReadReport question{node, call::ReadReport::Probe::kAdd};
     control::FanOut own(target, std::max(left, kLongestPause), control::FanOut::Timeout::kStrict);
     const auto body = own.ask_and_wait(question);
+    // The role worker may read no report, but the refusal shows that the owner answers.
+    if (!body && body.error().code == Code::kForbidden && !node.is_zero()) return {};
     if (!body) return fail(body.error().code, where + body.error().message);
     call::NodeReport report;
     call::ProgressReport facts;

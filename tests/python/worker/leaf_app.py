@@ -11,7 +11,7 @@ app = headrace.App("farm", queues={"farm.slow": {"concurrency": 1}})
 def use_client() -> dict:
     with app.client.subscribe("farm.news") as news:
         app.client.publish("farm.news", {"number": 7})
-        heard = news.get(60).params["number"]
+        heard = news.next(60).params["number"]
     return {
         "heard": heard,
         "reply": app.client.request("farm.double", {"number": 4}, timeout=60).params["number"],

@@ -3,6 +3,7 @@
 import os
 import resource
 import signal
+import urllib.request
 
 import credentials
 import headrace
@@ -17,7 +18,7 @@ USED_CLIENT = {"heard": 7, "reply": 8, "durable": "Stored", "stores": ["hub"], "
 
 
 def answer_requests(node):
-    node.on("farm.double", lambda event: event.reply({"number": 2 * event.params["number"]}))
+    node.register("farm.double", lambda event: event.reply({"number": 2 * event.params["number"]}))
 
 
 def leaves_of(node):
@@ -31,14 +32,14 @@ def test_a_leaf_listens_nowhere_and_its_tasks_can_use_events(site, mode, process
         worker = site.start("--leaf", "--node", hub.endpoint, mode, app="leaf_app:app")
         assert hub.jobs.add("farm.use_client").result(DEADLINE) == USED_CLIENT
         assert worker.ready["listen"] == ""
-        assert len(leaves_of(hub)) == processes == len(hub.members()) - 1
+        wait_for(lambda: len(leaves_of(hub)) == processes == len(hub.members()) - 1)
         assert "farm.nothing" in hub.schedules and "farm.mail" in hub.queues
 
 
 def test_only_the_store_of_a_worker_raises_its_limit_of_open_files(site):
     worker, client = site.back_end("--leaf", command=("prlimit", "--nofile=256:1000", *COMMAND))
     child = client.jobs.add("site.pid").result(DEADLINE)
-    assert [one.leaf for one in client.members()] == [False, True]
+    wait_for(lambda: [one.leaf for one in client.members()] == [False, True])
     assert resource.prlimit(worker.pid, resource.RLIMIT_NOFILE) == (1000, 1000)
     assert resource.prlimit(child, resource.RLIMIT_NOFILE) == (256, 1000)
 
@@ -78,7 +79,7 @@ def test_the_command_of_a_leaf_can_call_the_cluster(node):
     with Program("job", "run", "outer", "--leaf", "--node", node.endpoint, *command):
         inner = node.jobs.add("outer").result(DEADLINE).split()[0]
         assert node.jobs.get(inner).topic == "inner"
-        assert len(leaves_of(node)) == 1
+        wait_for(lambda: len(leaves_of(node)) == 1)
 
 
 @pytest.fixture
@@ -94,15 +95,18 @@ def test_a_worker_with_the_role_worker_works_and_says_what_it_cannot_do(site, se
     hub, limited = secure
     answer_requests(hub)
     options = "--node", hub.endpoint, "--credential", limited
-    worker = site.start(*options, app="leaf_app:app")
-    assert len(leaves_of(hub)) == 2
+    worker = site.start(*options, "--http=127.0.0.1:0", app="leaf_app:app")
     assert hub.jobs.add("farm.use_client").result(DEADLINE) == USED_CLIENT
+    wait_for(lambda: len(leaves_of(hub)) == 2)
     assert "farm.nothing" in hub.schedules
     hub.jobs.add("farm.fail")
     wait_for((site.folder / "failed").exists, DEADLINE)
     worker.wait_for_log("cannot make sure that these queues exist: farm.mail")
     worker.wait_for_log("cannot apply the app's options to these queues: farm.slow")
     assert list(hub.queues) == ["default"]
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(worker.ready["http"] + "/readyz", timeout=DEADLINE) as response:
+        assert response.status == 200
 
     assert "--burst must count" in site.run("leaf_app:app", "--burst", *options).stderr
     other_topics = site.run("worker_app:app", "--processes=1", *options)

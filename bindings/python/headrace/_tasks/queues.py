@@ -28,13 +28,12 @@ def declare(app_name: str, wanted: Queues, node: Node) -> None:
     try:
         _apply(name, wanted, node, overrule=True)
         _warn_of_differences(wanted, node)
-    except Forbidden as error:
+    except Forbidden:
         _log.warning(
             "task.queues_not_declared",
-            "cannot apply the app's options to these queues: %s; set them with `headrace queue "
-            "set`, or start one worker of the app with the role node (%s)",
+            "the role worker cannot apply the app's options to these queues: %s; set them with "
+            "`headrace queue set`, or start one worker of the app with the role node",
             ", ".join(sorted(wanted)),
-            error,
         )
         return
     except Full as error:  # The worker must start, because its work may free the disk.
@@ -51,13 +50,12 @@ def create_missing(names: Collection[str], node: Node) -> list[str]:
         missing = sorted(set(names) - set(node.queues)) if names else []
         for name in missing:
             node.queues[name].set()
-    except Forbidden as error:
+    except Forbidden:
         _log.warning(
             "task.queues_not_created",
-            "cannot make sure that these queues exist: %s; create each with `headrace queue set "
-            "NAME`, because a job cannot be added to a missing queue (%s)",
+            "the role worker cannot make sure that these queues exist: %s; create each with "
+            "`headrace queue set NAME`, because a job cannot be added to a missing queue",
             ", ".join(missing),
-            error,
         )
         return []
     return missing

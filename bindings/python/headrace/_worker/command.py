@@ -212,8 +212,11 @@ def _client_environment(
 def _check_may_count_jobs(node: Node) -> None:
     try:
         node.queues.info()
-    except Forbidden as error:
-        raise WorkerError(f"--burst must count the waiting jobs, but {error}") from None
+    except Forbidden:
+        raise WorkerError(
+            "--burst must count the waiting jobs, which the role worker may not do; leave out "
+            "--burst, or use a credential with the role node"
+        ) from None
     except Error:  # The burst waits for an owner that is offline.
         pass
 

@@ -92,5 +92,4 @@ class LeafAdvice:
         self._count_at = time.monotonic() + _COUNT_MEMBERS_EVERY
         if (advice := _recommend_leaf(self._node)) is not None:
             self._count_at = math.inf
-            code, text = advice
-            _log.warning(code, "%s", text)
+            _log.warning("worker.many_members", "%s", advice)
