@@ -1,14 +1,17 @@
 """Workers that are leaves. With HEADRACE_TEST_LEAVES=1, the other files test leaves too."""
 
+import contextlib
 import os
 import resource
 import signal
+import sqlite3
 import urllib.request
 
 import credentials
 import headrace
 import pytest
-from processes import PROGRAM, Daemon, Program, run_command
+from headrace import outbox
+from processes import PROGRAM, Daemon, Program, run, run_command
 from waiting import wait_for
 from worker_site import COMMAND, DEADLINE, site  # noqa: F401 - fixture
 
@@ -126,3 +129,28 @@ def test_a_shell_worker_passes_on_the_text_of_a_credential_with_the_role_worker(
 def test_a_daemon_raises_its_limit_of_open_files_for_its_leaves(tmp_path):
     with Daemon("--data", tmp_path, prefix=("prlimit", "--nofile=256:1000")) as daemon:
         assert resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE) == (1000, 1000)
+
+
+TICKING_APP = """
+from worker_app import app, mark
+
+@app.task(name="site.tick", schedule="every 1s")
+def tick() -> None:
+    mark("ticks")
+"""
+
+
+def test_a_leaf_relays_an_outbox_defines_schedules_and_follows_a_drain(site, node):
+    (site.folder / "shop.py").write_text(TICKING_APP)
+    with contextlib.closing(sqlite3.connect(site.folder / "shop.db")) as database:
+        outbox.create(database)
+        outbox.add(database, "site.pid", {"name": "relayed"})
+        database.commit()
+    site.start("--leaf", "--node", node.endpoint, "--database=sqlite:shop.db", app="shop:app")
+    assert site.started("relayed") == site.started("ticks")
+
+    run("host", "drain", node.name, "--wait", "--node", node.endpoint)
+    job = node.jobs.add("site.pid")
+    wait_for(lambda: "drain" in (job.info().why or ""))
+    run("host", "resume", node.name, "--node", node.endpoint)
+    job.result(DEADLINE)
