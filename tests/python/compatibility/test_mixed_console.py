@@ -142,3 +142,17 @@ def test_the_dead_letters_of_a_node_of_release_0_2_are_reached(node: Any, tmp_pa
             )
             assert (status, "now has 3" in message) == (409, True)
             assert server.post("durable/discard", **inbox, count=3) == {"discarded": 3}
+
+
+def test_a_store_of_release_0_3_is_a_trouble_only_while_leaves_run(node, tmp_path):
+    def unserved(status):
+        return [one["subject"] for one in status["troubles"] if one["code"] == "leaf.unserved"]
+
+    with released_node("0.3.0", tmp_path, node) as endpoint, Server(node) as server:
+        with headrace.Node(name="leaf", leaf=True, join=[node.endpoint]):
+            server.wait("status", lambda status: unserved(status) == ["old"])
+            # The old node passes on the lists of the other stores, but reaches no leaf.
+            with Server(endpoint) as through_old:
+                status = through_old.wait("status", lambda one: len(one["hosts"]) == 3)
+                assert "node.silent" not in [one["code"] for one in status["troubles"]]
+        server.wait("status", lambda status: not unserved(status))
