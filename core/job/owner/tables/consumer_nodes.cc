@@ -75,8 +75,8 @@ Result<void> ConsumerNodes::check_kill(const Job& job, const Window* window) con
   if (!can_kill) return fail(Code::kUnreachable, refusal("is offline, or has stopped taking jobs"));
   if (node != nullptr && !supports(node->facts.level, Feature::kJobKills))
     return fail(Code::kInvalid, refusal("runs release 0.3 or earlier"));
-  return fail(Code::kInvalid,
-              refusal("runs it neither as a shell command nor in a process of `headrace worker`"));
+  return fail(Code::kInvalid, refusal("cannot kill it, because a kill needs a shell worker, or "
+                                      "`headrace worker` without --foreground"));
 }
 
 void ConsumerNodes::open_all_windows(Turn& turn) {
@@ -118,6 +118,12 @@ Window* ConsumerNodes::find_window(const NodeId& node, const wire::WindowId& id)
   const auto queue = window_names_.find(id.queue);
   if (queue == window_names_.end()) return nullptr;
   return dispatcher_.find({node, id.consumer, queue->second});
+}
+
+bool ConsumerNodes::has_got_job(const NodeId& node, std::string_view queue) const {
+  return std::ranges::any_of(dispatcher_.of(node), [queue](const Window* window) {
+    return window->queue->spec.name == queue && window->newest != 0;
+  });
 }
 
 std::uint64_t ConsumerNodes::unfinished_for_others() const {
