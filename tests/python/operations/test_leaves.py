@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import headrace
 import pytest
-from commands import ask, at, in_terminal, say
+from commands import ask, at, in_terminal, say, watch_terminal
 from processes import DEADLINE, Daemon, Program, reserved_endpoint
 from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
 from status_output import hosts, troubles
@@ -24,7 +24,7 @@ class Farm(ExitStack):
 
     def start(self):
         self.anvil = self.store("anvil")
-        self.gate = self.enter_context(Daemon("--name", "gate", "--join", self.anvil.endpoint))
+        self.gate = self.enter_context(headrace.Node(name="gate", join=[self.anvil.endpoint]))
         wait_for(lambda: self.members().get("anvil", {}).get("version"))
 
     def store(self, name, *options):
@@ -79,7 +79,7 @@ def test_a_member_without_a_store_shows_and_reaches_the_leaves(farm):
     ]
     assert ask(farm.gate, "metrics one")
     assert f'id="{first.id}"' in say(farm.gate, "metrics barn/one --prometheus").stdout
-    (queue,) = ask(farm.gate, "queue show default")["queues"]
+    queue = ask(farm.gate, "queue show default")
     assert sorted(one["running"] for one in queue["consumers"]) == [0, 1]
     assert "is a leaf" in say(farm.gate, "host retire one -y", code=2).stderr
     say(farm.gate, "queue suspend --at two")
@@ -98,7 +98,9 @@ def test_a_leaf_reads_the_metrics_and_the_load_of_other_nodes(farm):
         assert "headrace_calls_pending" in first.metrics(name)
     with pytest.raises(headrace.NotFound):
         first.metrics("nobody")
-    wait_for(lambda: [one.hwm > 0 for one in first.queues.show("default").consumers] == [True] * 2)
+    wait_for(
+        lambda: [one.hwm > 0 for one in first.queues["default"].info().consumers] == [True] * 2
+    )
 
 
 def test_a_frozen_store_hides_no_leaf(farm):
@@ -109,7 +111,7 @@ def test_a_frozen_store_hides_no_leaf(farm):
             wait_for(lambda: any(one.leaf for one in client.members()))
     wait_for(lambda: "birch" in farm.members())
     assert farm.drain("--wait")["idle"]
-    # The gate tries anvil first, because it has met that store first.
+    # The gate tries the first of its stores first, and must move on to the other one.
     farm.anvil.pause()
     try:
         listed = say(farm.gate, "members --json")
@@ -142,7 +144,6 @@ def test_a_drain_waits_for_a_leaf_that_has_not_returned_to_a_restarted_store(far
     command = "job run work --leaf --name one --tag headrace.host=barn".split()
     with Program(*command, *at(farm.anvil), "--", "sleep", "100") as leaf:
         farm.start_a_job()
-        farm.drain()
         leaf.pause()
         farm.anvil.kill()
         farm.anvil.wait()
@@ -157,7 +158,8 @@ def test_many_leaves_are_summed_up(farm):
     for number in range(41):
         farm.leaf(f"box{number}", host="")
     wait_for(lambda: sum(bool(one["workers"]) for one in farm.status()["hosts"]) == 41)
-    text = say(farm.gate, "status", code=None).stdout
+    with watch_terminal(farm.gate, "status") as await_text:
+        text = await_text("Durable events")
     assert "41 more hosts have only leaves: 41 workers, running 0/41." in text
     assert "box7" not in text and "box7" in say(farm.gate, "status --wide", code=None).stdout
     lines = in_terminal("members", *at(farm.gate), columns=100)
@@ -168,7 +170,7 @@ def test_many_leaves_are_summed_up(farm):
 @needs_root
 def test_a_leaf_that_reaches_only_one_store_is_found_and_is_a_trouble(machine):  # noqa: F811
     user = 4321
-    anvil = machine.daemon("anvil", *LOOPBACK)
+    anvil = machine.daemon("anvil", *LOOPBACK, "--private")
     birch = machine.daemon("birch", *LOOPBACK, "--join", anvil.endpoint, "--allow-user", str(user))
     options = "--leaf", "--tag", "headrace.host=barn", "--node", birch.endpoint
     machine.worker("render", *options, command=("sleep", "100"), user=user)

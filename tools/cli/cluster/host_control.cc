@@ -164,7 +164,12 @@ std::vector<Member> workers_of(const std::vector<Member>& members, const std::st
 Result<std::vector<std::string>> drain_host(Client& client, const std::string& host) {
   const auto members = members_with_hosts(client, {Feature::kHosts, "cannot drain a host"});
   if (!members) return fail(members.error());
-  if (auto known = check_host_is_known(client, *members, host); !known) return fail(known.error());
+  if (auto known = check_host_is_known(client, *members, host); !known) {
+    // Until its leaves have returned, a store that has restarted knows a host only by its jobs.
+    const bool has_jobs = known.error().code == Code::kNotFound &&
+                          load_of_host(client, host).value_or(HostLoad{}).jobs > 0;
+    if (!has_jobs) return fail(known.error());
+  }
   if (is_only_a_set(*members, host)) {
     return fail(Code::kInvalid, printable(host) +
                                     " is a replica set, which runs no jobs; drain one of " +

@@ -36,7 +36,8 @@ class HostLoadCheck final {
     }
     nodes_.wait();
     await_unlisted_leaves(earlier);
-    if (load_.idle() && !survey_.lists.empty()) count_jobs_of_unlisted_workers();
+    if (load_.jobs == 0 && survey_.silent.empty() && !survey_.lists.empty())
+      count_jobs_of_unlisted_workers();
     return std::move(load_);
   }
 
