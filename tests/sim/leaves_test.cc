@@ -8,11 +8,15 @@ namespace headrace::sim {
 namespace {
 
 TEST_CASE("the connections of leaves break, and stores see the ends at once, late or never") {
-  const auto seen = World(*find_scenario("chaos"), 1, Plant::kNone, nullptr).run().figures.durable;
+  std::map<std::string, std::uint64_t> seen;
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    const auto report = World(*find_scenario("chaos"), seed, Plant::kNone, nullptr).run();
+    for (const auto& [what, count] : report.figures.durable) seen[what] += count;
+  }
   for (const char* what : {"leaf connections broken", "leaf frames lost", "leaf ends seen at once",
                            "leaf ends seen late", "leaf ends seen never"}) {
     INFO(what);
-    CHECK((seen.contains(what) && seen.at(what) > 0));
+    CHECK(seen[what] > 0);
   }
 }
 

@@ -1,5 +1,6 @@
 // What a turn of the Peer asks for, carried out.
 #include "core/wire/kinds.h"
+#include "core/wire/leaf.h"
 #include "headrace/limits/jobs.h"
 #include "tools/sim/describe.h"
 #include "tools/sim/machine/leaf_connections.h"
@@ -14,7 +15,7 @@ wire::Kind kind_of(wire::Reader& in) {
 }
 
 bool is_of_jobs(wire::Kind kind) {
-  return kind >= wire::Kind::kAnnounce && kind <= wire::Kind::kJobNews;
+  return kind >= wire::Kind::kAnnounce && kind <= wire::Kind::kJobNews && !wire::is_leaf_kind(kind);
 }
 
 bool is_of_records(wire::Kind kind) {
