@@ -195,7 +195,6 @@ TEST_CASE("A job that was stopped during the outage stays stopped, and its run i
   CHECK(w.info(id).state == JobState::kStopped);
 }
 
-}  // namespace
 // The world checks the invariants about forgotten nodes after each step.
 TEST_CASE("An owner keeps no piece from a worker that died in the middle of a large result") {
   JobWorld w;
@@ -220,4 +219,5 @@ TEST_CASE("An owner keeps no piece from a worker that died in the middle of a la
   CHECK(w.count(JobState::kQueued) == 1);
 }
 
+}  // namespace
 }  // namespace headrace
