@@ -47,6 +47,9 @@ prove_membership() {
   timeout 600 python3 -B tests/system/mesh/mesh.py "$bin/headrace" hundred_peers
 }
 
+subject farm "A simulated primary fails under 1,000 leaves, and each leaf works again within 15 s"
+prove_farm() { "$bin/headrace-sim" --scenario farm --nodes 1004 --seeds 4; }  # Four of the nodes are stores.
+
 subject unit "What CI runs only under a sanitizer, in the optimized build, and a million keys"
 prove_unit() {
   build release sanitized_tests
@@ -80,6 +83,11 @@ prove_replicas() {
 
 subject workers "Workers that start and die for a minute"
 prove_workers() { HEADRACE_CHAOS_SECONDS=60 pytest_all tests/fault/test_workers.py; }
+
+subject leaves "The tests of headrace worker and of Django's worker, with --leaf"
+prove_leaves() {
+  HEADRACE_TEST_LEAVES=1 pytest_all tests/python/{worker,tracing,django_backend} tests/python/replicas/test_several_endpoints.py
+}
 
 subject shared-memory "500 kills of publishers and subscribers that use shared memory"
 prove_shared_memory() { HEADRACE_KILLS=500 pytest_all tests/fault/test_shared_memory_kills.py; }

@@ -3,9 +3,13 @@
 from typing import Any
 
 from ._headrace import Node
+from ._replicas import Replicas
+from ._reports import OwnerInfo
 from ._types import Seconds
 
 def _complete_address(address: str, /) -> str: ...
+def _parse_size(size: str, /) -> int: ...
+def _owners_with_hidden_jobs(replicas: Replicas, offline: list[OwnerInfo], /) -> list[str]: ...
 def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str, Any]:
     """Completes the keywords of a `Node` that joins the node at `endpoint` as a worker.
 
@@ -13,8 +17,12 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
     forms and the default of `connect()`.
     """
 
+def _recommend_leaf(node: Node, /) -> tuple[str, str] | None:
+    """Returns the code and the text of a log message if the node sees too many members."""
+
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(
+    node_class: type[Node],
     keywords: dict[str, Any],
     socket: int,
     key: bytes,

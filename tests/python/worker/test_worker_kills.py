@@ -13,7 +13,7 @@ from headrace import WorkflowSpec
 from processes import PROGRAM, Daemon, Process, is_running, reserved_endpoint, run
 from replica_sets import cluster  # noqa: F401 - fixture
 from waiting import wait_for
-from worker_site import DEADLINE, site  # noqa: F401 - fixture
+from worker_site import DEADLINE, LEAF, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixtures are arguments
 
@@ -102,7 +102,7 @@ def test_a_shell_command_gets_the_chosen_time(site):
         headrace.connect(daemon.endpoint) as client,
     ):
         at = ("--node", daemon.endpoint)
-        command = [PROGRAM, "job", "run", "site.shell", "--parallel=2", "--drain=0", *at]
+        command = [PROGRAM, "job", "run", "site.shell", "--parallel=2", "--drain=0", *LEAF, *at]
         with Process([*command, "--", "sh", "-c", DEAF_COMMAND], cwd=site.folder) as worker:
             patient, first = hold(site, client, "patient", "shell")
             usual, _ = hold(site, client, "usual", "shell")
@@ -126,6 +126,15 @@ def test_a_shell_command_gets_the_chosen_time(site):
             assert not is_running(process)
 
 
+def test_the_refusal_of_a_foreground_worker_names_the_option(site):
+    _, client = site.back_end("--foreground")
+    job, _ = hold(site, client, "held")
+    with pytest.raises(headrace.Invalid, match="`headrace worker` without --foreground"):
+        job.stop(kill_after=0)
+    site.release("held")
+    job.result(DEADLINE)
+
+
 def test_a_handler_that_cannot_be_killed_is_refused(tmp_path):
     def work(job):
         started.append(job.id)
@@ -139,7 +148,9 @@ def test_a_handler_that_cannot_be_killed_is_refused(tmp_path):
         wait_for(lambda: started)
         with pytest.raises(headrace.Invalid, match="kill_after: expected 0 or more"):
             job.stop(kill_after=-1)
-        with pytest.raises(headrace.Invalid, match=f"cannot kill job {job.id}.*neither as a shell"):
+        with pytest.raises(
+            headrace.Invalid, match=f"cannot kill job {job.id}.*needs a shell worker"
+        ):
             job.stop(kill_after=0)
         tally = node.jobs.stop(topic="*", kill_after=0)
         assert (tally, tally.refused, waiting.info().state) == (1, 1, "STOPPED")

@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from .. import _headrace, _log
-from .._headrace import Closed, Error, Full, Node
+from .._headrace import Closed, Error, Forbidden, Full, Node, NotFound, Unreachable
 from .._task_options import BACKOFF_KEYWORDS, DECLARED_OPTIONS
 from .._threads import NativeThread, unpatched
 
@@ -115,7 +115,17 @@ def _store(wanted: Mapping[str, dict[str, Any]], node: Node, *, overrule: bool) 
 
 
 def is_running(worker: object, node: Node) -> bool:
-    return any(one.id == worker and one.state in ("alive", "suspect") for one in node.members())
+    if (member := next((one for one in node.members() if one.id == worker), None)) is not None:
+        return member.state in ("alive", "suspect")
+    if not isinstance(worker, str):
+        return False
+    try:
+        node.metrics(worker)  # Only the stores list the leaves, and a leaf lists no other worker.
+    except (NotFound, Unreachable):
+        return False
+    except Forbidden:  # Workers with the role worker would otherwise overrule each other forever.
+        pass
+    return True
 
 
 def _warn_of_old_owners(node: Node, has_owner_options: bool = False) -> None:

@@ -10,9 +10,9 @@ from dataclasses import dataclass, fields
 from functools import partial
 from typing import Any, NoReturn
 
-from .._headrace import Invalid, __version__, _complete_address, _to_seconds
+from .._headrace import Invalid, __version__, _complete_address, _parse_size, _to_seconds
 from .errors import UsageError
-from .memory import format_size, parse_size, resident_bytes
+from .memory import format_size, resident_bytes
 
 _MOST_AT_ONCE = 1024  # The limit for the slots of a consumer.
 _DEFAULT_MAX_WAIT = "1m"  # Longer than the default lease, after which a lost job is requeued.
@@ -46,6 +46,7 @@ class Options:
     database: list[str]
     database_password_file: str | None
     name: str | None
+    leaf: bool
     listen: str | None
     replica_listen: str | None
     http: str | None
@@ -133,11 +134,10 @@ def _check_modes(given: Mapping[str, Any]) -> None:
 
 
 def _memory_limit(text: str) -> int:
-    if (size := parse_size(text)) is None:
-        raise UsageError(
-            f"argument --max-memory: invalid size {text!r}; give a number with a unit, such as "
-            "500MB, 512MiB or 1.5G"
-        )
+    try:
+        size = _parse_size(text)
+    except Invalid as error:
+        raise UsageError(f"argument --max-memory: {error}") from None
     if size < (used := resident_bytes()):
         raise UsageError(
             f"argument --max-memory: {text!r} is {size} bytes, but a process uses "
@@ -276,6 +276,12 @@ def _add_node_options(add: Callable[..., object]) -> None:
         help="Read the password for each PostgreSQL URL of --database from FILE.",
     )
     add("--name", help="Display name. The processes are called NAME-1, NAME-2 and so on.")
+    flag(
+        "--leaf",
+        help="Listen nowhere, and connect only to the nodes that have a data directory. With "
+        "--data, this applies to the processes that run jobs. A credential with the role worker "
+        "implies this.",
+    )
     add(
         "--listen",
         metavar="ENDPOINT",
