@@ -39,13 +39,7 @@ from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
 from ._settings import Settings as Settings
 from ._sql.sources import Source
-from ._supervision import _complete_address as _complete_address
-from ._supervision import _owners_with_hidden_jobs as _owners_with_hidden_jobs
-from ._supervision import _parse_size as _parse_size
-from ._supervision import _open_supervised as _open_supervised
-from ._supervision import _options_to_join as _options_to_join
-from ._supervision import _recommend_leaf as _recommend_leaf
-from ._supervision import _Service as _Service
+from ._supervision import *  # noqa: F403
 from ._types import Overflow, Params, Payload, Seconds
 from .outbox import Relay
 

@@ -7,6 +7,16 @@ from ._replicas import Replicas
 from ._reports import OwnerInfo
 from ._types import Seconds
 
+__all__ = [
+    "_Service",
+    "_complete_address",
+    "_open_supervised",
+    "_options_to_join",
+    "_owners_with_hidden_jobs",
+    "_parse_size",
+    "_recommend_leaf",
+]
+
 def _complete_address(address: str, /) -> str: ...
 def _parse_size(size: str, /) -> int: ...
 def _owners_with_hidden_jobs(replicas: Replicas, offline: list[OwnerInfo], /) -> list[str]: ...

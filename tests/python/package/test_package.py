@@ -64,6 +64,7 @@ headrace\._({PARTS})\.(?!Ext|_JobInbox|_Service|_Wakeups)\w+\.__init__
 (headrace\._reports\.Tally)?
 headrace\._types\.\w+
 headrace\.testing\._client\.IsolatedNode
+headrace\._worker\.leaves\.LeafNode
 headrace\.django\..*
 """
 
