@@ -141,7 +141,7 @@ def test_a_drain_waits_for_a_leaf_while_its_only_store_is_gone(farm):
 
 
 def test_a_drain_waits_for_a_leaf_that_has_not_returned_to_a_restarted_store(farm):
-    command = "job run work --leaf --name one --tag headrace.host=barn".split()
+    command = "job", "run", "work", "--leaf", "--name", "one", "--tag", "headrace.host=barn"
     with Program(*command, *at(farm.anvil), "--", "sleep", "100") as leaf:
         farm.start_a_job()
         leaf.pause()
@@ -186,3 +186,18 @@ def test_a_leaf_that_reaches_only_one_store_is_found_and_is_a_trouble(machine): 
     trouble = troubles(at_anvil("status", "--max-wait", "0s"))["leaf.unserved"]
     assert trouble["subject"] == "anvil" and "1 leaf on barn" in trouble["message"]
     assert at_anvil("host", "drain", "barn", "--timeout", "0.1", code=3)["jobs"] == 1
+
+
+def test_a_revocation_counts_the_leaves_that_confirm_it(machine):  # noqa: F811
+    machine.run("keygen", "anvil")
+    anvil = machine.daemon("anvil", *LOOPBACK, "--credential", "anvil.cred")
+    for name in ("good", "bad"):
+        machine.run("keygen", name, "--role", "worker", "--topic", name)
+        machine.worker(name, *at(anvil), "--credential", f"{name}.cred")
+
+    def status():
+        return json.loads(machine.run("status", "--json", *at(anvil), code=None).stdout)
+
+    wait_for(lambda: sum(host["workers"] or 0 for host in status()["hosts"]) == 2)
+    assert "Confirmed: anvil, 1 leaf\n" in machine.run("revoke", "bad", *at(anvil)).stdout
+    assert not troubles(status())
