@@ -88,6 +88,11 @@ std::optional<unsigned> cpu_for(unsigned role) {
   return role % cpus;
 }
 
+void begin_session() {
+  setpgid(0, getpgid(getppid()));  // The leader of a process group cannot begin a session.
+  setsid();
+}
+
 std::string last_line_of(std::string_view output) {
   output = output.substr(0, output.find_last_not_of('\n') + 1);
   return std::string(output.substr(output.find_last_of('\n') + 1));

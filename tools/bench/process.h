@@ -108,6 +108,10 @@ Result<void> await(const std::atomic<std::uint32_t>& value, std::uint32_t wanted
 // from 1 on, in turn.
 std::optional<unsigned> cpu_for(unsigned role);
 
+// Moves the calling role into a session of its own. Linux usually divides the processors between
+// sessions first, so the role then need not compete with each thread of the other roles.
+void begin_session();
+
 // The last line of a program's output that is not empty. It may lack its newline.
 std::string last_line_of(std::string_view output);
 

@@ -60,7 +60,7 @@ class LeafParts final {
 
   void failover() {
     const Shared<double> seconds;
-    ReplicaRig rig({.secure = true});
+    ReplicaRig rig({.secure = true, .hosts_apart = true});
     run(rig, options_.leaves, "leaves for a failover", [&](Node& producer, const LeafFarm& farm) {
       auto& host = rig.board().hosts.at(await_healthy_primary(producer));
       host.wanted = false;
@@ -68,6 +68,7 @@ class LeafParts final {
       *seconds = static_cast<double>(farm.run_job_on_each(producer) - host.killed_ns) / 1e9;
     });
     report_["failover_s"] = *seconds;
+    report_["failover_secure"] = true;
   }
 
   void rate() {
@@ -108,7 +109,7 @@ class LeafParts final {
       std::uint64_t warnings = 0;
     };
     const Shared<Figures> figures;
-    ReplicaRig rig({.hosts = 1, .replicas = 0, .secure = options_.secure});
+    ReplicaRig rig({.hosts = 1, .replicas = 0, .secure = options_.secure, .hosts_apart = true});
     const auto what = std::to_string(leaves) + " idle leaves";
     run(rig, leaves, what, [&](Node& producer, const LeafFarm& farm) {
       std::this_thread::sleep_for(std::min(kFarmSettles, options_.idle_time));

@@ -102,6 +102,7 @@ Result<void> ReplicaRig::keep_hosts() {
 }
 
 Result<void> ReplicaRig::be_host(unsigned host) const {
+  if (shape_.hosts_apart) begin_session();
   auto& own = board_->hosts.at(host);
   const bool restarts = own.killed_ns != 0;
   NodeOptions options = quiet_node_options(host_name(host));

@@ -49,6 +49,7 @@ class ReplicaRig final {
     unsigned replicas = kRigHosts;  // The first hosts form the set. With 0 there is no set.
     std::uint64_t jobs = 0;         // The most jobs that the worker will run.
     bool secure = false;
+    bool hosts_apart = false;  // Each host calls begin_session().
   };
   // Runs in the producer's process, once the worker has run a job. It may throw.
   using Lead = std::function<void(Node& producer)>;
