@@ -457,7 +457,7 @@ std::vector<Scenario> and_other_families(std::vector<Scenario> all) {
   for (const Scenario& one : workflow_scenarios(all)) all.push_back(one);
   // The scenarios that are derived from these keep members only.
   for (const std::string_view name :
-       {"chaos", "queues", "homes", "schedules", "replicas", "replicas-failover", "workflows"})
+       {"chaos", "homes", "schedules", "replicas", "replicas-failover", "workflows"})
     std::ranges::find(all, name, &Scenario::name)->leaves = true;
   return all;
 }
