@@ -219,6 +219,7 @@ Turn Transport::Impl::poll(Nanos at_most, TransportEvents& events) {
   if (data_ready || untold_[1]) turn.more |= drain(Lane::kData, events);
   turn.more |= drain_receivers(events);
   if (options_.leaf) {
+    dealers_.find_unread(items_);
     for (const auto lane : {Lane::kControl, Lane::kData}) turn.more |= drain_dealers(lane, events);
   }
   dealers_.tell_room(events);

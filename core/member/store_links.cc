@@ -18,6 +18,24 @@ constexpr std::chrono::seconds kWarnOfStoreAfter{10};
 // A store that no seed has named delays the leaf's start by this time at most.
 constexpr std::chrono::seconds kWaitForOtherStore{2};
 
+// A crashed store is dialled for the first few of so many ticks, while other stores are alive.
+constexpr std::uint64_t kTicksPerProbe = 20;
+constexpr std::uint64_t kTicksOfProbe = 4;
+
+MonoTime now_plus_up_to(Shared& shared, Millis most) {
+  return most == Millis{0} ? shared.now
+                           : shared.now + Millis{shared.random.between(0, most.count())};
+}
+
+// Most of a ping's cost is waking the store's threads. So all leaves ping at multiples of 100 ms on
+// the wall clock, and a store answers many leaves in one iteration.
+MonoTime next_ping(const Shared& shared) {
+  constexpr Millis kSlot{100};
+  const Nanos ahead = shared.clock.value_or(Nanos{0});
+  const Nanos due = shared.now.time_since_epoch() + ahead + shared.profile.leaf_ping_interval;
+  return MonoTime{(due + kSlot / 2) / kSlot * kSlot - ahead};
+}
+
 auto addresses_of(const wire::Description& about) {
   return std::tie(about.control_endpoint, about.data_endpoint, about.hosts);
 }
@@ -105,12 +123,14 @@ void StoreLinks::on_ack(const NodeId& from, Incarnation life, const wire::LeafAc
 // --- What the cluster reports.
 
 void StoreLinks::on_view(const NodeId& from, Incarnation life, const wire::LeafView& view) {
-  for (const wire::ViewedStore& store : view.stores) learn(store);
+  const auto spread = ready_ ? static_cast<std::int64_t>(view.spread_ms) : 0;
+  const MonoTime dial_from = now_plus_up_to(shared_, Millis{spread});
+  for (const wire::ViewedStore& store : view.stores) learn(store, dial_from);
   const MemberRecord* sender = shared_.table.find(from);
   if (sender != nullptr && sender->life->incarnation == life) stores_.at(from).view = view.version;
 }
 
-void StoreLinks::learn(const wire::ViewedStore& told) {
+void StoreLinks::learn(const wire::ViewedStore& told, MonoTime dial_from) {
   const NodeId& id = told.self.id;
   const wire::Description& about = *told.self.about;
   if (id == shared_.self_id || !about.has_store) return;
@@ -119,12 +139,12 @@ void StoreLinks::learn(const wire::ViewedStore& told) {
   const MemberRecord* record = shared_.table.find(id);
   if (record == nullptr) {
     if (stores_.size() >= limits::kMembers) return;
-    record = &add(told);
+    record = &add(told, dial_from);
   } else if (told.self.numbers.incarnation < record->life->incarnation) {
     return;
   } else if (beats(told.self.numbers, state_of(told.state), record->numbers(),
                    stores_.at(id).reported)) {
-    follow(*record, told);
+    follow(*record, told, dial_from);
   }
   if (told.advert.empty() || told.self.advert_version <= record->advert_version) return;
   shared_.table.change(
@@ -136,19 +156,20 @@ void StoreLinks::learn(const wire::ViewedStore& told) {
 }
 
 // A store counts as dead until it has admitted the leaf.
-const MemberRecord& StoreLinks::add(const wire::ViewedStore& told) {
+const MemberRecord& StoreLinks::add(const wire::ViewedStore& told, MonoTime dial_from) {
   const wire::Update& self = told.self;
   MemberRecord record{shared_.lives.find_or_keep(self.id, self.numbers.incarnation, self.about), 0,
                       shared_.now};
   record.set_refutation(self.numbers.refutation);
   record.state = std::max(state_of(told.state), MemberState::kDead);
-  stores_[self.id] = {.reported = state_of(told.state), .learned_at = shared_.now};
+  stores_[self.id] = {.reported = state_of(told.state), .dial_from = dial_from};
   shared_.outputs.emplace_back(
       MemberChanged{self.id, record.state, record.state, MemberChanged::What::kJoined});
   return shared_.table.add(std::move(record));
 }
 
-void StoreLinks::follow(const MemberRecord& record, const wire::ViewedStore& told) {
+void StoreLinks::follow(const MemberRecord& record, const wire::ViewedStore& told,
+                        MonoTime dial_from) {
   const wire::Update& self = told.self;
   const Incarnation before = record.life->incarnation;
   const bool restarted = self.numbers.incarnation > before;
@@ -161,14 +182,17 @@ void StoreLinks::follow(const MemberRecord& record, const wire::ViewedStore& tol
   Store& store = stores_.at(self.id);
   const bool was_dialled = store.token != 0;
   if (restarted) {
-    store = {.learned_at = shared_.now, .heard_at = shared_.now, .token = store.token};
+    // At the same address, the connections have been renewed already.
+    const MonoTime from = was_dialled && !moved ? shared_.now : dial_from;
+    store = {.dial_from = from, .heard_at = from, .token = store.token};
     shared_.outputs.emplace_back(
         MemberRestarted{self.id, before, self.numbers.incarnation, self.about->reopened});
     set_state(record, record.live() ? MemberState::kSuspect : MemberState::kDead);
   }
   store.reported = state_of(told.state);
   if (store.reported == MemberState::kLeft) set_state(record, MemberState::kLeft);
-  if (was_dialled && (restarted || moved)) dial(self.id);
+  if (was_dialled && (restarted || moved))
+    shared_.now < store.dial_from ? hang_up(self.id) : dial(self.id);
 }
 
 void StoreLinks::forget(const NodeId& id) {
@@ -188,23 +212,28 @@ void StoreLinks::set_state(const MemberRecord& record, MemberState state) {
 
 // --- Connections.
 
-// A store that has crashed may return where no other store notices it. A store that has left is
-// dialled only while no other store could announce its return.
+// A store that has crashed may return where no other store notices it, so it is tried now and then.
+// A store that has left is dialled only while no other store could announce its return.
 bool StoreLinks::should_dial(const MemberRecord& record) const {
   const Store& store = stores_.at(record.id());
-  if (is_known_to_lack(store.level, Feature::kLeaves)) return false;
+  if (is_known_to_lack(store.level, Feature::kLeaves) || shared_.now < store.dial_from)
+    return false;
   if (record.live() || store.reported <= MemberState::kSuspect) return true;
-  return store.was_connected && (store.reported == MemberState::kDead || shared_.table.live() == 1);
+  const bool probes =
+      store.reported == MemberState::kDead && ticks_ % kTicksPerProbe < kTicksOfProbe;
+  return store.was_connected && (probes || shared_.table.live() == 1);
 }
 
 void StoreLinks::review() {
   bool waits = shared_.table.live() == 1 || !seeds_.have_had_time();
+  review_at_ = kNever;
   for (auto& [id, store] : stores_) {
     const MemberRecord& record = *shared_.table.find(id);
+    if (shared_.now < store.dial_from) review_at_ = std::min(review_at_, store.dial_from);
     if (should_dial(record) != (store.token != 0)) store.token == 0 ? dial(id) : hang_up(id);
     const Nanos time =
         seeds_.includes(id) ? Nanos{shared_.profile.leaf_dead_after} : Nanos{kWaitForOtherStore};
-    waits |= store.token != 0 && !store.was_connected && shared_.now < store.learned_at + time;
+    waits |= store.token != 0 && !store.was_connected && shared_.now < store.dial_from + time;
   }
   ready_ |= !waits;
 }
@@ -260,8 +289,8 @@ void StoreLinks::set_advert(Bytes advert) {
 // --- Time.
 
 void StoreLinks::tick(MonoTime now) {
-  if (now < ping_at_) return;
-  ping_at_ = now + shared_.profile.leaf_ping_interval;
+  if (now < ping_at_) return now < review_at_ ? void() : review();
+  ping_at_ = next_ping(shared_);
   const bool data_too = ++ticks_ % kTicksPerDataPing == 0;
   std::vector<NodeId> old;
   for (const auto& [id, store] : stores_) {
@@ -286,9 +315,9 @@ void StoreLinks::judge(const MemberRecord& record) {
   Store& store = stores_.at(record.id());
   const Profile& profile = shared_.profile;
   const auto silence = shared_.now - store.heard_at;
+  const bool is_dead = silence >= profile.leaf_dead_after || store.reported == MemberState::kDead;
   if (record.live() && silence >= profile.leaf_suspect_after)
-    set_state(record,
-              silence >= profile.leaf_dead_after ? MemberState::kDead : MemberState::kSuspect);
+    set_state(record, is_dead ? MemberState::kDead : MemberState::kSuspect);
   if (store.was_connected || store.reported > MemberState::kSuspect || !store.warning.empty())
     return;
   const wire::Description& about = record.about();
@@ -296,13 +325,14 @@ void StoreLinks::judge(const MemberRecord& record) {
     warn(store, LogCode::warning("leaf.store_outdated"),
          "node " + about.name + " runs release " + std::string(release_of_level(store.level)) +
              ", which serves no leaves, so its jobs do not run here; upgrade that node");
-  } else if (shared_.now - store.learned_at >= kWarnOfStoreAfter) {
+  } else if (shared_.now - store.dial_from >= kWarnOfStoreAfter) {
     warn(store, LogCode::warning("leaf.store_unreachable"),
          "cannot connect to node " + about.name + " at " +
              (store.has_answered ? "its data port, " + about.data_endpoint
                                  : about.control_endpoint) +
              ", so its jobs do not run here; a leaf must reach all ports of each node that has a "
-             "data directory, at the address that the node announces");
+             "data directory, at the address that the node announces; if this leaf does, that node "
+             "may be overloaded");
   }
 }
 
@@ -313,7 +343,8 @@ void StoreLinks::warn(Store& store, LogCode code, const std::string& text) {
 void StoreLinks::shift(Nanos by) {
   for (auto& [id, store] : stores_) {
     store.heard_at = std::min(store.heard_at + by, shared_.now);
-    store.learned_at = std::min(store.learned_at + by, shared_.now);
+    if (store.dial_from < shared_.now)
+      store.dial_from = std::min(store.dial_from + by, shared_.now);
   }
 }
 
@@ -323,7 +354,7 @@ void StoreLinks::leave() {
     if (store.token != 0)
       shared_.outputs.emplace_back(SendOverLink{id, wire::Lane::kControl, message});
   }
-  ping_at_ = kNever;
+  ping_at_ = review_at_ = kNever;
 }
 
 BytesView StoreLinks::advert(const NodeId& id) const {

@@ -8,6 +8,7 @@
 // leaf wakes once in each Profile::leaf_ping_interval.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -31,7 +32,7 @@ class StoreLinks final {
   void heard(MonoTime now, const NodeId& from, Incarnation life);
   void set_advert(Bytes advert);
   void tick(MonoTime now);
-  MonoTime next_timer() const { return ping_at_; }
+  MonoTime next_timer() const { return std::min(ping_at_, review_at_); }
   void shift(Nanos by);
   void leave();
 
@@ -48,8 +49,8 @@ class StoreLinks final {
     Bytes advert{};
     ProtocolLevel level = kUnknownLevel;
     std::uint64_t view = 0;  // The version of its last LeafView.
-    MonoTime learned_at{};
-    MonoTime heard_at{};  // The last sign that the store is alive and has admitted the leaf.
+    MonoTime dial_from{};    // The leaf does not dial the store before this time.
+    MonoTime heard_at{};     // The last sign that the store is alive and has admitted the leaf.
     bool was_connected = false;
     bool has_answered = false;
     std::string warning{};  // As last logged.
@@ -63,9 +64,9 @@ class StoreLinks final {
 
   void on_view(const NodeId& from, Incarnation life, const wire::LeafView& view);
   void on_ack(const NodeId& from, Incarnation life, const wire::LeafAck& ack);
-  void learn(const wire::ViewedStore& told);
-  const MemberRecord& add(const wire::ViewedStore& told);
-  void follow(const MemberRecord& record, const wire::ViewedStore& told);
+  void learn(const wire::ViewedStore& told, MonoTime dial_from);
+  const MemberRecord& add(const wire::ViewedStore& told, MonoTime dial_from);
+  void follow(const MemberRecord& record, const wire::ViewedStore& told, MonoTime dial_from);
   void forget(const NodeId& id);
   void set_state(const MemberRecord& record, MemberState state);
   void confirm(const MemberRecord& record);
@@ -88,6 +89,7 @@ class StoreLinks final {
   std::uint64_t last_token_;
   std::uint64_t ticks_ = 0;
   MonoTime ping_at_ = kNever;
+  MonoTime review_at_ = kNever;  // The next `dial_from`.
   bool ready_ = false;
   bool is_outlived_ = false;  // A store knows a higher incarnation of this leaf.
 };

@@ -34,6 +34,15 @@ wire::ViewedStore view_of_store(const Membership& membership, const MemberRecord
   return store;
 }
 
+// The time in which so many leaves can connect to a store without overloading it, in milliseconds.
+// Running jobs wait for their claims meanwhile, so the time stays well below the default lease.
+std::uint64_t spread_for(std::size_t leaves, trust::Mode mode) {
+  constexpr std::size_t kLeavesAtOnce = 32;
+  constexpr std::uint64_t kLongest = 6'000;
+  const std::uint64_t each = trust::listens_securely(mode) ? 6 : 2;
+  return std::min(kLongest, each * (leaves - std::min(leaves, kLeavesAtOnce)));
+}
+
 bool claims_more_than_a_leaf(const wire::Description& about, const NodeAdvert& advert) {
   return about.has_store || about.generation || !about.control_endpoint.empty() ||
          !about.data_endpoint.empty() || !about.hosts.empty() || !advert.registrations.empty() ||
@@ -171,6 +180,7 @@ void LeafService::renew_view() {
   view.version = view_version_ = wire::cluster_hash(wire::encode_leaf(view)) | 1;
   for (wire::ViewedStore& store : view.stores)
     store.self.advert_version = membership.advert_version(store.self.id);
+  view.spread_ms = spread_for(leaves_.live(), node_.config.security);
   view_ = wire::encode_leaf(view);
   view_expires_ = node_.turn.mono + kViewKeptFor;
 }

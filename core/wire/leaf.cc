@@ -9,6 +9,7 @@ namespace {
 constexpr std::size_t kLeafFields = 64;  // Newer releases append fields.
 constexpr std::size_t kLeafKeyBytes = 32;
 constexpr std::uint64_t kLongestRoundTripUs = 3'600'000'000;
+constexpr std::uint64_t kLongestSpreadMs = 60'000;
 
 struct LeafEncoder {
   Writer out;
@@ -29,11 +30,12 @@ struct LeafEncoder {
     out.boolean(ack.admitted).u64(ack.incarnation).time(ack.clock).text(ack.refusal);
   }
   void operator()(const LeafView& view) {
-    begin(Kind::kLeafView, 2).u64(view.version).array(view.stores.size());
+    begin(Kind::kLeafView, 3).u64(view.version).array(view.stores.size());
     for (const ViewedStore& store : view.stores) {
       encode_alive(out.array(4), store.self);
       out.u64(static_cast<std::uint64_t>(store.state)).u64(store.level).bin(store.advert);
     }
+    out.u64(view.spread_ms);
   }
   void operator()(const Leave& leave) { out.raw(encode_member(leave)); }
 };
@@ -74,6 +76,7 @@ LeafView read_leaf_view(Reader& in) {
     store.advert = in.bin(limits::kLeafViewBytes);
     for (; fields > 4 && in.ok(); --fields) in.skip();
   }
+  view.spread_ms = in.u64(kLongestSpreadMs);
   return view;
 }
 
@@ -95,7 +98,7 @@ std::optional<LeafMessage> decode_leaf(BytesView message) {
     case Kind::kLeafPing: return checked(5, read_leaf_ping(in));
     case Kind::kLeafHello: return checked(4, read_leaf_hello(in));
     case Kind::kLeafAck: return checked(7, read_leaf_ack(in));
-    case Kind::kLeafView: return checked(2, read_leaf_view(in));
+    case Kind::kLeafView: return checked(3, read_leaf_view(in));
     case Kind::kLeave:
       if (const auto leave = decode_member(message)) return std::get<Leave>(*leave);
       return std::nullopt;

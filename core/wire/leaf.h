@@ -61,6 +61,9 @@ struct ViewedStore {
 struct LeafView {
   std::uint64_t version = 0;  // A hash of the contents. Never 0.
   std::vector<ViewedStore> stores{};
+  // A leaf that is already working dials a new store after a random part of this time. A thousand
+  // handshakes at once would exceed the store's limit and displace each other.
+  std::uint64_t spread_ms = 0;
 
   bool operator==(const LeafView&) const = default;
 };

@@ -49,7 +49,7 @@ TEST_CASE("The messages of leaves have the bytes of the specification") {
       {"leaf_ping", LeafPing{7, 8, 9, 250, clock}},
       {"leaf_ack", LeafAck{7, 8, 5, true, 1000, clock, "no"}},
       {"leaf_hello", LeafHello{7, Bytes(32, 'k'), alive(), "a"}},
-      {"leaf_view", LeafView{9, {{alive(), UpdateKind::kDead, 4, "a"}}}},
+      {"leaf_view", LeafView{9, {{alive(), UpdateKind::kDead, 4, "a"}}, 6}},
       {"leave", Leave{{1000, 2}}}};
   for (const auto& [name, message] : vectors) {
     INFO(name);

@@ -25,6 +25,7 @@ std::size_t index(Lane lane) { return static_cast<std::size_t>(lane); }
 
 bool Dealers::Dealer::has_room() {
   if (sender) return sender->has_room();
+  must_ask = true;
   return socket && (socket.get(zmq::sockopt::events) & ZMQ_POLLOUT) != 0;
 }
 
@@ -277,6 +278,7 @@ Sent Dealers::send(LinkId id, Lane lane, Bytes& frame) {
 }
 
 Put Dealers::put(LinkId id, Dealer& dealer, Bytes& frame) {
+  dealer.must_ask = true;
   if (dealer.socket) return dealer.watch.put(dealer.socket, frame, spare_);
   if (!dealer.has_room()) return Put::kFull;
   dealer.sender->put(frame);
@@ -347,20 +349,32 @@ void Dealers::met(std::string_view source) {
 // send, so that tell_room() finds out whether its connection has ended.
 bool Dealers::prepare_reading(std::vector<pollfd>& items) {
   bool is_due = false;
-  for (auto& unread : unread_) unread.clear();
+  polled_.clear();
   for (auto& [id, link] : links_) {
     for (const auto lane : kLanes) {
       auto& dealer = link.dealers[index(lane)];
       if (!dealer || !dealer->socket) continue;
+      polled_.emplace_back(LaneOf{id, lane}, items.size());
+      items.push_back({dealer->socket.get(zmq::sockopt::fd), POLLIN, 0});
+      if (!dealer->must_ask && !dealer->full) continue;
       const int events = dealer->socket.get(zmq::sockopt::events);
       const bool is_full = (events & ZMQ_POLLOUT) == 0;
-      is_due |= (events & ZMQ_POLLIN) != 0 || is_full != dealer->full;
+      dealer->must_ask = (events & ZMQ_POLLIN) != 0;
+      is_due |= dealer->must_ask || is_full != dealer->full;
       if (is_full && !std::exchange(dealer->full, true)) full_.push_back({id, lane});
-      items.push_back({dealer->socket.get(zmq::sockopt::fd), POLLIN, 0});
-      unread_[index(lane)].push_back(id);
     }
   }
   return is_due;
+}
+
+void Dealers::find_unread(const std::vector<pollfd>& items) {
+  for (auto& unread : unread_) unread.clear();
+  for (const auto& [lane, place] : polled_) {
+    auto* dealer = dealer_of(lane);
+    if (dealer == nullptr) continue;
+    dealer->must_ask |= items[place].revents != 0;
+    if (dealer->must_ask) unread_[index(lane.lane)].push_back(lane.link);
+  }
 }
 
 std::optional<Dealers::Received> Dealers::receive(Lane lane) {

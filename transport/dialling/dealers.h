@@ -69,7 +69,9 @@ class Dealers final {
     zmq::message_t frame{};
     bool first = false;  // Of this DEALER.
   };
-  // At a leaf: takes one frame of this lane. The links that prepare_wait() has seen take turns.
+  // At a leaf, after a wait: finds the DEALERs that may have frames. `items` is the wait's list.
+  void find_unread(const std::vector<pollfd>& items);
+  // Takes one frame of this lane from those DEALERs, which take turns.
   std::optional<Received> receive(Lane lane);
 
   // The number of Unix sockets with queued frames. If it grows, the current wait must begin again.
@@ -96,6 +98,9 @@ class Dealers final {
     std::unique_ptr<UnixSender> sender{};  // In place of `socket`.
     std::optional<RoutingId> leaf_id{};    // That of its link.
     bool has_received = false;
+    // The socket's descriptor may not announce its state, because the socket was used or has
+    // signalled since it was last asked.
+    bool must_ask = true;
 
     bool has_room();
   };
@@ -143,9 +148,10 @@ class Dealers final {
   // Numbers the DEALERs. The start is random, so that a restarted node, or a second node with the
   // same identity, does not reuse routing ids.
   std::uint32_t dealers_made_ = std::random_device{}();
-  std::vector<LaneOf> full_;                  // Lanes whose owner waits for on_room().
-  std::vector<LinkId> backlogs_;              // Links whose UnixSender may have frames that wait.
-  std::vector<CertificateClient> looks_;      // Exchanges that end with the listener's offer.
+  std::vector<LaneOf> full_;              // Lanes whose owner waits for on_room().
+  std::vector<LinkId> backlogs_;          // Links whose UnixSender may have frames that wait.
+  std::vector<CertificateClient> looks_;  // Exchanges that end with the listener's offer.
+  std::vector<std::pair<LaneOf, std::size_t>> polled_;  // At a leaf, with their places in the wait.
   std::array<std::deque<LinkId>, 2> unread_;  // For each lane, the links that receive() will try.
   MonoTime now_ = steady_now();
 };

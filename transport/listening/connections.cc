@@ -107,8 +107,11 @@ std::size_t Connections::enforce_limits(MonoTime now) {
   const MutexLock lock(mutex_);
   // The kernel gives the lowest free descriptor, so a high one shows that few are left.
   const bool shortage = newest_fd_ >= files - files / 8;
-  const auto lowest_limit = std::min({most, limits::kHandshakes, limits::kRefusedConnections});
-  if (!shortage && tables_[0].size() + tables_[1].size() <= lowest_limit) return 0;
+  // Every handshake and every refused connection is among the unauthenticated ones.
+  const auto lowest_limit = std::min(limits::kHandshakes, limits::kRefusedConnections);
+  if (!shortage && tables_[0].size() + tables_[1].size() <= most &&
+      unauthenticated_.size() <= lowest_limit)
+    return 0;
   std::vector<Connection*> open;
   for (auto& lane : tables_) {
     for (auto& [fd, connection] : lane) {

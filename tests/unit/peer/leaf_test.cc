@@ -183,6 +183,33 @@ TEST_CASE_METHOD(LeafWorld,
   CHECK(state(owner, leaf) == "left");
 }
 
+TEST_CASE_METHOD(LeafWorld, "Many leaves spread their connections to a new store") {
+  for (std::uint64_t number = 10; number < 110; ++number) add_leaf(number);
+  meet();
+  const TestPeer& second = add(2, true);
+  advance(60ms);
+  CHECK(second.peer->live_leaves() > 10);
+  CHECK(second.peer->live_leaves() < 90);
+  advance(100ms);  // 68 leaves are beyond the first 32, and each adds 2 ms.
+  CHECK(second.peer->live_leaves() == 100);
+}
+
+TEST_CASE_METHOD(LeafWorld, "A leaf finds a store again that the other stores hold for dead") {
+  TestPeer& second = add(2, true);
+  meet();
+  const TestPeer& leaf = leaf_worker(3);
+  second.cut = true;
+  advance(60s);
+  REQUIRE(state(leaf, second) == "dead");
+  second.cut = false;
+  blocks = [&](const TestPeer& from, const TestPeer& to, wire::Lane) {
+    return &from != &leaf && &to != &leaf;
+  };
+  advance(21s);
+  CHECK(state(owner, second) == "dead");
+  CHECK(state(leaf, second) == "alive");
+}
+
 TEST_CASE_METHOD(LeafWorld,
                  "A leaf that cannot reach the data port is not admitted, and says why") {
   blocks = [](const TestPeer&, const TestPeer&, wire::Lane lane) {
