@@ -4,10 +4,13 @@ The owner stores the jobs. The producer enqueues them as a client, and starts th
 """
 
 import asyncio
+import ctypes
 import importlib
 import importlib.util
 import json
 import os
+import select
+import signal
 import statistics
 import subprocess
 import sys
@@ -111,18 +114,30 @@ def own(folder: Path) -> None:
         finished.next()
 
 
+def die_with_parent() -> None:
+    set_death_signal = 1  # PR_SET_PDEATHSIG
+    ctypes.CDLL(None).prctl(set_death_signal, int(signal.SIGKILL))
+
+
 @contextmanager
-def running(commands: list[list[str]], log: Path) -> Iterator[None]:
-    """Starts workers, and waits until each has printed a line."""
+def running(commands: list[list[str]], log: Path, limit: float | None = None) -> Iterator[None]:
+    """Starts workers, and waits until each has printed a line. Raises TimeoutError at `limit`."""
     with ExitStack() as stack:
         errors = stack.enter_context(log.open("wb"))
         for command in commands:
             worker = stack.enter_context(
                 subprocess.Popen(
-                    command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors
+                    command,
+                    stdin=subprocess.DEVNULL,
+                    stdout=subprocess.PIPE,
+                    stderr=errors,
+                    preexec_fn=die_with_parent,  # noqa: PLW1509 - it takes no lock of this process
                 )
             )
             stack.callback(worker.terminate)
+            if not select.select([worker.stdout], [], [], limit)[0]:
+                worker.kill()
+                raise TimeoutError
             if worker.stdout is None or not worker.stdout.readline():
                 sys.exit(f"a worker did not start: {' '.join(log.read_text().splitlines()[-1:])}")
         yield
@@ -205,24 +220,36 @@ def run_workflow(tasks: ModuleType, count: int, processes: int, folder: Path) ->
         print(json.dumps({"seconds": run(count)}), flush=True)
 
 
+def start_worker(
+    tasks: ModuleType, processes: int, log: Path, leaf: bool, limit: float | None = None
+) -> float:
+    """Returns the seconds until the worker was ready, after checking that it works."""
+    command = worker_command(processes, "--log-level", "warning", *(["--leaf"] if leaf else []))
+    began = time.monotonic()
+    with running([command], log, limit):
+        seconds = time.monotonic() - began
+        if tasks.increment.enqueue(1).result(60) != 2:
+            sys.exit("a job has a wrong result")
+        live = [one for one in tasks.app.client.members() if one.state in ("alive", "suspect")]
+        known = sum(one.leaf == leaf and not one.has_store for one in live)
+        if known < processes:
+            sys.exit(f"the worker is ready, but the owner knows {known} of its processes")
+    return seconds
+
+
 def compare_starts(tasks: ModuleType, _count: int, processes: int, folder: Path) -> None:
     """Starts a worker of leaves, and then a worker of members."""
     log = folder / "log"
-    figures: dict[str, float] = {}
-    for suffix, flags in ("", ["--leaf"]), ("_members", []):
-        command = worker_command(processes, "--log-level", "warning", *flags)
-        began = time.monotonic()
-        with running([command], log):
-            figures[f"ready_s{suffix}"] = time.monotonic() - began
-            if tasks.increment.enqueue(1).result(60) != 2:
-                sys.exit("a job has a wrong result")
-            live = [one for one in tasks.app.client.members() if one.state in ("alive", "suspect")]
-            known = sum(one.leaf == bool(flags) and not one.has_store for one in live)
-            if known < processes:
-                sys.exit(f"the worker is ready, but the owner knows {known} of its processes")
-            figures[f"ready_warnings{suffix}"] = len(log.read_text().splitlines())
-        print(len(figures) / 4, flush=True)
-    figures["ready_s_ratio"] = figures["ready_s"] / figures["ready_s_members"]
+    figures = {"ready_s": start_worker(tasks, processes, log, leaf=True)}
+    figures["ready_warnings"] = len(log.read_text().splitlines())
+    print(0.5, flush=True)
+    limit = max(60, 3 * figures["ready_s"])  # Many members on few cores never become ready.
+    try:
+        figures["ready_s_members"] = start_worker(tasks, processes, log, leaf=False, limit=limit)
+        figures["ready_s_ratio"] = figures["ready_s"] / figures["ready_s_members"]
+    except TimeoutError:
+        figures["members_not_ready_after_s"] = limit
+    figures["ready_warnings_members"] = len(log.read_text().splitlines())
     print(json.dumps(figures), flush=True)
 
 
