@@ -135,7 +135,7 @@ def running(commands: list[list[str]], log: Path, limit: float | None = None) ->
                 )
             )
             stack.callback(worker.terminate)
-            if not select.select([worker.stdout], [], [], limit)[0]:
+            if worker.stdout and not select.select([worker.stdout], [], [], limit)[0]:
                 worker.kill()
                 raise TimeoutError
             if worker.stdout is None or not worker.stdout.readline():
