@@ -21,6 +21,7 @@ endfunction()
 
 headrace_fuzz(selector LIBRARIES headrace_core_selector)
 headrace_fuzz(member SOURCES ${PROJECT_SOURCE_DIR}/tests/unit/member/cluster.cc LIBRARIES headrace_core_member)
+headrace_fuzz(leaf LIBRARIES headrace_core_member)
 headrace_fuzz(settings LIBRARIES headrace_core_settings)
 headrace_fuzz(message LIBRARIES headrace_core_peer)
 headrace_fuzz(rows LIBRARIES headrace_core_job_store)

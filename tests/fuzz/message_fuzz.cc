@@ -28,7 +28,6 @@
 #include "core/wire/event_frame.h"
 #include "core/wire/frame.h"
 #include "core/wire/job.h"
-#include "core/wire/leaf.h"
 #include "core/wire/window.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -142,11 +141,6 @@ void beacon(BytesView bytes) {
   Bytes same;
   encode(same, *once);
   HEADRACE_CHECK(wire::decode_beacon(same).has_value());
-}
-
-void check_leaf_message(BytesView bytes) {
-  const auto once = wire::decode_leaf(bytes);
-  if (once) HEADRACE_CHECK(wire::decode_leaf(wire::encode_leaf(*once)) == once);
 }
 
 // What a node says of itself, and of what its programs want to hear.
@@ -346,7 +340,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   events(input);
   frame(input);
   beacon(input);
-  check_leaf_message(input);
   advert(input);
   std::uint64_t number = 0;
   static_cast<void>(wire::decode_body(input, number));
