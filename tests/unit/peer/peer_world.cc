@@ -65,7 +65,7 @@ void PeerWorld::send_as_leaf(TestPeer& leaf, TestPeer& store, const std::vector<
 // A leaf asks its seeds under its ID as the routing ID.
 TestPeer* PeerWorld::at_route(BytesView route) {
   for (auto& one : peers) {
-    if (!one->peer->config().is_leaf()) continue;
+    if (!one->peer->config().is_leaf() || one->cut) continue;
     if (route == one->id().raw()) return one.get();
     for (const auto& [store, own] : one->routes) {
       if (own == route) return one.get();
