@@ -38,7 +38,8 @@ Bytes workflow_item(const std::string& part, WorkflowOrigin origin) {
   Workflow workflow{{.topic = "shop.merge"}, std::vector<Workflow>(1, {{.topic = part}})};
   workflow.job.id = origin == WorkflowOrigin::kAdded ? job_with_id("", 50).id : std::nullopt;
   Bytes item;
-  REQUIRE(append_workflow(item, std::move(workflow), origin));
+  const bool appended = append_workflow(item, std::move(workflow), origin).has_value();
+  REQUIRE(appended);
   return item;
 }
 
