@@ -80,8 +80,9 @@ TEST_CASE("An interrupt ends a round, and marks no node as silent") {
 
 TEST_CASE("An interrupted survey of replica sets fails") {
   const auto target = std::make_shared<test::ScriptedTarget>(
-      [](const call::Any&, MonoTime, const Then<Answer>& done) {
-        done(Answer(std::vector<Member>{}));
+      [](const call::Any& call, MonoTime, const Then<Answer>& done) {
+        const bool lists = std::holds_alternative<call::ListMembers>(call);
+        done(lists ? Answer(std::vector<Member>{}) : Answer(Bytes{}));
         return Result<void>{};
       });
   CHECK(survey_replicas({target, Millis{60'000}}).has_value());

@@ -15,11 +15,12 @@ Security security_of(unsigned char number, bool secure) {
 
 // Returns the routing id under which the leaf's frames have arrived on both lanes.
 RoutingId greet(Station& leaf, LinkId link, Station& store) {
-  store.inbox.mail.clear();
-  REQUIRE(gets_through(leaf, link, store, "hello"));
+  // The greetings of earlier links may still be arriving.
+  const Bytes text(RoutingId::new_client().raw());
+  REQUIRE(gets_through(leaf, link, store, text));
+  std::erase_if(store.inbox.mail, [&](const Mail& mail) { return mail.frame.bytes() != text; });
   const RoutingId id = store.inbox.mail.front().from;
   for (const Mail& mail : store.inbox.mail) REQUIRE(mail.from == id);
-  store.inbox.mail.clear();
   return id;
 }
 
