@@ -212,16 +212,17 @@ void StoreLinks::set_state(const MemberRecord& record, MemberState state) {
 
 // --- Connections.
 
-// A store that has crashed may return where no other store notices it, so it is tried now and then.
+// A store that is reported dead is tried now and then. It may return where no other store notices
+// it, or a false report may have ended with its author before the store could refute it.
 // A store that has left is dialled only while no other store could announce its return.
 bool StoreLinks::should_dial(const MemberRecord& record) const {
   const Store& store = stores_.at(record.id());
   if (is_known_to_lack(store.level, Feature::kLeaves) || shared_.now < store.dial_from)
     return false;
   if (record.live() || store.reported <= MemberState::kSuspect) return true;
-  const bool probes =
-      store.reported == MemberState::kDead && ticks_ % kTicksPerProbe < kTicksOfProbe;
-  return store.was_connected && (probes || shared_.table.live() == 1);
+  const bool is_alone = shared_.table.live() == 1;
+  if (store.reported == MemberState::kLeft) return store.was_connected && is_alone;
+  return is_alone || ticks_ % kTicksPerProbe < kTicksOfProbe;
 }
 
 void StoreLinks::review() {

@@ -20,6 +20,15 @@ std::optional<HostedSet> read_used_set(const Snapshot& store) {
   return HostedSet{NodeId::from_raw(row.substr(0, kIdBytes)), row.substr(kIdBytes)};
 }
 
+// A member has no link to a node that is down. A leaf keeps that link, but only to greet the store.
+bool is_for_absent_store(const NodeContext& node, const Action& action) {
+  const auto* send = std::get_if<Send>(&action);
+  if (send == nullptr || node.is_live(send->to)) return false;
+  wire::Reader in(send->message);
+  in.array(UINT32_MAX);
+  return !wire::is_leaf_kind(static_cast<wire::Kind>(in.u64(UINT8_MAX)));
+}
+
 }  // namespace
 
 Peer::Peer(PeerConfig config, EventPort& events)
@@ -244,6 +253,7 @@ TurnOutput Peer::end_turn(const Now& now) {
     later_.add(after, std::move(continuation));
   }
   for (auto& [after, action] : turn.actions) {
+    if (node_.config.is_leaf() && is_for_absent_store(node_, action)) continue;
     const auto* reach = std::get_if<Reach>(&action);
     if (reach != nullptr && !reach->moved) gate_.forget_mail(reach->node);
     if (const auto* unreach = std::get_if<Unreach>(&action)) gate_.forget_mail(unreach->node);
