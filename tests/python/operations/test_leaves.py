@@ -10,7 +10,7 @@ from commands import ask, at, in_terminal, say, watch_terminal
 from processes import DEADLINE, Daemon, Program, reserved_endpoint
 from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
 from status_output import hosts, troubles
-from waiting import first_that, wait_for
+from waiting import wait_for
 
 
 class Farm(ExitStack):
@@ -64,7 +64,9 @@ def farm(tmp_path):
 def test_a_member_without_a_store_shows_and_reaches_the_leaves(farm):
     first, _ = farm.leaf("one"), farm.leaf("two")
     farm.start_a_job()
-    status = first_that(lambda one: hosts(one)["barn"]["workers"] == 2, farm.status)
+    say(farm.anvil, "job add work")  # A queue need not list a consumer that has had no job.
+    wait_for(lambda: hosts(farm.status())["barn"]["running"] == 2)
+    status = farm.status()
     barn = hosts(status)["barn"]
     assert (barn["state"], barn["leaves"], barn["slots"]) == ("up", 2, 2)
     assert not troubles(status) and "notes" not in status
@@ -80,7 +82,7 @@ def test_a_member_without_a_store_shows_and_reaches_the_leaves(farm):
     assert ask(farm.gate, "metrics one")
     assert f'id="{first.id}"' in say(farm.gate, "metrics barn/one --prometheus").stdout
     queue = ask(farm.gate, "queue show default")
-    assert sorted(one["running"] for one in queue["consumers"]) == [0, 1]
+    assert sorted(one["running"] for one in queue["consumers"]) == [1, 1]
     assert "is a leaf" in say(farm.gate, "host retire one -y", code=2).stderr
     say(farm.gate, "queue suspend --at two")
 
