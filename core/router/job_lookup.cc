@@ -105,6 +105,7 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
   PendingCalls::Entry& call = pending_calls_.at(ticket);
   const JobId job = job_of(*call.question);
   const auto left = owners_to_search(call);
+  for (const auto& owner : left) call.listed.insert(owner.id);
   // A set, or the owner of a node with a store, has most jobs and is asked first. If it is away,
   // the call waits for it after all other owners have been asked.
   const NodeId own = routing_.choice().chosen().value_or(NodeId{});
@@ -131,6 +132,10 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
   }
   // The job may have left an owner for another that was asked earlier in this round. The search
   // therefore ends only with a round in which no owner has denied the job for the first time.
+  // An owner that has retired during the search has passed its jobs on, which counts as a denial.
+  for (const NodeId& owner : call.listed) {
+    if (std::ranges::find(left, owner, &OwnerInfo::id) == left.end()) call.searched->insert(owner);
+  }
   if (node_.jobs_travel && !std::ranges::includes(call.denied, *call.searched)) {
     call.denied.merge(*call.searched);
     call.searched->clear();

@@ -70,6 +70,7 @@ class PendingCalls final {
     // Set during a search for a job at all owners. These owners do not have the job.
     std::optional<std::set<NodeId>> searched{};
     std::set<NodeId> denied{};  // The owners that were searched in earlier rounds.
+    std::set<NodeId> listed{};  // All owners that were on the list of this search at any time.
     NodeId asked_of{};          // The node to which the call was last sent.
     NodeId went_to{};           // The job has moved here, according to its last owner.
     std::set<NodeId> unmet{};   // Owners that a LookupHint calls online, but this node does not.
