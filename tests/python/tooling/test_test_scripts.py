@@ -1,6 +1,7 @@
 """The scripts that judge a test run must fail when they should. Real CTest writes the results."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -133,12 +134,13 @@ def test_the_seeds_are_fixed_ones_failed_ones_and_those_of_the_commit(tmp_path):
     [
         ("echo 'repeat it: a command'; exit 1", "repeat it: a command"),
         ("kill -SEGV $$", "--scenario chaos --seed 1 --seeds 2"),
-        ("true", "no job ran in 2 of 2 seeds of the scenario chaos"),
+        ("true", r"no job ran in (\d+) of \1 seeds of the scenario chaos"),
     ],
 )
 def test_a_seed_that_fails_crashes_or_does_nothing_is_named(tmp_path, body, message):
-    figures = """echo '{"figures": {"idle_seeds": %d}}'"""
-    chaos = f'if [ "$2" = chaos ]; then {body}; {figures % 2}; else {figures % 0}; fi'
+    figures = """printf '{"figures": {"idle_seeds": %%d}}' %s"""
+    all_idle = "shift $(($# - 1)); " + figures % "$1"  # The last argument is the number of seeds.
+    chaos = f'if [ "$2" = chaos ]; then {body}; {all_idle}; else {figures % 0}; fi'
     done = run(sys.executable, TESTS / "sim/seeds.py", simulator(tmp_path, chaos), "--fixed", "2")
     assert done.returncode == 1
-    assert message in done.stdout
+    assert re.search(message, done.stdout), done.stdout
