@@ -3,6 +3,7 @@
 #   cpu        The test computes and never waits, so it runs at idle priority beside the others.
 #   sanitized  CI runs the test in the sanitizer builds, and does not compile it a third time.
 #   program    The test covers the program `headrace`, and CI runs it under the one sanitizer that the hash chooses.
+#   online     The test installs packages. The other Python and fault tests each get a network of their own.
 #   compiled   The test needs a test program, and not only the product. headrace_add_test sets this label.
 
 add_custom_target(default_tier_tests)  # What tools/test builds.
@@ -42,6 +43,9 @@ function(headrace_add_test name)
   if(HEADRACE_SANITIZE AND "program" IN_LIST TEST_LABELS)
     list(REMOVE_ITEM TEST_LABELS sanitized)
     add_dependencies(program_tests ${TEST_NEEDS})
+  endif()
+  if(name MATCHES "^(fault|python)_" AND NOT "online" IN_LIST TEST_LABELS)
+    list(PREPEND TEST_COMMAND ${PROJECT_SOURCE_DIR}/tests/own_network)
   endif()
   list(APPEND TEST_ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
   add_test(NAME ${name} COMMAND ${TEST_COMMAND} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

@@ -40,10 +40,11 @@ headrace_add_test(python_other_programs COMMAND ${HEADRACE_PYTEST} -m "ci and no
 
 set(cost_database 200)
 set(cost_cluster 100)
+set(labels_package online)
 foreach(folder IN LISTS folders)
   if(NOT DEFINED cost_${folder})
     set(cost_${folder} 30)
   endif()
   headrace_add_test(python_${folder} COMMAND ${HEADRACE_PYTEST} tests/python/${folder} NEEDS headrace_cli
-                    TIMEOUT 1500 COST ${cost_${folder}})
+                    LABELS ${labels_${folder}} TIMEOUT 1500 COST ${cost_${folder}})
 endforeach()
