@@ -80,6 +80,21 @@ class ManifestFile final : public leveldb::WritableFile {
   leveldb::Status status_;
 };
 
+// LevelDB flushes a table after each block of 4 KiB, but reads the table only after syncing it.
+// Without these flushes, the file below writes 64 KiB at a time, which costs the kernel much less.
+class BufferedTable final : public leveldb::WritableFile {
+ public:
+  explicit BufferedTable(leveldb::WritableFile* below) : below_(below) {}
+
+  leveldb::Status Append(const leveldb::Slice& data) override { return below_->Append(data); }
+  leveldb::Status Flush() override { return leveldb::Status::OK(); }
+  leveldb::Status Sync() override { return below_->Sync(); }
+  leveldb::Status Close() override { return below_->Close(); }
+
+ private:
+  const std::unique_ptr<leveldb::WritableFile> below_;
+};
+
 }  // namespace
 
 class LogFile final : public leveldb::WritableFile {
@@ -128,6 +143,7 @@ leveldb::Status LogEnv::NewWritableFile(const std::string& name, leveldb::Writab
   leveldb::WritableFile* below = nullptr;
   if (auto status = target()->NewWritableFile(name, &below); !status.ok()) return status;
   if (name.compare(name.rfind('/') + 1, 9, "MANIFEST-") == 0) below = new ManifestFile(below);
+  if (name.ends_with(".ldb")) below = new BufferedTable(below);
   *file = log ? new LogFile(*this, below) : below;
   return leveldb::Status::OK();
 }

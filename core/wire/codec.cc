@@ -13,17 +13,21 @@ void put_byte(Bytes& out, std::uint64_t byte) {
   out.push_back(static_cast<char>(byte));
 }
 
+// Appends a tag and a number of kBytes bytes. With a constant size, the copy needs no call.
+template <unsigned kBytes>
+[[gnu::flatten, gnu::noinline]] void put_head(Bytes& out, unsigned char tag, std::uint64_t value) {
+  char text[1 + sizeof value] = {static_cast<char>(tag)};
+  store_big_endian(text + 1, value << (64 - 8 * kBytes));
+  out.append(text, 1 + kBytes);
+}
+
 }  // namespace
 
-[[gnu::flatten, gnu::noinline]] void Writer::head(unsigned char tag, std::uint64_t value, unsigned bytes) {
-  out_.push_back(static_cast<char>(tag));
-  if (bytes <= 2) {
-    if (bytes == 2) out_.push_back(static_cast<char>(value >> 8));
-    return out_.push_back(static_cast<char>(value));
-  }
-  char text[8];  // without the tag: a read that spans two stores waits for both to reach the cache
-  store_big_endian(text, value << (64 - 8 * bytes));
-  out_.append(text, bytes);
+inline void Writer::head(unsigned char tag, std::uint64_t value, unsigned bytes) {
+  if (bytes == 1) return put_head<1>(out_, tag, value);
+  if (bytes == 2) return put_head<2>(out_, tag, value);
+  if (bytes == 4) return put_head<4>(out_, tag, value);
+  put_head<8>(out_, tag, value);
 }
 
 [[gnu::flatten]] Writer& Writer::nil() {

@@ -43,7 +43,12 @@ class CallerIds final {
 
  private:
   static constexpr std::size_t kNewest = 32'000;  // Twice the most open calls of a client.
-  static std::uint64_t hash(const JobId& id) { return std::hash<BytesView>{}(id.raw()); }
+  // A client's IDs count up. Eight consecutive IDs get consecutive hashes, and share cache lines.
+  static std::uint64_t hash(const JobId& id) {
+    constexpr std::uint64_t kTogether = 8;
+    const JobId first = JobId::from_halves(id.high(), id.low() / kTogether);
+    return std::hash<BytesView>{}(first.raw()) * kTogether + id.low() % kTogether;
+  }
   struct Lookup {
     unsigned count = 0;
     std::uint64_t added = 0;
