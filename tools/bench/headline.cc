@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <fstream>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -9,6 +10,7 @@
 
 #include "core/base/utf8.h"
 #include "tools/bench/command/in_range.h"
+#include "tools/bench/lan/lan_set.h"
 #include "tools/bench/must.h"
 #include "tools/bench/python_pair.h"
 #include "tools/bench/scratch.h"
@@ -39,17 +41,43 @@ Result<double> measure_apart(const HeadlineMeasurement& measurement) {
   return fail(Code::kInternal, measurement.name + ": the figure is not a positive number");
 }
 
+std::vector<HeadlineRow> rows_for(const HeadlineSetup& setup) {
+  return setup.lan ? lan_rows() : headline_rows();
+}
+
+bool is_chosen_by(const HeadlineRow& row, const std::string& word) {
+  return row.name == word || is_in_group(row, word);
+}
+
+const char* unit_key(HeadlineUnit unit) {
+  if (unit == HeadlineUnit::kMegabitsPerSecond) return "mbit_per_s";
+  return unit == HeadlineUnit::kPerSecond ? "per_s" : "us";
+}
+
+Result<void> check_choice(const std::string& word, const HeadlineSetup& setup) {
+  std::string groups;
+  std::string names;
+  for (const HeadlineRow& row : rows_for(setup)) {
+    if (is_chosen_by(row, word)) return {};
+    if (!groups.ends_with(row.group + ", ")) groups += row.group + ", ";
+    names += (names.empty() ? "" : ", ") + row.name;
+  }
+  return fail(Code::kInvalid, "unknown group or row " + shown(word) + ": the groups are " + groups +
+                                  "small; the rows are " + names);
+}
+
 class HeadlineRun final {
  public:
   explicit HeadlineRun(const HeadlineOptions& options)
       : options_(options),
-        rows_(headline_rows()),
-        measurements_(headline_measurements(options.setup)) {
+        rows_(rows_for(options.setup)),
+        measurements_(options.setup.lan ? lan_measurements(options.setup)
+                                        : headline_measurements(options.setup)) {
     std::erase_if(rows_, [&](const HeadlineRow& row) {
-      const auto has_row = [&](const std::string& group) { return is_in_group(row, group); };
+      const auto has_row = [&](const std::string& word) { return is_chosen_by(row, word); };
       return !options.groups.empty() && std::ranges::none_of(options.groups, has_row);
     });
-    std::set<std::string> used;
+    std::set<std::string> used{kLinkStream, kLinkRoundTrip, kLinkSlowRoundTrip};
     for (const HeadlineRow& row : rows_) {
       used.insert(row.measurement);
       used.insert(row.baseline.measurements.begin(), row.baseline.measurements.end());
@@ -81,9 +109,11 @@ class HeadlineRun final {
       }
       if (const auto figure = measure_apart(measurement)) {
         figures_[measurement.name].push_back(*figure);
+        if (measurement.traffic) traffic_[measurement.name] = measurement.traffic();
       } else {
         failed_.push_back(figure.error().message);
         figures_.erase(measurement.name);
+        traffic_.erase(measurement.name);
       }
     }
     // A measurement that has failed is not repeated. The others run backwards in the next round, so
@@ -95,18 +125,35 @@ class HeadlineRun final {
   nlohmann::json report() const {
     auto rows = nlohmann::json::array();
     for (const HeadlineRow& row : rows_) rows.push_back(row_report(row));
-    return {{"rounds", rounds_},
-            {"shrink", options_.setup.shrink},
-            {"directory", options_.setup.directory.string()},
-            {"python", options_.setup.interpreter},
-            {"versions", versions_},
-            {"rows", rows},
-            {"every_round", figures_},
-            {"skipped", skipped_},
-            {"failed", failed_}};
+    nlohmann::json all{{"rounds", rounds_},
+                       {"shrink", options_.setup.shrink},
+                       {"directory", options_.setup.directory.string()},
+                       {"python", options_.setup.interpreter},
+                       {"versions", versions_},
+                       {"rows", rows},
+                       {"every_round", figures_},
+                       {"skipped", skipped_},
+                       {"failed", failed_}};
+    if (options_.setup.lan) all["lan"] = lan_report(*options_.setup.lan);
+    return all;
   }
 
  private:
+  nlohmann::json lan_report(const LanSetup& lan) const {
+    std::string congestion_control;  // A new namespace inherits this setting.
+    std::ifstream("/proc/sys/net/ipv4/tcp_congestion_control") >> congestion_control;
+    nlohmann::json link;
+    link["requested"]["mbit_per_s"] = lan.link.mbit_per_s;
+    link["requested"]["round_trip_us"] = lan.link.round_trip_us;
+    link["requested"]["slow_round_trip_us"] = lan.slow_round_trip_us;
+    link["measured"]["mbit_per_s"] = sum_of({kLinkStream});
+    link["measured"]["round_trip_us"] = sum_of({kLinkRoundTrip});
+    link["measured"]["slow_round_trip_us"] = sum_of({kLinkSlowRoundTrip});
+    link["congestion_control"] = congestion_control;
+    link["traffic"] = traffic_;
+    return link;
+  }
+
   // The sum of the medians, or null if a figure is missing.
   nlohmann::json sum_of(const std::vector<std::string>& names, double sum = 0) const {
     for (const std::string& name : names) {
@@ -133,7 +180,7 @@ class HeadlineRun final {
             {"small", is_in_group(row, "small")},
             {"name", row.name},
             {"title", row.title},
-            {"unit", row.unit == HeadlineUnit::kPerSecond ? "per_s" : "us"},
+            {"unit", unit_key(row.unit)},
             {"headrace", ours},
             {"headrace_range", range_of({row.measurement})},
             {"against", row.baseline.title},
@@ -148,6 +195,7 @@ class HeadlineRun final {
   std::vector<HeadlineMeasurement> measurements_;
   unsigned rounds_ = 0;
   std::map<std::string, std::vector<double>> figures_;  // One figure for each round.
+  nlohmann::json traffic_ = nlohmann::json::object();   // Of the latest round.
   std::map<std::string, std::string> versions_;
   std::vector<std::string> skipped_;
   std::vector<std::string> failed_;
@@ -156,16 +204,15 @@ class HeadlineRun final {
 }  // namespace
 
 Result<HeadlineOptions> checked(HeadlineOptions options) {
-  const auto rows = headline_rows();
-  for (const std::string& group : options.groups) {
-    if (std::ranges::any_of(rows, [&](const auto& row) { return is_in_group(row, group); }))
-      continue;
-    return fail(Code::kInvalid,
-                "unknown group " + shown(group) +
-                    ": give jobs, queues, events, python, secure, replicas or small");
+  for (const std::string& word : options.groups) {
+    if (const auto good = check_choice(word, options.setup); !good) return fail(good.error());
   }
+  const LanSetup lan = options.setup.lan.value_or(LanSetup{});
   for (const auto& good : {in_range("rounds", options.rounds, 1, 100),
                            in_range("shrink", options.setup.shrink, 1, 1'000'000),
+                           in_range("link-mbit", lan.link.mbit_per_s, 10, 100'000),
+                           in_range("round-trip-us", lan.link.round_trip_us, 0, 100'000),
+                           in_range("slow-round-trip-us", lan.slow_round_trip_us, 0, 100'000),
                            check_directory(options.setup.directory)}) {
     if (!good) return fail(good.error());
   }

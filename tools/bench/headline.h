@@ -16,7 +16,7 @@ namespace headrace::bench {
 
 struct HeadlineOptions {
   HeadlineSetup setup{};
-  std::vector<std::string> groups{};  // The groups of rows to measure. Empty means all.
+  std::vector<std::string> groups{};  // The groups or the rows to measure. Empty means all.
   unsigned rounds = 5;
   Millis time{480'000};  // No further round begins if it would end after this time.
 };

@@ -4,17 +4,26 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "headrace/error.h"
+#include "tools/bench/lan/lan_switch.h"
 
 namespace headrace::bench {
+
+struct LanSetup {
+  LinkShape link{};
+  std::uint64_t slow_round_trip_us = 5'000;  // For the group "worker".
+};
 
 struct HeadlineSetup {
   std::uint64_t shrink = 1;  // Divides the size of every measurement.
   std::string interpreter{};
   std::filesystem::path directory{"/var/tmp"};
+  std::optional<LanSetup> lan{};  // Measure the set of lan/lan_set.h instead.
 };
 
 // Software that a measurement needs, and that may be missing.
@@ -29,9 +38,11 @@ struct HeadlineMeasurement {
   std::string name;
   std::function<Result<double>()> measure;  // Call it from a process that has no threads.
   std::string need{};
+  // On a LAN: reports what the switch has counted in the latest measure().
+  std::function<nlohmann::json()> traffic{};
 };
 
-enum class HeadlineUnit : std::uint8_t { kPerSecond, kMicroseconds };
+enum class HeadlineUnit : std::uint8_t { kPerSecond, kMicroseconds, kMegabitsPerSecond };
 
 // What a figure of Headrace is compared with.
 struct HeadlineBaseline {

@@ -2,9 +2,9 @@
 // measured, so that the two can be put beside each other in one run. Each role is a process of its
 // own; rates are counted at the receivers, from the first message to the last.
 //
-// Every function blocks until it has its figure, writes only below `directory`, binds only loopback
-// ports that the kernel hands out, and leaves nothing behind. Call from a process that has no
-// threads (see Crew).
+// Every function blocks until it has its figure, writes only below `directory`, binds only ports
+// that the kernel hands out, on loopback or on `machines`, and leaves nothing behind. Call from a
+// process that has no threads (see Crew).
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,7 @@
 
 #include "headrace/error.h"
 #include "headrace/time.h"
+#include "tools/bench/lan/machines.h"
 #include "tools/bench/process.h"
 
 namespace headrace::bench {
@@ -26,6 +27,7 @@ struct LimitsOptions {
   std::filesystem::path directory{"/var/tmp"};  // a scratch folder on the disk to measure
   bool pin = true;                              // a CPU for each process, where there are two
   bool secure = false;                          // libzmq uses CURVE.
+  Machines machines{};  // For measure_push_pull() and measure_round_trip(): machine 0 sends to 1.
 };
 
 struct RoundTrip {

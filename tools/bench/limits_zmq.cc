@@ -58,7 +58,7 @@ void bind(zmq::socket_t& socket, ZmqListener& listener, const LimitsOptions& opt
     listener.key = set_new_curve_keys(socket);
     socket.set(zmq::sockopt::curve_server, true);
   }
-  socket.bind("tcp://127.0.0.1:*");
+  socket.bind("tcp://" + options.machines.address(1) + ":*");
   std::string endpoint = socket.get(zmq::sockopt::last_endpoint);
   listener.port = static_cast<std::uint32_t>(std::stoul(endpoint.substr(endpoint.rfind(':') + 1)));
 }
@@ -71,7 +71,7 @@ Result<void> connect(zmq::socket_t& socket, const ZmqListener& listener,
     set_new_curve_keys(socket);
     socket.set(zmq::sockopt::curve_serverkey, trust::bytes_of(listener.key));
   }
-  socket.connect("tcp://127.0.0.1:" + std::to_string(port.load()));
+  socket.connect("tcp://" + options.machines.address(1) + ":" + std::to_string(port.load()));
   return {};
 }
 
@@ -186,6 +186,7 @@ Result<double> measure_push_pull(const LimitsOptions& given, const Progress& pro
   if (!options) return fail(options.error());
   Shared<ZmqBoard> board;
   Crew crew;
+  options->machines.enter(1);
   auto receiving = crew.start("receiver", cpu(*options, 1), [&]() -> Result<void> {
     zmq::context_t context;
     zmq::socket_t socket = make_socket(context, zmq::socket_type::pull);
@@ -193,6 +194,7 @@ Result<double> measure_push_pull(const LimitsOptions& given, const Progress& pro
     return receive_all(socket, *options, board->tallies[0], *board);
   });
   if (!receiving) return fail(receiving.error());
+  options->machines.enter(0);
   auto sending = crew.start("sender", cpu(*options, 0), [&]() -> Result<void> {
     zmq::context_t context;
     zmq::socket_t socket = make_socket(context, zmq::socket_type::push, kIdle);
@@ -237,10 +239,12 @@ Result<RoundTrip> measure_round_trip(const LimitsOptions& given, const Progress&
   if (!options) return fail(options.error());
   Shared<RoundTripBoard> board;
   Crew crew;
+  options->machines.enter(1);
   if (auto started = crew.start("echo", cpu(*options, 1), [&] { return echo(*board, *options); });
       !started) {
     return fail(started.error());
   }
+  options->machines.enter(0);
   if (auto started = crew.start("ping", cpu(*options, 0), [&] { return ping(*board, *options); });
       !started) {
     return fail(started.error());

@@ -16,6 +16,10 @@ void use_only_tcp(NodeOptions& options) {
 
 Result<Node> MeetingPoint::open(NodeOptions options) const {
   if (tcp) use_only_tcp(options);
+  if (machines.are_apart()) {
+    options.listen = std::string("tcp://") + kLanDevice + ":*";
+    options.insecure = true;  // The other systems on the LAN use plain text too.
+  }
   return security.open(std::move(options));
 }
 

@@ -11,6 +11,7 @@
 #include "headrace/limits/messages.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
+#include "tools/bench/lan/machines.h"
 #include "tools/bench/security.h"
 
 namespace headrace::bench {
@@ -23,6 +24,7 @@ struct MeetingPoint {
   std::atomic<std::uint32_t> told{0};
   Security security{};  // Of all nodes that meet here. Set it before the roles start.
   bool tcp = false;     // The nodes use only TCP, as between machines. Set it with `security`.
+  Machines machines{};  // Set it with `security`. Each role enters its machine before it opens a node.
 
   // Opens a node that uses the links of this measurement.
   Result<Node> open(NodeOptions options = {}) const;

@@ -59,6 +59,7 @@ Result<void> ReplicaRig::run(const std::filesystem::path& directory, const Lead&
   const Security security(shape_.secure);
   for (unsigned host = 0; host < shape_.hosts; ++host) {
     board_->hosts.at(host).point.security = security;
+    board_->hosts.at(host).point.machines = shape_.machines;
     board_->hosts.at(host).wanted = true;
   }
   Result<void> state =
@@ -102,6 +103,7 @@ Result<void> ReplicaRig::keep_hosts() {
 }
 
 Result<void> ReplicaRig::be_host(unsigned host) const {
+  shape_.machines.enter(host);
   if (shape_.hosts_apart) begin_session();
   auto& own = board_->hosts.at(host);
   const bool restarts = own.killed_ns != 0;
@@ -132,6 +134,7 @@ Node ReplicaRig::join_hosts(const std::string& name) const {
 }
 
 Result<void> ReplicaRig::be_worker() const {
+  shape_.machines.enter(shape_.hosts + 1);
   must(await(board_->consume, 1, kCase, "the replica set"));
   Node node = join_hosts("worker");
   const auto handler = [this](RunningJob& job) {
@@ -153,6 +156,7 @@ Result<void> ReplicaRig::be_worker() const {
 }
 
 Result<void> ReplicaRig::be_producer(const Lead& lead) const {
+  shape_.machines.enter(shape_.hosts);
   if (shape_.replicas > 0) {
     std::vector<std::string> names(shape_.replicas);
     for (unsigned host = 0; host < shape_.replicas; ++host) names[host] = host_name(host);

@@ -50,6 +50,7 @@ class ReplicaRig final {
     std::uint64_t jobs = 0;         // The most jobs that the worker will run.
     bool secure = false;
     bool hosts_apart = false;  // Each host calls begin_session().
+    Machines machines{};       // The hosts, then the producer, then the worker.
   };
   // Runs in the producer's process, once the worker has run a job. It may throw.
   using Lead = std::function<void(Node& producer)>;

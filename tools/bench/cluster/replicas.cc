@@ -60,7 +60,10 @@ class ReplicaParts final {
       : options_(options), progress_(progress), report_(report) {}
 
   double rate_with(unsigned replicas) {
-    ReplicaRig rig({std::max(replicas, 1U), replicas, options_.count});
+    ReplicaRig rig({.hosts = std::max(replicas, 1U),
+                    .replicas = replicas,
+                    .jobs = options_.count,
+                    .machines = options_.machines});
     run(rig, "adding and running" + side(replicas), [&](Node& node) {
       const auto producer = producer_of(node);
       const auto count = static_cast<double>(options_.count);

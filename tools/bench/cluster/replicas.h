@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "tools/bench/lan/machines.h"
 #include "tools/bench/process.h"
 
 namespace headrace::bench {
@@ -26,6 +27,7 @@ struct ReplicasOptions {
   std::uint64_t load = 2'000;  // Jobs per second during a failover, a promotion or a copy.
   bool jetstream = false;
   std::filesystem::path directory{"/var/tmp"};
+  Machines machines{};  // For the part "rate": the hosts, then the producer, then the worker.
 };
 
 // kInvalid says which option is out of range.

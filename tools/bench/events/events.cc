@@ -191,9 +191,12 @@ Result<EventsResult> measure_events(const EventsOptions& given, const Progress& 
   Shared<Board> board;
   board->publisher.security = Security(options->secure);
   board->publisher.tcp = options->tcp;
+  board->publisher.machines = options->machines;
   Crew crew;
+  options->machines.enter(0);
   auto started = crew.start("publisher", cpu(0), [&] { return publish(*board, *options); });
   for (unsigned i = 0; started && i < options->subscribers; ++i) {
+    options->machines.enter(i + 1);
     started = crew.start("subscriber " + std::to_string(i + 1), cpu(i + 1),
                          [&, i] { return subscribe(*board, *options, board->tallies[i]); });
   }

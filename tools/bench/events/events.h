@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "headrace/error.h"
+#include "tools/bench/lan/machines.h"
 #include "tools/bench/process.h"
 
 namespace headrace::bench {
@@ -29,6 +30,7 @@ struct EventsOptions {
   std::uint32_t registrations = 0;  // of each subscriber, spread over the topics; 0: one at each
   bool secure = false;              // The nodes use secure links.
   bool tcp = false;                 // The nodes use only TCP, as between machines.
+  Machines machines{};              // The publisher is on machine 0, and the subscribers follow.
 };
 
 struct EventsResult {

@@ -127,10 +127,13 @@ Result<LatencyResult> measure_latency(const LatencyOptions& given, const Progres
   Shared<LatencyBoard> board;
   board->asker.security = Security(options->secure);
   board->asker.tcp = options->tcp;
+  board->asker.machines = options->machines;
   SharedArray<std::int64_t> samples(options->count);
   Crew crew;
+  options->machines.enter(0);
   auto started =
       crew.start("asker", cpu(0), [&] { return Asker(*board, *options, samples).run(); });
+  options->machines.enter(1);
   if (started) started = crew.start("echo", cpu(1), [&] { return echo(*board); });
   if (!started) return fail(started.error());
   auto tick = [&] {

@@ -10,6 +10,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "headrace/error.h"
+#include "tools/bench/lan/machines.h"
 #include "tools/bench/process.h"
 
 namespace headrace::bench {
@@ -20,6 +21,7 @@ struct LatencyOptions {
   bool pin = false;              // a CPU for each process, where there are two
   bool secure = false;           // The nodes use secure links.
   bool tcp = false;              // The nodes use only TCP, as between machines.
+  Machines machines{};           // The first event goes from machine 0 to machine 1.
 };
 
 struct LatencyResult {

@@ -74,6 +74,7 @@ class Phases final {
       : options_(options), progress_(progress) {}
 
   Result<void> add_then_run(bool run);
+  Result<Runs> add_then_run_for(Millis time);
   Result<void> add_and_run();
   Result<void> start_one_by_one();
   Result<void> add_and_run_beside_standing();
@@ -110,6 +111,7 @@ Result<void> Phases::run_phase(std::string_view what, std::uint64_t jobs, unsign
   JobsBoard& board = **board_;
   board.owner.security = Security(options_.secure);
   board.owner.tcp = options_.tcp;
+  board.owner.machines = options_.machines;
   auto tick = [&] {
     if (!progress_) return;
     const auto steps = workers > 0 ? board.answered + board.ran() : board.answered.load();
@@ -146,6 +148,24 @@ Result<void> Phases::add_then_run(bool run) {
     result_.runs_per_s = rate((*board_)->ran(), (*board_)->first_start_ns(), times_->ended_ns);
   }
   return {};
+}
+
+Result<Runs> Phases::add_then_run_for(Millis time) {
+  const auto lead = [&](Producer& producer) -> Result<void> {
+    JobsBoard& board = **board_;
+    auto added = add_jobs(board, producer, options_, 0, options_.count);
+    if (!added) return fail(added.error());
+    board.consume = 1;
+    auto began = await_that([&] { return board.first_start_ns() != 0; }, kStart, "the first job");
+    if (!began) return began;
+    (void)await_that([&] { return board.ran() == options_.count; }, time, "all jobs");
+    times_->count = board.ran();
+    times_->ended_ns = now_ns();
+    return {};
+  };
+  auto ended = run_phase("running", options_.count, options_.workers, lead);
+  if (!ended) return fail(ended.error());
+  return Runs{rate(times_->count, (*board_)->first_start_ns(), times_->ended_ns), times_->count};
 }
 
 Result<void> Phases::add_and_run() {
@@ -292,6 +312,13 @@ Result<double> measure_adds_and_runs(const JobsOptions& given, const Progress& p
     return fail(Code::kInternal, std::to_string(lost) + " jobs were added but did not run");
   }
   return phases.result().both_per_s;
+}
+
+Result<Runs> measure_runs(const JobsOptions& given, Millis time) {
+  auto options = checked(given);
+  if (!options) return fail(options.error());
+  const Progress silent;
+  return Phases(*options, silent).add_then_run_for(time);
 }
 
 nlohmann::json to_json(const JobsOptions& options, const JobsResult& result) {

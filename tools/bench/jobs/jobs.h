@@ -16,6 +16,7 @@
 #include "headrace/error.h"
 #include "headrace/job.h"
 #include "headrace/time.h"
+#include "tools/bench/lan/machines.h"
 #include "tools/bench/process.h"
 
 namespace headrace::bench {
@@ -36,6 +37,8 @@ struct JobsOptions {
   bool secure = false;                          // The nodes and the client use secure links.
   bool tcp = false;                             // The nodes use only TCP, as between machines.
   bool leaves = false;                          // The workers are leaves.
+  Machines machines{};  // The owner is on machine 0. The client, if any, and the workers follow.
+  Micros work{0};       // How long each handler sleeps.
 };
 
 struct JobsResult {
@@ -63,6 +66,12 @@ Result<JobsResult> measure_jobs(const JobsOptions& options, const Progress& prog
 Result<double> measure_adds(const JobsOptions& options, const Progress& progress);
 // both_per_s alone. Fails if a job is lost.
 Result<double> measure_adds_and_runs(const JobsOptions& options, const Progress& progress);
+struct Runs {
+  double per_s = 0;
+  std::uint64_t count = 0;
+};
+// Adds all jobs, and then lets the workers run them for at most `time`. Counts the starts.
+Result<Runs> measure_runs(const JobsOptions& options, Millis time);
 nlohmann::json to_json(const JobsOptions& options, const JobsResult& result);
 
 }  // namespace headrace::bench

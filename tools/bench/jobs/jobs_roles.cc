@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include <iostream>
+#include <thread>
 
 #include "tools/bench/usage.h"
 
@@ -40,6 +41,7 @@ Result<void> work(JobsBoard& board, WorkerBoard& own, Starts& starts, const Jobs
     } else if (own.ran.fetch_add(1) == 0) {
       own.first_ns = now;
     }
+    if (options.work > Micros{0}) std::this_thread::sleep_for(options.work);
     return JobOutcome::ok();
   };
   ConsumerOptions consumer_options;
@@ -171,9 +173,12 @@ Result<void> run_roles(JobsBoard& board, Starts& starts, const JobsOptions& opti
   auto cpu = [&]() -> std::optional<unsigned> {
     return options.pin && workers > 0 ? cpu_for(role++) : std::nullopt;
   };
+  unsigned machine = 0;
+  options.machines.enter(machine++);
   auto started =
       crew.start("owner", cpu(), [&] { return own(board, options, data, workers, lead); });
   if (started && options.client) {
+    options.machines.enter(machine++);
     started = crew.start("client", cpu(), [&]() -> Result<void> {
       auto endpoint = board.owner.wait();
       if (!endpoint) return fail(endpoint.error());
@@ -185,6 +190,7 @@ Result<void> run_roles(JobsBoard& board, Starts& starts, const JobsOptions& opti
     });
   }
   for (unsigned i = 0; started && i < workers; ++i) {
+    options.machines.enter(machine++);
     started = crew.start("worker " + std::to_string(i + 1), cpu(),
                          [&, i] { return work(board, board.workers[i], starts, options); });
   }

@@ -9,11 +9,14 @@ namespace headrace::bench {
 namespace {
 
 Result<double> measure_core_nats(const char* what, const CoreNatsOptions& options) {
-  const auto server_flags = [](const std::string& port, const Scratch&) {
-    return std::vector<std::string>{"--addr", "127.0.0.1", "--port", port};
+  const std::string host = options.machines.address(0);
+  const auto server_flags = [&](const std::string& port, const Scratch&) {
+    return std::vector<std::string>{"--addr", host, "--port", port};
   };
   return measure_with_server(core_nats_peer(), options.directory, server_flags,
-                             {what, std::to_string(options.size), std::to_string(options.count)});
+                             {host, what, std::to_string(options.size),
+                              std::to_string(options.count), options.machines.descriptor(2)},
+                             options.machines);
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ struct CoreNatsOptions {
   std::size_t size = 100;   // Bytes of a payload.
   std::uint64_t count = 0;  // Messages or round trips, at least 2.
   std::filesystem::path directory{};
+  Machines machines{};  // The server, the publisher and the subscriber.
 };
 
 PeerServer core_nats_peer();

@@ -11,19 +11,23 @@
 namespace headrace::bench {
 namespace {
 
-constexpr std::size_t kNatsServers = 3;
+constexpr unsigned kNatsServers = 3;
 
 // Returns the URLs for clients, with commas between them.
 Result<std::string> start_nats_servers(Crew& servers, const Scratch& scratch,
-                                       const std::vector<ServerPort>& ports) {
-  const auto address = [&](std::size_t index) { return "127.0.0.1:" + ports.at(index).number; };
+                                       const std::vector<ServerPort>& ports,
+                                       const Machines& machines) {
+  const auto address = [&](unsigned index) {
+    return machines.address(index % kNatsServers) + ":" + ports.at(index).number;
+  };
   std::string urls;
   std::string routes;
-  for (std::size_t i = 0; i < kNatsServers; ++i) {
+  for (unsigned i = 0; i < kNatsServers; ++i) {
     urls += (i == 0 ? "nats://" : ",nats://") + address(i);
     routes += (i == 0 ? "nats://" : ",nats://") + address(kNatsServers + i);
   }
-  for (std::size_t i = 0; i < kNatsServers; ++i) {
+  for (unsigned i = 0; i < kNatsServers; ++i) {
+    machines.enter(i);
     const std::string name = "n" + std::to_string(i);
     const std::string config = scratch.file(name + ".conf");
     std::ofstream(config) << "server_name: " << name << "\nlisten: " << address(i)
@@ -51,16 +55,18 @@ Result<nlohmann::json> measure_jetstream(const ReplicasOptions& options, const P
   const auto driver = build_driver(jetstream_peer(), scratch);
   if (!driver) return fail(driver.error());
 
-  const auto ports = reserve_loopback_ports(2 * kNatsServers);
+  const auto ports = reserve_loopback_ports(std::size_t{2} * kNatsServers);
   if (!ports) return fail(ports.error());
   Crew servers;
-  const auto urls = start_nats_servers(servers, scratch, *ports);
+  const auto urls = start_nats_servers(servers, scratch, *ports, options.machines);
   if (!urls) return fail(urls.error());
   const auto count = options.parts.contains("rate") ? options.count : 0;
   const auto starts = options.parts.contains("latency") ? options.starts : 0;
-  const auto line = first_line_of_run({driver->program, *urls, std::to_string(count),
-                                       std::to_string(options.window), std::to_string(starts)},
-                                      scratch.file("log"));
+  options.machines.enter(kNatsServers);
+  const auto line = first_line_of_run(
+      {driver->program, *urls, std::to_string(count), std::to_string(options.window),
+       std::to_string(starts), options.machines.descriptor(kNatsServers + 1)},
+      scratch.file("log"));
   if (const auto running = servers.running(); !running) return fail(running.error());
   if (!line) return fail(line.error());
   double jobs_per_s = 0;

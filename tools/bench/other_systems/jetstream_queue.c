@@ -1,12 +1,16 @@
 // The producer and the worker of a JetStream work queue with three replicas, as two processes.
 // `headrace bench all` and `headrace bench replicas --jetstream` compile and run this program:
 //
-//   jetstream_queue URLS COUNT WINDOW STARTS
+//   jetstream_queue URLS COUNT WINDOW STARTS MACHINE
 //
 // It adds and runs COUNT jobs of 100 bytes with at most WINDOW unacknowledged, and then STARTS jobs
 // one at a time. It prints the jobs per second, and the median time in microseconds from an add to
 // the start of its job. It fails if a job does not run.
+//
+// MACHINE is the descriptor of the worker's network namespace, or -1.
+#define _GNU_SOURCE
 #include <nats/nats.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdint.h>
@@ -43,6 +47,11 @@ static void stop(const char* what, const char* why) {
 
 static void check(natsStatus status, const char* what) {
   if (status != NATS_OK) stop(what, natsStatus_GetText(status));
+}
+
+static void enter_machine(const char* descriptor) {
+  const int fd = atoi(descriptor);
+  if (fd >= 0 && setns(fd, CLONE_NEWNET) != 0) stop("starting", "cannot enter the namespace");
 }
 
 static void await_count(atomic_long* count, long wanted) {
@@ -146,7 +155,7 @@ static int compare_longs(const void* left, const void* right) {
 }
 
 int main(int argc, char** argv) {
-  if (argc != 5) stop("usage", "jetstream_queue URLS COUNT WINDOW STARTS");
+  if (argc != 6) stop("usage", "jetstream_queue URLS COUNT WINDOW STARTS MACHINE");
   urls = argv[1];
   const long count = atol(argv[2]), window = atol(argv[3]), starts = atol(argv[4]);
   // Each of the two measurements begins with one job that is not measured.
@@ -159,6 +168,7 @@ int main(int argc, char** argv) {
   if (worker < 0) stop("starting", "cannot fork");
   if (worker == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
+    enter_machine(argv[5]);
     await_count(&board->created, 1);
     work("rate", 1 + count, false);
     work("latency", total, true);

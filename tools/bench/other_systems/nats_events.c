@@ -1,12 +1,16 @@
 // Two clients of core NATS, as two processes. They do what the nodes of events.cc and latency.cc
 // do. `headrace bench all` compiles and runs this program:
 //
-//   nats_events PORT rate|latency SIZE COUNT
+//   nats_events PORT HOST rate|latency SIZE COUNT MACHINE
 //
 // "rate" publishes COUNT messages of SIZE bytes. It prints the messages per second that arrived,
 // from the first to the last, and fails if a message is lost. "latency" prints the median time in
 // microseconds of COUNT round trips, after a tenth as many that are not counted.
+//
+// MACHINE is the descriptor of the second process's network namespace, or -1.
+#define _GNU_SOURCE
 #include <nats/nats.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -26,6 +30,7 @@ struct Board {
   atomic_long first_ns, last_ns;
 };
 
+static char url[64];
 static struct Board* board;
 static char* payload;
 static int size;
@@ -48,6 +53,11 @@ static void check(natsStatus status, const char* what) {
   if (status != NATS_OK) stop(what, natsStatus_GetText(status));
 }
 
+static void enter_machine(const char* descriptor) {
+  const int fd = atoi(descriptor);
+  if (fd >= 0 && setns(fd, CLONE_NEWNET) != 0) stop("starting", "cannot enter the namespace");
+}
+
 // Returns false if the count has stopped below `wanted`.
 static bool await_count(atomic_long* count, long wanted) {
   long seen = *count;
@@ -60,9 +70,7 @@ static bool await_count(atomic_long* count, long wanted) {
 
 // By default the library buffers writes, which suits a high rate. Its documentation advises
 // SendAsap, here `at_once`, for a program that has one message in flight.
-static natsConnection* open_connection(const char* port, bool at_once) {
-  char url[64];
-  snprintf(url, sizeof url, "nats://127.0.0.1:%s", port);
+static natsConnection* open_connection(bool at_once) {
   natsOptions* options = NULL;
   natsConnection* connection = NULL;
   check(natsOptions_Create(&options), "options");
@@ -144,10 +152,11 @@ static double measure_latency(natsConnection* connection, long count) {
 }
 
 int main(int argc, char** argv) {
-  if (argc != 5) stop("usage", "nats_events PORT rate|latency SIZE COUNT");
-  const bool latency = strcmp(argv[2], "latency") == 0;
-  const long count = atol(argv[4]);
-  size = atoi(argv[3]);
+  if (argc != 7) stop("usage", "nats_events PORT HOST rate|latency SIZE COUNT MACHINE");
+  snprintf(url, sizeof url, "nats://%s:%s", argv[2], argv[1]);
+  const bool latency = strcmp(argv[3], "latency") == 0;
+  const long count = atol(argv[5]);
+  size = atoi(argv[4]);
   total = latency ? count / 10 + count : count;
   board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   payload = malloc(size);
@@ -158,13 +167,14 @@ int main(int argc, char** argv) {
   if (second == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != first) _exit(1);
-    subscribe(open_connection(argv[1], latency), latency ? "bench.there" : "bench.events.0",
+    enter_machine(argv[6]);
+    subscribe(open_connection(latency), latency ? "bench.there" : "bench.events.0",
               latency ? on_ask : on_event);
     board->subscribed = 1;
     for (;;) pause();
   }
 
-  natsConnection* connection = open_connection(argv[1], latency);
+  natsConnection* connection = open_connection(latency);
   if (!await_count(&board->subscribed, 1)) stop("starting", "the subscriber is not ready");
   printf("%f\n", latency ? measure_latency(connection, count) : measure_rate(connection));
   fflush(stdout);

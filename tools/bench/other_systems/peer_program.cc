@@ -89,12 +89,14 @@ Result<std::string> first_line_of_run(std::vector<std::string> words, const std:
 }
 
 Result<double> measure_with_server(const PeerServer& peer, const std::filesystem::path& directory,
-                                   const ServerFlags& flags, std::vector<std::string> arguments) {
+                                   const ServerFlags& flags, std::vector<std::string> arguments,
+                                   const Machines& machines) {
   const auto made = Scratch::make(directory);
   if (!made) return fail(made.error());
   const Scratch& scratch = **made;
   const auto driver = build_driver(peer, scratch);
   if (!driver) return fail(driver.error());
+  machines.enter(0);
   const auto ports = reserve_loopback_ports(1);
   if (!ports) return fail(ports.error());
   const std::string& port = ports->front().number;
@@ -104,6 +106,7 @@ Result<double> measure_with_server(const PeerServer& peer, const std::filesystem
   command.insert(command.begin(), peer.server);
   const auto started = start_logged(server, std::move(command), scratch.file("server.log"));
   if (!started) return fail(started.error());
+  machines.enter(1);
   arguments.insert(arguments.begin(), {driver->program, port});
   const auto line = first_line_of_run(std::move(arguments), scratch.file("log"));
   if (const auto running = server.running(); !running) return fail(running.error());

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/bench/lan/machines.h"
 #include "tools/bench/process.h"
 #include "tools/bench/scratch.h"
 #include "transport/system/tcp.h"
@@ -47,10 +48,12 @@ Result<void> start_logged(Crew& crew, std::vector<std::string> words, const std:
 Result<std::string> first_line_of_run(std::vector<std::string> words, const std::string& log);
 
 // Starts one server and runs the driver, with the server's port and then `arguments`. Returns the
-// number that the driver prints. The temporary files are in `directory`.
+// number that the driver prints. The temporary files are in `directory`. The server is on
+// machine 0, and the driver starts on machine 1.
 using ServerFlags =
     std::function<std::vector<std::string>(const std::string& port, const Scratch& scratch)>;
 Result<double> measure_with_server(const PeerServer& peer, const std::filesystem::path& directory,
-                                   const ServerFlags& flags, std::vector<std::string> arguments);
+                                   const ServerFlags& flags, std::vector<std::string> arguments,
+                                   const Machines& machines = {});
 
 }  // namespace headrace::bench

@@ -1,13 +1,17 @@
 // The producer and the workers of a job queue on a Redis stream, each a process of its own.
 // `headrace bench all` compiles and runs this program:
 //
-//   redis_queue PORT COUNT WINDOW WORKERS
+//   redis_queue PORT HOST COUNT WINDOW [MACHINE...]
 //
 // It adds COUNT jobs of 100 bytes with XADD, of which at most WINDOW are unacknowledged. Meanwhile,
 // the workers fetch 100 jobs at a time and acknowledge each with XACK. The program prints the jobs
 // per second from the first add to the last reply. With 0 workers, that is the rate of the adds.
 // It fails if a job does not run exactly once.
+//
+// Each MACHINE starts a worker. It is the descriptor of the worker's network namespace, or -1.
+#define _GNU_SOURCE
 #include <hiredis/hiredis.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -27,6 +31,7 @@ struct Board {
   atomic_char ran[];     // By the number of the job.
 };
 
+static const char* host;
 static struct Board* board;
 
 static long now_ns(void) {
@@ -38,6 +43,11 @@ static long now_ns(void) {
 static void stop(const char* what, const char* why) {
   fprintf(stderr, "%s: %s\n", what, why);
   _exit(1);
+}
+
+static void enter_machine(const char* descriptor) {
+  const int fd = atoi(descriptor);
+  if (fd >= 0 && setns(fd, CLONE_NEWNET) != 0) stop("starting", "cannot enter the namespace");
 }
 
 static void await_count(atomic_long* count, long wanted) {
@@ -52,7 +62,7 @@ static void await_count(atomic_long* count, long wanted) {
 static redisContext* connect_to(int port) {
   const long deadline = now_ns() + kPatienceSeconds * 1000000000L;
   for (;; usleep(10000)) {
-    redisContext* redis = redisConnect("127.0.0.1", port);
+    redisContext* redis = redisConnect(host, port);
     if (redis == NULL) stop("connecting", "out of memory");
     if (redis->err == 0) return redis;
     if (now_ns() > deadline) stop("connecting", redis->errstr);
@@ -107,9 +117,10 @@ static void add_all(redisContext* redis, long count, long window) {
 }
 
 int main(int argc, char** argv) {
-  if (argc != 5) stop("usage", "redis_queue PORT COUNT WINDOW WORKERS");
+  if (argc < 5) stop("usage", "redis_queue PORT HOST COUNT WINDOW [MACHINE...]");
   const int port = atoi(argv[1]);
-  const long count = atol(argv[2]), window = atol(argv[3]), workers = atol(argv[4]);
+  host = argv[2];
+  const long count = atol(argv[3]), window = atol(argv[4]), workers = argc - 5;
   board =
       mmap(NULL, sizeof *board + count, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (board == MAP_FAILED) stop("starting", "out of memory");
@@ -119,7 +130,9 @@ int main(int argc, char** argv) {
   for (long worker = 0; worker < workers; ++worker) {
     const pid_t child = fork();
     if (child < 0) stop("starting", "cannot fork");
-    if (child == 0) work(port, worker, count);
+    if (child > 0) continue;
+    enter_machine(argv[5 + worker]);
+    work(port, worker, count);
   }
   await_count(&board->ready, workers);
 

@@ -1,5 +1,5 @@
 // The rate of a job queue on a Redis stream, for comparison with Headrace's jobs. Redis syncs its
-// append-only file before every reply. Each measurement starts a server of its own on loopback.
+// append-only file before every reply. Each measurement starts a server of its own.
 //
 // Blocks until the measurement has ended. Call it from a process that has no threads (see Crew).
 #pragma once
@@ -12,7 +12,7 @@ namespace headrace::bench {
 PeerServer redis_peer();
 
 // Returns the jobs that are added and run per second, or the adds per second if there are no
-// workers. Only `count`, `window`, `workers` and `directory` of the options are used.
+// workers. Only `count`, `window`, `workers`, `directory` and `machines` of the options are used.
 Result<double> measure_redis_streams(const JobsOptions& options);
 
 }  // namespace headrace::bench
