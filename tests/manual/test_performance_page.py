@@ -31,6 +31,12 @@ def rewrite(page, text):
     return subprocess.run(command, input=text, capture_output=True, text=True, check=False)
 
 
+def split_at(page, name):
+    """Returns the text before a generated part, the part, and the text after it."""
+    head, rest = page.read_text().split(f"<!-- Begin of the {name} that")
+    return head, *rest.split("<!--", 1)
+
+
 def test_a_report_replaces_the_table_and_the_chart(tmp_path):
     page = tmp_path / "performance.md"
     shutil.copy(ROOT / "docs/reference/performance.md", page)
@@ -40,7 +46,7 @@ def test_a_report_replaces_the_table_and_the_chart(tmp_path):
 
     done = rewrite(page, json.dumps(REPORT))
     assert (done.returncode, done.stderr) == (0, "warning: Zenoh was skipped\n")
-    head, generated, tail = page.read_text().rsplit("<!--", 2)
+    head, generated, tail = split_at(page, "headline table")
     assert before.startswith(head) and before.endswith(tail)
     assert "| Adds & runs | 247,000/s | Redis Streams | 123,000/s | 2.00 |" in generated
     assert "| Round trip (less is better) | 80 µs | libzmq | 40 µs | 2.00 |" in generated
@@ -62,8 +68,40 @@ def test_a_report_of_small_events_replaces_only_their_table(tmp_path):
     rows = [REPORT["rows"][1] | ranges | {"small": True}]
     done = rewrite(page, json.dumps(REPORT | {"rows": rows, "versions": {"nats": "2.9.10"}}))
     assert done.returncode == 0, done.stderr
-    head, generated, tail = page.read_text().split("<!--", 2)
+    head, generated, tail = split_at(page, "table of small events")
     assert before.startswith(head) and before.endswith(tail)
     assert "| 80 µs (70 to 1,230) | libzmq | 40 µs (39 to 41.5) | 2.00 |" in generated
     assert "NATS 2.9.10" in generated
+    assert not (tmp_path / "performance.svg").exists()
+
+
+def test_a_report_of_a_lan_replaces_only_its_table_and_states_the_measured_link(tmp_path):
+    page = tmp_path / "performance.md"
+    large = ["events", "Large events", "mbit_per_s", 847.2, "TCP", False, 941.3, 0.9]
+    ranges = {"headrace_range": [800, 850], "baseline_range": None, "small": False}
+    lan = {
+        "requested": {"mbit_per_s": 1000, "round_trip_us": 500, "slow_round_trip_us": 5000},
+        "measured": {"mbit_per_s": 941.3, "round_trip_us": 612.4, "slow_round_trip_us": 5140},
+        "congestion_control": "cubic",
+        "traffic": {"a": {"switch_cpu_percent": 9.0}, "b": {"switch_cpu_percent": 21.2}},
+    }
+    rows = [dict(zip(FIELDS, large, strict=True), **ranges)]
+    versions = {"nats": "2.9.10", "jetstream": "2.9.10"}
+    report = json.dumps(REPORT | {"rows": rows, "lan": lan, "versions": versions})
+    page.write_text("# Performance\n")
+    assert "Begin of the LAN table" in rewrite(page, report).stderr
+
+    before = (
+        "# Performance\n"
+        "<!-- Begin of the LAN table that tools/reference/performance_page.py writes. -->\n"
+        "<!-- End of the generated part. -->\nThe rest.\n"
+    )
+    page.write_text(before)
+    done = rewrite(page, report)
+    assert done.returncode == 0, done.stderr
+    head, generated, tail = split_at(page, "LAN table")
+    assert before.startswith(head) and before.endswith(tail)
+    assert "| Large events | 847 Mbit/s (800 to 850) | TCP | 941 Mbit/s | 0.90 |" in generated
+    for words in "carried 941 Mbit/s", "took 612 µs, and 5,140 µs", "21%", "used NATS 2.9.10.":
+        assert words in generated
     assert not (tmp_path / "performance.svg").exists()

@@ -1,5 +1,7 @@
 #include "tools/bench/meeting.h"
 
+#include <iostream>
+
 #include "core/base/check.h"
 #include "tools/bench/process.h"
 
@@ -12,14 +14,26 @@ void use_only_tcp(NodeOptions& options) {
   options.unix_sockets = false;
 }
 
+void print_warning(const NodeNote& note) {
+  if (note.level == NoteLevel::kWarning) std::cerr << "headrace " + note.node + ": " + note.text + '\n';
+}
+
+// The other systems on the LAN use plain text too. No other program can reach that LAN, so the
+// warning about plain text is left out.
+void listen_on_lan(NodeOptions& options) {
+  options.listen = std::string("tcp://") + kLanDevice + ":*";
+  options.insecure = true;
+  if (!options.note) options.note = print_warning;
+  options.note = [report = std::move(options.note)](const NodeNote& note) {
+    if (note.code != "security.insecure") report(note);
+  };
+}
+
 }  // namespace
 
 Result<Node> MeetingPoint::open(NodeOptions options) const {
   if (tcp) use_only_tcp(options);
-  if (machines.are_apart()) {
-    options.listen = std::string("tcp://") + kLanDevice + ":*";
-    options.insecure = true;  // The other systems on the LAN use plain text too.
-  }
+  if (machines.are_apart()) listen_on_lan(options);
   return security.open(std::move(options));
 }
 

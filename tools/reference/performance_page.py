@@ -1,9 +1,10 @@
-"""Writes the two generated tables of docs/reference/performance.md and its chart, performance.svg.
+"""Writes the generated tables of docs/reference/performance.md and its chart, performance.svg.
 
 headrace bench all --json | python3 tools/reference/performance_page.py
+headrace bench all --lan --json | python3 tools/reference/performance_page.py
 
 A table stays as it is if the report has no row for it. With `--only small`, the report therefore
-replaces only the table of small events.
+replaces only the table of small events. With `--lan`, the report replaces only the LAN table.
 """
 
 import argparse
@@ -30,6 +31,8 @@ GROUPS = {
 }
 SYSTEMS = {"redis": "Redis", "zenoh": "Zenoh", "jetstream": "NATS"}
 SMALL_SYSTEMS = {"nats": "NATS"}
+LAN_SYSTEMS = {"redis": "Redis", "nats": "NATS", "jetstream": "NATS"}
+UNITS = {"us": " µs", "per_s": "/s", "mbit_per_s": " Mbit/s"}
 
 # The chart's layout, in pixels. The space for the bars begins at LEFT.
 WIDTH, LEFT, BAR_SPACE, LINE = 760, 300, 390, 24
@@ -60,7 +63,7 @@ def digits(value: float) -> str:
 def figure(value: float | None, unit: str) -> str:
     if value is None:
         return "not measured"
-    return digits(value) + (" µs" if unit == "us" else "/s")
+    return digits(value) + UNITS[unit]
 
 
 def ratio(value: float | None) -> str:
@@ -96,7 +99,7 @@ def figure_with_range(row: Row, side: str) -> str:
     return f"{text} ({lowest} to {highest})"
 
 
-def small_table(rows: list[Row]) -> str:
+def table_with_ranges(rows: list[Row]) -> str:
     lines = ["| Measurement | Headrace | Against | Baseline | Ratio |", "|---" * 5 + "|"]
     for row in rows:
         cells = [
@@ -110,6 +113,22 @@ def small_table(rows: list[Row]) -> str:
     return "\n".join(lines) + "\n"
 
 
+def link_caption(lan: dict[str, Any]) -> str:
+    """Describes the link as it was measured."""
+    asked, got = lan["requested"], lan["measured"]
+    busiest = max((one["switch_cpu_percent"] for one in lan["traffic"].values()), default=0)
+    return (
+        f"The link was set to {asked['mbit_per_s']:,} Mbit/s and a round trip of"
+        f" {asked['round_trip_us']:,} µs, or {asked['slow_round_trip_us']:,} µs for the slow"
+        " link.\n"
+        f"A plain TCP stream carried {figure(got['mbit_per_s'], 'mbit_per_s')}, with the congestion"
+        f" control `{lan['congestion_control']}`.\n"
+        f"A plain TCP round trip took {figure(got['round_trip_us'], 'us')}, and"
+        f" {figure(got['slow_round_trip_us'], 'us')} over the slow link.\n"
+        f"The emulated switch used at most {busiest:.0f}% of one processor.\n"
+    )
+
+
 def caption(report: dict[str, Any], names: dict[str, str]) -> str:
     rounds = report["rounds"]
     sentences = [f"The figures are medians of {rounds} rounds." if rounds > 1 else "One round ran."]
@@ -118,7 +137,7 @@ def caption(report: dict[str, Any], names: dict[str, str]) -> str:
     versions = report["versions"]
     systems = [f"{title} {versions[name]}" for name, title in names.items() if name in versions]
     if systems:
-        sentences.append(f"The run used {', '.join(systems)}.")
+        sentences.append(f"The run used {', '.join(dict.fromkeys(systems))}.")
     return " ".join(sentences) + "\n"
 
 
@@ -197,8 +216,12 @@ def main() -> None:
     except (ValueError, KeyError):
         sys.exit("the input is not a report of `headrace bench all --json`")
     text = page.read_text(encoding="utf-8")
+    if "lan" in report:
+        notes = link_caption(report["lan"]) + caption(report, LAN_SYSTEMS)
+        text = with_part(text, "LAN table", f"{table_with_ranges(report['rows'])}\n{notes}")
+        small = others = []
     if small:
-        part = f"{small_table(small)}\n{caption(report, SMALL_SYSTEMS)}"
+        part = f"{table_with_ranges(small)}\n{caption(report, SMALL_SYSTEMS)}"
         text = with_part(text, "table of small events", part)
     if others:
         text = with_part(text, "headline table", f"{table(others)}\n{caption(report, SYSTEMS)}")

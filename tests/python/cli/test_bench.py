@@ -173,6 +173,19 @@ def test_an_installed_peer_is_measured(group: str) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.skipif(os.geteuid() != 0, reason="making network namespaces needs root")
+def test_every_system_is_measured_on_a_lan_with_the_requested_rate() -> None:
+    done = bench("--lan", "--link-mbit", "20", "--shrink", "2", "--rounds", "1", "--json",
+                 *(f"--only={name}" for name in ("small", "events_64kib_zmq", "jobs", "replicas", "worker_1ms")),
+                 what="all")  # fmt: skip
+    assert (done.returncode, done.stderr) == (0, "")
+    report = json.loads(done.stdout)
+    assert report["skipped"] == [] and all(row["ratio"] > 0 for row in report["rows"])
+    # A full Ethernet frame takes 1,538 bytes on the wire, of which 1,448 are TCP data.
+    assert report["lan"]["measured"]["mbit_per_s"] == pytest.approx(20 * 1448 / 1538, rel=0.1)
+
+
+@pytest.mark.long
 def test_core_nats_is_measured_in_turns_with_tcp_and_unix_sockets() -> None:
     done = bench("--only", "small", "--shrink", "500", "--rounds", "2", "--json", what="all")
     assert done.returncode == 0, done.stderr

@@ -22,8 +22,8 @@ from waiting import wait_for  # noqa: E402
 PROGRAM = sys.argv[1]
 
 
-def run(*arguments):
-    return subprocess.run([PROGRAM, "bench", *arguments], capture_output=True, text=True, timeout=100)
+def run(*arguments, prefix=()):
+    return subprocess.run([*prefix, PROGRAM, "bench", *arguments], capture_output=True, text=True, timeout=100)
 
 
 def measure(name, *arguments, kills=0):
@@ -382,10 +382,45 @@ def headline():
     in_scratch(check)
 
 
+def lan():
+    """The payloads cross a link with the requested delay, and a measurement fails if they do not."""
+    if os.geteuid() != 0:
+        print("making network namespaces needs root")
+        sys.exit(77)
+    tiny = ["all", "--lan", "--shrink", "1000", "--rounds", "1"]
+
+    def check(folder):
+        report = measure(*tiny, "--only", "events_1mib", "--only", "client_jobs", "--only", "worker_empty",
+                         "--round-trip-us", "2000", "--dir", folder)
+        assert [row["name"] for row in report["rows"]] == ["events_1mib", "client_jobs", "worker_empty"]
+        assert all(row["headrace"] > 0 for row in report["rows"]) and report["failed"] == [], report
+        measured, traffic = report["lan"]["measured"], report["lan"]["traffic"]
+        assert measured["round_trip_us"] >= 2000 and measured["slow_round_trip_us"] >= 5000, measured
+        assert traffic["events_1mib"]["roles"]["receiver"]["received_bytes"] >= 10 << 20, traffic
+        assert traffic["client_jobs"]["roles"]["workers"]["received_bytes"] >= 100 * 100, traffic
+    in_scratch(check)
+
+    # With a setns() that does nothing, both nodes stay in the namespace that was created last.
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run(["cc", "-shared", "-o", f"{folder}/stay.so", "-x", "c", "-"], check=True, text=True,
+                       input="int setns(int descriptor, int type) { return 0; }")
+        stay = ["env", f"LD_PRELOAD={folder}/stay.so"]
+        done = run(*tiny, "--only", "events_1mib", "--json", prefix=stay)
+        assert done.returncode == 1 and "events_1mib: traffic has bypassed the link" in done.stderr, done.stderr
+        assert json.loads(done.stdout)["rows"][0]["headrace"] is None
+
+    done = run(*tiny, prefix=["setpriv", "--bounding-set", "-sys_admin"])
+    assert (done.returncode, done.stdout) == (1, "") and "CAP_SYS_ADMIN" in done.stderr, done
+
+
 def bad_input():
     for arguments, words in [
         (["evnets"], ["evnets", "did you mean 'events'"]),
         (["all", "--only", "speed"], ["speed", "queues"]),
+        (["all", "--lan", "--only", "queues"], ["queues", "worker", "client_jobs"]),
+        (["all", "--lan", "--link-mbit", "9"], ["link-mbit 9"]),
+        (["all", "--lan", "--round-trip-us", "100001"], ["round-trip-us 100001"]),
+        (["all", "--round-trip-us", "500"], ["--round-trip-us", "--lan"]),
         (["all", "--shrink", "0"], ["shrink 0"]),
         (["compare", "jobs", "--tcp"], ["jobs", "--tcp"]),
         (["events", "--view"], ["--view", "--python"]),
@@ -431,5 +466,5 @@ CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
                         compare, table, bad_input, join, secure, compare_secure, user_credentials, console,
-                        replicas, leaves, jobs_in_queues, headline)}
+                        replicas, leaves, jobs_in_queues, headline, lan)}
 CHECKS[sys.argv[2]]()

@@ -42,8 +42,8 @@ std::string lan_paragraph(const nlohmann::json& lan) {
   return "On this LAN, a plain TCP stream carries " + figure("mbit_per_s", " Mbit/s") +
          ". A plain TCP round trip takes " + figure("round_trip_us", " us") + ", and " +
          figure("slow_round_trip_us", " us") +
-         " over the slow link. Rate and delay apply together. The switch has counted the payloads "
-         "of every figure from the LAN. In the last round, the switch used up to " +
+         " over the slow link. Rate and delay apply together. The switch's byte counters confirm "
+         "that the payloads crossed the link. In the last round, the switch used at most " +
          std::to_string(std::lround(busiest)) + "% of one processor.";
 }
 

@@ -1,5 +1,6 @@
 #include "tools/bench/lan/lan_measurement.h"
 
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -17,6 +18,7 @@ struct LanTraffic {
   };
   std::array<Role, kMostLanMachines> roles{};
   std::uint64_t payload_bytes = 0;
+  // An upper bound, because the switch also carries the start and the warm-up of a measurement.
   double switch_cpu_percent = 0;
 };
 
@@ -62,9 +64,9 @@ Result<double> measure_on_lan(const LinkShape& shape, const LanWork& work, LanTr
   const auto switch_time = lan.switch_time();
   if (!switch_time) return fail(switch_time.error());
   if (!measured) return fail(measured.error());
-  traffic = {
-      .payload_bytes = measured->payload_bytes,
-      .switch_cpu_percent = static_cast<double>(switch_time->count()) / 1e7 / measured->seconds};
+  const double share = static_cast<double>(switch_time->count()) / 1e9 / measured->seconds;
+  traffic = {.payload_bytes = measured->payload_bytes,
+             .switch_cpu_percent = 100 * std::min(share, 1.0)};
   if (auto good = count_traffic(work.roles, lan.counters(), traffic); !good) {
     return fail(good.error());
   }
