@@ -12,6 +12,7 @@
 #include "tools/cli/table.h"
 #include "tools/console/periodic_thread.h"
 #include "tools/console/site.h"
+#include "transport/system/thread.h"
 
 namespace headrace::cli {
 namespace {
@@ -119,9 +120,17 @@ Result<void> serve_console(const Options& options) {
   const auto link_options =
       client_options(options, node_to_reach(options), std::max(*timeout, ClientOptions{}.timeout));
   if (!link_options) return fail(link_options.error());
-  auto session = open_console_session(options, *link_options, *timeout);
+  // A client's callbacks run with the signal mask of the thread that connects, and must not take
+  // the console's signals. Until the console is connected, a signal ends the program at once.
+  Result<console::Session> session = fail(Code::kClosed, "not connected");
+  Result<Client> probe = fail(Code::kClosed, "not connected");
+  auto connecting = transport::start_thread("hr-connect", [&] {
+    session = open_console_session(options, *link_options, *timeout);
+    if (session) probe = client::connect_on_demand(*link_options, false);
+  });
+  if (!connecting) return fail(connecting.error());
+  connecting->join();
   if (!session) return fail(session.error());
-  auto probe = client::connect_on_demand(*link_options, false);
   if (!probe) return fail(probe.error());
 
   DaemonSignals signals;
