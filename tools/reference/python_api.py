@@ -111,5 +111,6 @@ def read_package() -> dict[str, Definition]:
     The public module outbox.py sorts last, so its names replace those of private helpers.
     """
     django = "django/_backend.py", "django/_declarations.py", "django/_failure_hooks.py"
-    nested = "_sql/sources.py", "_tasks/app.py", "_tasks/handle.py", "_values/registry.py"
-    return read_modules("*.py", "*.pyi", *nested, "_tasks/workflow.py", "testing/*.py", *django)
+    tasks = "_tasks/app.py", "_tasks/completion.py", "_tasks/handle.py", "_tasks/workflow.py"
+    nested = "_sql/sources.py", "_values/registry.py", "testing/*.py"
+    return read_modules("*.py", "*.pyi", *nested, *tasks, *django)

@@ -23,8 +23,8 @@ FIRST_LINE = (
 
 # The sections of each subject, in order. A method that is named here is left out of its class.
 SUBJECTS = {
-    "Tasks": """App TaskOptions Task AsyncTask TaskHandle TaskInfo TaskFailure
-        FailureHookOptions current_job register_type""",
+    "Tasks": """App TaskOptions Task AsyncTask TaskHandle as_completed CompletedHandles TaskInfo
+        TaskFailure FailureHookOptions current_job register_type""",
     "Workflows": "Workflow gather Gathered WorkflowSpec PartReader JobPart JobParts",
     "Testing": "AppTester QueuedJob",
     "Django": "Backend task_options on_failure",

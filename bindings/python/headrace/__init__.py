@@ -109,6 +109,7 @@ if TYPE_CHECKING:
     from ._task_info import TaskInfo
     from ._task_options import FailureHookOptions, TaskOptions
     from ._tasks.app import App, AsyncTask, Task
+    from ._tasks.completion import CompletedHandles, as_completed
     from ._tasks.handle import TaskHandle
     from ._tasks.workflow import Gathered, Workflow, gather
     from ._types import JobFilter, JobOptions, JobSpec, JobState
@@ -135,6 +136,7 @@ _LAZY = {
     "_task_info": "TaskInfo",
     "_task_options": "FailureHookOptions TaskOptions",
     "_tasks.app": "App AsyncTask Task",
+    "_tasks.completion": "CompletedHandles as_completed",
     "_tasks.handle": "TaskHandle",
     "_tasks.workflow": "Gathered Workflow gather",
     "_types": "JobFilter JobOptions JobSpec JobState",
@@ -167,6 +169,7 @@ __all__ = [
     "Client",
     "Closed",
     "Committed",
+    "CompletedHandles",
     "Consumer",
     "Declarer",
     "DestinationInfo",
@@ -252,6 +255,7 @@ __all__ = [
     "Workflow",
     "WorkflowSpec",
     "__version__",
+    "as_completed",
     "connect",
     "current_job",
     "gather",

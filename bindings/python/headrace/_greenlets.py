@@ -29,7 +29,7 @@ _Method = Callable[..., Any]
 
 _WAITING_METHODS = {
     "Client": "__exit__ close members metrics publish request request_all subscribe",
-    "JobHandle": "change info result stop",
+    "JobHandle": "_outcomes change info result stop",
     "Jobs": "add add_workflow change count find get handle parts payload remove retry stop",
     "Node": "__exit__ close hand_over metrics request request_all wait_listener wait_ready",
     "Outbox": "discard drop forward info is_running nudge pause purge_once relay_once remove "
@@ -188,7 +188,7 @@ for _class_name, _names in _WAITING_METHODS.items():
     _wrap(_class_name, _names, _yielding)
 _wrap("Jobs", "add_many", _add_many)
 _wrap("Jobs", "submit", _future)
-_wrap("JobHandle", "future", _future)
+_wrap("JobHandle", "_outcome_future future", _future)
 _wrap("Node", "publish", _publish)
 _wrap("Node", "run", _run_node)
 _wrap("Subscription", "__next__ next", _next_event)

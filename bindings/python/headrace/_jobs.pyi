@@ -213,6 +213,9 @@ class JobHandle:
 
     # See Client for the contract of the methods named `_..._later`.
     def _info_later(self, timeout: Seconds = 5.0) -> Future[JobInfo] | None: ...
+    # See bindings/python/jobs/outcomes.h for these two methods.
+    def _outcome_future(self) -> Future[Any]: ...
+    def _outcomes(self, handles: list[JobHandle], timeout: Seconds) -> dict[int, Any]: ...
 
 class Jobs:
     """Adds, finds and changes jobs, available as `node.jobs` and `client.jobs`.

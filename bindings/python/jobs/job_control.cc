@@ -6,6 +6,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs/jobs.h"
+#include "bindings/python/jobs/outcomes.h"
 #include "bindings/python/refusals.h"
 #include "headrace/limits/fields.h"
 
@@ -164,6 +165,15 @@ py::object remove_job(Host& host, JobId id, Millis wait) {
   return py::none();
 }
 
+py::object remove_jobs(const JobsObject& self, const py::object& id, const py::object& timeout,
+                       const py::kwargs& criteria) {
+  // Counts at the end, and also after an error, because some jobs may have been removed.
+  struct Counted {
+    ~Counted() { ++removal_calls; }
+  } const counted;
+  return change_jobs<remove_job, &Jobs::remove_all>(self, id, timeout, criteria);
+}
+
 py::object retry_job(Host& host, JobId id, Millis wait) {
   auto jobs = host.jobs();
   return to_job_handle(
@@ -219,7 +229,7 @@ void bind_job_control(py::class_<JobsObject>& jobs) {
       .def("stop", stop_jobs, id, timeout, py::kw_only(), py::arg("kill_after") = py::none())
       .def("change", change_waiting_jobs, id, timeout, py::kw_only(),
            py::arg("priority") = py::none(), py::arg("run_now") = false)
-      .def("remove", change_jobs<remove_job, &Jobs::remove_all>, id, timeout)
+      .def("remove", remove_jobs, id, timeout)
       .def("retry", change_jobs<retry_job, &Jobs::retry_all>, id, timeout);
 }
 

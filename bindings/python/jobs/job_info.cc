@@ -3,6 +3,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/futures.h"
 #include "bindings/python/jobs/jobs.h"
+#include "bindings/python/jobs/outcomes.h"
 #include "core/call/job_value.h"
 
 namespace headrace::python {
@@ -36,11 +37,20 @@ py::object result_of(const HandleObject& object, const py::object& timeout) {
 }
 
 // Cancelling the future ends the wait, and the job goes on.
-py::object result_future(const HandleObject& object) {
+template <auto kConvert>
+py::object future_of(const HandleObject& object) {
   const auto handle = object.get();
   const Promise promise(*object.host, Promise::Cancel::kAllowed);
-  take(handle.wait_async(promise.settler<JobInfo>(to_result), promise.given_up()));
+  take(handle.wait_async(promise.settler<JobInfo>(kConvert), promise.given_up()));
   return promise.future();
+}
+
+// Uses the node or the client of `object` for all jobs.
+py::dict outcomes_of(const HandleObject& object, const py::list& handles, const py::object& timeout) {
+  const auto target = object.host->target();
+  std::vector<JobId> jobs;
+  for (const auto& handle : handles) jobs.push_back(handle.cast<const HandleObject&>().id);
+  return read_outcomes(*target, jobs, to_millis(timeout, "timeout"));
 }
 
 py::object stop_of(const HandleObject& object, const py::object& timeout, const py::object& kill_after) {
@@ -65,11 +75,13 @@ void bind_handle(py::module_& module) {
       .def_property_readonly("existed", [](const HandleObject& job) { return job.existed; })
       .def("info", info_of, py::arg("timeout") = 5.0)
       .def("result", result_of, py::arg("timeout") = py::none())
-      .def("future", result_future)
+      .def("future", future_of<to_result>)
       .def("stop", stop_of, py::arg("timeout") = 30.0, py::kw_only(), py::arg("kill_after") = py::none())
       .def("change", change_of, py::arg("timeout") = 30.0, py::kw_only(),
            py::arg("priority") = py::none(), py::arg("run_now") = false)
       .def("_info_later", info_later, py::arg("timeout") = 5.0)
+      .def("_outcome_future", future_of<to_outcome>)
+      .def("_outcomes", outcomes_of, py::arg("handles"), py::arg("timeout"))
       .def("__repr__", [](const HandleObject& job) {
         return "<headrace.JobHandle " + job.id.hex() + " " +
                std::string(to_string(job.level)) + ">";
@@ -135,6 +147,7 @@ py::object to_result(const JobInfo& ended) {
 
 void bind_job_info(py::module_& module) {
   bind_handle(module);
+  module.def("_removal_calls", [] { return removal_calls.load(); });
   py::class_<JobInfo> info(module, "JobInfo");
   for (const JobField& field : job_fields()) {
     info.def_property_readonly(

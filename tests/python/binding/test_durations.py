@@ -142,6 +142,7 @@ class Caller:
             "connect": f"sqlite:{folder / 'outbox.db'}",
             "connection": connection,
             "durable": True,
+            "handles": [instances[headrace.TaskHandle]],
             "hosts": ["missing"],
             "id": "ab" * 16,
             "jobs": [{"topic": "t"}],

@@ -145,3 +145,20 @@ def test_every_method_with_a_timeout_lets_other_greenlets_run(tmp_path):
     assert found > 40
     """
     run_program(tmp_path, body)
+
+
+def test_other_greenlets_run_during_a_loop_over_the_results_of_tasks(tmp_path):
+    body = """
+    app = headrace.App("shop", node=node.endpoint)
+
+    @app.task
+    def double(n: int) -> int:
+        return 2 * n
+
+    jobs = double.enqueue_many((n,) for n in range(30))
+    gevent.spawn_later(0.05, node.consume, double.topic, double.run_job)
+    assert sum(job.result() for job in headrace.as_completed(jobs, 30)) == 870
+    assert [job.result() for job in jobs] == list(range(0, 60, 2))
+    app.close()
+    """
+    run_program(tmp_path, body)

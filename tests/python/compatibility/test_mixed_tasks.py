@@ -1,5 +1,7 @@
 """Today's tasks share a cluster with a daemon of a release."""
 
+from contextlib import closing
+
 import headrace
 import pytest
 from other_build import Elsewhere
@@ -80,6 +82,22 @@ def test_waiting_handlers_get_their_results_from_a_released_owner(release, tmp_p
         jobs = worker.jobs.add_many({"topic": "tree", "params": {"depth": n}} for n in depths)
         worker.consume("tree", descend)
         assert [job.result(DEADLINE) for job in jobs] == depths
+
+
+def test_many_results_come_from_a_released_owner(release, tmp_path):
+    def zeros(size: int) -> bytes:
+        return bytes(size)
+
+    with (
+        Daemon("--data", tmp_path, program=RELEASES[release].program) as old,
+        headrace.Node(join=old.endpoint) as worker,
+        closing(headrace.App("shop", node=old.endpoint)) as app,
+    ):
+        task, sizes = app.task(zeros, name="shop.zeros"), [10, 20_000] * 150
+        jobs = task.enqueue_many((size,) for size in sizes)
+        worker.consume(task.topic, task.run_job)
+        assert set(headrace.as_completed(jobs, DEADLINE)) == set(jobs)
+        assert [len(job.result(DEADLINE)) for job in jobs] == sizes
 
 
 def test_a_kill_is_refused_at_a_released_owner_and_through_a_released_node(release, tmp_path):

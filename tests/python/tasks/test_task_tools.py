@@ -56,6 +56,11 @@ async def use(anything: Any) -> None:
     assert_type(await (await count.using(now=True).aenqueue()), int)
     assert_type(total.enqueue_many((n,) for n in range(3)), list[TaskHandle[Decimal]])
     assert_type(await count.aenqueue_many([{"deep": True}]), list[TaskHandle[int]])
+    for job in headrace.as_completed(total.enqueue_many([(1,)]), timeout="5s"):
+        assert_type(job, TaskHandle[Decimal])
+    async for other in headrace.as_completed([count.enqueue()]):
+        assert_type(await other, int)
+    headrace.as_completed([1])  # wrong
     total("1")  # wrong
     total.enqueue("1")  # wrong
     total.enqueue()  # wrong

@@ -57,6 +57,8 @@ class TaskHandle(Generic[R_co]):
     def result(self, timeout: Seconds | None = None) -> R_co:
         """Waits for the job to finish, and returns the result as the type that the task declares.
 
+        A loop over handles in the order of enqueueing fetches many results in one round trip.
+
         Do not wait in a task, because a deploy or a crash repeats the task. Return a `Workflow`
         instead. A task that does wait lends its concurrency slot meanwhile.
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Protocol
+from time import monotonic
+from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 from .._headrace import Invalid, JobHandle, RunningJob
 from .._job_context import running
 from .._types import Seconds
+from .read_ahead import UNKNOWN, ChainedJob, read_ahead
 
 if TYPE_CHECKING:
     from .._headrace import Client, Node
@@ -26,31 +28,57 @@ class JobRef(Protocol):
     id: str
     existed: bool
 
-    def result(self, timeout: Seconds | None) -> Any: ...
-    async def aresult(self, timeout: Seconds | None) -> Any: ...
+    def result(self, timeout: float | None) -> Any: ...
+    async def aresult(self, timeout: float | None) -> Any: ...
     def info(self, timeout: Seconds) -> TaskInfo: ...
     async def ainfo(self, timeout: Seconds) -> TaskInfo: ...
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool: ...
     def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool: ...
 
+    def locate(self, is_late: bool) -> StoredJob | Literal[True] | None:
+        """Returns the job at its node, `True` if it has finished elsewhere, or `None` for not yet.
 
-class StoredJob:
+        `is_late` says that the job should have arrived by now. If the job will never arrive, raises
+        what `result()` raises.
+        """
+
+    async def alocate(self, is_late: bool) -> StoredJob | Literal[True] | None: ...
+
+
+class StoredJob(ChainedJob):
     """A job in the store of a node."""
+
+    _source: ClientSource
 
     def __init__(self, source: ClientSource, id: str, handle: JobHandle | None = None) -> None:
         self.id = id
         self.existed = handle is not None and handle.existed
         self._source = source
         self._handle = handle
+        if handle is not None:
+            read_ahead.append(self)
 
-    def result(self, timeout: Seconds | None) -> Any:
-        return self._find().result(timeout)
+    def result(self, timeout: float | None) -> Any:
+        if (result := read_ahead.take(self)) is not UNKNOWN:
+            return result
+        began = monotonic()
+        if read_ahead.fetch(self, timeout):
+            if (result := read_ahead.take(self)) is not UNKNOWN:
+                return result
+            timeout = _time_left(timeout, began)
+        return self.find().result(timeout)
 
-    async def aresult(self, timeout: Seconds | None) -> Any:
-        from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
-        from ..aio._waits import job_result  # noqa: PLC0415
+    async def aresult(self, timeout: float | None) -> Any:
+        if (result := read_ahead.take(self)) is not UNKNOWN:
+            return result
+        began = monotonic()
+        if await read_ahead.afetch(self, timeout):
+            if (result := read_ahead.take(self)) is not UNKNOWN:
+                return result
+            timeout = _time_left(timeout, began)
+        from ..aio._waits import job_result  # noqa: PLC0415 - asyncio is slow to import
 
-        return await job_result(self._handle or await blocking(self._find), timeout)
+        return await job_result(await self._afind(), timeout)
 
     def info(self, timeout: Seconds) -> TaskInfo:
         from .._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
@@ -70,10 +98,28 @@ class StoredJob:
         jobs = self._source.client.jobs
         return jobs.change(self.id, timeout, priority=priority, run_now=run_now)
 
-    def _find(self) -> JobHandle:
+    def locate(self, is_late: bool) -> StoredJob:
+        self.find()
+        return self
+
+    async def alocate(self, is_late: bool) -> StoredJob:
+        await self._afind()
+        return self
+
+    def find(self) -> JobHandle:
+        """Asks the node only at the first call, and only if the job came without a handle."""
         if self._handle is None:
             self._handle = self._source.client.jobs.handle(self.id)
         return self._handle
+
+    async def _afind(self) -> JobHandle:
+        from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
+
+        return self._handle or await blocking(self.find)
+
+
+def _time_left(timeout: float | None, began: float) -> float | None:
+    return None if timeout is None else max(began + timeout - monotonic(), 0)
 
 
 class FollowUpJob:
@@ -86,11 +132,11 @@ class FollowUpJob:
         self._job = job
         self._parent = parent
 
-    def result(self, timeout: Seconds | None) -> Any:
+    def result(self, timeout: float | None) -> Any:
         self._refuse_wait_in_parent()
         return self._job.result(timeout)
 
-    async def aresult(self, timeout: Seconds | None) -> Any:
+    async def aresult(self, timeout: float | None) -> Any:
         self._refuse_wait_in_parent()
         return await self._job.aresult(timeout)
 
@@ -105,6 +151,14 @@ class FollowUpJob:
 
     def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
         return self._job.change(timeout, priority, run_now)
+
+    def locate(self, is_late: bool) -> StoredJob | Literal[True] | None:
+        self._refuse_wait_in_parent()
+        return self._job.locate(is_late)
+
+    async def alocate(self, is_late: bool) -> StoredJob | Literal[True] | None:
+        self._refuse_wait_in_parent()
+        return await self._job.alocate(is_late)
 
     def _in_parent(self) -> bool:
         current = running.get()

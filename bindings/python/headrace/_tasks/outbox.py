@@ -132,7 +132,7 @@ class OutboxJob:
 
     def result(self, timeout: Seconds | None) -> Any:
         wait = _Arrival(self.id, timeout)
-        while (id := self._arrived(self._row(wait))) is None:
+        while (id := self._arrived(self._row(wait.is_late))) is None:
             time.sleep(wait.next_pause())
         return StoredJob(self._source, id).result(wait.left())
 
@@ -142,9 +142,19 @@ class OutboxJob:
         from ..aio._calls import blocking  # noqa: PLC0415
 
         wait = _Arrival(self.id, timeout)
-        while (id := await blocking(self._arrived, await self._arow(wait))) is None:
+        while (id := await blocking(self._arrived, await self._arow(wait.is_late))) is None:
             await asyncio.sleep(wait.next_pause())
         return await StoredJob(self._source, id).aresult(wait.left())
+
+    def locate(self, is_late: bool) -> StoredJob | None:
+        id = self._arrived(self._row(is_late))
+        return None if id is None else StoredJob(self._source, id).locate(is_late)
+
+    async def alocate(self, is_late: bool) -> StoredJob | None:
+        from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
+
+        id = await blocking(self._arrived, await self._arow(is_late))
+        return None if id is None else await StoredJob(self._source, id).alocate(is_late)
 
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
         return StoredJob(self._source, self._stored_id).stop(timeout, kill_after)
@@ -155,14 +165,14 @@ class OutboxJob:
     # A wait reads the table only to notice that the job will never arrive. The wait therefore
     # continues if the connection has been closed, or if only one of the two is async.
 
-    def _row(self, wait: _Arrival) -> RowState:
-        if wait.is_late:
+    def _row(self, is_late: bool) -> RowState:
+        if is_late:
             with suppress(Exception):
                 return run(self._db, self._find_row)
         return "PENDING", ""
 
-    async def _arow(self, wait: _Arrival) -> RowState:
-        if wait.is_late:
+    async def _arow(self, is_late: bool) -> RowState:
+        if is_late:
             with suppress(Exception):
                 return await run_async(self._db, self._find_row)
         return "PENDING", ""

@@ -118,6 +118,15 @@ async def blocking(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwarg
     return await settled(_pool.submit(partial(function, *args, **kwargs)))
 
 
+async def blocking_within(seconds: float, call: Callable[[], T]) -> T | None:
+    """Like `blocking()`, but returns `None` after `seconds`, even if the pool is busy."""
+    future = _pool.submit(call)
+    try:
+        return future.result() if await Deadline(seconds).wait(when_done(future)) else None
+    finally:
+        future.cancel()
+
+
 def start_thread(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
     """Starts a long blocking call, which would hold up the pool, on a thread of its own."""
     future: Future[T] = Future()

@@ -7,13 +7,18 @@ from typing import Any
 from .._headrace import Error, JobHandle, JobInfo, Timeout
 from .._types import Seconds
 from ._attempt import Attempt
-from ._calls import Deadline, settled, when_done, without_thread
+from ._calls import Deadline, blocking_within, settled, when_done, without_thread
 
 _UNFINISHED = ("QUEUED", "DELAYED", "ACTIVE")
 
 
 async def job_info(handle: JobHandle, timeout: Seconds = 5.0) -> JobInfo:
     return await without_thread(handle._info_later, handle.info, timeout)
+
+
+async def job_outcomes(handles: list[JobHandle], seconds: float) -> dict[int, Any]:
+    """The async form of `JobHandle._outcomes()`."""
+    return await blocking_within(2 * seconds, lambda: handles[0]._outcomes(handles, seconds)) or {}
 
 
 async def job_result(handle: JobHandle, timeout: Seconds | None = None) -> Any:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from copy import copy
 from typing import Any
 
-from .._headrace import Invalid, Node, NotFound
+from .._headrace import Invalid, Node, NotFound, _to_seconds
 from .._reports import JobList, JobParts
 from .._tasks.jobs import JobRef
 from .._types import Seconds
@@ -286,7 +286,7 @@ class _Handle:
         return self._info()
 
     def result(self, timeout: Seconds | None = None) -> Any:
-        return self._job.result(timeout)
+        return self._job.result(None if timeout is None else _to_seconds(timeout, "timeout"))
 
     def stop(self, timeout: Seconds = 30.0, *, kill_after: Seconds | None = None) -> bool:
         return self._job.stop(timeout, kill_after)

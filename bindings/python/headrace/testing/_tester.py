@@ -7,7 +7,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from .._headrace import JobFailed, Node, RunningJob, Timeout
 from .._task_info import TaskInfo
@@ -185,6 +185,14 @@ class _MemoryJob:
             if job._finished is not None:
                 return _result_of(job)
             await asyncio.sleep(0.001)  # Another coroutine is running the job or one of its parts.
+
+    def locate(self, is_late: bool) -> Literal[True]:
+        self.result(None)
+        return True
+
+    async def alocate(self, is_late: bool) -> Literal[True]:
+        await self.aresult(None)
+        return True
 
     def info(self, timeout: Seconds) -> TaskInfo:
         return self._store.get(self.id)._info()
