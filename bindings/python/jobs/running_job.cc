@@ -6,6 +6,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/events/durable.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/jobs/job_lines.h"
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/jobs/workflows.h"
 #include "nodes/threads/clock.h"
@@ -166,6 +167,14 @@ bool passes_start_check(const Run& run) {
          run.check.passes(runtime::mono_now());
 }
 
+py::object log_message(const Run& run, std::string_view outcome, double seconds) {
+  return from_text(message_of({run.id, run.topic, run.attempt, outcome, seconds}));
+}
+
+py::object write_log_line(const Run& run, int descriptor, std::string_view outcome, double seconds) {
+  return text_or_none(write_line(descriptor, {run.id, run.topic, run.attempt, outcome, seconds}));
+}
+
 std::string repr(const Run& run) {
   return "<headrace.RunningJob " + run.id.hex() + " '" + std::string(run.topic) + "' attempt " +
          std::to_string(run.attempt) + ">";
@@ -227,6 +236,8 @@ void bind_running_job(py::module_& module) {
           "stop_reason",
           [](const Run& run) { return from_reason(run.live ? run.live->stop_reason() : run.last_reason); })
       .def("_may_begin", passes_start_check)
+      .def("_log_message", log_message)
+      .def("_write_log_line", write_log_line)
       .def_readonly("_has_outputs", &Run::has_outputs)
       .def("_on_stop", call_on_stop, py::arg("callback"))
       .def_property_readonly("added", [](const Run& run) { return from_time(run.added); })

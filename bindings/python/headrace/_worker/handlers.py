@@ -8,8 +8,8 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
-import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from time import monotonic
 from typing import Any, Protocol, TypeVar
 
 from .. import _log
@@ -23,6 +23,8 @@ from .memory import format_size, resident_bytes
 T = TypeVar("T")
 Handler = Callable[[RunningJob], T]
 AsyncHandler = Handler[Awaitable[object]]
+
+_WAS_PAUSED = "another worker may have run it while this process was paused"
 
 
 class Budget(Protocol):
@@ -129,14 +131,16 @@ def _abudgeted(handler: AsyncHandler, budget: Budget) -> AsyncHandler:
 
 def _logged(handler: Handler[object], log: JobLogger) -> Handler[object]:
     def run(job: RunningJob) -> object:
-        started = time.monotonic()
-        name = _log_start(job, log)
+        started = monotonic()
+        log(job, "", 0.0)
+        if not job._may_begin():  # Writing the line has released the GIL.
+            raise HandBack(_WAS_PAUSED)
         try:
             result = handler(job)
         except BaseException as error:  # The node logs the traceback.
-            _log_end(name, f"raised {type(original(error)).__name__}", started, log)
+            log(job, _raised(error), monotonic() - started)
             raise
-        _log_end(name, "returned", started, log)
+        log(job, "returned", monotonic() - started)
         return result
 
     return run
@@ -144,27 +148,20 @@ def _logged(handler: Handler[object], log: JobLogger) -> Handler[object]:
 
 def _alogged(handler: AsyncHandler, log: JobLogger) -> AsyncHandler:
     async def run(job: RunningJob) -> object:
-        started = time.monotonic()
-        name = _log_start(job, log)
+        started = monotonic()
+        log(job, "", 0.0)
+        if not job._may_begin():
+            raise HandBack(_WAS_PAUSED)
         try:
             result = await handler(job)
         except BaseException as error:
-            _log_end(name, f"raised {type(original(error)).__name__}", started, log)
+            log(job, _raised(error), monotonic() - started)
             raise
-        _log_end(name, "returned", started, log)
+        log(job, "returned", monotonic() - started)
         return result
 
     return run
 
 
-def _log_start(job: RunningJob, log_info: JobLogger) -> str:
-    """Returns the name of the job in the log."""
-    name = f"job {job.id} at {job.topic}"
-    log_info("worker.job_started", f"{name} started, attempt {job.attempt}")
-    if not job._may_begin():  # Writing the line has released the GIL.
-        raise HandBack("another worker may have run it while this process was paused")
-    return name
-
-
-def _log_end(name: str, outcome: str, started: float, log_info: JobLogger) -> None:
-    log_info("worker.job_ended", f"{name} {outcome} after {time.monotonic() - started:.3f}s")
+def _raised(error: BaseException) -> str:
+    return f"raised {type(original(error)).__name__}"

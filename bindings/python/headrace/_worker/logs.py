@@ -2,22 +2,25 @@
 
 from __future__ import annotations
 
+import io
 import logging
-import os
 import sys
 import threading
-import time
 from collections.abc import Callable
 
 from .. import _log
+from .._headrace import RunningJob
 from .._threads import unpatched
 from .printable import printable
 
-_FORMAT = "%(asctime)s %(levelname)s [%(process)d] %(message)s"
+_FORMAT = "%(asctime)s %(levelname)s [%(process)d] %(message)s"  # Also in jobs/job_lines.cc.
 _logger = logging.getLogger("headrace")
 
-JobLogger = Callable[[str, str], None]
-"""Takes the code and the text of a message of the level INFO."""
+JobLogger = Callable[[RunningJob, str, float], None]
+"""Logs the start or the end of a job at the level INFO.
+
+The arguments are the job, its outcome (empty at the start), and its duration in seconds.
+"""
 
 
 def configure(level: str | None) -> JobLogger | None:
@@ -29,12 +32,29 @@ def configure(level: str | None) -> JobLogger | None:
     _logger.disabled = False
     if level is not None:
         _logger.setLevel(level)
-    log: JobLogger = _log.info
+    log: JobLogger = _log_record
     if not _logger.hasHandlers():
         console = _Console()
         logging.basicConfig(level=level or logging.INFO, format=_FORMAT, handlers=[console])
-        log = console.info
+        log = console.job_logger()
     return log if _logger.isEnabledFor(logging.INFO) else None
+
+
+def _log_record(job: RunningJob, outcome: str, seconds: float) -> None:
+    if outcome:
+        _log.info("worker.job_ended", job._log_message(outcome, seconds))
+    else:
+        _log.info("worker.job_started", job._log_message(outcome, seconds))
+
+
+def _plain_descriptor(stream: object) -> int:
+    """Returns the descriptor to which `stream` passes ASCII text unchanged, or else -1."""
+    if stream is not sys.__stderr__ or not isinstance(stream, io.TextIOWrapper):
+        return -1
+    try:
+        return stream.fileno() if "a".encode(stream.encoding) == b"a" else -1
+    except (OSError, ValueError):  # The stream is closed, or is not a file.
+        return -1
 
 
 class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic in Python 3.10.
@@ -48,7 +68,6 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
         routine = {"member.met", "member.left", "member.back", "member.lost"}
         self.addFilter(lambda record: getattr(record, "headrace_code", None) not in routine)
         self.addFilter(lambda record: not self._is_printed_elsewhere(record))
-        self._prefix = (0, "")  # A time in milliseconds, and the beginning of its lines.
 
     def _is_printed_elsewhere(self, record: logging.LogRecord) -> bool:
         """Whether a handler of the application, such as Django's `console`, prints the record."""
@@ -74,20 +93,40 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
         super().createLock()
         self.lock = unpatched("_thread", "RLock")()  # The jobs run on threads, not on greenlets.
 
-    def info(self, code: str, text: str) -> None:
-        """Writes a line in `_FORMAT`. Two `LogRecord`s would cost more than a quick job does."""
-        if _logger.handlers or logging.root.handlers != [self]:  # A task has set up logging.
-            _log.info(code, text)
-            return
-        if not _logger.isEnabledFor(logging.INFO):
-            return
-        now = time.time_ns() // 1_000_000
-        with self.lock:
-            if self._prefix[0] != now:
-                date = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(now // 1000))
-                self._prefix = (now, f"{date},{now % 1000:03d} INFO [{os.getpid()}] ")
+    def job_logger(self) -> JobLogger:
+        """Returns a logger that makes no `LogRecord` while only this handler would see the record.
+
+        Two records would cost more than a short job does.
+        """
+        root, only_self = logging.root, [self]
+        stream, formatter, filters = self.stream, self.formatter, self.filters.copy()
+        descriptor, lock = _plain_descriptor(stream), self.lock
+
+        def log(job: RunningJob, outcome: str, seconds: float) -> None:
+            if (  # A task may change the set-up at any time.
+                _logger.handlers
+                or _logger.filters
+                or not _logger.propagate
+                or root.handlers != only_self
+                or self.level
+                or self.filters != filters
+                or self.formatter is not formatter
+                or self.stream is not stream
+                or not _logger.isEnabledFor(logging.INFO)
+            ):
+                _log_record(job, outcome, seconds)
+                return
             try:
-                self.stream.write(f"{self._prefix[1]}{printable(text)}\n")
-                self.stream.flush()
+                with lock:
+                    try:
+                        stream.flush()  # The task may have left a line unfinished.
+                        rest = job._write_log_line(descriptor, outcome, seconds)
+                    except OSError:  # The line waits in the stream's buffer, after earlier text.
+                        rest = job._write_log_line(-1, outcome, seconds)
+                    if rest:
+                        stream.write(printable(rest))
+                        stream.flush()
             except Exception:
                 return  # A full disk, or a closed or replaced stream, must not fail the job.
+
+        return log
