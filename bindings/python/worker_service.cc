@@ -8,8 +8,10 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/instances.h"
 #include "bindings/python/node.h"
+#include "core/router/authorize.h"
 #include "nodes/daemon/http/monitor.h"
 #include "nodes/daemon/service_manager.h"
+#include "nodes/runtime/setup.h"
 
 namespace headrace::python {
 
@@ -62,6 +64,11 @@ class WorkerService final {
   std::jthread watcher_;  // The last member, because its thread uses the manager and the node.
 };
 
+void check_may_consume(const NodeObject& node, const std::string& topic) {
+  const auto& credential = runtime::setup_of(node.node->get()).protection.security.credential;
+  if (credential) take(authorize_consumer(*identity_of(credential->certificate), topic));
+}
+
 }  // namespace
 }  // namespace headrace::python
 
@@ -72,6 +79,7 @@ class pybind11::detail::type_caster<headrace::python::WorkerService>
 namespace headrace::python {
 
 void bind_worker_service(py::module_& module) {
+  module.def("_check_may_consume", check_may_consume);
   py::class_<WorkerService>(module, "_Service")
       .def(py::init<>())
       .def("listen", &WorkerService::listen)

@@ -9,6 +9,7 @@ from ._types import Seconds
 
 __all__ = [
     "_Service",
+    "_check_may_consume",
     "_complete_address",
     "_open_supervised",
     "_options_to_join",
@@ -29,6 +30,9 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
 
 def _recommend_leaf(node: Node, /) -> str | None:
     """Returns the advice to use leaves if the node sees too many members."""
+
+def _check_may_consume(node: Node, topic: str, /) -> None:
+    """Raises `Forbidden` if the node's credential does not cover the topic."""
 
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(

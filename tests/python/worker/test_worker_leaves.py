@@ -112,9 +112,24 @@ def test_a_worker_with_the_role_worker_works_and_says_what_it_cannot_do(site, se
         assert response.status == 200
 
     assert "--burst must count" in site.run("leaf_app:app", "--burst", *options).stderr
-    other_topics = site.run("worker_app:app", "--processes=1", *options)
-    assert other_topics.returncode == 1
-    assert "has the role worker for 'farm'" in other_topics.stderr
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("task_options", ["", "max_attempts=2"])
+def test_a_task_outside_the_topics_of_the_credential_gets_one_message(site, secure, task_options):
+    hub, limited = secure
+    (site.folder / "mixed.py").write_text(
+        "import headrace\napp = headrace.App('farm')\n"
+        "@app.task(schedule='0 3 * * *')\ndef feed(): ...\n"
+        f"@app.task(name='pay.out', {task_options})\nasync def pay(): ...\n"
+    )
+    done = site.run("mixed:app", "--processes=2", "--node", hub.endpoint, "--credential", limited)
+    assert done.returncode == 1
+    assert done.stderr == (
+        "headrace worker: the credential 'farm' has the role worker for 'farm', so it may not "
+        "consume the jobs at 'pay.out'\n"
+    )
+    assert "farm.feed" not in hub.schedules
 
 
 def test_a_shell_worker_passes_on_the_text_of_a_credential_with_the_role_worker(secure):

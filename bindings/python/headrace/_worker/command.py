@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 from .. import _log
 from .._connect import connect
-from .._headrace import Error, Forbidden, Invalid, Node
+from .._headrace import Error, Forbidden, Invalid, Node, _check_may_consume
 from .._tasks.app import App
 from .._tasks.queues import create_missing
 from . import logs, reloader
@@ -156,6 +156,8 @@ def _run(
     with Signals(signal.SIGCHLD) as signals, node, service.watching(node):
         service.set_trouble("the worker has not started its processes yet")
         node._warn_of_unprotected_authority()
+        for topic in app.tasks:  # Otherwise each child would fail with a traceback.
+            _check_may_consume(node, topic)
         if options.burst and child_keywords["leaf"]:
             _check_may_count_jobs(node)
         _create_queues(options, app, node)
