@@ -144,6 +144,20 @@ def test_a_celery_chord_is_measured() -> None:
     assert figures["baseline"] == "Celery chord" and figures["ratio"] > 0
 
 
+@pytest.mark.long
+def test_tasks_are_measured_beside_celery() -> None:
+    if not shutil.which("redis-server") or importlib.util.find_spec("celery") is None:
+        pytest.skip("needs the package redis-server and the Python package celery[redis]")
+    done = bench(f"--python={sys.executable}", "--celery", "--count", "20", "--json", what="tasks")
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    for row, count in {"batch": 20, "one_by_one": 10, "round_trip": 5}.items():
+        ours, theirs = figures[f"{row}_per_s"], figures[f"{row}_celery_per_s"]
+        assert figures[f"{row}_ratio"] == pytest.approx(ours / theirs) and ours > 0
+        assert figures[f"{row}_count"] == count
+    assert "pass only one" in bench("--celery", "--traced", what="tasks").stderr
+
+
 SMALL_HEADLINE = [f"--python={sys.executable}", "--shrink", "500", "--rounds", "1", "--json"]
 
 

@@ -174,8 +174,10 @@ int run_tasks(const cli::Arguments& arguments) {
   options.add()("python", cli::text_value("PROGRAM"),
                 "The interpreter. Default: that of build/venv, or else python3.");
   options.add()("traced", "Measure only a traced task, beside a plain task and a task that calls the OpenTelemetry SDK itself. Needs opentelemetry-sdk.");
+  options.add()("celery", "Measure only how fast a program gets the results of tasks, beside Celery. --count is then the size of a batch, by default 2000. Needs redis-server and the Python package celery[redis].");
   add_directory(options);
   options.example("headrace bench tasks --processes 2");
+  options.example("headrace bench tasks --celery --processes 2");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("count", given.count);
@@ -183,6 +185,8 @@ int run_tasks(const cli::Arguments& arguments) {
   given.interpreter = options.text_or_empty("python");
   given.directory = options.text("dir");
   given.traced = options.has("traced");
+  given.celery = options.has("celery");
+  if (given.celery && !options.given("count")) given.count = kUsualCountBesideCelery;
   return finish(options, reader, checked(given), measure_tasks);
 }
 

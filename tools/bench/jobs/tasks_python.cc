@@ -29,6 +29,8 @@ Result<nlohmann::json> run_task_program(const char* role, const TasksOptions& op
 }  // namespace
 
 Result<TasksOptions> checked(TasksOptions options) {
+  if (options.celery && options.traced)
+    return fail(Code::kInvalid, "--celery and --traced are separate measurements; pass only one");
   if (options.interpreter.empty()) options.interpreter = usual_interpreter();
   return in_range("count", options.count, 1, 1'000'000)
       .and_then([&] { return in_range("processes", options.processes, 1, 64); })
@@ -37,6 +39,7 @@ Result<TasksOptions> checked(TasksOptions options) {
 }
 
 Result<nlohmann::json> measure_tasks(const TasksOptions& options, const Progress& progress) {
+  if (options.celery) return run_task_program("celery", options, progress);
   return run_task_program(options.traced ? "traced" : "producer", options, progress);
 }
 

@@ -12,12 +12,16 @@
 
 namespace headrace::bench {
 
+// The default count beside Celery, which keeps the measurement under a minute.
+inline constexpr std::uint32_t kUsualCountBesideCelery = 2'000;
+
 struct TasksOptions {
   std::uint32_t count = 100'000;  // The jobs in the queue when a worker starts.
   std::uint32_t processes = 1;
   std::filesystem::path directory;
   std::string interpreter;  // If empty, usual_interpreter() is used.
   bool traced = false;      // Measures the cost of OpenTelemetry instead.
+  bool celery = false;      // Measures tasks and their results beside Celery instead.
 };
 
 Result<TasksOptions> checked(TasksOptions options);

@@ -10,12 +10,14 @@ import importlib.util
 import json
 import os
 import select
+import shutil
 import signal
+import socket
 import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from types import ModuleType
@@ -79,6 +81,16 @@ def plain(number: int, text: str) -> None:
     context.detach(token)
     span.end()
 """
+# Celery has its default settings, as Headrace's worker has.
+CELERY_APP = """
+import celery
+
+app = celery.Celery("bench", broker="{url}", backend="{url}")
+
+@app.task
+def increment(number: int) -> int:
+    return number + 1
+"""
 TRACEPARENT = "00-5f2c81d07a9e4b36a1c8e03d94b7f652-3e9a60c4d1b8f275-01"
 # A handler without an App, which reads the same parameters.
 BARE_WORKER = """
@@ -105,6 +117,11 @@ print(time.monotonic() - began)
 ARGUMENTS = (1, "x" * 100)
 BATCH = 1000
 SCRIPT_RUNS = 3
+ROUNDS_BESIDE_CELERY = 3
+PATIENCE = 60  # The seconds that a start or a result may take.
+
+Loop = Callable[[range], list[int]]
+"""Enqueues a task for each number, and returns the results."""
 
 
 def own(folder: Path) -> None:
@@ -303,6 +320,107 @@ def compare_traced(tasks: ModuleType, count: int, processes: int, folder: Path) 
     print(json.dumps(figures), flush=True)
 
 
+@contextmanager
+def redis_server(folder: Path) -> Iterator[str]:
+    """Yields the URL of a new Redis that writes nothing to disk, which is its fastest setting."""
+    with socket.socket() as reserved:  # Only a server with SO_REUSEADDR can take the port.
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind(("127.0.0.1", 0))
+        host, port = reserved.getsockname()
+        command = ["redis-server", "--bind", host, "--port", str(port), "--dir", str(folder)]
+        with running([[*command, "--save", ""]], folder / "redis.log"):
+            deadline = time.monotonic() + PATIENCE
+            while time.monotonic() < deadline:
+                with socket.socket() as probe:
+                    if probe.connect_ex((host, port)) == 0:
+                        break
+                time.sleep(0.02)
+            else:
+                sys.exit("Redis has not started")
+            yield f"redis://{host}:{port}/0"
+
+
+def headrace_loops(task: headrace.Task[[int], int]) -> dict[str, Loop]:
+    def results(jobs: list[Any]) -> list[int]:
+        return [job.result(PATIENCE) for job in jobs]
+
+    return {
+        "batch": lambda numbers: results(task.enqueue_many((n,) for n in numbers)),
+        "one_by_one": lambda numbers: results([task.enqueue(n) for n in numbers]),
+        "round_trip": lambda numbers: [task.enqueue(n).result(PATIENCE) for n in numbers],
+    }
+
+
+def celery_loops(task: Any, group: Any) -> dict[str, Loop]:
+    def results(jobs: list[Any]) -> list[int]:
+        return [job.get(PATIENCE) for job in jobs]
+
+    return {
+        "batch": lambda numbers: group(task.s(n) for n in numbers)().get(PATIENCE),
+        "one_by_one": lambda numbers: results([task.delay(n) for n in numbers]),
+        "round_trip": lambda numbers: [task.delay(n).get(PATIENCE) for n in numbers],
+    }
+
+
+def checked_rate(loop: Loop, count: int) -> float:
+    began = time.monotonic()
+    results = loop(range(count))
+    seconds = time.monotonic() - began
+    if results != list(range(1, count + 1)):
+        sys.exit("a task has a wrong result")
+    return count / seconds
+
+
+def take_turns(systems: dict[str, dict[str, Loop]], counts: dict[str, int]) -> dict[str, float]:
+    """Returns the median rate of each loop in each system, and the ratios of the medians."""
+    figures: dict[str, float] = {}
+    for done, (row, count) in enumerate(counts.items(), 1):
+        rates: dict[str, list[float]] = {name: [] for name in systems}
+        for loops in systems.values():
+            checked_rate(loops[row], min(count, 100))  # Connects, and loads the modules.
+        for _ in range(ROUNDS_BESIDE_CELERY):
+            for name, loops in systems.items():
+                rates[name].append(checked_rate(loops[row], count))
+        ours, theirs = (statistics.median(rates[name]) for name in ("headrace", "celery"))
+        figures |= {f"{row}_per_s": ours, f"{row}_celery_per_s": theirs}
+        figures |= {f"{row}_ratio": ours / theirs, f"{row}_count": count}
+        print(done / (len(counts) + 1), flush=True)
+    return figures
+
+
+def compare_with_celery(tasks: ModuleType, count: int, processes: int, folder: Path) -> None:
+    if not all(map(importlib.util.find_spec, ("celery", "redis"))):
+        sys.exit(f"{sys.executable} lacks Celery; install it with `pip install 'celery[redis]'`")
+    if shutil.which("redis-server") is None:
+        sys.exit("cannot find redis-server; install it with `apt install redis-server`")
+    # These variables would override the benchmark's own server.
+    for variable in [name for name in os.environ if name.startswith("CELERY_")]:
+        del os.environ[variable]
+    celery = importlib.import_module("celery")  # The type checker runs without this package.
+    command = [sys.executable, "-m", "celery", "-A", "bench_celery", "worker", "-l", "INFO"]
+    counts = {"batch": count, "one_by_one": max(1, count // 2), "round_trip": max(1, count // 4)}
+    with ExitStack() as stack:
+        url = stack.enter_context(redis_server(folder))
+        (folder / "bench_celery.py").write_text(CELERY_APP.format(url=url))
+        theirs = importlib.import_module("bench_celery")
+        stack.enter_context(running([[*command, "-c", str(processes)]], folder / "celery.log"))
+        stack.enter_context(running([worker_command(processes)], folder / "log"))
+        systems = {
+            "headrace": headrace_loops(tasks.increment),
+            "celery": celery_loops(theirs.increment, celery.group),
+        }
+        figures = take_turns(systems, counts)
+        redis_version = theirs.app.backend.client.info()["redis_version"]
+    parameters = {
+        "rounds": ROUNDS_BESIDE_CELERY,
+        "log": "each job at INFO, to a file",
+        "headrace_store": "synced to disk",
+        "celery_store": f"Redis {redis_version} over TCP, no persistence",
+        "celery_worker": f"Celery {celery.__version__}, default settings",
+    }
+    print(json.dumps(figures | parameters), flush=True)
+
+
 role, count, processes, folder = sys.argv[1:]
 if role == "owner":
     own(Path(folder))
@@ -310,6 +428,7 @@ else:
     measure = {
         "workflow": run_workflow,
         "traced": compare_traced,
+        "celery": compare_with_celery,
         "start": compare_starts,
         "producer": produce,
     }[role]
