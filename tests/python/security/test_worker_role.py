@@ -14,6 +14,7 @@ from waiting import wait_for
 # ruff: noqa: F811 - the tests take the imported fixture as an argument
 
 REFUSAL = "the credential 'farm' has the role worker for 'shop', so it may not "
+RETAINED_SHARE = 4096
 
 BUSY_LEAF = """
 import headrace, sys, time
@@ -79,6 +80,40 @@ def test_a_worker_runs_the_jobs_of_its_topics_and_is_refused_elsewhere(machines,
         assert [row["name"] for row in json.loads(listed.stdout)] == ["anvil"]
     assert show(machines, daemon, foreign)["state"] == "QUEUED"
     assert machines.command(daemon, "job", "count", "--topic", "pay.out").strip() == "1"
+
+
+@pytest.mark.ci
+def test_a_worker_cannot_name_a_schedule_so_that_its_runs_get_the_ids_of_another(
+    machines, daemon, farm
+):
+    # The two names have the same 64-bit FNV-1a hash, from which the IDs of runs follow.
+    taken, colliding = "shop.b0apaa0q1aaA00aa", "shop.cZi0lejL0gzG6Iee"
+    with headrace.Node(join=daemon.endpoint, credential=farm) as node:
+        node.wait_ready(DEADLINE)
+        node.schedules[taken].set("@yearly", job="shop.order")
+        with pytest.raises(headrace.Forbidden, match=REFUSAL + "use a name that has the hash of"):
+            node.schedules[colliding].set("@yearly", job="shop.order")
+        assert colliding not in node.schedules
+        node.schedules[colliding + "e"].set("@yearly", job="shop.order")
+
+
+@pytest.mark.ci
+def test_the_retained_events_of_a_handler_count_for_the_share_of_the_worker(machines, daemon, farm):
+    def retain(job):
+        for number in range(*job.params["numbers"]):
+            job.publish(f"shop.price{number}", {"cents": 1}, retain=True)
+
+    with headrace.Node(join=daemon.endpoint, credential=farm) as node:
+
+        def run_job(*numbers):
+            node.jobs.add("shop.retain", {"numbers": numbers}, max_attempts=1).result(DEADLINE)
+
+        node.consumer("shop.retain")(retain)
+        node.wait_ready(DEADLINE)
+        run_job(RETAINED_SHARE)
+        with pytest.raises(headrace.JobFailed, match="'farm' has used up its share"):
+            run_job(RETAINED_SHARE, RETAINED_SHARE + 1)
+        run_job(1)  # A topic that the credential already holds needs no further share.
 
 
 @pytest.mark.ci

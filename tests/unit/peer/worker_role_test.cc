@@ -333,6 +333,43 @@ TEST_CASE("A worker cannot pose as a member or as the leaf of another credential
   }
 }
 
+TEST_CASE("A store refuses a leaf whose name could imitate a credential in the log of changes") {
+  Farm w;
+  const std::string name = GENERATE("picker", "picker (admin)", "picker\nadmin", "picker\x7f");
+  NodeAdvert advert;
+  advert.credential = "farm";
+  advert.credential_key = credential()->key;
+  advert.stated_level = kProtocolLevel;
+  const auto about = std::make_shared<wire::Description>();
+  about->name = name;
+  wire::LeafHello hello{1, w.leaf.peer->config().leaf_key, {}, encode_advert(advert)};
+  hello.self.id = w.leaf.id();
+  hello.self.numbers.incarnation = w.leaf.peer->config().incarnation + 1;
+  hello.self.about = about;
+  hello.self.advert_version = 1;
+  auto head = w.head(w.leaf, w.store);
+  head.sender_incarnation = hello.self.numbers.incarnation;
+  const Bytes greeting = PeerWorld::framed(head, {wire::encode_leaf(hello)});
+  const auto before = w.count("leaf_messages_refused_total");
+  w.store.peer->on_frame(w.now, wire::Lane::kControl, "new", greeting, {}, credential());
+  CHECK(w.count("leaf_messages_refused_total") - before == (name == "picker" ? 0 : 1));
+}
+
+TEST_CASE("Only a member can make a store wait for a durable registration that it announces") {
+  Farm w;
+  auto& member = w.add(3, false);
+  w.meet();
+  w.advance(Millis{5000});
+  call::Transact publish{.items = event_item({.topic = "shop.paid", .require = 1})};
+  wire::Writer(publish.announced).id(member.id()).text("missing").u64(1);
+  const auto before = w.now.mono;
+  const auto refusal = outcome_of(w.forge(publish));
+  CHECK_THAT(refusal, Contains("durable registration"));
+  CHECK(w.now.mono == before);
+  CHECK_FALSE(w.call_at(member, publish));
+  CHECK(w.now.mono > before);
+}
+
 TEST_CASE("A worker's list of members has only the stores and the asked node") {
   Farm w;
   auto& asked = w.add(3, false);
