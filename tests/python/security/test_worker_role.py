@@ -90,11 +90,11 @@ def test_a_worker_cannot_name_a_schedule_so_that_its_runs_get_the_ids_of_another
     taken, colliding = "shop.b0apaa0q1aaA00aa", "shop.cZi0lejL0gzG6Iee"
     with headrace.Node(join=daemon.endpoint, credential=farm) as node:
         node.wait_ready(DEADLINE)
-        node.schedules[taken].set("@yearly", job="shop.order")
+        node.schedules.set(taken, "@yearly", job="shop.order")
         with pytest.raises(headrace.Forbidden, match=REFUSAL + "use a name that has the hash of"):
-            node.schedules[colliding].set("@yearly", job="shop.order")
+            node.schedules.set(colliding, "@yearly", job="shop.order")
         assert colliding not in node.schedules
-        node.schedules[colliding + "e"].set("@yearly", job="shop.order")
+        node.schedules.set(colliding + "e", "@yearly", job="shop.order")
 
 
 @pytest.mark.ci
