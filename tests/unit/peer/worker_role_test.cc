@@ -114,6 +114,32 @@ struct Farm : PeerWorld {
     send_as_leaf(leaf, store, {bytes});
   }
 
+  // Greets the store over a new connection with the worker's credential, as the next incarnation of
+  // `claimed`. Returns the store's warning, which is empty if the store accepts the greeting.
+  std::string greet_as(const TestPeer& claimed, const std::string& name, const Bytes& leaf_key,
+                       const std::optional<trust::Key>& credential_key) {
+    NodeAdvert advert;
+    advert.cores = 1;  // Without cores, an advert has none of the later fields.
+    advert.credential = "farm";
+    advert.stated_level = kProtocolLevel;
+    advert.credential_key = credential_key;
+    const auto about = std::make_shared<wire::Description>();
+    about->name = name;
+    auto from = head(claimed, store);
+    wire::LeafHello hello{1, leaf_key, {}, encode_advert(advert)};
+    hello.self.id = claimed.id();
+    hello.self.numbers.incarnation = ++from.sender_incarnation;
+    hello.self.about = about;
+    hello.self.advert_version = 1;
+    const Bytes greeting = framed(from, {wire::encode_leaf(hello)});
+    const auto before = count("leaf_messages_refused_total");
+    store.notes.clear();
+    store.peer->on_frame(now, wire::Lane::kControl, "new", greeting, {}, credential());
+    settle();
+    REQUIRE(count("leaf_messages_refused_total") == before + store.notes.size());
+    return store.notes.empty() ? "" : store.notes.back();
+  }
+
   JobId add_job(NewJob job) {
     return call_at(store, call::AddJobs{.jobs = {std::move(job)}}).value().ids.at(0);
   }
@@ -311,48 +337,21 @@ TEST_CASE("A worker cannot pose as a member or as the leaf of another credential
   CHECK(w.store.peer->owner()->counts().unfinished == 0);
 
   // It greets with the victim's ID, and then with the victim's keys too.
-  for (const auto& key : {credential()->key, other.identity->key}) {
-    NodeAdvert advert;
-    advert.credential = "farm";
-    advert.stated_level = kProtocolLevel;
-    advert.credential_key = key;
-    const auto incarnation = victim.peer->config().incarnation + 1;
-    wire::LeafHello hello{1, other.peer->config().leaf_key, {}, encode_advert(advert)};
-    hello.self.id = victim.id();
-    hello.self.numbers.incarnation = incarnation;
-    const auto about = std::make_shared<wire::Description>();
-    about->name = "impostor";
-    hello.self.about = about;
-    hello.self.advert_version = 1;
-    auto head = w.head(victim, w.store);
-    head.sender_incarnation = incarnation;
-    const Bytes greeting = PeerWorld::framed(head, {wire::encode_leaf(hello)});
-    const auto before = w.count("leaf_messages_refused_total");
-    w.store.peer->on_frame(w.now, wire::Lane::kControl, "new", greeting, {}, credential());
-    CHECK(w.count("leaf_messages_refused_total") == before + 1);
-  }
+  const Bytes& leaf_key = other.peer->config().leaf_key;
+  CHECK_THAT(w.greet_as(victim, "impostor", leaf_key, credential()->key),
+             Contains("ID does not follow from its keys"));
+  CHECK_THAT(w.greet_as(victim, "impostor", leaf_key, other.identity->key),
+             Contains("names another credential"));
 }
 
 TEST_CASE("A store refuses a leaf whose name could imitate a credential in the log of changes") {
   Farm w;
-  const std::string name = GENERATE("picker", "picker (admin)", "picker\nadmin", "picker\x7f");
-  NodeAdvert advert;
-  advert.credential = "farm";
-  advert.credential_key = credential()->key;
-  advert.stated_level = kProtocolLevel;
-  const auto about = std::make_shared<wire::Description>();
-  about->name = name;
-  wire::LeafHello hello{1, w.leaf.peer->config().leaf_key, {}, encode_advert(advert)};
-  hello.self.id = w.leaf.id();
-  hello.self.numbers.incarnation = w.leaf.peer->config().incarnation + 1;
-  hello.self.about = about;
-  hello.self.advert_version = 1;
-  auto head = w.head(w.leaf, w.store);
-  head.sender_incarnation = hello.self.numbers.incarnation;
-  const Bytes greeting = PeerWorld::framed(head, {wire::encode_leaf(hello)});
-  const auto before = w.count("leaf_messages_refused_total");
-  w.store.peer->on_frame(w.now, wire::Lane::kControl, "new", greeting, {}, credential());
-  CHECK(w.count("leaf_messages_refused_total") - before == (name == "picker" ? 0 : 1));
+  const auto greet = [&](const char* name) {
+    return w.greet_as(w.leaf, name, w.leaf.peer->config().leaf_key, credential()->key);
+  };
+  CHECK_THAT(greet(GENERATE("picker (admin)", "picker\nadmin", "picker\x7f")),
+             Contains("name has a space or a control character"));
+  CHECK(greet("picker").empty());
 }
 
 TEST_CASE("Only a member can make a store wait for a durable registration that it announces") {
