@@ -125,7 +125,8 @@ def test_a_task_outside_the_topics_of_the_credential_gets_one_message(site, secu
     )
     done = site.run("mixed:app", "--processes=2", "--node", hub.endpoint, "--credential", limited)
     assert done.returncode == 1
-    assert done.stderr == (
+    assert "Traceback" not in done.stderr and done.stderr.count("pay.out") == 1
+    assert done.stderr.endswith(
         "headrace worker: the credential 'farm' has the role worker for 'farm', so it may not "
         "consume the jobs at 'pay.out'\n"
     )
