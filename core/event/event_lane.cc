@@ -1,6 +1,7 @@
 #include "core/event/event_lane.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "core/base/check.h"
@@ -10,6 +11,7 @@
 #include "headrace/limits/events.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/shared_memory.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace {
 namespace {
@@ -21,6 +23,22 @@ constexpr std::size_t kOvershoot = 4096;
 constexpr unsigned kLooks = 2;
 constexpr std::size_t kPieceFieldBytes = 40;
 constexpr Millis kSilence{5'000};  // a piece on a link of half a megabit a second
+
+constexpr std::size_t kLargeEventBytes = limits::kBatchBytes / 2;
+// One frame is on its way while the receiver answers the other.
+constexpr std::size_t kPiecesPerFastFrame = limits::kPiecesUnderWay / 2;
+constexpr std::size_t kGatheredBytes = kPiecesPerFastFrame * limits::kChunkBytes;
+
+// Memory for a frame with so many bytes of payloads. Growing the frame later would copy them.
+Bytes memory_for(std::size_t payload_bytes) {
+  Bytes memory;
+  memory.reserve(payload_bytes + kOvershoot);
+  return memory;
+}
+
+bool has_capacity(const Bytes& frame, std::size_t size) {
+  return size + kLaneHeadBytes <= frame.capacity();
+}
 
 }  // namespace
 
@@ -49,8 +67,8 @@ bool EventLane::passes(std::string_view topic, std::size_t cost) const {
 }
 
 // The open frame, with so much room for what is to be added.
-EventLane::Frame& EventLane::frame(std::size_t room) {
-  if (frames_.empty() || !frames_.back().open) open_frame(room);
+EventLane::Frame& EventLane::frame(std::string_view topic, std::size_t room) {
+  if (frames_.empty() || frames_.back().takes != Takes::kEvents) choose_frame(topic, room);
   Frame& frame = frames_.back();
   if (frame.bytes.size() - frame.end < room) {
     frame.bytes.resize(std::max(frame.end + room, std::min(2 * frame.end, limits::kBatchBytes)));
@@ -58,29 +76,56 @@ EventLane::Frame& EventLane::frame(std::size_t room) {
   return frame;
 }
 
-[[gnu::noinline]] void EventLane::open_frame(std::size_t room) {
-  Frame& frame = frames_.emplace_back();
+// A receiver's queue is charged for the whole frame of an event. So only the large events of one
+// topic share a large frame.
+[[gnu::noinline]] void EventLane::choose_frame(std::string_view topic, std::size_t room) {
+  bool gather = false;
+  if (room >= kLargeEventBytes && room <= kGatheredBytes / 2 && speed_.was_fast()) {
+    const auto hash = std::hash<std::string_view>()(topic);
+    const bool repeats = std::exchange(gathered_topic_, hash) == hash;
+    if (repeats && gathers() && has_capacity(frames_.back().bytes, frames_.back().end + room)) return;
+    gather = repeats && window.outstanding() > limits::kLaneWindowBytes / 2;
+  } else {
+    gathered_topic_ = 0;
+  }
+  if (gather) return open_frame(Takes::kLargeEvents, memory_for(kGatheredBytes), room);
   const auto expected = std::max(room, expect_);
+  Bytes memory;
   if (expected >= limits::kBatchBytes && !spare_.empty()) {
-    frame.bytes = std::move(spare_.back());
+    memory = std::move(spare_.back());
     spare_.pop_back();
   }
-  const auto size = opening_.size() + expected;
+  open_frame(Takes::kEvents, std::move(memory), expected);
+}
+
+void EventLane::open_frame(Takes takes, Bytes memory, std::size_t room) {
+  if (!frames_.empty()) close(frames_.back());
+  Frame& frame = frames_.emplace_back();
+  frame.bytes = std::move(memory);
+  const auto size = opening_.size() + room;
   frame.bytes.reserve(size + kLaneHeadBytes);
   if (frame.bytes.size() < size) frame.bytes.resize(size);
   opening_.copy(frame.bytes.data(), opening_.size());
   frame.end = opening_.size();
-  frame.open = true;
+  frame.takes = takes;
   frame.lane = window.use(0);
   bytes_ += frame.end;
 }
 
-void EventLane::added(Frame& frame, std::size_t size) {
+void EventLane::count(Frame& frame, std::size_t size) {
   frame.end += size;
   frame.lane.size += size;
   frame.lane.patience = std::max(frame.lane.patience, patience);
   window.use(size);
   bytes_ += size;
+}
+
+void EventLane::added(Frame& frame, std::size_t size) {
+  count(frame, size);
+  if (frame.takes == Takes::kLargeEvents) {
+    if (!has_capacity(frame.bytes, frame.end + size)) close(frame);
+    return;
+  }
   expect_ = frame.end;
   if (frame.end < limits::kBatchBytes) return;
   // The next one closes with the event that reaches the size, too: most are small, and need no
@@ -90,15 +135,19 @@ void EventLane::added(Frame& frame, std::size_t size) {
 }
 
 [[gnu::noinline]] void EventLane::close(Frame& frame) {
-  if (!frame.open) return;
+  if (!frame.is_open()) return;
   frame.bytes.resize(frame.end);
   wire::close_event_frame(frame.bytes, opening_.size(), frame.lane, frame.references);
   bytes_ += frame.bytes.size() - frame.end;
-  frame.open = false;
+  frame.takes = Takes::kNothing;
+}
+
+void EventLane::stop_gathering() {
+  if (gathers()) close(frames_.back());
 }
 
 [[gnu::flatten]] BytesView EventLane::add(const wire::EventMessage& event) {
-  Frame& frame = this->frame(cost(event));
+  Frame& frame = this->frame(event.topic, cost(event));
   const auto begin = frame.end;
   char* const at = frame.bytes.data() + begin;
   const auto size = static_cast<std::size_t>(encode_at(at, event) - at);
@@ -107,8 +156,8 @@ void EventLane::added(Frame& frame, std::size_t size) {
   return BytesView(frame.bytes).substr(begin, size);
 }
 
-[[gnu::flatten]] void EventLane::add_encoded(BytesView message) {
-  Frame& frame = this->frame(message.size());
+[[gnu::flatten]] void EventLane::add_encoded(std::string_view topic, BytesView message) {
+  Frame& frame = this->frame(topic, message.size());
   message.copy(frame.bytes.data() + frame.end, message.size());
   ++frame.events;
   added(frame, message.size());
@@ -122,13 +171,14 @@ void EventLane::add(const wire::EventMessage& event, const PayloadCopy& payload)
   wire::EventMessage named = event;
   named.blob = event.seq;
   named.payload = {};
-  frame(cost(named)).references.push_back({named.blob, payload->block});
+  frame(named.topic, cost(named)).references.push_back({named.blob, payload->block});
   add(named);
   window.use(std::min<std::uint64_t>(payload->block.size, limits::kSharedWindowBytes));
   referenced_.emplace_back(window.used(), payload);
 }
 
-void EventLane::drop_released() {
+void EventLane::on_released(MonoTime now) {
+  speed_.on_released(window.released(), now);
   while (!referenced_.empty() && referenced_.front().first <= window.released()) {
     referenced_.pop_front();
   }
@@ -198,24 +248,35 @@ bool EventLane::admits_next(MonoTime now) {
   return admitted;
 }
 
+// The frame can leave at any time, so a piece never waits for the next one.
+void EventLane::add_piece(EventWaiting& next) {
+  const auto& event = next.parcel->event;
+  const auto rest = event.payload.substr(next.sent);
+  const auto piece = rest.substr(0, limits::kChunkBytes);
+  const auto takes_piece = [&](const Frame& frame) {
+    return frame.takes == Takes::kPieces &&
+           has_capacity(frame.bytes, frame.end + kPieceFieldBytes + piece.size());
+  };
+  if (frames_.empty() || !takes_piece(frames_.back())) {
+    const std::size_t pieces = speed_.was_fast() ? kPiecesPerFastFrame : 1;
+    open_frame(Takes::kPieces, memory_for(std::min(rest.size(), pieces * limits::kChunkBytes)), 0);
+  }
+  Frame& frame = frames_.back();
+  encode(frame.bytes, wire::BlobPiece{event.seq, next.sent, event.payload.size(), piece});
+  count(frame, frame.bytes.size() - frame.end);
+  expect_ = 0;  // The frame of the payload's event would clear this much memory first.
+  pieces_.push_back(window.used());
+  next.sent += piece.size();
+  backlog_.on_sent(piece.size(), false);
+}
+
 std::optional<EventWaiting> EventLane::add_next() {
   EventWaiting& next = backlog_.next();
   wire::EventMessage event = next.parcel->event;
   event.extras = next.extras;
   if (needs_pieces(next)) {
     if (next.sent < event.payload.size()) {
-      const auto piece = event.payload.substr(next.sent, limits::kChunkBytes);
-      expect_ = 0;  // A new frame would clear this much memory first.
-      Frame& frame = this->frame(0);
-      frame.bytes.resize(frame.end);
-      // Without room for the lane's head, closing the frame would copy the piece again.
-      frame.bytes.reserve(frame.end + kPieceFieldBytes + piece.size() + kLaneHeadBytes);
-      encode(frame.bytes, wire::BlobPiece{event.seq, next.sent, event.payload.size(), piece});
-      added(frame, frame.bytes.size() - frame.end);
-      expect_ = 0;
-      pieces_.push_back(window.used());
-      next.sent += piece.size();
-      backlog_.on_sent(piece.size(), false);
+      add_piece(next);
       return std::nullopt;
     }
     event.blob = event.seq;
@@ -251,7 +312,7 @@ EventFrameOut EventLane::take() {
 
 void EventLane::put_back(EventFrameOut frame, MonoTime now) {
   bytes_ += frame.bytes.size();
-  frames_.push_front({std::move(frame.bytes), 0, {}, frame.events, false});
+  frames_.push_front({std::move(frame.bytes), 0, {}, frame.events, Takes::kNothing});
   if (!refused_since_) refused_since_ = now;
 }
 
@@ -261,6 +322,7 @@ std::uint64_t EventLane::clear() {
   frames_.clear();
   bytes_ = 0;
   pieces_.clear();
+  speed_ = {};
   stop_sharing();
   backlog_.rewind();
   return events;

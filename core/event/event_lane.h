@@ -11,15 +11,21 @@
 // If the node has mapped this node's pool, a payload in the pool goes as a reference instead, whatever
 // its size. The window is charged for the payload, and the lane holds it until the window releases it.
 // References that replace pieces pass through the backlog too, and leave room for other events.
+//
+// On a fast link (LinkSpeed), two pieces share a frame. Large events of one topic also gather in one
+// frame, if half a window of unreleased bytes is ahead of them. That frame waits until it is full,
+// another kind of event follows, or EventSender calls stop_gathering().
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "core/event/event_backlog.h"
+#include "core/event/link_speed.h"
 #include "core/flow/byte_window.h"
 #include "core/wire/event.h"
 #include "core/wire/frame.h"
@@ -71,13 +77,15 @@ class EventLane final {
   // `event` must fit. Returns the encoded message, for add_encoded() of other lanes, until the next
   // call.
   BytesView add(const wire::EventMessage& event);
-  void add_encoded(BytesView message);
+  void add_encoded(std::string_view topic, BytesView message);
   // Like add(), but sends a reference if it can. `payload` is a copy of the event's, or null.
   void add(const wire::EventMessage& event, const PayloadCopy& payload);
   bool sends_reference(const PayloadCopy& payload) const {
     return shares && payload && payload->in_pool();
   }
-  void drop_released();  // The payloads whose references have left the window.
+  // After each state. Drops the payloads whose references have left the window.
+  void on_released(MonoTime now);
+  bool is_fast(MonoTime now) const { return speed_.is_fast(now); }
   void stop_sharing();
 
   // Puts an event behind those of its topic that wait. It must be one in pieces, or lines_up() say
@@ -100,6 +108,11 @@ class EventLane final {
   void add_mark(const wire::LaneMark& mark);
 
   bool empty() const { return frames_.empty(); }
+  bool gathers() const { return !empty() && frames_.back().takes == Takes::kLargeEvents; }
+  void stop_gathering();
+  bool has_frame_to_send() const {
+    return !empty() && frames_.front().takes != Takes::kLargeEvents;
+  }
   std::size_t bytes() const { return bytes_; }  // that wait for the socket
   EventFrameOut take();                         // not when empty()
   void put_back(EventFrameOut frame, MonoTime now);
@@ -130,22 +143,29 @@ class EventLane final {
   void invariants() const;  // see core/base/invariant.h
 
  private:
+  // What may still be added to a frame.
+  enum class Takes : std::uint8_t { kNothing, kEvents, kLargeEvents, kPieces };
   struct Frame {
+    bool is_open() const { return takes != Takes::kNothing; }
+
     // While it is open, longer than what is in it: to make it longer for each event would clear the
     // memory first.
     Bytes bytes;
     std::size_t end = 0;  // of what is in it
     wire::LaneHead lane;
     std::uint32_t events = 0;
-    bool open = false;
+    Takes takes = Takes::kNothing;
     std::vector<wire::PoolReference> references{};
   };
 
   bool passes(std::string_view topic, std::size_t cost) const;
   bool needs_pieces(const EventWaiting& event) const;
   bool leaves_room(std::size_t payload_bytes) const;
-  Frame& frame(std::size_t room);
-  void open_frame(std::size_t room);
+  Frame& frame(std::string_view topic, std::size_t room);
+  void choose_frame(std::string_view topic, std::size_t room);
+  void open_frame(Takes takes, Bytes memory, std::size_t room);
+  void add_piece(EventWaiting& next);
+  void count(Frame& frame, std::size_t size);
   void added(Frame& frame, std::size_t size);
   void close(Frame& frame);
 
@@ -166,6 +186,8 @@ class EventLane final {
   bool silent_ = false;
   unsigned looks_ = 0;          // without movement
   MonoTime stall_at_ = kNever;  // at the last of them
+  LinkSpeed speed_;
+  std::size_t gathered_topic_ = 0;  // The hash of the topic of the last large event.
 };
 
 }  // namespace headrace

@@ -87,7 +87,7 @@ void EventSender::fill(EventLane& lane, Add&& add) {
 }
 
 void EventSender::set_ready(EventLane& lane) {
-  if (lane.ready || lane.refused() || lane.empty()) return;
+  if (lane.ready || lane.refused() || !lane.has_frame_to_send()) return;
   lane.ready = true;
   ready_.push_back(&lane);
 }
@@ -165,7 +165,7 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
       } else if (encoded.empty()) {
         encoded = lane->add(event);
       } else {
-        lane->add_encoded(encoded);
+        lane->add_encoded(event.topic, encoded);
       }
     });
   }
@@ -287,9 +287,9 @@ bool EventSender::hold(EventLane& lane, EventParcel& parcel) {
 // It waits no longer, whatever became of it.
 void EventSender::settle(EventLane& lane, const EventWaiting& event) {
   auto& parcel = event.parcel;
+  ++settled_;
   if (event.awaited) {
     --parcel->waiting;
-    ++settled_;
     return;
   }
   lane.held -= parcel->size();
@@ -469,7 +469,8 @@ void EventSender::on_state(const NodeId& node, const wire::LaneState& state, Mon
     lane->ready = false;
     std::erase(ready_, lane);
   }
-  lane->drop_released();
+  lane->on_released(now);
+  if (lane->gathers()) fill(*lane, [&] { lane->stop_gathering(); });
   if (state.session == lane->window.session()) on_pool_answer(*lane, pool_mapped);
   if (room && lane->waits()) promote(*lane, now);
 }
@@ -539,6 +540,7 @@ void EventSender::collect(EventLane& lane, std::vector<std::pair<NodeId, Bytes>>
     if (offers) encode(writer, *pool_offer_);
     out.emplace_back(lane.node(), std::move(message));
   }
+  if (lane.gathers()) fill(lane, [&] { lane.stop_gathering(); });
   if (mail.mark) fill(lane, [&] { lane.add_mark(*mail.mark); });
 }
 

@@ -146,6 +146,8 @@ class EventSender final {
   std::uint64_t settled() const { return settled_; }  // copies that waited, and do no more
   std::size_t queued_bytes() const { return queued_; }
   std::size_t held_bytes() const { return held_; }  // taken over, where payloads go in pieces
+  // Whether a fast lane has taken over more than so many bytes that it has not yet sent.
+  bool is_ahead_of_fast_lane(std::size_t bytes, MonoTime now) const;
   TopicCounters& topics() { return topics_; }
   const TopicCounters& topics() const { return topics_; }
   void count_links(call::LinkTotals& links) const;

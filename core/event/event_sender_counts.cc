@@ -1,4 +1,6 @@
-// EventSender: counts the events that are dropped, and reports the nodes that lose them.
+// EventSender: counts the events that are dropped, and reports the nodes that are behind.
+#include <algorithm>
+
 #include "core/event/event_sender.h"
 
 namespace headrace {
@@ -14,6 +16,12 @@ void EventSender::count_links(call::LinkTotals& links) const {
     links[node].events_sent = lane->events_sent;
     links[node].events_dropped = lane->dropped;
   }
+}
+
+bool EventSender::is_ahead_of_fast_lane(std::size_t bytes, MonoTime now) const {
+  return std::any_of(waiting_.begin(), waiting_.end(), [&](const EventLane* lane) {
+    return lane->held > bytes && lane->is_fast(now);
+  });
 }
 
 std::vector<SlowWatch<NodeId>::News> EventSender::take_slow(MonoTime now) {

@@ -9,8 +9,9 @@ void EventLane::invariants() const {
   window.invariants();
   std::size_t framed = 0;
   for (const Frame& frame : frames_) {
-    HEADRACE_INVARIANT(!frame.open || &frame == &frames_.back(), "Only the last frame is open.");
-    framed += frame.open ? frame.end : frame.bytes.size();
+    HEADRACE_INVARIANT(!frame.is_open() || &frame == &frames_.back(),
+                       "Only the last frame is open.");
+    framed += frame.is_open() ? frame.end : frame.bytes.size();
   }
   HEADRACE_INVARIANT(bytes_ == framed, "A lane counts the bytes of its frames.");
   std::size_t taken_over = 0;
@@ -28,8 +29,8 @@ void EventLane::invariants() const {
   HEADRACE_INVARIANT(held == taken_over && held <= limits::kLaneBacklogBytes,
                      "A lane counts the bytes that it has taken over, which are within the limit.");
   HEADRACE_INVARIANT(open || (empty() && !waits()), "A lane to a former member holds no event.");
-  HEADRACE_INVARIANT(ready == (!empty() && !refused()),
-                     "A lane is ready exactly if it has a frame and its socket has room.");
+  HEADRACE_INVARIANT(ready == (has_frame_to_send() && !refused()),
+                     "A lane is ready exactly if it has a frame to send and its socket has room.");
   HEADRACE_INVARIANT(referenced_.empty() || referenced_.front().first > window.released(),
                      "A lane holds a shared payload only while the payload is in the window.");
   HEADRACE_INVARIANT(told <= dropped, "A node is told only of events that were dropped.");

@@ -12,6 +12,10 @@
 namespace headrace::runtime {
 namespace {
 
+// See EventPlane::keep_pace().
+constexpr std::size_t kAheadBytes = 2 << 20;
+constexpr Millis kLongestPause{1};
+
 [[gnu::cold, gnu::noinline]] tl::unexpected<Error> closed() {
   return fail(Code::kClosed, "the node is closed");
 }
@@ -143,7 +147,21 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
   const auto dropped = deliver(lock, event, offered, copy, timeout);
   if (!dropped) return fail(dropped.error());
   result.dropped = *dropped;
+  if (EventLane::in_pieces(event) && timeout > kLongestPause) keep_pace(event.payload.size());
   return result;
+}
+
+// The node has taken the event over, so this pause cannot lose the event. A publisher that ran far
+// ahead of a fast link would copy into new pages and out of the processor's cache, at half the speed.
+[[gnu::noinline]] void EventPlane::keep_pace(std::size_t payload_bytes) {
+  Lock lock(mutex_);
+  const auto has_caught_up = [&]() HEADRACE_REQUIRES(mutex_) {
+    return closed_ ||
+           !machine_.sender().is_ahead_of_fast_lane(payload_bytes + kAheadBytes, hooks_.mono());
+  };
+  ++waiting_;
+  wait_until(room_, lock.native(), mono_now() + kLongestPause, has_caught_up);
+  --waiting_;
 }
 
 // Waits for the destinations that had no room. Returns how many did not get the event.

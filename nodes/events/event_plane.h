@@ -257,6 +257,7 @@ class EventPlane final : public EventPort {
   Prepared prepare(std::string_view topic, BytesView payload, const EventOptions& options, BytesView verdicts = {});
   Result<std::uint32_t> deliver(Lock& lock, const wire::EventMessage& event, const Offered& offered,
                                 const Copy& payload, Millis timeout) HEADRACE_RELEASES(mutex_);
+  void keep_pace(std::size_t payload_bytes);
   Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block);
   void pass_drops(RegistrationId id, const Runner& runner) const HEADRACE_REQUIRES(mutex_);
   std::vector<RegistrationInfo> list_registrations(std::size_t most) const HEADRACE_REQUIRES(mutex_);

@@ -1,11 +1,14 @@
 // Two event machines that are wired to each other. Their invariants are checked after every turn.
 #include "core/event/event_machine.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "core/base/invariant.h"
 #include "core/base/random.h"
+#include "core/flow/period.h"
 #include "core/wire/frame.h"
+#include "headrace/limits/events.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/windows.h"
 
@@ -22,6 +25,8 @@ struct MachinePair {
   RegistrationId registration =
       subscriber.add({0, TopicPattern::parse("*").value()}, now.mono).value();
   std::uint64_t received = 0;
+  std::vector<std::size_t> frame_sizes;
+  std::function<void(const wire::EventMessage&)> callback = [](const wire::EventMessage&) {};
 
   // Returns false if the event was dropped at once.
   bool publish(std::string_view topic, BytesView payload, Millis timeout = kForever) {
@@ -55,6 +60,7 @@ struct MachinePair {
 
   void deliver(Bytes bytes) {
     const auto frame = std::make_shared<const Bytes>(std::move(bytes));
+    frame_sizes.push_back(frame->size());
     wire::Reader in(*frame);
     wire::decode_head(in);
     subscriber.receive(publisher_id, 1, in.rest(), frame, now);
@@ -63,10 +69,50 @@ struct MachinePair {
   void run_callbacks() {
     while (auto batch = subscriber.next_batch(registration, now.mono)) {
       received += batch->events.size();
+      for (const auto& event : batch->events) callback(event);
       subscriber.finish(registration, std::move(*batch));
     }
   }
+
+  // Sends the frames that are ready. The subscriber does not answer.
+  void send_frames() {
+    while (auto frame = publisher.next_frame(now.mono)) deliver(std::move(frame->bytes));
+    publisher.invariants();
+  }
+
+  // Publishes so many events on one topic, and takes turns until all have arrived.
+  void stream(BytesView payload, std::uint64_t count, Millis extra_time_per_turn = Millis{0}) {
+    const auto all = received + count;
+    for (std::uint64_t event = 0; event < count; ++event) publish("large", payload);
+    for (int turns = 0; turns < 1000 && received < all; ++turns) {
+      now.mono += extra_time_per_turn;
+      turn(true);
+      run_callbacks();
+    }
+    REQUIRE(received == all);
+  }
+
+  // Leaves an idle lane whose link counts as fast.
+  void warm_up() {
+    turn(true);
+    stream(Bytes(limits::kChunkBytes / 2, 'w'), 100);
+    turn(true);
+    received = 0;
+    frame_sizes.clear();
+  }
+
+  std::size_t largest_frame() const { return std::ranges::max(frame_sizes); }
 };
+
+constexpr std::size_t kLargeBytes = 64 << 10;
+constexpr std::size_t kFieldBytes = 1000;  // More than the fields of any frame in these tests.
+
+Bytes random_bytes(std::size_t size) {
+  Random random(size);
+  Bytes bytes(size, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(random.below(256));
+  return bytes;
+}
 
 TEST_CASE("event machines keep their invariants with large payloads, full sockets and queues") {
   Random random(GENERATE(1U, 2U, 3U));
@@ -116,6 +162,108 @@ TEST_CASE("a window of events that may not wait is kept until a new subscriber f
     }
     CHECK(pair.received == 0);
   }
+}
+
+TEST_CASE("large events and pieces share frames on a fast link, within the limits of release 0.1") {
+  const std::size_t size = GENERATE(kLargeBytes, std::size_t{200'000}, 4 * limits::kChunkBytes + 7);
+  const Bytes payload = random_bytes(size);
+  MachinePair pair;
+  pair.warm_up();
+  std::uint64_t last_seq = 0;
+  pair.callback = [&](const wire::EventMessage& event) {
+    CHECK(event.seq > std::exchange(last_seq, event.seq));
+    CHECK((event.payload == payload));
+  };
+  pair.stream(payload, (8 << 20) / size);
+  CHECK(pair.largest_frame() > 2 * std::min(size, limits::kChunkBytes));
+  // Release 0.1 accepts frames of 2 MiB, and its receiver decodes pieces as this one does.
+  CHECK(pair.largest_frame() < 2 * limits::kChunkBytes + kFieldBytes);
+  CHECK(pair.subscriber.intake().counts().malformed == 0);
+}
+
+TEST_CASE("a frame holds one large event or one piece on a slow link") {
+  const std::size_t size = GENERATE(kLargeBytes, 4 * limits::kChunkBytes);
+  const Bytes payload(size, 'p');
+  MachinePair pair;
+  pair.turn(true);
+  if (GENERATE(false, true)) {
+    pair.warm_up();
+    pair.stream(payload, (2 << 20) / size, Millis{40});  // The link becomes slow.
+    pair.frame_sizes.clear();
+  }
+  pair.stream(payload, (16 << 20) / size, Millis{40});
+  CHECK(pair.largest_frame() < std::min(size, limits::kChunkBytes) + kFieldBytes);
+}
+
+TEST_CASE("large events gather only behind half a window, and never hold up another event") {
+  const Bytes payload(kLargeBytes, 'p');
+  MachinePair pair;
+  pair.warm_up();
+  // The lane gathers once an event stays behind.
+  std::uint64_t published = 0;
+  while (pair.received == published) {
+    REQUIRE(pair.publisher.sender().queued_bytes() == 0);
+    REQUIRE(++published * kLargeBytes < limits::kLaneWindowBytes);
+    pair.publish("large", payload);
+    pair.send_frames();
+    pair.run_callbacks();
+  }
+  CHECK(published * kLargeBytes > limits::kLaneWindowBytes / 4);
+  pair.publish("large", payload);
+  ++published;
+
+  SECTION("a small event leaves at once, in a frame of its own") {
+    pair.publish(GENERATE("large", "other"), "small");
+    ++published;
+    pair.send_frames();
+    CHECK(pair.frame_sizes.back() < kFieldBytes);
+  }
+  SECTION("a large event of another topic leaves at once, in a frame of its own") {
+    pair.publish("other", payload);
+    ++published;
+    pair.send_frames();
+    CHECK(pair.frame_sizes.back() < kLargeBytes + kFieldBytes);
+  }
+  SECTION("the subscriber's next state sends the gathered events") {
+    pair.subscriber.collect(pair.now);
+    for (const auto& [to, message] : pair.subscriber.take_output(pair.now.mono).control)
+      pair.publisher.receive(pair.subscriber_id, 1, message, {}, pair.now);
+    pair.send_frames();
+  }
+  SECTION("the gathered events also leave if no state arrives") {
+    pair.now.mono += kWindowPeriod;
+    pair.publisher.tick(pair.now.mono);
+    pair.publisher.collect(pair.now);
+    pair.send_frames();
+  }
+  pair.run_callbacks();
+  CHECK(pair.received == published);
+}
+
+TEST_CASE("a small event waits behind no more than four pieces on a fast link") {
+  MachinePair pair;
+  pair.warm_up();
+  pair.publish("large", Bytes(16 * limits::kChunkBytes, 'p'));
+  pair.publish("other", "small");
+  pair.send_frames();
+  pair.run_callbacks();
+  CHECK(pair.received == 1);
+  REQUIRE(pair.frame_sizes.size() == limits::kPiecesUnderWay / 2 + 1);
+  CHECK(pair.largest_frame() < 2 * limits::kChunkBytes + kFieldBytes);
+  CHECK(pair.frame_sizes.back() < kFieldBytes);
+}
+
+TEST_CASE("a publisher is ahead of a lane only while the lane is fast and has a backlog") {
+  const Bytes payload(8 * limits::kChunkBytes, 'p');
+  const bool is_fast = GENERATE(false, true);
+  MachinePair pair;
+  pair.turn(true);
+  if (is_fast) pair.warm_up();
+  for (int event = 0; event < 2; ++event) pair.publish("large", payload, kPublishTimeout);
+  const EventSender& sender = pair.publisher.sender();
+  CHECK(sender.is_ahead_of_fast_lane(payload.size(), pair.now.mono) == is_fast);
+  CHECK_FALSE(sender.is_ahead_of_fast_lane(3 * payload.size(), pair.now.mono));
+  CHECK_FALSE(sender.is_ahead_of_fast_lane(payload.size(), pair.now.mono + Millis{100}));
 }
 
 TEST_CASE("a batch that comes back with another charge breaks an invariant of its queue") {

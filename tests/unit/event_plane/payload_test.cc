@@ -45,21 +45,38 @@ TEST_CASE("a small event waits behind a few pieces, not behind a payload") {
   World world(2);
   REQUIRE(world[1].add_registration({"*"}, [](const Event&) {}));
   world.settle();
-  int frames = 0, published_at = 0, arrived_at = 0;
-  world.lose = [&](std::size_t to, const Bytes&) {
+  std::size_t frames = 0, bytes = 0, published_at = 0, arrived_at = 0;
+  const std::size_t frames_before = GENERATE(10U, 50U);  // The link counts as fast after 32 pieces.
+  world.lose = [&](std::size_t to, const Bytes& frame) {
     if (to != 1) return false;
-    if (arrived_at == 0 && test::metric(world[1], "events_received_total") > 0) arrived_at = frames;
-    if (++frames == 50) {
-      published_at = frames;
+    if (arrived_at == 0 && test::metric(world[1], "events_received_total") > 0) arrived_at = bytes;
+    bytes += frame.size();
+    if (++frames == frames_before) {
+      published_at = bytes;
       CHECK(dropped(world[0].try_publish("small", {}, "small")) == 0);
     }
     return false;
   };
   REQUIRE(world[0].publish("large", {}, kLargest, kNone));
   world.settle();
-  CHECK(frames > 256);
+  CHECK(bytes > kLargest.size());
   REQUIRE(arrived_at > 0);
-  CHECK(arrived_at - published_at <= static_cast<int>(limits::kPiecesUnderWay) + 1);
+  CHECK(arrived_at - published_at <= limits::kPiecesUnderWay * kPiece + 1000);
+}
+
+TEST_CASE("a publisher that is ahead of a fast link returns without loss, even if the link stops") {
+  World world(2);
+  Seen seen;
+  REQUIRE(world[1].add_registration({"*"}, topics_into(seen)));
+  world.settle();
+  const auto payload = BytesView(kLargest).substr(0, 4 * kPiece);
+  // Nothing moves during a round. The first round shows that the link is fast.
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 12; ++i) CHECK(dropped(world[0].publish("a", {}, payload, kPatience)) == 0);
+    world.settle();
+  }
+  CHECK(seen.size() == 24);
+  CHECK(test::metric(world[0], "event_backlog_bytes") == 0);
 }
 
 TEST_CASE("what waits of a topic when a large payload joins it stays ahead of that") {
