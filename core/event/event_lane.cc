@@ -305,7 +305,12 @@ EventFrameOut EventLane::take() {
   Frame& frame = frames_.front();
   close(frame);
   bytes_ -= frame.bytes.size();
-  EventFrameOut out{node(), std::move(frame.bytes), frame.events, frame.references.size()};
+  // So few larger payloads are in flight that waiting for more of them would leave the lane idle.
+  const auto references = std::ranges::count_if(frame.references, [](const auto& reference) {
+    return reference.block.size <= limits::kChunkBytes;
+  });
+  EventFrameOut out{node(), std::move(frame.bytes), frame.events,
+                    static_cast<std::size_t>(references)};
   frames_.pop_front();
   return out;
 }

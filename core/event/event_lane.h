@@ -41,7 +41,7 @@ struct EventFrameOut {
   NodeId to;
   Bytes bytes;
   std::uint32_t events = 0;
-  std::size_t references = 0;  // to shared memory
+  std::size_t references = 0;  // To payloads in shared memory, of up to limits::kChunkBytes.
 };
 
 class EventLane final {

@@ -165,7 +165,8 @@ TEST_CASE("a window of events that may not wait is kept until a new subscriber f
 }
 
 TEST_CASE("large events and pieces share frames on a fast link, within the limits of release 0.1") {
-  const std::size_t size = GENERATE(kLargeBytes, std::size_t{200'000}, 4 * limits::kChunkBytes + 7);
+  const std::size_t size =
+      GENERATE(as<std::size_t>{}, kLargeBytes, 200'000, 4 * limits::kChunkBytes + 7);
   const Bytes payload = random_bytes(size);
   MachinePair pair;
   pair.warm_up();
@@ -182,7 +183,7 @@ TEST_CASE("large events and pieces share frames on a fast link, within the limit
 }
 
 TEST_CASE("a frame holds one large event or one piece on a slow link") {
-  const std::size_t size = GENERATE(kLargeBytes, 4 * limits::kChunkBytes);
+  const std::size_t size = GENERATE(as<std::size_t>{}, kLargeBytes, 4 * limits::kChunkBytes);
   const Bytes payload(size, 'p');
   MachinePair pair;
   pair.turn(true);
