@@ -14,7 +14,7 @@ namespace {
 
 // See EventPlane::keep_pace().
 constexpr std::size_t kAheadBytes = 2 << 20;
-constexpr Millis kLongestPause{1};
+constexpr Millis kLongestPacing{1};
 
 [[gnu::cold, gnu::noinline]] tl::unexpected<Error> closed() {
   return fail(Code::kClosed, "the node is closed");
@@ -147,7 +147,7 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
   const auto dropped = deliver(lock, event, offered, copy, timeout);
   if (!dropped) return fail(dropped.error());
   result.dropped = *dropped;
-  if (EventLane::in_pieces(event) && timeout > kLongestPause) keep_pace(event.payload.size());
+  if (EventLane::in_pieces(event) && timeout > kLongestPacing) keep_pace(event.payload.size());
   return result;
 }
 
@@ -160,7 +160,7 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
            !machine_.sender().is_ahead_of_fast_lane(payload_bytes + kAheadBytes, hooks_.mono());
   };
   ++waiting_;
-  wait_until(room_, lock.native(), mono_now() + kLongestPause, has_caught_up);
+  wait_until(room_, lock.native(), mono_now() + kLongestPacing, has_caught_up);
   --waiting_;
 }
 

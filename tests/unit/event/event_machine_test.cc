@@ -105,7 +105,8 @@ struct MachinePair {
 };
 
 constexpr std::size_t kLargeBytes = 64 << 10;
-constexpr std::size_t kFieldBytes = 1000;  // More than the fields of any frame in these tests.
+constexpr std::size_t kFrameFieldsBytes =
+    1000;  // More than the fields of any frame in these tests.
 
 Bytes random_bytes(std::size_t size) {
   Random random(size);
@@ -178,7 +179,7 @@ TEST_CASE("large events and pieces share frames on a fast link, within the limit
   pair.stream(payload, (8 << 20) / size);
   CHECK(pair.largest_frame() > 2 * std::min(size, limits::kChunkBytes));
   // Release 0.1 accepts frames of 2 MiB, and its receiver decodes pieces as this one does.
-  CHECK(pair.largest_frame() < 2 * limits::kChunkBytes + kFieldBytes);
+  CHECK(pair.largest_frame() < 2 * limits::kChunkBytes + kFrameFieldsBytes);
   CHECK(pair.subscriber.intake().counts().malformed == 0);
 }
 
@@ -193,7 +194,7 @@ TEST_CASE("a frame holds one large event or one piece on a slow link") {
     pair.frame_sizes.clear();
   }
   pair.stream(payload, (16 << 20) / size, Millis{40});
-  CHECK(pair.largest_frame() < std::min(size, limits::kChunkBytes) + kFieldBytes);
+  CHECK(pair.largest_frame() < std::min(size, limits::kChunkBytes) + kFrameFieldsBytes);
 }
 
 TEST_CASE("large events gather only behind half a window, and never hold up another event") {
@@ -217,13 +218,13 @@ TEST_CASE("large events gather only behind half a window, and never hold up anot
     pair.publish(GENERATE("large", "other"), "small");
     ++published;
     pair.send_frames();
-    CHECK(pair.frame_sizes.back() < kFieldBytes);
+    CHECK(pair.frame_sizes.back() < kFrameFieldsBytes);
   }
   SECTION("a large event of another topic leaves at once, in a frame of its own") {
     pair.publish("other", payload);
     ++published;
     pair.send_frames();
-    CHECK(pair.frame_sizes.back() < kLargeBytes + kFieldBytes);
+    CHECK(pair.frame_sizes.back() < kLargeBytes + kFrameFieldsBytes);
   }
   SECTION("the subscriber's next state sends the gathered events") {
     pair.subscriber.collect(pair.now);
@@ -250,8 +251,8 @@ TEST_CASE("a small event waits behind no more than four pieces on a fast link") 
   pair.run_callbacks();
   CHECK(pair.received == 1);
   REQUIRE(pair.frame_sizes.size() == limits::kPiecesUnderWay / 2 + 1);
-  CHECK(pair.largest_frame() < 2 * limits::kChunkBytes + kFieldBytes);
-  CHECK(pair.frame_sizes.back() < kFieldBytes);
+  CHECK(pair.largest_frame() < 2 * limits::kChunkBytes + kFrameFieldsBytes);
+  CHECK(pair.frame_sizes.back() < kFrameFieldsBytes);
 }
 
 TEST_CASE("a publisher is ahead of a lane only while the lane is fast and has a backlog") {
