@@ -168,7 +168,7 @@ def test_the_release_refuses_two_authorities_and_the_commands_say_so(site):
 
     # After the replacement, the credential is an ordinary one again.
     assert NEEDS_NEW_RELEASE not in site.command(*trust, "--only").stderr
-    site.command("authority", "finish")
+    site.command("authority", "finish", "--force")  # No node uses the machine's own credential.
     old = site.old_node("old", credential)
     assert add(site.old_client(old, site.keygen("hall"))).startswith("added")
 
