@@ -1,2 +1,2 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-headrace_part(context SOURCES ${sources} DEPENDS base wire trust calendar turn member event job outbox settings schedule)
+headrace_part(context SOURCES ${sources} DEPENDS base wire trust calendar store turn member event job outbox settings schedule)

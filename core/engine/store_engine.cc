@@ -56,6 +56,7 @@ StoreEngine::StoreEngine(NodeContext& node, CallRouter& router, job::JobIntake& 
              })} {}
 
 Result<void> StoreEngine::open(const Snapshot& store) {
+  peers_ = RememberedPeers::read(store);
   queues_.subscribe();
   return settings_.open(store)
       .and_then([&] { return generation_.open(store); })
@@ -192,17 +193,8 @@ void StoreEngine::on_advert(const NodeId& member, const NodeAdvert& advert) {
 
 // The list is not synced, because a node can discover its peers again.
 void StoreEngine::remember_peers() {
-  Bytes bytes;
-  wire::Writer out(bytes);
-  std::vector<std::string> endpoints;
-  for (const auto& member : node_.membership.members()) {
-    if (member.id() != node_.config.id && member.live() && endpoints.size() < 256) {
-      endpoints.push_back(member.about().control_endpoint);
-    }
-  }
-  out.array(endpoints.size());
-  for (const auto& endpoint : endpoints) out.text(endpoint);
-  meta::set_peers(turn_.batch(Level::kOs), bytes);
+  peers_.update(node_.config.id, node_.membership, parts_.settings);
+  peers_.write(turn_.batch(Level::kOs));
 }
 
 // --- This node.

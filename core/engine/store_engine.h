@@ -9,6 +9,7 @@
 
 #include "core/base/metric_list.h"
 #include "core/context/node_advert.h"
+#include "core/context/remembered_peers.h"
 #include "core/engine/backlog_service.h"
 #include "core/engine/durable_service.h"
 #include "core/engine/generation_service.h"
@@ -67,7 +68,7 @@ class StoreEngine final : public StorePort {
   void on_member(const NodeId& member, Liveness change);
   void on_restarted(const MemberRestarted& restart);
   void on_advert(const NodeId& member, const NodeAdvert& advert);
-  // Stores the endpoints of the live members, which the node contacts at its next start.
+  // Stores the endpoints that the node contacts at its next start.
   void remember_peers();
 
   // --- This node.
@@ -101,6 +102,7 @@ class StoreEngine final : public StorePort {
   StoreParts parts_;
   NodeContext& node_ = parts_.node;
   Turn& turn_ = node_.turn;
+  RememberedPeers peers_;
 
   SettingService settings_{parts_};
   GenerationService generation_{parts_};

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/context/remembered_peers.h"
 #include "core/store/backup_mark.h"
 #include "core/job_store/numbering.h"
 #include "core/job_store/upgrade.h"
@@ -13,7 +14,6 @@
 #include "nodes/storage/incarnation.h"
 #include "nodes/storage/local_storage.h"
 #include "nodes/storage/place.h"
-#include "nodes/storage/remembered.h"
 #include "nodes/threads/clock.h"
 #include "nodes/zones/zones.h"
 
@@ -192,7 +192,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
     auto taken = storage_->store().snapshot();
     if (!taken) return fail(taken.error());
     snapshot = std::move(*taken);
-    if (!config.is_replica_set) config.remembered = remembered_peers(*snapshot);
+    if (!config.is_replica_set) config.remembered = RememberedPeers::read(*snapshot).endpoints();
   }
   const auto& setup = parts_.setup;
   if (snapshot && era_ == 1 && setup.internal.service.load) {

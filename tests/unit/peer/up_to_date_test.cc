@@ -1,7 +1,9 @@
 // When a node takes its shared records for up to date, and what waits until then.
 #include "core/call/event_row.h"
+#include "core/context/remembered_peers.h"
 #include "core/engine/store_parts.h"
 #include "core/event/registration_advert.h"
+#include "core/store/meta.h"
 #include "tests/unit/peer/peer_world.h"
 
 namespace headrace {
@@ -66,6 +68,43 @@ TEST_CASE("A lone node changes settings at once and routes after half a second")
   w.advance(20ms);
   CHECK(w.up_to_date(w.hub));
   CHECK(w.hub.notes.empty());
+}
+
+TEST_CASE("A node remembers an offline store through restarts, until the store is written off") {
+  using Catch::UnorderedEquals;
+  using Endpoints = std::vector<std::string>;
+  StartWorld w;
+  TestPeer& shop = w.add(2, true);
+  TestPeer& worker = w.add(3, false);
+  w.meet();
+  const auto remembered = [&] {
+    return RememberedPeers::read(*w.hub.store.snapshot().value()).endpoints();
+  };
+  CHECK_THAT(remembered(), UnorderedEquals(Endpoints{"c2", "c3"}));
+
+  shop.cut = worker.cut = true;
+  REQUIRE(w.restart(w.hub));
+  w.add(4, false);
+  w.advance(5s);
+  CHECK_THAT(remembered(), UnorderedEquals(Endpoints{"c2", "c4"}));
+
+  w.set_store_record(shop, Bytes("\xc2"));
+  w.add(5, false);
+  w.advance(5s);
+  CHECK_THAT(remembered(), UnorderedEquals(Endpoints{"c4", "c5"}));
+}
+
+TEST_CASE("A node reads the remembered addresses of release 0.3, and ignores a damaged row") {
+  const auto read = [](BytesView row) {
+    MemoryStore store;
+    WriteBatch batch;
+    meta::set_peers(batch, row);
+    REQUIRE(store.write(batch, true));
+    return RememberedPeers::read(*store.snapshot().value()).endpoints();
+  };
+  CHECK(read("\x91\xa2x1") == std::vector<std::string>{"x1"});
+  CHECK(read("\x92\xa2x1").empty());
+  CHECK(read("").empty());
 }
 
 TEST_CASE("A change of a number of dead letters is not made again when its call is repeated") {

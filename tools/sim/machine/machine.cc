@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/context/remembered_peers.h"
 #include "core/job/owner/job_owner.h"
 #include "core/base/check.h"
 #include "core/base/invariant.h"
@@ -19,17 +20,6 @@ namespace {
 constexpr WallTime kEpoch{std::chrono::seconds{1'790'000'000}};
 constexpr Nanos kTurn{Micros{5}};
 constexpr unsigned kSpins = 2000;  // turns without input within a millisecond
-
-std::vector<std::string> remembered_peers(const Snapshot& store) {
-  const auto bytes = meta::peers(store).value_or(Bytes{});
-  std::vector<std::string> endpoints;
-  if (bytes.empty()) return endpoints;
-  wire::Reader in(bytes);
-  for (auto left = in.array(limits::kSeeds); left > 0 && in.ok(); --left) {
-    endpoints.emplace_back(in.text(limits::kEndpointBytes));
-  }
-  return endpoints;
-}
 
 }  // namespace
 
@@ -140,7 +130,7 @@ void Machine::begin_process() {
     // The host of a set's node has done that through the log.
     HEADRACE_CHECK(plan_.is_set || job::renumber_if_moved(*store_, config.place, config.moved, world_.random));
     snapshot = std::move(*store_->snapshot());
-    config.remembered = remembered_peers(*snapshot);
+    config.remembered = RememberedPeers::read(*snapshot).endpoints();
   }
   const wire::FrameHead to_self{wire::kProtocolVersion,
                                 wire::cluster_hash(config.cluster),
