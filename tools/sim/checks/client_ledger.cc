@@ -15,7 +15,8 @@ void ClientLedger::remember(Tag tag, const JobId& id) {
     ledger_.broken(Check::kClientOnce, client_job(tag) + " has the ID of another add");
 }
 
-void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id) {
+void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id,
+                                const MayForgetRefusal& may_forget_refusal) {
   remember(tag, id);
   const auto& shadows = ledger_.shadows();
   std::vector<MachineNumber> owners;
@@ -24,7 +25,7 @@ void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id) {
   }
   if (owners.empty())
     ledger_.broken(Check::kClientKept, client_job(tag) + " is acknowledged and on no disk");
-  if (owners.size() != 1) return;
+  if (owners.size() != 1 || (may_forget_refusal && may_forget_refusal(owners.front()))) return;
   check_order(client, owners.front(), tag, shadows[owners.front()]->synced().numbers.at(id));
 }
 

@@ -8,13 +8,15 @@
 //   more for a repeated add if a set is dissolved, as docs/guarantees.md says.
 // - kClientOrder: an owner stores the acknowledged adds of one client in the order of the calls.
 //   There is no order between two owners. A job that has already moved on to a second owner when
-//   the client hears of it is left out.
+//   the client hears of it is left out. So is a job whose refusal may have been lost, as
+//   docs/guarantees.md says.
 // - kAnswers: an add that the Ledger has as refused has no row and no run.
 //
 // The Ledger tracks these jobs too. Its kOrder compares the runs of the same jobs as kClientOrder,
 // because ClientLedger gives those jobs a common adder. Owned by ClientPrograms.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <utility>
 #include <vector>
@@ -29,7 +31,10 @@ class ClientLedger final {
 
   // The tags of a client's jobs must ascend in the order of its calls.
   void asked(Tag tag) { tags_.push_back(tag); }
-  void acknowledged(unsigned client, Tag tag, const JobId& id);
+  // Tells whether this owner may have refused the add, and have forgotten the refusal since.
+  using MayForgetRefusal = std::function<bool(MachineNumber owner)>;
+  void acknowledged(unsigned client, Tag tag, const JobId& id,
+                    const MayForgetRefusal& may_forget_refusal = {});
   void outcome_unknown(Tag tag, const JobId& id) { remember(tag, id); }
   void finish();
 

@@ -123,6 +123,7 @@ void ClientPrograms::add(unsigned client, Millis timeout, bool joins, bool own_i
   // moves keeps no such order, so each job has an adder of its own until its owner is known.
   world_.ledger.asked(tag, kClientAddresses + tag);
   ledger_.asked(tag);
+  asked_at_[tag] = world_.events.now();
   call::AddJobs jobs{own_id};
   jobs.jobs.push_back(new_job(world_.ledger.job(tag).plan, machines_.back()->now().wall));
   if (own_id) world_.ledger.job(tag).id = jobs.jobs.front().id = random_id<JobId>(world_.random);
@@ -156,7 +157,12 @@ void ClientPrograms::acknowledge(unsigned client, Tag tag, const JobId& id) {
   ++seen_["client adds acknowledged"];
   programs_[client].has_added_since_calm |= world_.calm;
   world_.ledger.added(tag, id, Level::kDisk, true);
-  ledger_.acknowledged(client, tag, id);
+  // An owner remembers a refusal only for one connection, and only until it restarts.
+  ledger_.acknowledged(client, tag, id, [&, asked = asked_at_.at(tag)](MachineNumber owner) {
+    const Machine& machine = *machines_[owner];
+    return machine.was_full_since(asked) && (machine.has_started_since(asked) ||
+                                             programs_[client].driver->has_connected_since(asked));
+  });
 }
 
 void ClientPrograms::settle() {

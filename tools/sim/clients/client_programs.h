@@ -9,6 +9,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -55,6 +56,7 @@ class ClientPrograms final {
   ClientLedger ledger_;
   ClientDriver::Counts seen_;
   std::vector<Program> programs_;
+  std::map<Tag, MonoTime> asked_at_;
 };
 
 }  // namespace headrace::sim
