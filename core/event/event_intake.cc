@@ -324,8 +324,11 @@ bool EventIntake::take_in(Source& source, Pending& pending, MonoTime now) {
     wire::Reader in(pending.rest);
     const auto fields = in.array(kFieldsMax);
     const auto kind = in.u64();
-    const bool is_event = kind == number(wire::Kind::kEvent);
-    if (is_event) {
+    const bool is_next = kind == number(wire::Kind::kNextEvent);
+    const bool is_event = is_next || kind == number(wire::Kind::kEvent);
+    if (is_next) {
+      decode_next(in, fields, pending.previous, event);
+    } else if (is_event) {
       decode(in, fields, event);
     } else {
       std::size_t known = 1;
@@ -349,6 +352,7 @@ bool EventIntake::take_in(Source& source, Pending& pending, MonoTime now) {
                              ? take_shared(source, pending, event, now)
                              : take_whole(source, pending.origin, event, now);
       if (!taken) return false;
+      pending.previous = wire::PreviousEvent::of(event);
     }
     pending.rest = in.rest();
   }

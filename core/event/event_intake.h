@@ -205,6 +205,7 @@ class EventIntake final {
     Nanos patience = kPublishTimeout;
     std::vector<SharedPayload> shared{};  // of those messages, the next one last
     std::uint64_t shared_bytes = 0;
+    wire::PreviousEvent previous{};  // The last event that was taken in.
 
     std::uint64_t bytes() const { return rest.size() + shared_bytes; }  // in the window
   };

@@ -108,6 +108,8 @@ void EventLane::open_frame(Takes takes, Bytes memory, std::size_t room) {
   opening_.copy(frame.bytes.data(), opening_.size());
   frame.end = opening_.size();
   frame.takes = takes;
+  previous_ = {};
+  previous_topic_offset_ = 0;
   frame.lane = window.use(0);
   bytes_ += frame.end;
 }
@@ -146,21 +148,25 @@ void EventLane::stop_gathering() {
   if (gathers()) close(frames_.back());
 }
 
-[[gnu::flatten]] BytesView EventLane::add(const wire::EventMessage& event) {
+[[gnu::flatten]] void EventLane::add(const wire::EventMessage& event, wire::EncodedEvent& encoded) {
   Frame& frame = this->frame(event.topic, cost(event));
   const auto begin = frame.end;
   char* const at = frame.bytes.data() + begin;
-  const auto size = static_cast<std::size_t>(encode_at(at, event) - at);
   ++frame.events;
-  added(frame, size);
-  return BytesView(frame.bytes).substr(begin, size);
-}
-
-[[gnu::flatten]] void EventLane::add_encoded(std::string_view topic, BytesView message) {
-  Frame& frame = this->frame(topic, message.size());
-  message.copy(frame.bytes.data() + frame.end, message.size());
-  ++frame.events;
-  added(frame, message.size());
+  previous_.topic = {frame.bytes.data() + previous_topic_offset_, previous_.topic.size()};
+  if (takes_next_events && can_follow(previous_, event)) {
+    added(frame, encode_next_at(at, previous_, event));
+  } else {
+    if (encoded.message.empty()) {
+      encoded = encode_at(at, event);
+    } else {
+      encoded.message.copy(at, encoded.message.size());
+    }
+    previous_topic_offset_ = begin + encoded.topic_offset;
+    added(frame, encoded.message.size());
+    encoded.message = {frame.bytes.data() + begin, encoded.message.size()};
+  }
+  previous_ = wire::PreviousEvent::of(event);
 }
 
 void EventLane::add(const wire::EventMessage& event, const PayloadCopy& payload) {

@@ -74,10 +74,13 @@ class EventLane final {
     stalled_ = silent_ = false;
     looks_ = 0;
   }
-  // `event` must fit. Returns the encoded message, for add_encoded() of other lanes, until the next
-  // call.
-  BytesView add(const wire::EventMessage& event);
-  void add_encoded(std::string_view topic, BytesView message);
+  // `event` must fit. `encoded` starts empty, and lets several lanes share one encoding of the event.
+  // It is valid until the next call on any of those lanes.
+  void add(const wire::EventMessage& event, wire::EncodedEvent& encoded);
+  void add(const wire::EventMessage& event) {
+    wire::EncodedEvent encoded;
+    add(event, encoded);
+  }
   // Like add(), but sends a reference if it can. `payload` is a copy of the event's, or null.
   void add(const wire::EventMessage& event, const PayloadCopy& payload);
   bool sends_reference(const PayloadCopy& payload) const {
@@ -136,6 +139,7 @@ class EventLane final {
   // Events for that node that were dropped, and how many of them it was told of.
   std::uint64_t dropped = 0, told = 0;
   bool tell = false;
+  bool takes_next_events = false;  // The node reads the short form of an event.
   bool offers_pool = false;  // The lane's queries carry the offer, until the node accepts it.
   bool shares = false;       // The node has mapped the pool.
   std::uint64_t events_sent = 0;  // The events that the socket has taken, in all lives of that node.
@@ -186,6 +190,9 @@ class EventLane final {
   bool silent_ = false;
   unsigned looks_ = 0;          // without movement
   MonoTime stall_at_ = kNever;  // at the last of them
+  // The last event of the last frame. The frame's memory can move, so add() renews the topic's view.
+  wire::PreviousEvent previous_;
+  std::size_t previous_topic_offset_ = 0;
   LinkSpeed speed_;
   std::size_t gathered_topic_ = 0;  // The hash of the topic of the last large event.
 };

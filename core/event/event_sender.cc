@@ -151,7 +151,7 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
   const auto cost = EventLane::cost(event);
   const bool in_pieces = EventLane::in_pieces(event);
   const bool large = event.payload.size() >= limits::kSharedPayloadBytes;
-  BytesView encoded;
+  wire::EncodedEvent encoded;
   for (EventLane* lane : lanes) {
     const bool shared = large && sends_reference(*lane);
     if (in_pieces || !lane->fits(event.topic, cost) || !has_place(*lane, cost)) {
@@ -159,15 +159,7 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
       continue;
     }
     lane->patience = patience_;
-    fill(*lane, [&] {
-      if (shared) {
-        lane->add(event, *payload_);
-      } else if (encoded.empty()) {
-        encoded = lane->add(event);
-      } else {
-        lane->add_encoded(event.topic, encoded);
-      }
-    });
+    fill(*lane, [&] { shared ? lane->add(event, *payload_) : lane->add(event, encoded); });
   }
 }
 
@@ -409,7 +401,8 @@ void EventSender::close_lane(EventLane& lane) {
   std::erase(due_, &lane);
 }
 
-Result<void> EventSender::set_member(const NodeId& node, Incarnation life, BytesView advert) {
+Result<void> EventSender::set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
+                                     BytesView advert) {
   RegistrationAdvert interests;
   wire::Reader in(advert);
   if (!advert.empty()) decode(in, interests);
@@ -427,6 +420,7 @@ Result<void> EventSender::set_member(const NodeId& node, Incarnation life, Bytes
   }
   if (auto set = router_.set_advert(node, interests); !set) return set;
   note_latest(*lane, interests);
+  lane->takes_next_events = supports(level, Feature::kNextEvents);
   lane->open = true;
   lane->window.on_alive();
   beat_ = true;

@@ -3,7 +3,7 @@
 //
 // Owned by a node's event plane, which locks around it, or by the simulator's. No clock: only what
 // finds no room needs the time, so offer() goes without. Each event is
-// encoded once, but for those that groups share.
+// encoded once, but for those that groups share, and for the short form (wire::PreviousEvent).
 //
 // publish = offer(); then, for the nodes without room, place(). What waits gets in when the lane
 // moves, in the order of the publisher, or is dropped when the lane stalls, or by cancel(). After
@@ -38,6 +38,7 @@
 #include "core/event/retained_events.h"
 #include "core/event/slow_watch.h"
 #include "core/topic/topic_cache.h"
+#include "core/wire/protocol_level.h"
 #include "core/wire/window.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -116,7 +117,8 @@ class EventSender final {
   void cancel(EventParcel& parcel, MonoTime now);
 
   // A member and what it registers. kProtocol if the advert is none: the old one stands.
-  Result<void> set_member(const NodeId& node, Incarnation life, BytesView advert);
+  Result<void> set_member(const NodeId& node, Incarnation life, ProtocolLevel level,
+                          BytesView advert);
   void remove_member(const NodeId& node, MonoTime now);
   void forget_member(const NodeId& node) { lanes_.erase(node); }  // After remove_member().
   void on_state(const NodeId& node, const wire::LaneState& state, MonoTime now,

@@ -146,7 +146,8 @@ void Peer::follow(const AdvertChanged& change) {
   router_.on_advert(change.id, *advert);
   if (engine_) engine_->on_advert(change.id, *advert);
   if (node_.config.is_leaf() || node_.membership.is_leaf(change.id)) return;
-  node_.events.set_member(change.id, member->life->incarnation, advert->registrations);
+  node_.events.set_member(change.id, member->life->incarnation, advert->level(),
+                          advert->registrations);
 }
 
 void Peer::publish_advert() {

@@ -65,27 +65,35 @@ class Put final {
 
 unsigned read_depth(Reader& in) { return static_cast<unsigned>(in.u64(limits::kTopicWords)); }
 
+constexpr std::size_t kNextEventFields = 5;  // The kind is the first field.
+
+// Steps of time use unsigned arithmetic, which is defined for any input.
+std::uint64_t unsigned_micros(WallTime time) {
+  return static_cast<std::uint64_t>(time.time_since_epoch().count());
+}
+
 }  // namespace
 
-char* encode_at(char* at, const EventMessage& event) {
+EncodedEvent encode_at(char* at, const EventMessage& event) {
   Put put(at);
   put.byte(0x90 | (event.extras.empty() ? kEventFields : kEventFields + 1));
   put.number(number(Kind::kEvent));
   put.number(event.seq);
   put.time(event.time);
   put.text(event.topic);
+  const auto topic_offset = static_cast<std::size_t>(put.end() - at) - event.topic.size();
   put.number(event.depth);
   put.bin(event.params);
   put.bin(event.payload);
   put.number(event.blob);
   if (!event.extras.empty()) put.bin(event.extras);
-  return put.end();
+  return {BytesView(at, put.end()), topic_offset};
 }
 
 void encode(Bytes& out, const EventMessage& event) {
   const auto before = out.size();
   out.resize(before + encoded_bound(event));
-  out.resize(static_cast<std::size_t>(encode_at(out.data() + before, event) - out.data()));
+  out.resize(before + encode_at(out.data() + before, event).message.size());
 }
 
 [[gnu::flatten]] bool decode(Reader& in, std::size_t fields, EventMessage& event) {
@@ -100,6 +108,33 @@ void encode(Bytes& out, const EventMessage& event) {
   if (event.blob != 0 && !event.payload.empty()) in.fail();
   event.extras = fields > kEventFields ? in.bin(limits::kExtrasBytes) : BytesView();
   for (auto i = kEventFields + 1; i < fields && in.ok(); ++i) in.skip();
+  return in.ok();
+}
+
+std::size_t encode_next_at(char* at, const PreviousEvent& previous, const EventMessage& event) {
+  Put put(at);
+  put.byte(0x90 | kNextEventFields);
+  put.number(number(Kind::kNextEvent));
+  put.number(event.seq - previous.seq);
+  put.number(unsigned_micros(event.time) - unsigned_micros(previous.time));
+  put.bin(event.params);
+  put.bin(event.payload);
+  return static_cast<std::size_t>(put.end() - at);
+}
+
+[[gnu::flatten]] bool decode_next(Reader& in, std::size_t fields, const PreviousEvent& previous,
+                                  EventMessage& event) {
+  if (fields < kNextEventFields || previous.topic.empty()) in.fail();
+  event.seq = previous.seq + in.u64();
+  const auto micros = unsigned_micros(previous.time) + in.u64();
+  event.time = WallTime{Micros{static_cast<std::int64_t>(micros)}};
+  event.topic = previous.topic;
+  event.depth = previous.depth;
+  event.params = in.bin(limits::kParamsBytes);
+  event.payload = in.bin(limits::kChunkBytes);
+  event.blob = 0;
+  event.extras = {};
+  for (auto i = kNextEventFields; i < fields && in.ok(); ++i) in.skip();
   return in.ok();
 }
 

@@ -34,11 +34,37 @@ inline std::size_t encoded_bound(const EventMessage& event) {
   return kFieldBytes + event.topic.size() + event.params.size() + event.payload.size() +
          event.extras.size();
 }
-// Writes it where so much room is. Returns its end.
-char* encode_at(char* at, const EventMessage& event);
+struct EncodedEvent {
+  BytesView message;
+  std::size_t topic_offset = 0;  // Where the topic's text begins in `message`.
+};
+// Writes it where so much room is.
+EncodedEvent encode_at(char* at, const EventMessage& event);
 void encode(Bytes& out, const EventMessage& event);
 // `fields` of the message's array, the kind included. Passes over all of them.
 bool decode(Reader& in, std::size_t fields, EventMessage& event);
+
+// The last event of a frame so far. A kNextEvent message is a short form of an event, which takes
+// the topic and the depth from this event, and states only the steps of the number and the time.
+struct PreviousEvent {
+  std::uint64_t seq = 0;
+  WallTime time;
+  BytesView topic;  // Empty if there is no previous event.
+  unsigned depth = 0;
+
+  static PreviousEvent of(const EventMessage& event) {
+    return {event.seq, event.time, event.topic, event.depth};
+  }
+};
+// Whether `event` has a short form after `previous`. That form is never longer than encoded_bound().
+inline bool can_follow(const PreviousEvent& previous, const EventMessage& event) {
+  return !previous.topic.empty() && event.topic == previous.topic && event.depth == previous.depth &&
+         event.seq > previous.seq && event.time >= previous.time && event.blob == 0 &&
+         event.extras.empty();
+}
+// Returns the size of the message.
+std::size_t encode_next_at(char* at, const PreviousEvent& previous, const EventMessage& event);
+bool decode_next(Reader& in, std::size_t fields, const PreviousEvent& previous, EventMessage& event);
 
 // Control lane: the receiver offered an event of that topic and depth to nobody. `version` is that
 // of its advert of registrations, so that a publisher with a newer one takes no harm.

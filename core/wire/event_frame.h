@@ -1,6 +1,6 @@
 // A frame's worth of events as one message, so that a receiver passes it on, and locks for it, once
 // and not for each event: [kEventFrame, events, LaneHead]. `events` is msgpack bin that holds
-// kEvent messages, and the kBlob pieces ahead of those whose payload is large, back to back.
+// kEvent and kNextEvent messages, and the kBlob pieces ahead of those whose payload is large.
 //
 // Written in place: open, append the messages, close. The place in the lane's window follows the
 // events because their size is known only then; it counts the bytes of `events`.

@@ -74,6 +74,7 @@ enum class Kind : std::uint8_t {
   kLaneMark = 73,   // data
   kLaneQuery = 74,  // control
   kEventFrame = 75, // data: a frame of kEvent messages, and its place in the lane's window
+  kNextEvent = 76,  // Inside kEventFrame: an event with the topic of the previous event.
 
   // Calls, whose kinds stand with them in core/call/*_calls.h: 91 to 98, 101 to 119, 124 to 198.
   kAnswer = 90,

@@ -53,6 +53,7 @@ enum class Feature : std::uint8_t {
   kJobChanges = 4,    // An owner changes the priority and the due time of waiting jobs.
   kReplays = 4,       // An inbox delivers its kept events again.
   kLeaves = 4,        // A store serves leaves, and any node tells a leaf where the stores are.
+  kNextEvents = 4,    // A subscriber reads events that refer to the previous event of their frame.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -105,6 +105,15 @@ void extras(BytesView bytes) {
   HEADRACE_CHECK(wire::decode_extras(same, again) && wire::encode_extras(again) == same);
 }
 
+void short_form(const wire::PreviousEvent& previous, const wire::EventMessage& event) {
+  std::vector<char> room(encoded_bound(event));
+  wire::Reader in(BytesView(room.data(), encode_next_at(room.data(), previous, event)));
+  const auto fields = in.array(64);
+  in.u64();
+  wire::EventMessage again;
+  HEADRACE_CHECK(decode_next(in, fields, previous, again) && in.at_end() && again == event);
+}
+
 // A frame of events, as one comes from a publisher.
 void events(BytesView message) {
   wire::EventFrame frame;
@@ -116,11 +125,14 @@ void events(BytesView message) {
     shared += reference.block.size;
   }
   wire::Reader each(frame.events);
+  wire::PreviousEvent previous;
   while (each.ok() && !each.at_end()) {
     const auto fields = each.array(64);
-    each.u64();
+    const bool is_next = each.u64() == number(wire::Kind::kNextEvent);
     wire::EventMessage once, again;
-    if (!decode(each, fields, once)) return;
+    if (!(is_next ? decode_next(each, fields, previous, once) : decode(each, fields, once))) return;
+    if (can_follow(previous, once)) short_form(previous, once);
+    previous = wire::PreviousEvent::of(once);
     Bytes bytes;
     encode(bytes, once);
     wire::Reader second(bytes);

@@ -26,6 +26,10 @@ TEST_CASE("Events and their lanes have the bytes of the specification") {
   EventMessage read;
   REQUIRE(decode(in, kEventFields, read));
   CHECK(read == event);
+  const EventMessage next{2, kTime + Micros{300}, "a.b", 2, {}, "hi", 0, {}};
+  Bytes short_form(encoded_bound(next), '\0');
+  short_form.resize(encode_next_at(short_form.data(), PreviousEvent::of(event), next));
+  CHECK(to_hex(short_form) == to_hex(golden("next_event")));
   const auto extras = encode_extras({{"g"}});
   EventMessage shared = event;
   shared.extras = extras;

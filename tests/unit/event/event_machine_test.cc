@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <catch2/catch.hpp>
+#include <numeric>
 
 #include "core/base/invariant.h"
 #include "core/base/random.h"
@@ -24,6 +25,7 @@ struct MachinePair {
   Now now{MonoTime{std::chrono::hours{1}}, {}};
   RegistrationId registration =
       subscriber.add({0, TopicPattern::parse("*").value()}, now.mono).value();
+  ProtocolLevel level = kProtocolLevel;  // Of the subscriber.
   std::uint64_t received = 0;
   std::vector<std::size_t> frame_sizes;
   std::function<void(const wire::EventMessage&)> callback = [](const wire::EventMessage&) {};
@@ -51,7 +53,8 @@ struct MachinePair {
     subscriber.tick(now.mono);
     subscriber.collect(now);
     const auto output = subscriber.take_output(now.mono);
-    if (output.advert) REQUIRE(publisher.set_member(subscriber_id, 1, *output.advert, now.mono));
+    if (output.advert)
+      REQUIRE(publisher.set_member(subscriber_id, 1, level, *output.advert, now.mono));
     for (const auto& [to, message] : output.control)
       publisher.receive(subscriber_id, 1, message, {}, now);
     publisher.invariants();
@@ -132,6 +135,63 @@ TEST_CASE("event machines keep their invariants with large payloads, full socket
     pair.run_callbacks();
   }
   CHECK(pair.received == kEvents);
+}
+
+TEST_CASE("only a subscriber of this level gets the short form of events with a repeated topic") {
+  const Bytes payload(100, 'p');
+  constexpr std::size_t kEvents = 400;
+  MachinePair pair;
+  pair.level = GENERATE(values<ProtocolLevel>({kUnknownLevel, 3, kProtocolLevel}));
+  pair.warm_up();
+  for (std::size_t event = 0; event < kEvents; ++event) pair.publish("sensors.hall.7", payload);
+  pair.send_frames();
+  pair.run_callbacks();
+  CHECK(pair.received == kEvents);
+  const auto bytes_each = std::reduce(pair.frame_sizes.begin(), pair.frame_sizes.end()) / kEvents;
+  CAPTURE(pair.level, bytes_each);
+  CHECK((pair.level == kProtocolLevel ? bytes_each < 110 : bytes_each > 120));
+}
+
+TEST_CASE("events keep their number, time and topic, also if a full queue interrupts a frame") {
+  Random random(GENERATE(1U, 2U, 3U));
+  struct Sent {
+    std::string topic;
+    WallTime time;
+    Bytes payload;
+  };
+  std::vector<Sent> sent;
+  MachinePair pair;
+  pair.turn(true);
+  std::size_t wrong = 0, arrived = 0;
+  pair.callback = [&](const wire::EventMessage& event) {
+    const Sent& expected = sent.at(arrived++);
+    if (event.seq != arrived || event.topic != expected.topic || event.time != expected.time ||
+        event.payload != expected.payload)
+      ++wrong;
+  };
+  std::string topic = "a";
+  int interruptions = 0;
+  while (interruptions < 3 && sent.size() < 1'000'000) {
+    for (int event = 0; event < 1000; ++event) {
+      if (random.chance(0.05)) topic = random.chance(0.5) ? "a" : "b.c";
+      // The clock stands still, goes on, or is set back.
+      pair.now.wall += Micros{static_cast<std::int64_t>(random.below(3) * random.below(70'000))};
+      if (random.chance(0.01)) pair.now.wall -= std::chrono::hours{1};
+      sent.push_back({topic, pair.now.wall, std::to_string(sent.size()) + Bytes(300, 'p')});
+      pair.publish(topic, sent.back().payload);
+    }
+    pair.turn(true);
+    if (!pair.subscriber.intake().holds_back()) continue;
+    ++interruptions;
+    pair.run_callbacks();
+  }
+  for (int turn = 0; turn < 2000 && arrived < sent.size(); ++turn) {
+    pair.turn(true);
+    pair.run_callbacks();
+  }
+  CHECK(interruptions == 3);
+  CHECK(arrived == sent.size());
+  CHECK(wrong == 0);
 }
 
 TEST_CASE("a window of events that may not wait is kept until a new subscriber first answers") {

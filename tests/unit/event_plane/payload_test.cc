@@ -64,7 +64,7 @@ TEST_CASE("a small event waits behind a few pieces, not behind a payload") {
   CHECK(arrived_at - published_at <= limits::kPiecesUnderWay * kPiece + 1000);
 }
 
-TEST_CASE("a publisher that is ahead of a fast link returns without loss, even if the link stops") {
+TEST_CASE("a publisher that is ahead of a fast link pauses and loses nothing, even if the link stops") {
   World world(2);
   Seen seen;
   REQUIRE(world[1].add_registration({"*"}, topics_into(seen)));
@@ -72,7 +72,9 @@ TEST_CASE("a publisher that is ahead of a fast link returns without loss, even i
   const auto payload = BytesView(kLargest).substr(0, 4 * kPiece);
   // Nothing moves during a round. The first round shows that the link is fast.
   for (int round = 0; round < 2; ++round) {
+    const auto blocked_before = times_blocked();
     for (int i = 0; i < 12; ++i) CHECK(dropped(world[0].publish("a", {}, payload, kPatience)) == 0);
+    if (round == 1) CHECK(times_blocked() - blocked_before >= 4);
     world.settle();
   }
   CHECK(seen.size() == 24);
@@ -93,7 +95,7 @@ TEST_CASE("what waits of a topic when a large payload joins it stays ahead of th
   REQUIRE(world[1].add_registration({"a"}, [&](const Event& event) {
     numbers.push_back(event.payload.size());
   }));
-  world[0].set_member(world.stations[1]->id, 1, world.stations[1]->advert);
+  world[0].set_member(world.stations[1]->id, 1, kProtocolLevel, world.stations[1]->advert);
   for (const std::size_t size : {100'000, 1'000'000, 10}) {
     world[0].publish_async("a", {}, kLargest.substr(0, size), kPatience, count);
   }

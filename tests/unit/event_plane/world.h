@@ -2,6 +2,8 @@
 // time stands still but for pass().
 #pragma once
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <atomic>
 #include <deque>
@@ -160,7 +162,7 @@ class World {
     if (!std::exchange(from.advertised, true)) {
       busy = true;
       for (std::size_t i = 0; i < stations.size(); ++i) {
-        if (i != me) stations[i]->plane->set_member(from.id, from.life, from.advert);
+        if (i != me) stations[i]->plane->set_member(from.id, from.life, kProtocolLevel, from.advert);
       }
     }
     return busy;
@@ -179,6 +181,13 @@ class World {
 using Seen = std::vector<std::string>;
 inline EventPlane::Callback into(Seen& seen) {
   return [&seen](const Event& event) { seen.emplace_back(event.payload); };
+}
+
+// How often this thread has blocked. Unlike a duration, this number does not depend on the load.
+inline long times_blocked() {
+  rusage usage{};
+  getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_nvcsw;
 }
 
 inline constexpr Millis kPatience{60'000};

@@ -16,7 +16,7 @@ namespace headrace {
 
 class QuietEvents final : public EventPort {
  public:
-  void set_member(const NodeId&, Incarnation, BytesView) override {}
+  void set_member(const NodeId&, Incarnation, ProtocolLevel, BytesView) override {}
   void remove_member(const NodeId&) override {}
   void forget_member(const NodeId& node) override { forgotten.push_back(node); }
   void held_up(Nanos, MonoTime) override {}

@@ -62,6 +62,26 @@ TEST_CASE("payloads from the threshold to the limit are shared, and other nodes 
   CHECK(world.metric(0, "event_backlog_bytes") == 0);
 }
 
+TEST_CASE("the loop sleeps after a stream of shared payloads, unless the payloads are large") {
+  const bool large = GENERATE(false, true);
+  const Bytes payload(large ? limits::kChunkBytes + 1 : kSmallest, 'a');
+  constexpr long kRounds = 40;
+  SharingWorld world;
+  long sleeps = 0;
+  for (long round = 0; round < kRounds; ++round) {
+    for (int event = 0; event < 2; ++event) REQUIRE(world.publish(payload) == 0);
+    world.pump();
+    const auto blocked_before = times_blocked();
+    world[0].before_sleep();
+    sleeps += times_blocked() - blocked_before;
+    world[0].after_sleep();
+    world.settle();
+    world.views[1].clear();
+    world.live(Millis{10});
+  }
+  CHECK((sleeps > kRounds / 2) == !large);
+}
+
 TEST_CASE("the pool is offered although a timer fires before the offer has left") {
   World world(2, false, 2);
   REQUIRE(world[1].add_registration({"*"}, [](const Event&) {}));

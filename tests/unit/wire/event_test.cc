@@ -61,6 +61,45 @@ TEST_CASE("an event has these bytes, both ways") {
   CHECK(back == event);
 }
 
+TEST_CASE("the short form of an event has these bytes, and needs a previous event") {
+  const PreviousEvent previous{300, WallTime{Micros{-100}}, "a.b", 2};
+  const EventMessage event{302, WallTime{Micros{200}}, "a.b", 2, "\x81", "payload", 0, {}};
+  REQUIRE(can_follow(previous, event));
+  Bytes bytes(encoded_bound(event), '\0');
+  bytes.resize(encode_next_at(bytes.data(), previous, event));
+  CHECK(to_hex(bytes) ==
+        "95"
+        "4c"
+        "02"
+        "cd012c"
+        "c40181"
+        "c4077061796c6f6164");
+  const auto read = [&](const PreviousEvent& before, EventMessage& back) {
+    Reader in(bytes);
+    const auto fields = in.array(64);
+    in.u64();
+    return decode_next(in, fields, before, back) && in.at_end();
+  };
+  EventMessage back{1, {}, "other", 1, "", "", 7, "extras"};
+  REQUIRE(read(previous, back));
+  CHECK(back == event);
+  CHECK_FALSE(read({}, back));
+}
+
+TEST_CASE("an event has no short form if that form would lose a field") {
+  const EventMessage first{300, WallTime{Micros{100}}, "a.b", 2, "", "", 0, {}};
+  EventMessage event = first;
+  ++event.seq;
+  REQUIRE(can_follow(PreviousEvent::of(first), event));
+  SECTION("another topic") { event.topic = "a.c"; }
+  SECTION("another depth") { event.depth = 1; }
+  SECTION("an earlier number") { event.seq = 299; }
+  SECTION("an earlier time") { event.time -= Micros{1}; }
+  SECTION("a payload elsewhere") { event.blob = 301; }
+  SECTION("extras") { event.extras = "\x80"; }
+  CHECK_FALSE(can_follow(PreviousEvent::of(first), event));
+}
+
 TEST_CASE("a gone has these bytes, both ways") {
   const EventGone gone{"a", 1, 70'000};
   Bytes bytes;
