@@ -35,7 +35,7 @@ struct OpenCall {
   wire::Lane lane = wire::Lane::kControl;  // The lane on which the call was last sent.
   bool sent = false;                       // The call may have reached a node.
   NodeId owner{};                          // The node's owner when the call was first sent.
-  bool parked = false;  // The call was sent to an earlier node, and the current node is refused.
+  bool parked = false;  // The call was sent earlier, and the current node may have another owner.
   bool left_at_other_node = false;      // An earlier node may still pass its copy on to the owner.
   bool pauses = false;                  // The call is between two rounds.
   unsigned skipped_repeats = 0;         // They were skipped while a large answer was arriving.

@@ -23,6 +23,10 @@ bool needs_owner(const call::Any& call) {
   return schedule != nullptr ? schedule->how == call::ChangeSchedule::How::kSet : call::adds(call);
 }
 
+bool may_find_owner(const Greeting& node) {
+  return node.owner.is_zero() && supports(node.level(), Feature::kReplicaSets);
+}
+
 OwnerRule::Fit OwnerRule::fit(const Greeting& node) const {
   if (has_demand()) return is_demanded(node) ? Fit::kPreferred : Fit::kRefused;
   if (node.owner_is_set || (!set_.is_zero() && node.owner == set_)) return Fit::kPreferred;
@@ -60,8 +64,7 @@ void OwnerRule::follow(const Greeting& node) {
 }
 
 bool OwnerRule::is_hopeless(const Greeting& node) const {
-  const bool may_find_one = node.owner.is_zero() && supports(node.level(), Feature::kReplicaSets);
-  return has_demand() && met_.is_zero() && !may_find_one;
+  return has_demand() && met_.is_zero() && !may_find_owner(node);
 }
 
 std::string OwnerRule::why_refused(const Greeting& node) const {

@@ -38,6 +38,36 @@ void fail_for_other_owner(CallTable& calls, const CurrentNode& node, const std::
   fail_sent(calls, node.online, could_happen_twice, why, out);
 }
 
+// The node may have restarted. It knows its own store, but not what an earlier owner has got.
+void follow_restart(CallTable& calls, const CurrentNode& node, const Greeting& next,
+                    Completions& out) {
+  const auto went_to_other_node = [&](const OpenCall& call) {
+    return call.sent && call::changes(call.request.call) && !call.parked && !call.owner.is_zero() &&
+           call.owner != next.id;
+  };
+  if (!next.owner.is_zero()) {
+    const auto went_elsewhere = [&](const OpenCall& call) {
+      return went_to_other_node(call) && call.owner != next.owner;
+    };
+    fail_sent(calls, node.online, went_elsewhere,
+              "node " + next.name + " has restarted with another owner", out);
+  }
+  if (next.incarnation == node.greeting.incarnation) return;
+  if (may_find_owner(next)) {
+    // The node would hold a repeat, and then pass it on to whichever owner it meets first.
+    for (auto& [number, call] : calls)
+      call.parked |= needs_owner(call.request.call) && went_to_other_node(call);
+  }
+  if (may_find_owner(node.greeting) && !node.greeting.has_store) {
+    const auto has_unknown_owner = [](const OpenCall& call) {
+      const call::Any& sent = call.request.call;
+      return call::changes(sent) && needs_owner(sent) && call.owner.is_zero();
+    };
+    fail_sent(calls, node.online, has_unknown_owner,
+              "node " + next.name + " has restarted before it named its owner", out);
+  }
+}
+
 // A released node would ignore these calls, or would apply an outbox call to its own outbox.
 void fail_unsupported(CallTable& calls, bool online, const Greeting& next, Completions& out) {
   calls.fail_if(
@@ -84,14 +114,8 @@ void change_node(CallTable& calls, const CurrentNode& node, const std::string& p
   if (next.id != node.greeting.id) {
     fail_for_other_owner(calls, node, previous, next, out);
     for (auto& [number, call] : calls) call.left_at_other_node = call.sent;
-  } else if (!next.owner.is_zero()) {
-    // The node has restarted. It knows its own store, but not what an earlier owner has got.
-    const auto went_elsewhere = [&](const OpenCall& call) {
-      return call::changes(call.request.call) && !call.parked && !call.owner.is_zero() &&
-             call.owner != next.id && call.owner != next.owner;
-    };
-    fail_sent(calls, node.online, went_elsewhere,
-              "node " + next.name + " has restarted with another owner", out);
+  } else {
+    follow_restart(calls, node, next, out);
   }
   fail_unsupported(calls, node.online, next, out);
 }

@@ -25,7 +25,7 @@ void change_node(CallTable& calls, const CurrentNode& node, const std::string& p
                  const Greeting& next, Completions& out);
 // The node has answered another hello, and may have found its owner.
 void learn_owner(CallTable& calls, const CurrentNode& node, const Greeting& greeting);
-// The node was refused, and `greeting` has made it acceptable.
+// The node was refused or named no owner, and `greeting` has ended that state.
 void release_parked(CallTable& calls, const Greeting& greeting, bool online, Completions& out);
 
 }  // namespace headrace::client

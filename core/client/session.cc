@@ -83,10 +83,10 @@ void Session::on_greeting(MonoTime now, Greeting greeting, Actions& out) {
     out.greeting = std::move(greeting);
     return;
   }
-  const bool was_refused = node().is_refused();
+  const bool had_parked = node().parks_calls();
   learn_owner(calls_, node(), greeting);
   failover_.on_greeting(now, greeting);
-  apply_owner_rule(was_refused, true, out);
+  apply_owner_rule(had_parked, true, out);
 }
 
 void Session::take_revocations(Greeting& greeting, Actions& out) {
@@ -103,9 +103,9 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   failover_.on_offline();  // Nothing may be sent before send_all_again().
   sender_.close_batch(now);
   if (!supports(greeting.level(), Feature::kJoinedAdds)) sender_.split_joined_adds(now);
-  const bool was_refused = node().is_refused();
+  const bool had_parked = node().parks_calls();
   failover_.on_online(now, greeting);
-  apply_owner_rule(was_refused, false, out);
+  apply_owner_rule(had_parked, false, out);
   greeting_deadline_ = kNever;
   frames_.clear();
   frames_.address_to(greeting);
@@ -115,9 +115,11 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
 }
 
 // After each greeting. `online` is the state before that greeting.
-void Session::apply_owner_rule(bool was_refused, bool online, Actions& out) {
-  if (!node().is_refused()) {
-    if (was_refused) release_parked(calls_, node().greeting, online, out.completions);
+void Session::apply_owner_rule(bool had_parked, bool online, Actions& out) {
+  const auto is_parked = [](const OpenCall& call) { return call.parked; };
+  failover_.set_awaits_owner(may_find_owner(node().greeting) && calls_.any_of(is_parked));
+  if (!node().parks_calls()) {
+    if (had_parked) release_parked(calls_, node().greeting, online, out.completions);
   } else if (!node().has_fallbacks() && node().rule.is_hopeless(node().greeting)) {
     fail_held(calls_.last_number(), out);
   }
@@ -207,8 +209,9 @@ MonoTime Session::next_revocation_check() const {
 // Whether a hello is due each second. With several endpoints, the search says hello while offline.
 bool Session::says_hello() const {
   if (node().has_fallbacks()) return node().online;
-  if (node().online) return node().is_refused() || node().rule.has_demand();
-  return is_in_use() || greeting_deadline_ != kNever;
+  if (!node().online) return is_in_use() || greeting_deadline_ != kNever;
+  return node().parks_calls() || node().rule.has_demand() ||
+         (!calls_.empty() && may_find_owner(node().greeting));
 }
 
 void Session::say_hello_if_due(MonoTime now) {

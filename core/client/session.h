@@ -106,7 +106,7 @@ class Session final {
   void on_greeting(MonoTime now, Greeting greeting, Actions& out);
   void take_revocations(Greeting& greeting, Actions& out);
   MonoTime next_revocation_check() const;
-  void apply_owner_rule(bool was_refused, bool online, Actions& out);
+  void apply_owner_rule(bool had_parked, bool online, Actions& out);
   void fail_held(std::uint64_t last, Actions& out);
   void on_no_node(const Error& why, Actions& out);
   SearchPlan plan_search(std::vector<std::size_t> order) const;

@@ -104,6 +104,47 @@ TEST_CASE("A session repeats its calls and subscriptions at a restarted node") {
   CHECK(client.out.completions.empty());
 }
 
+TEST_CASE("An open add is repeated at a restarted node only when that node names the same owner") {
+  Driver client(GENERATE(std::vector<std::string>{"a"}, std::vector<std::string>{"a", "b"}));
+  const bool is_same = GENERATE(false, true);
+  client.move_to(0, node_with_owner(1, 9));
+  client.begin(add_request());
+  Greeting restarted = node_with_owner(1, is_same ? 9 : 8);
+  ++restarted.incarnation;
+  const NodeId owner = std::exchange(restarted.owner, {});
+  client.greet(1000, restarted);
+  client.begin(add_request());  // This add must not overtake the first one.
+  client.session.tick(at_ms(1500), client.out);
+  CHECK(client.adds().empty());
+  CHECK(client.out.completions.empty());
+
+  restarted.owner = owner;
+  client.greet(2000, restarted);
+  client.session.tick(at_ms(2000), client.out);
+  const auto adds = client.adds();
+  REQUIRE_FALSE(adds.empty());
+  CHECK(adds.front().add.jobs.at(0).id == JobId::from_halves(9, is_same ? 1 : 2));
+  REQUIRE(client.out.completions.size() == (is_same ? 0 : 1));
+  if (!is_same) CHECK(error_of(client.out.completions.at(0)).code == Code::kOutcomeUnknown);
+}
+
+TEST_CASE("An open add is repeated after a restart only if the client has learned its owner") {
+  Driver client({"a"});
+  const bool learns = GENERATE(false, true);
+  Greeting node = node_with_owner(1, 9);
+  node.has_store = false;
+  const NodeId owner = std::exchange(node.owner, {});
+  client.move_to(0, node);
+  client.begin(add_request());
+  node.owner = owner;
+  if (learns) client.greet(1000, node);
+  ++node.incarnation;
+  client.greet(2000, node);
+  CHECK(client.adds().size() == (learns ? 1 : 0));
+  REQUIRE(client.out.completions.size() == (learns ? 0 : 1));
+  if (!learns) CHECK(error_of(client.out.completions.at(0)).code == Code::kOutcomeUnknown);
+}
+
 TEST_CASE("An open add is repeated at the next node only if that node has the same owner") {
   Driver client;
   client.move_to(0, node_with_owner(1, 9));
