@@ -21,6 +21,24 @@ Error jobs_are_away(const std::string& node, const std::string& queue, const std
                                   queue + " " + home + " --force`"};
 }
 
+std::string move_is_open(const std::string& queue, const std::string& home) {
+  return "queue " + queue + " is moving here with its unique keys, and its home " + home +
+         " is offline: start that node, or choose a home with `headrace queue move " + queue +
+         " NODE --force`";
+}
+
+// The old home may have ended the move, and lost contact before this node learned of that. The
+// successor would then become a home without the keys. Returns "" if no such move is open.
+std::string awaited_end_of_move(const Now& now, const job::JobOwner& owner,
+                                const PlacementTable& where, const NodeId& self) {
+  for (const auto& [name, spec] : owner.queues().all()) {
+    const Home home = spec.cluster ? where.home(name) : Home{};
+    if (home.next == self && !owner.exporter().pack_keys(now, name, "", UINT64_MAX).empty())
+      return move_is_open(name, home.name);
+  }
+  return "";
+}
+
 }  // namespace
 
 // For a queue that gets the scope `cluster`. If the queue has an earlier home online, that stays.
@@ -223,6 +241,7 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   if (parts_.relay.conditions().held)
     return "it is in a start-up hold, because its data directory may be a copy";
   auto left = what_is_left();
+  if (left.empty() && call.retire) left = awaited_end_of_move(turn, parts_.owner, where(), self_);
   if (left.empty() && !call.retire && leaving_->heir.is_zero()) return "";
   // The relay's conditions follow the settings later in the turn, so the cause may be gone by now.
   if (!parts_.relay.conditions().view)

@@ -216,6 +216,41 @@ TEST_CASE("A move to a node that is away can be cancelled only while no job may 
   }
 }
 
+TEST_CASE("A node does not retire with the unique keys of a move whose end it has not heard of") {
+  TravelWorld w;
+  TestPeer& third = w.add(3, true);
+  w.meet();
+  w.share();
+  const auto job = unique_job(UniqueUntil::kDone, std::chrono::hours{24});
+  const auto first = w.add_at(w.owner, job);
+  const call::ChangeJobs stop{{}, call::ChangeJobs::How::kStop, {w.info(first).number}};
+  REQUIRE(w.call_at(w.owner, stop).value().count == 1);
+  w.pass_transfers(0);
+  w.begin_move(w.owner, w.other);
+  w.advance(Millis{500});
+  // The keys arrive and the old home ends the move, but no other node gets the new record.
+  w.loses = [](BytesView message) {
+    return kind_of(message) >= wire::Kind::kSettingDigest &&
+           kind_of(message) <= wire::Kind::kSettingChanges;
+  };
+  w.advance(Millis{5000});
+  w.owner.cut = true;
+  w.loses = {};
+  w.advance(Millis{20'000});
+
+  const call::HandOver retire{call::HandOver::Step::kGo, third.id().hex(), true};
+  for (int i = 0; i < 20; ++i) {
+    REQUIRE_THAT(w.headway(w.other, retire).value().awaited,
+                 Catch::Contains("with its unique keys, and its home node-1 is offline") ||
+                     Catch::Contains("has not received all cluster settings"));
+    w.advance(Millis{100});
+  }
+  w.owner.cut = false;
+  REQUIRE(w.until([&] { return w.headway(w.other, retire).value().awaited.empty(); }));
+  REQUIRE(w.until([&] { return w.is_home(third); }));
+  CHECK(w.add_at(third, job) == first);
+}
+
 TEST_CASE("A node does not retire with the unique keys of a queue that is moving back to it") {
   TravelWorld w;
   TestPeer& third = w.add(3, true);
