@@ -81,7 +81,9 @@ void DurableLedger::called(MachineNumber at, const std::string& name, BytesView 
   ++seen_[!succeeds ? "callbacks that failed" : mine.handled ? "handled again" : "handled"];
   mine.handled |= succeeds;
   mine.failures += succeeds ? 0 : 1;
-  callback = succeeds ? Callback{number + 1, 0} : Callback{number, failed + 1};
+  // The next row can hold the same event, because a restored store may get an event twice.
+  const bool is_over = succeeds || failed + 1 >= here.to->record.options.max_attempts;
+  callback = is_over ? Callback{number + 1, 0} : Callback{number, failed + 1};
 }
 
 std::string DurableLedger::undrained() const {
