@@ -1,6 +1,7 @@
 #include "nodes/events/durable_callbacks.h"
 
 #include "core/call/event_row.h"
+#include "core/value/value_codec.h"
 #include "nodes/events/reading.h"
 #include "nodes/events/waits.h"
 #include "nodes/threads/host_lock.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/store/keys.h"
 #include "core/store/meta.h"
 
 namespace headrace::sim {
