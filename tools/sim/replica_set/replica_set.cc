@@ -135,7 +135,11 @@ bool ReplicaSet::lose_a_replica() {
   const auto keeps = [&](const replica::Member& member) {
     return &host_of(member) != &victim && host_of(member).holds(member);
   };
-  if (!primary()->replica()->context().config().has_quorum(keeps)) return false;
+  replica::Config config = primary()->replica()->context().config();
+  if (!config.has_quorum(keeps)) return false;
+  // A learner's last answer may still be on its way, and then makes the learner a voter.
+  for (replica::Member& member : config.members) member.voter |= &host_of(member) == &victim;
+  if (!config.has_quorum(keeps)) return false;
   victim.crash(true);
   victim.lose_replica();
   ++seen_["replicas lost"];
