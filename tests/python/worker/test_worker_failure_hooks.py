@@ -58,7 +58,8 @@ def test_the_hook_runs_for_jobs_that_expire_while_no_worker_is_up(site):
         wait_for(lambda: before_kill.info().state == "EXPIRED")
         during_restart = client.jobs.add("site.fail", {"order": 3}, expires=0.5)
         daemon.kill()
-    with start_daemon():
+    with start_daemon(), headrace.connect(endpoint) as client:
+        wait_for(lambda: client.jobs.get(during_restart.id).state == "EXPIRED")
         site.start("--node", endpoint, app=APP)
         assert [one[0] for one in reported(site, before_kill, during_restart)] == ["EXPIRED"] * 2
     assert len((site.folder / "failures").read_text().splitlines()) == 3
