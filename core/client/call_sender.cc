@@ -13,6 +13,13 @@ namespace {
 
 constexpr unsigned kMostSkippedRepeats = 30;
 
+std::string why_held(const CurrentNode& node) {
+  if (node.is_refused()) return node.rule.why_refused(node.greeting);
+  return "node " + node.greeting.name +
+         " has not found the owner that stores its jobs; check that the owner is running, and that "
+         "this node can reach the owner";
+}
+
 // Empty if `answer` ends the wait.
 std::optional<Millis> pause_before_next_round(const Result<Answer>& answer,
                                               std::size_t open_calls) {
@@ -214,15 +221,15 @@ bool CallSender::repeat(MonoTime now, std::uint64_t number, OpenCall& call) {
 
 Error CallSender::timeout_of(const OpenCall& call) const {
   const bool has_cause = (node().online || node().has_fallbacks()) && !call.wait_cause.empty();
-  const bool is_unwanted = node().online && node().is_refused() && node().holds(call.request.call);
-  auto why = is_unwanted ? node().rule.why_refused(node().greeting)
-                         : failover_.why_late() + (has_cause ? ": " + call.wait_cause : "");
+  const bool is_held = node().online && node().parks_calls() && node().holds(call.request.call);
+  auto why =
+      is_held ? why_held(node()) : failover_.why_late() + (has_cause ? ": " + call.wait_cause : "");
   if (call.breaks > 1) {
     why += "; the connection was closed " + std::to_string(call.breaks) +
            " times, as happens when a node is at its limit of connections";
   }
   auto error = call.error(node().online, why);
-  if (is_unwanted && !call.sent) error.code = Code::kUnreachable;
+  if (is_held && !call.sent) error.code = Code::kUnreachable;
   return error;
 }
 

@@ -57,7 +57,7 @@ MonoTime Failover::next_decision(const CallTable& calls, bool subscribes) const 
   if (node_.online) {
     auto due = unheard_since_ ? *unheard_since_ + kNodeIsSilent : kNever;
     if (!calls.empty()) {
-      due = std::min(due, node_.is_refused() ? MonoTime{} : stalls_.due());
+      due = std::min(due, node_.parks_calls() ? MonoTime{} : stalls_.due());
       if (owner_away_since_) due = std::min(due, *owner_away_since_ + kNodeIsCutOff);
     }
     if (node_.fit == OwnerRule::Fit::kAllowed && node_.greeting.outside_set)
@@ -79,7 +79,7 @@ Failover::Decision Failover::decide(MonoTime now, const SearchResult& found, con
     return Decision::kSearch;
   }
   const bool is_best = node_.fit == OwnerRule::Fit::kPreferred ||
-                       (!node_.is_refused() && !node_.greeting.outside_set);
+                       (!node_.parks_calls() && !node_.greeting.outside_set);
   const bool has_recovered = is_best && node_.online && !unheard_since_ && !is_stuck(now);
   is_searching_ = !has_recovered && !found;
   if (has_recovered || !found) return Decision::kNone;
@@ -102,16 +102,20 @@ void Failover::plan_search(MonoTime now) {
   }
   if (had_node && !node_.online) order_.push_back(node_.at);
   // The first node that answers may be cut off too, so each of the others gets its chance.
-  if (node_.online && is_stuck(now))
+  if (node_.online && (is_stuck(now) || node_.awaits_owner))
     std::ranges::rotate(order_, order_.begin() + std::ptrdiff_t(++rotations_ % order_.size()));
 }
 
 // The current node answers hellos. The client leaves it only for a better owner, or for a node that
-// may reach the same owner while calls stall here.
+// may reach the same owner while calls stall or are parked here.
 Failover::Decision Failover::weigh(MonoTime now, const Result<FoundNode>& found,
                                    const CallTable& calls) {
   look_for_set_at_ = now + look_for_set_every_;
   look_for_set_every_ = std::min(2 * look_for_set_every_, kLookForSetAtLeastEvery);
+  const auto awaits_found_owner = [&](const OpenCall& call) {
+    return call.parked && !call.owner.is_zero() && call.owner == found->greeting.owner;
+  };
+  if (node_.awaits_owner && found && calls.any_of(awaits_found_owner)) return Decision::kMove;
   if (found && node_.rule.fit(found->greeting) > node_.fit) {
     if (node_.is_refused()) return Decision::kMove;
     leave_by_ = now + kChangesFinishWithin;
@@ -123,7 +127,7 @@ Failover::Decision Failover::weigh(MonoTime now, const Result<FoundNode>& found,
   if (is_stuck(now) && reaches_owner) return Decision::kMove;
   stalls_.stop_timers();
   if (owner_away_since_) owner_away_since_ = now - kNodeIsCutOff + kRepeatEvery;
-  if (!node_.is_refused()) return Decision::kNone;
+  if (!node_.parks_calls()) return Decision::kNone;
   search_again_at_ = now + kRepeatEvery;
   return node_.rule.is_hopeless(node_.greeting) ? Decision::kOwnerMissing : Decision::kNone;
 }

@@ -58,7 +58,7 @@ void follow_restart(CallTable& calls, const CurrentNode& node, const Greeting& n
     for (auto& [number, call] : calls)
       call.parked |= needs_owner(call.request.call) && went_to_other_node(call);
   }
-  if (may_find_owner(node.greeting) && !node.greeting.has_store) {
+  if (may_find_owner(node.greeting)) {
     const auto has_unknown_owner = [](const OpenCall& call) {
       const call::Any& sent = call.request.call;
       return call::changes(sent) && needs_owner(sent) && call.owner.is_zero();

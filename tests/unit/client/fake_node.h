@@ -175,6 +175,8 @@ class FakeNode final : private transport::TransportEvents {
   void greet(const SeenCall& call) {
     Greeting greeting{id(), options_.incarnation, "fake", options_.cluster,
                             transport_.data_endpoint().text(), true, options_.is_current, options_.is_current};
+    greeting.has_security = options_.is_current;
+    greeting.owner = id();  // Only a current node sends this field.
     if (options_.describe) options_.describe(call.as<call::Hello>(), greeting);
     reply(call, call::to_body(headrace::Answer(greeting), {}).value());
   }

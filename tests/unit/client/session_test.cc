@@ -128,11 +128,48 @@ TEST_CASE("An open add is repeated at a restarted node only when that node names
   if (!is_same) CHECK(error_of(client.out.completions.at(0)).code == Code::kOutcomeUnknown);
 }
 
+Greeting restarted_without_owner(Greeting node) {
+  ++node.incarnation;
+  node.owner = {};
+  return node;
+}
+
+TEST_CASE("An add that times out at a restarted node says that the node has no owner") {
+  Driver client({"a"});
+  client.move_to(0, node_with_owner(1, 9));
+  client.begin(add_request(at_ms(1500)));
+  client.session.on_broken(kStart, client.out);
+  client.greet(1000, restarted_without_owner(node_with_owner(1, 9)));
+  client.begin(add_request(at_ms(1600)));
+  for (const auto millis : {1500, 1600}) client.session.tick(at_ms(millis), client.out);
+  REQUIRE(client.out.completions.size() == 2);
+  CHECK(error_of(client.out.completions[0]).code == Code::kOutcomeUnknown);
+  CHECK(error_of(client.out.completions[1]).code == Code::kUnreachable);
+  for (const auto& completion : client.out.completions)
+    CHECK_THAT(error_of(completion).message, Catch::Contains("node n1 has not found the owner"));
+}
+
+TEST_CASE("An add that waits at a restarted node moves to a node that names the add's owner") {
+  Driver client;
+  client.move_to(0, node_with_owner(1, 9));
+  client.begin(add_request());
+  client.greet(1000, restarted_without_owner(node_with_owner(1, 9)));
+  client.session.choose_node(at_ms(1000), {}, client.out);
+  REQUIRE(client.out.search);
+  const bool is_same = GENERATE(false, true);
+  client.session.choose_node(at_ms(1100), FoundNode{1, node_with_owner(2, is_same ? 9 : 8)},
+                             client.out);
+  client.connect();
+  CHECK(client.session.node().greeting.id == id_of(is_same ? 2 : 1));
+  CHECK(client.adds().size() == (is_same ? 1 : 0));
+  CHECK(client.out.completions.empty());
+}
+
 TEST_CASE("An open add is repeated after a restart only if the client has learned its owner") {
   Driver client({"a"});
   const bool learns = GENERATE(false, true);
   Greeting node = node_with_owner(1, 9);
-  node.has_store = false;
+  node.has_store = GENERATE(false, true);
   const NodeId owner = std::exchange(node.owner, {});
   client.move_to(0, node);
   client.begin(add_request());
