@@ -9,6 +9,24 @@ namespace {
 
 constexpr std::size_t kChecksAtATime = 16;
 
+// In a long random round, a member can go unprobed by everybody for ten intervals. So in a large
+// cluster, each member also probes its successor after every few probes of the round.
+constexpr std::size_t kSmallClusterMembers = 10;
+constexpr std::size_t kProbesBetweenSuccessors = 4;
+
+// The live member with the next higher ID, or else the live member with the lowest ID.
+const MemberRecord* successor_of(const NodeId& self, const MemberTable& table) {
+  const auto rank = [&](const MemberRecord& member) {
+    return std::pair(member.id() < self, member.id());
+  };
+  const MemberRecord* next = nullptr;
+  for (const MemberRecord& member : table.all()) {
+    if (!member.live() || member.id() == self) continue;
+    if (next == nullptr || rank(member) < rank(*next)) next = &member;
+  }
+  return next;
+}
+
 }  // namespace
 
 void Prober::start() {
@@ -39,6 +57,11 @@ void Prober::member_removed(const MemberRecord& member) {
 }
 
 const MemberRecord* Prober::next_target() {
+  if (shared_.table.live() > kSmallClusterMembers &&
+      next_in_round_ % kProbesBetweenSuccessors == 1) {
+    const MemberRecord* next = successor_of(shared_.self_id, shared_.table);
+    if (next->id() != newest_.target && !probing(next->id())) return next;
+  }
   for (int pass = 0; pass < 2; ++pass) {
     while (next_in_round_ < round_.size()) {
       const MemberRecord& member = shared_.table.all()[round_[next_in_round_++]];

@@ -60,7 +60,6 @@ MemberFigures play_one_crash(MemberWorld& world) {
   settle(world);
   auto out = crash(world, pick(world, 1), known_within(world));
   const double slow = slower(world.profile());
-  // Whom nobody happens to probe is not suspected: one in a thousand waits for 8 s.
   out[0].at_most = 10 * slow;
   out[0].median_at_most = 5 * slow;
   out[1].median_at_most = (large(world) ? 20 : 15.5) * slow;
