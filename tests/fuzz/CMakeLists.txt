@@ -24,7 +24,7 @@ headrace_fuzz(member SOURCES ${PROJECT_SOURCE_DIR}/tests/unit/member/cluster.cc 
 headrace_fuzz(leaf LIBRARIES headrace_core_member)
 headrace_fuzz(settings LIBRARIES headrace_core_settings)
 headrace_fuzz(message LIBRARIES headrace_core_peer)
-headrace_fuzz(rows LIBRARIES headrace_core_job_store)
+headrace_fuzz(rows LIBRARIES headrace_core_job_store headrace_core_context)
 headrace_fuzz(queue LIBRARIES headrace_core_queue)
 headrace_fuzz(outbox LIBRARIES headrace_core_outbox)
 headrace_fuzz(replica LIBRARIES headrace_core_replica)

@@ -1,11 +1,14 @@
-// Any bytes as the rows of jobs, in both formats, with a checksum that is right: they are read or refused.
+// Any bytes as the rows of jobs, in both formats, and as the row of remembered peers. Each row has a
+// correct checksum, and is read or refused.
 #include "core/base/check.h"
+#include "core/context/remembered_peers.h"
 #include "core/job_store/fold.h"
 #include "core/job_store/info.h"
 #include "core/job_store/outcome_rows.h"
 #include "core/job_store/rows.h"
 #include "core/job_store/upgrade.h"
 #include "core/store/memory_store.h"
+#include "core/store/meta.h"
 
 namespace headrace::job {
 namespace {
@@ -71,6 +74,19 @@ void try_outcome_rows(BytesView bytes) {
                  (!reader.found_damage() && outcomes.front().index == kIndex));
 }
 
+void try_peers_row(BytesView bytes) {
+  MemoryStore store;
+  const auto write_and_read = [&](const WriteBatch& batch) {
+    HEADRACE_CHECK(store.write(batch, true));
+    return RememberedPeers::read(*store.snapshot().value());
+  };
+  WriteBatch fuzzed, rewritten;
+  meta::set_peers(fuzzed, bytes);
+  const auto peers = write_and_read(fuzzed);
+  peers.write(rewritten);
+  HEADRACE_CHECK(write_and_read(rewritten).endpoints() == peers.endpoints());
+}
+
 }  // namespace
 }  // namespace headrace::job
 
@@ -79,5 +95,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const headrace::BytesView bytes(reinterpret_cast<const char*>(data), size);
   headrace::job::try_rows(bytes);
   headrace::job::try_outcome_rows(bytes);
+  headrace::job::try_peers_row(bytes);
   return 0;
 }
