@@ -82,6 +82,17 @@ TEST_CASE_METHOD(ClientAdds, "a client's refused add must have no row and no run
   CHECK(breaks(Check::kAnswers));
 }
 
+TEST_CASE_METHOD(ClientAdds, "only an add whose refusal may have been lost can be overtaken") {
+  const Tag first = ask(), second = ask();
+  const Tag exempt = GENERATE(0U, 1U) == 0 ? first : ask();
+  for (const Tag tag : {second, first}) {
+    store(0, tag, id_of(tag));
+    ledger.added(tag, id_of(tag), Level::kDisk, true);
+    checks.acknowledged(0, tag, id_of(tag), [&](MachineNumber) { return tag == exempt; });
+  }
+  CHECK(ledger.broken(Check::kClientOrder).empty() == (exempt == first));
+}
+
 TEST_CASE_METHOD(ClientAdds, "a second job of a client's add is found under another ID") {
   const Tag tag = add(0);
   CHECK_FALSE(breaks(Check::kClientOnce));

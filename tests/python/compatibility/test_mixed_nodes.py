@@ -138,6 +138,25 @@ def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, rele
         assert upgraded.ask("len(node.jobs.find(state='SUCCEEDED'))") == 17
 
 
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_burst_on_one_topic_reaches_released_and_current_subscribers(elsewhere, release):
+    """Only today's subscriber reads the short form of an event that repeats a topic."""
+    old = elsewhere(RELEASES[release], data=None)
+    nodes = [old, *(elsewhere(data=None, join=[old.endpoint]) for _ in range(2))]
+    for node in nodes:
+        node.do("globals().update(got=[])")
+        node.do("node.register('burst', lambda event: got.append(event.params['n']))")
+        node.do("node.register('ready', lambda event: None)")
+    for node in nodes[:2]:
+        wait_for(lambda n=node: n.ask("node.publish('ready').destinations") == 3, PATIENCE)
+    for bursts, node in enumerate(nodes[:2], 1):
+        node.do("[node.publish('burst', {'n': n}) for n in range(3000)]")
+        for subscriber in nodes:
+            expected = list(range(3000)) * bursts
+            wait_for(lambda s=subscriber, e=expected: s.ask("len(got)") >= len(e), PATIENCE)
+            assert subscriber.ask("got") == expected
+
+
 @pytest.mark.parametrize("older", ["a", "b"])
 @pytest.mark.parametrize("release", since("0.2"))
 def test_queues_events_and_schedules_cross_between_a_release_and_today(

@@ -239,14 +239,22 @@ TEST_CASE("A node does not retire with the unique keys of a move whose end it ha
   w.advance(Millis{20'000});
 
   const call::HandOver retire{call::HandOver::Step::kGo, third.id().hex(), true};
-  for (int i = 0; i < 20; ++i) {
-    REQUIRE_THAT(w.headway(w.other, retire).value().awaited,
-                 Catch::Contains("with its unique keys, and its home node-1 is offline") ||
-                     Catch::Contains("has not received all cluster settings"));
-    w.advance(Millis{100});
+  const auto awaited = [&] { return w.headway(w.other, retire).value().awaited; };
+  const auto awaits_home = Catch::Contains(
+      "with its unique keys, and its home node-1 is offline: start that node, or choose a home "
+      "with `headrace queue move default NODE --force`");
+  REQUIRE(w.until([&] { return awaits_home.match(awaited()); }));
+  w.advance(Millis{2000});
+  CHECK_THAT(awaited(), awaits_home);
+  const bool forced = GENERATE(false, true);
+  if (forced) {
+    REQUIRE(w.headway(w.other, call::HandOver{call::HandOver::Step::kStay}));
+    const call::MoveQueue force{{}, "default", w.other.id(), true};
+    REQUIRE(w.headway(w.other, force).value().awaited.empty());
+  } else {
+    w.owner.cut = false;
   }
-  w.owner.cut = false;
-  REQUIRE(w.until([&] { return w.headway(w.other, retire).value().awaited.empty(); }));
+  REQUIRE(w.until([&] { return awaited().empty(); }));
   REQUIRE(w.until([&] { return w.is_home(third); }));
   CHECK(w.add_at(third, job) == first);
 }

@@ -16,7 +16,9 @@ namespace headrace {
 
 class QuietEvents final : public EventPort {
  public:
-  void set_member(const NodeId&, Incarnation, ProtocolLevel, BytesView) override {}
+  void set_member(const NodeId& node, Incarnation, ProtocolLevel level, BytesView) override {
+    levels[node] = level;
+  }
   void remove_member(const NodeId&) override {}
   void forget_member(const NodeId& node) override { forgotten.push_back(node); }
   void held_up(Nanos, MonoTime) override {}
@@ -26,6 +28,7 @@ class QuietEvents final : public EventPort {
   }
   std::size_t received = 0;
   std::vector<NodeId> forgotten;
+  std::map<NodeId, ProtocolLevel> levels;
 };
 
 struct TestPeer {

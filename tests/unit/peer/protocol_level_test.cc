@@ -57,6 +57,12 @@ TEST_CASE("A list of members shows the level that each member advertises") {
     CHECK(member.protocol_level == (member.id == w.other->id() ? level : kProtocolLevel));
 }
 
+TEST_CASE("The event plane gets the level of each member, which decides on the form of events") {
+  const ProtocolLevel level = GENERATE(1U, 2U, 3U, 300U);
+  TwoLevels w(level);
+  CHECK(w.current->events.levels.at(w.other->id()) == level);
+}
+
 TEST_CASE("A call is not forwarded to a member whose advert lacks the call's feature") {
   TwoLevels w(2);
   bool sent = false;
