@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/program_signals.h"
+#include "transport/system/standard_streams.h"
 
 namespace headrace::transport {
 
@@ -17,6 +18,9 @@ thread_local bool started_here = false;
 }  // namespace
 
 Result<std::thread> start_thread(const std::string& name, std::function<void()> body) {
+  // Naming the thread opens a file for a moment. If that file took a closed stream's descriptor,
+  // the new thread would consider the stream open.
+  fill_standard_streams();
   const ProgramSignals kept_out;
   Result<std::thread> started;
   try {
