@@ -58,7 +58,10 @@ def test_a_worker_that_fails_at_once_is_slowed_beside_a_long_job(node, tmp_path)
         wait_for(lambda: first.info().state == "ACTIVE")
         with worker(node, "exit 1", "--name", "broken"):
             wait_for_consumers(queue, 2)
-            add(node, 60)
+            # With more jobs, the worker would fail prefetched jobs until the recall arrives.
+            add(node, 10)
+            wait_for(lambda: node.jobs.count(failed=True) == 10)
+            add(node, 50)
             # The eleventh failure comes after the first rest.
             wait_for(lambda: any(one.failures_in_a_row > 10 for one in queue.info().failing))
             (tmp_path / "go").touch()
