@@ -1,6 +1,7 @@
 #include "nodes/threads/signal_mask.h"
 
 #include <fcntl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <thread>
 
 namespace headrace::runtime {
 namespace {
@@ -17,6 +19,9 @@ namespace {
 // Reading the main thread's mask takes about 10 us, so consecutive callbacks share one reading.
 constexpr std::chrono::milliseconds kCheckEvery{10};
 constexpr int kLastSignal = 64;
+// A brief block lasts microseconds, unless the main thread has to wait for a processor.
+constexpr std::chrono::milliseconds kLongestBriefBlock{250};
+constexpr std::chrono::microseconds kRecheckAfter{100};
 
 // The signals that the main thread blocks. The lowest bit is signal 1.
 std::uint64_t look_at_main() {
@@ -48,6 +53,25 @@ std::uint64_t blocked_by_main(std::chrono::nanoseconds fresh) {
   return blocked.load(std::memory_order_relaxed);
 }
 
+bool is_main_thread() { return ::syscall(SYS_gettid) == ::getpid(); }
+
+// A thread briefly blocks all signals whenever it starts a thread or a process. A callback must not
+// copy that mask, so this function waits until the main thread unblocks `signals`. It returns those
+// that stay blocked, and never waits for them again.
+std::uint64_t without_brief_blocks(std::uint64_t signals) {
+  static constinit std::atomic<std::uint64_t> lasting{0};
+  const auto until = std::chrono::steady_clock::now() + kLongestBriefBlock;
+  while ((signals & ~lasting) != 0) {
+    const bool has_waited = std::chrono::steady_clock::now() >= until || is_main_thread();
+    if (!has_waited) std::this_thread::sleep_for(kRecheckAfter);
+    signals &= blocked_by_main({});
+    if (has_waited) lasting |= signals;
+  }
+  return signals;
+}
+
+std::uint64_t bit_of(int signal) { return std::uint64_t{1} << (signal - 1); }
+
 }  // namespace
 
 SignalMask::Scope::~Scope() {
@@ -56,10 +80,15 @@ SignalMask::Scope::~Scope() {
 }
 
 sigset_t SignalMask::now() const {
-  const auto blocked = blocked_by_main(kCheckEvery);
+  auto blocked = blocked_by_main(kCheckEvery);
+  if (blocked == 0) return opener_;
+  for (int signal = 1; signal <= kLastSignal; ++signal) {
+    if (sigismember(&opener_, signal) == 1) blocked &= ~bit_of(signal);
+  }
+  blocked = without_brief_blocks(blocked);
   sigset_t mask = opener_;
   for (int signal = 1; signal <= kLastSignal && blocked != 0; ++signal) {
-    if ((blocked >> (signal - 1) & 1) != 0) sigaddset(&mask, signal);
+    if ((blocked & bit_of(signal)) != 0) sigaddset(&mask, signal);
   }
   return mask;
 }

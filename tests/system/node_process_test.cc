@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "core/base/program_signals.h"
 #include "tests/system/node_support.h"
 
 using namespace headrace;
@@ -108,6 +109,26 @@ TEST_CASE("a signal that the program waits for by sigwait does not reach its cal
   CHECK(::sigwait(&usr1, &signal) == 0);
   CHECK(signal == SIGUSR1);
   pthread_sigmask(SIG_UNBLOCK, &usr1, nullptr);
+}
+
+TEST_CASE("a callback does not copy the mask of a main thread that blocks signals only briefly") {
+  auto node = must(Node::open());
+  Slot<int> calls;
+  std::atomic<int> deaf{0};
+  const auto registration = must(node.on("t", [&](const Event&) {
+    if (!lets_in(SIGTERM)) ++deaf;
+    calls.change([](int& value) { ++value; });
+  }));
+  for (int round = 1; round <= 5; ++round) {
+    std::this_thread::sleep_for(Millis{20});  // The node's reading of the mask expires.
+    {
+      const ProgramSignals as_when_a_thread_starts;
+      must(node.publish("t"));
+      std::this_thread::sleep_for(Millis{10});
+    }
+    REQUIRE(calls.wait([&](int value) { return value == round; }));
+  }
+  CHECK(deaf == 0);
 }
 
 TEST_CASE("a node leaves the limit of open files as it is") {
