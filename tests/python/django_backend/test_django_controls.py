@@ -75,7 +75,13 @@ def test_a_stopped_task_sends_one_final_signal_whether_it_is_killed_or_not(tmp_p
         for id in stopped[:4]:
             worker.wait_for_log(f"job {id} at django.shop.kills.hold was stopped")
         (tmp_path / "late").touch()
-        wait_for(lambda: all(map(statuses, stopped[:3])), 60)
+        # A kill between a task's signal and its report to the owner would repeat the signal.
+        site.run(f"""
+            from shop.kills import hold
+
+            for id in {stopped[:3]}:
+                finished(hold.get_result(id))
+        """)
         (tmp_path / "neighbour").touch()
         wait_for(lambda: statuses(stopped[3]), 60)
     assert list(map(statuses, stopped)) == [["FAILED"]] * 5
