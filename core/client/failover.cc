@@ -112,19 +112,20 @@ Failover::Decision Failover::weigh(MonoTime now, const Result<FoundNode>& found,
                                    const CallTable& calls) {
   look_for_set_at_ = now + look_for_set_every_;
   look_for_set_every_ = std::min(2 * look_for_set_every_, kLookForSetAtLeastEvery);
-  const auto awaits_found_owner = [&](const OpenCall& call) {
-    return call.parked && !call.owner.is_zero() && call.owner == found->greeting.owner;
+  const auto reaches = [&](const NodeId& owner) {
+    return found && found->greeting.owner == owner && !found->greeting.owner_away;
   };
-  if (node_.awaits_owner && found && calls.any_of(awaits_found_owner)) return Decision::kMove;
+  const auto awaits_found_owner = [&](const OpenCall& call) {
+    return call.parked && !call.owner.is_zero() && reaches(call.owner);
+  };
+  if (node_.awaits_owner && calls.any_of(awaits_found_owner)) return Decision::kMove;
   if (found && node_.rule.fit(found->greeting) > node_.fit) {
     if (node_.is_refused()) return Decision::kMove;
     leave_by_ = now + kChangesFinishWithin;
     node_.is_leaving = true;
     return leave_when_quiet(now, calls);
   }
-  const bool reaches_owner =
-      found && found->greeting.owner == node_.greeting.owner && !found->greeting.owner_away;
-  if (is_stuck(now) && reaches_owner) return Decision::kMove;
+  if (is_stuck(now) && reaches(node_.greeting.owner)) return Decision::kMove;
   stalls_.stop_timers();
   if (owner_away_since_) owner_away_since_ = now - kNodeIsCutOff + kRepeatEvery;
   if (!node_.parks_calls()) return Decision::kNone;

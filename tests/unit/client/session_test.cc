@@ -157,11 +157,13 @@ TEST_CASE("An add that waits at a restarted node moves to a node that names the 
   client.session.choose_node(at_ms(1000), {}, client.out);
   REQUIRE(client.out.search);
   const bool is_same = GENERATE(false, true);
-  client.session.choose_node(at_ms(1100), FoundNode{1, node_with_owner(2, is_same ? 9 : 8)},
-                             client.out);
+  Greeting other = node_with_owner(2, is_same ? 9 : 8);
+  other.owner_away = GENERATE(false, true);
+  client.session.choose_node(at_ms(1100), FoundNode{1, other}, client.out);
   client.connect();
-  CHECK(client.session.node().greeting.id == id_of(is_same ? 2 : 1));
-  CHECK(client.adds().size() == (is_same ? 1 : 0));
+  const bool moves = is_same && !other.owner_away;
+  CHECK(client.session.node().greeting.id == id_of(moves ? 2 : 1));
+  CHECK(client.adds().size() == (moves ? 1 : 0));
   CHECK(client.out.completions.empty());
 }
 
