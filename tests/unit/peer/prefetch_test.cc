@@ -1,6 +1,7 @@
 // Jobs that a consumer has fetched ahead do not override priorities, weights or rates.
 #include <algorithm>
 
+#include "headrace/limits/jobs.h"
 #include "tests/unit/peer/job_world.h"
 
 namespace headrace {
@@ -48,6 +49,28 @@ TEST_CASE("One late run among quick ones returns no job") {
   CHECK(w.count(JobState::kSucceeded) == 300);
   CHECK(std::ranges::none_of(
       w.seen, [](const auto& sent) { return kind_of(sent.second) == wire::Kind::kJobHandBack; }));
+}
+
+TEST_CASE("A worker that is slowed down fails no further jobs once the recall has arrived") {
+  JobWorld w;
+  w.worker(1, Marks{1, 0});
+  w.add_jobs(1);  // The other worker is busy with this job.
+  auto& broken = w.add(3, false);
+  broken.peer->add_consumer(w.now, {*TopicPattern::parse("*"), 1, Marks{40, 20}, true});
+  w.meet();
+  const bool arrives = GENERATE(true, false);
+  w.loses = [&](BytesView sent) { return !arrives && kind_of(sent) == wire::Kind::kJobRecall; };
+  w.add_jobs(60);
+  std::size_t failed = 0;
+  for (; failed < broken.started.size(); ++failed) {
+    broken.peer->on_job_ended(w.now, broken.started[failed].run,
+                              {JobEnd::Kind::kGiveUp, {}, "broken", {}}, 5ms);
+    w.settle();
+  }
+  CAPTURE(failed);
+  // The worker has begun the next job before the owner learns of the last failure.
+  CHECK((arrives ? failed == limits::kFailuresBeforePause + 1 : failed >= 40));
+  CHECK(w.count(JobState::kQueued) == 60 - failed);
 }
 
 TEST_CASE("An urgent job is the next to start, whatever its consumer has fetched ahead") {
