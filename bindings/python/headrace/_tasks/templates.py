@@ -21,7 +21,7 @@ from .._values.parameters import named_parameters, positional_names
 _KEY_BYTES = 255  # limits::kJobKeyBytes
 # The groups are the parameter's name, the path into its value, and the rest.
 _FIELD = re.compile(r"\{([^\W\d]\w*)((?:\.\w+|\[\w+\])*)([.\[:!][^{}]*)?\}")
-_SINGLE_VALUES = (str, Number, date, time, timedelta, UUID, PurePath, type(None))
+_SINGLE_VALUES: tuple[type, ...] = (str, Number, date, time, timedelta, UUID, PurePath, type(None))
 
 
 @dataclass(frozen=True)
