@@ -32,6 +32,7 @@ def test_the_programs_keep_their_line_limits():
     assert len(code_lines("cron-script/enqueue_usage.py")) <= 2
 
 
+@pytest.mark.timeout(300)  # The checker computes, while seven other tests share two cores.
 @pytest.mark.parametrize(
     "checker",
     [
@@ -51,6 +52,6 @@ def test_type_checkers_refuse_only_an_added_wrong_argument(tmp_path, monkeypatch
         (tmp_path / source.name).write_text("\n".join(lines) + "\n")
         if call:
             wrong.append((source.name, str(len(lines)), "Argument"))
-    done = run_command([sys.executable, "-m", *checker, "."], cwd=tmp_path, code=None, timeout=120)
+    done = run_command([sys.executable, "-m", *checker, "."], cwd=tmp_path, code=None, timeout=290)
     errors = re.findall(r"(\w+\.py):(\d+):.*?error: (\S+)", done.stdout)
     assert sorted(errors) == sorted(wrong), done.stdout + done.stderr
