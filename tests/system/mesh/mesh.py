@@ -11,6 +11,7 @@ import signal
 import sys
 import tempfile
 import time
+from datetime import datetime
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "python" / "support"))
@@ -41,10 +42,13 @@ class Daemon(processes.Daemon):
                          listen=f"tcp://{host}:{port}", prefix=with_descriptors(limit),
                          program=PROGRAM)
 
-    def states(self):
+    def members(self):
         run = processes.run("members", "--json", "--node", self.endpoint, program=PROGRAM,
                             timeout=PATIENCE)
-        return {row["name"]: row["state"] for row in json.loads(run.stdout)}
+        return {row["name"]: row for row in json.loads(run.stdout)}
+
+    def states(self):
+        return {name: row["state"] for name, row in self.members().items()}
 
     def sees(self, *names, state="alive"):
         states = self.states()
@@ -157,13 +161,15 @@ def kill():
         daemons = folder.mesh(5)
         killed = daemons.pop(2)
         killed.kill()
-        begun = time.monotonic()
+        begun = time.time()
         for daemon in daemons:
             took(lambda: daemon.sees(killed.name, state="dead"), PATIENCE)
-        seconds = time.monotonic() - begun
+        # The daemons' own times leave out how long the queries take on a busy machine.
+        times = [daemon.members()[killed.name]["since"].replace("Z", "+00:00") for daemon in daemons]
+        seconds = max(map(datetime.fromisoformat, times)).timestamp() - begun
         print(f"a killed process is known to all: {seconds:.2f} s")
         # Missed pings alone would take at least a probe, and four seconds of suspicion.
-        assert seconds < 4
+        assert 0 < seconds < 4
         names = [daemon.name for daemon in daemons]
         assert all(daemon.sees(*names) for daemon in daemons)
 
