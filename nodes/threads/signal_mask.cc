@@ -1,11 +1,11 @@
 #include "nodes/threads/signal_mask.h"
 
 #include <fcntl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
 #include <atomic>
+#include <bit>
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -53,24 +53,21 @@ std::uint64_t blocked_by_main(std::chrono::nanoseconds fresh) {
   return blocked.load(std::memory_order_relaxed);
 }
 
-bool is_main_thread() { return ::syscall(SYS_gettid) == ::getpid(); }
+bool are_nearly_all(std::uint64_t signals) { return std::popcount(signals) > kLastSignal * 3 / 4; }
 
 // A thread briefly blocks all signals whenever it starts a thread or a process. A callback must not
-// copy that mask, so this function waits until the main thread unblocks `signals`. It returns those
-// that stay blocked, and never waits for them again.
-std::uint64_t without_brief_blocks(std::uint64_t signals) {
-  static constinit std::atomic<std::uint64_t> lasting{0};
+// copy that mask, so this function waits for the end of the block, and returns the mask after it.
+// Once a block has lasted, the program evidently wants it, and no callback waits again.
+std::uint64_t after_brief_block() {
+  static constinit std::atomic<bool> has_lasted{false};
   const auto until = std::chrono::steady_clock::now() + kLongestBriefBlock;
-  while ((signals & ~lasting) != 0) {
-    const bool has_waited = std::chrono::steady_clock::now() >= until || is_main_thread();
-    if (!has_waited) std::this_thread::sleep_for(kRecheckAfter);
-    signals &= blocked_by_main({});
-    if (has_waited) lasting |= signals;
+  for (;;) {
+    const auto blocked = blocked_by_main(has_lasted ? kCheckEvery : std::chrono::milliseconds{0});
+    if (has_lasted || !are_nearly_all(blocked)) return blocked;
+    if (std::chrono::steady_clock::now() >= until) has_lasted = true;
+    std::this_thread::sleep_for(kRecheckAfter);
   }
-  return signals;
 }
-
-std::uint64_t bit_of(int signal) { return std::uint64_t{1} << (signal - 1); }
 
 }  // namespace
 
@@ -81,14 +78,13 @@ SignalMask::Scope::~Scope() {
 
 sigset_t SignalMask::now() const {
   auto blocked = blocked_by_main(kCheckEvery);
-  if (blocked == 0) return opener_;
-  for (int signal = 1; signal <= kLastSignal; ++signal) {
-    if (sigismember(&opener_, signal) == 1) blocked &= ~bit_of(signal);
+  // A program that had blocked all signals before it opened the node has nothing to wait for.
+  if (are_nearly_all(blocked) && sigismember(&opener_, kLastSignal) == 0) {
+    blocked = after_brief_block();
   }
-  blocked = without_brief_blocks(blocked);
   sigset_t mask = opener_;
   for (int signal = 1; signal <= kLastSignal && blocked != 0; ++signal) {
-    if ((blocked & bit_of(signal)) != 0) sigaddset(&mask, signal);
+    if ((blocked >> (signal - 1) & 1) != 0) sigaddset(&mask, signal);
   }
   return mask;
 }

@@ -111,7 +111,8 @@ TEST_CASE("a signal that the program waits for by sigwait does not reach its cal
   pthread_sigmask(SIG_UNBLOCK, &usr1, nullptr);
 }
 
-TEST_CASE("a callback does not copy the mask of a main thread that blocks signals only briefly") {
+TEST_CASE(
+    "a callback copies a lasting block of all signals from the main thread, but no brief one") {
   auto node = must(Node::open());
   Slot<int> calls;
   std::atomic<int> deaf{0};
@@ -129,6 +130,12 @@ TEST_CASE("a callback does not copy the mask of a main thread that blocks signal
     REQUIRE(calls.wait([&](int value) { return value == round; }));
   }
   CHECK(deaf == 0);
+
+  const ProgramSignals as_for_a_signalfd;
+  CHECK(eventually([&] {
+    must(node.publish("t"));
+    return deaf > 0;
+  }));
 }
 
 TEST_CASE("a node leaves the limit of open files as it is") {
