@@ -165,8 +165,8 @@ def kill():
         for daemon in daemons:
             took(lambda: daemon.sees(killed.name, state="dead"), PATIENCE)
         # The daemons' own times leave out how long the queries take on a busy machine.
-        times = [daemon.members()[killed.name]["since"].replace("Z", "+00:00") for daemon in daemons]
-        seconds = max(map(datetime.fromisoformat, times)).timestamp() - begun
+        last = max(daemon.members()[killed.name]["since"] for daemon in daemons)
+        seconds = datetime.fromisoformat(last.replace("Z", "+00:00")).timestamp() - begun
         print(f"a killed process is known to all: {seconds:.2f} s")
         # Missed pings alone would take at least a probe, and four seconds of suspicion.
         assert 0 < seconds < 4
