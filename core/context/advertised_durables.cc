@@ -1,7 +1,7 @@
 #include "core/context/advertised_durables.h"
 
 #include "core/call/event_row.h"
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration_advert.h"
 #include "core/outbox/registrations.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/fields.h"

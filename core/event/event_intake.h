@@ -35,10 +35,10 @@
 #include <vector>
 
 #include "core/base/metric_list.h"
-#include "core/event/evaluator.h"
-#include "core/event/latest_seen.h"
-#include "core/event/local_registrations.h"
-#include "core/event/registration_queue.h"
+#include "core/event/registration/evaluator.h"
+#include "core/event/registration/latest_seen.h"
+#include "core/event/registration/local_registrations.h"
+#include "core/event/registration/registration_queue.h"
 #include "core/event/shared_memory.h"
 #include "core/event/slow_watch.h"
 #include "core/flow/byte_window.h"

@@ -22,7 +22,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration_advert.h"
 #include "core/event/route.h"
 #include "core/topic/topic_tree.h"
 #include "headrace/error.h"

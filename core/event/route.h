@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/event/named_filter.h"
+#include "core/event/registration/named_filter.h"
 #include "core/selector/selector.h"
 #include "headrace/ids.h"
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "core/event/slow_watch.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"

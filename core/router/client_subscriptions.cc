@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "core/router/call_actions.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/events.h"

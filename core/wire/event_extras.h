@@ -32,7 +32,7 @@ struct EventExtras {
   std::uint64_t latest = 0;
   // Milliseconds for which a request's publisher waits for answers; 0: it does not say.
   std::uint64_t patience = 0;
-  // What the publisher's evaluators have said of the event: see core/event/named_filter.h.
+  // What the publisher's evaluators have said of the event: see NamedFilter.
   BytesView verdicts{};
 
   bool operator==(const EventExtras&) const = default;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/base/answer_time.h"
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "core/settings/settings_table.h"
 #include "headrace/limits/security.h"
 #include "nodes/client/connection.h"

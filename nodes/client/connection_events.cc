@@ -1,7 +1,7 @@
 // Publishing best-effort events and sending requests over a Connection.
 #include <utility>
 
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/messages.h"
 #include "headrace/topic.h"

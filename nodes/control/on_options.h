@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "headrace/node.h"
 
 namespace headrace {

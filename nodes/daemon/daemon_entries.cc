@@ -4,7 +4,7 @@
 
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "core/outbox/registrations.h"
 #include "core/topic/system_topics.h"
 #include "nodes/control/on_options.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/base/words.h"
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "core/selector/selector.h"
 
 namespace headrace::daemon {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "core/event/asked.h"
+#include "core/event/registration/asked.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/node.h"

@@ -9,7 +9,7 @@
 #include "core/call/calls.h"
 #include "core/call/event_row.h"
 #include "core/context/node_advert.h"
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration_advert.h"
 #include "core/event/route.h"
 #include "core/job/messages.h"
 #include "core/job_store/transfer_batch.h"

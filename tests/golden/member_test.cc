@@ -1,6 +1,6 @@
 // The bytes of frames, membership and beacons.
 #include "core/context/node_advert.h"
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration_advert.h"
 #include "core/wire/beacon.h"
 #include "core/wire/call.h"
 #include "core/wire/frame.h"

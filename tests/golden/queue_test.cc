@@ -1,6 +1,6 @@
 // The bytes of what is said of runs and queues.
 #include "core/engine/placement_table.h"
-#include "core/event/named_filter.h"
+#include "core/event/registration/named_filter.h"
 #include "core/job/messages.h"
 #include "core/job_store/transfer_batch.h"
 #include "core/wire/event_extras.h"

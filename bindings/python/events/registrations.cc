@@ -14,7 +14,7 @@
 #include "bindings/python/events/durable.h"
 #include "bindings/python/events/event.h"
 #include "bindings/python/events/event_reader.h"
-#include "core/event/named_filter.h"
+#include "core/event/registration/named_filter.h"
 #include "nodes/events/event_access.h"
 
 namespace headrace::python {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/event/event_router.h"
-#include "core/event/local_registrations.h"
+#include "core/event/registration/local_registrations.h"
 
 namespace headrace::test {
 

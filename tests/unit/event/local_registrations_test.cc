@@ -1,4 +1,4 @@
-#include "core/event/local_registrations.h"
+#include "core/event/registration/local_registrations.h"
 
 #include <catch2/catch.hpp>
 

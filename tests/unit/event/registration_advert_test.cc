@@ -1,4 +1,4 @@
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration_advert.h"
 
 #include <catch2/catch.hpp>
 

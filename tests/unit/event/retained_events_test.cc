@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "core/event/latest_seen.h"
+#include "core/event/registration/latest_seen.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/shares.h"
 

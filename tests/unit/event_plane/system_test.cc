@@ -1,7 +1,7 @@
 // Headrace's own events, below $sys.
 #include <catch2/catch.hpp>
 
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration_advert.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/events.h"
 #include "tests/unit/event_plane/world.h"

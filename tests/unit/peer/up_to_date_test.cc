@@ -2,7 +2,7 @@
 #include "core/call/event_row.h"
 #include "core/context/remembered_peers.h"
 #include "core/engine/store_parts.h"
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration_advert.h"
 #include "core/store/meta.h"
 #include "tests/unit/peer/peer_world.h"
 

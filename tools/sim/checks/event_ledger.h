@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "core/event/open_requests.h"
-#include "core/event/registration_queue.h"
+#include "core/event/registration/registration_queue.h"
 #include "tools/sim/checks/ledger.h"
 
 namespace headrace::sim {

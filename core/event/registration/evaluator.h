@@ -4,7 +4,7 @@
 // Owned by EventIntake, one for each registration. Plain state; the time is handed in.
 #pragma once
 
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "headrace/time.h"
 
 namespace headrace {

@@ -1,4 +1,4 @@
-#include "core/event/registration_queue.h"
+#include "core/event/registration/registration_queue.h"
 
 #include <algorithm>
 #include <limits>

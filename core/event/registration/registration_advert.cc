@@ -1,4 +1,4 @@
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration_advert.h"
 
 #include "headrace/limits/events.h"
 #include "headrace/limits/fields.h"

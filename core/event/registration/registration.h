@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "core/event/named_filter.h"
+#include "core/event/registration/named_filter.h"
 #include "core/selector/selector.h"
 #include "headrace/error.h"
 #include "headrace/registration.h"

@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/event/asked.h"
-#include "core/event/drain_rate.h"
-#include "core/event/registration.h"
+#include "core/event/registration/asked.h"
+#include "core/event/registration/drain_rate.h"
+#include "core/event/registration/registration.h"
 #include "core/wire/event.h"
 #include "headrace/ids.h"
 #include "headrace/limits/events.h"

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 #include "core/wire/codec.h"
 #include "headrace/bytes.h"
 

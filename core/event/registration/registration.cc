@@ -1,4 +1,4 @@
-#include "core/event/registration.h"
+#include "core/event/registration/registration.h"
 
 #include "headrace/limits/fields.h"
 #include "headrace/topic.h"

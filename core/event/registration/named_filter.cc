@@ -1,4 +1,4 @@
-#include "core/event/named_filter.h"
+#include "core/event/registration/named_filter.h"
 
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"

@@ -16,8 +16,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "core/event/registration.h"
-#include "core/event/registration_advert.h"
+#include "core/event/registration/registration.h"
+#include "core/event/registration/registration_advert.h"
 #include "core/topic/topic_tree.h"
 #include "headrace/error.h"
 
