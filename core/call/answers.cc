@@ -4,7 +4,7 @@
 
 #include "core/call/durable_codec.h"
 #include "core/call/fields.h"
-#include "core/call/info_codec.h"
+#include "core/call/job/info_codec.h"
 #include "core/call/wanted_fields.h"
 #include "core/rows/hosts.h"
 #include "headrace/limits/events.h"

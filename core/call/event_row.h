@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "headrace/durable.h"
 
 namespace headrace {

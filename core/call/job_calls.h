@@ -7,8 +7,8 @@
 #include "core/call/action.h"
 #include "core/call/answers.h"
 #include "core/call/fields.h"
-#include "core/call/job_query.h"
-#include "core/call/new_job.h"
+#include "core/call/job/job_query.h"
+#include "core/call/job/new_job.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 

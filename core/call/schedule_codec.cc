@@ -2,7 +2,7 @@
 
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 

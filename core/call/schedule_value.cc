@@ -1,6 +1,6 @@
 #include "core/call/schedule_value.h"
 
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 
 namespace headrace {
 namespace {

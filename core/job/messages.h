@@ -4,7 +4,7 @@
 
 #include "core/base/words.h"
 #include "core/call/fields.h"
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "core/job_store/notes.h"
 #include "core/queue/queue_spec.h"
 #include "core/turn/turn.h"

@@ -1,7 +1,7 @@
 // Turns a stored job into a job that can be added again. A pure function.
 #pragma once
 
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "core/job_store/record.h"
 
 namespace headrace::job {

@@ -2,7 +2,7 @@
 // and each step needs more of the job to be read. A value for any thread.
 #pragma once
 
-#include "core/call/job_query.h"
+#include "core/call/job/job_query.h"
 #include "core/job_store/info.h"
 
 namespace headrace::job {

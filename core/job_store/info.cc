@@ -1,6 +1,6 @@
 #include "core/job_store/info.h"
 
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"

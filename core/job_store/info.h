@@ -1,7 +1,7 @@
 // Converts a stored job into the JobInfo that users see. Pure functions.
 #pragma once
 
-#include "core/call/job_query.h"
+#include "core/call/job/job_query.h"
 #include "core/job_store/history.h"
 
 namespace headrace::job {

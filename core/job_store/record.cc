@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/call/delivery_codec.h"
 #include "core/call/fields.h"
+#include "core/call/job/delivery_codec.h"
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "headrace/limits/fields.h"

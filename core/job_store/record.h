@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "core/job_store/delivery_log.h"
 #include "core/job_store/notes.h"
 #include "core/job_store/store_clock.h"

@@ -7,7 +7,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/calendar/calendar.h"
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 #include "core/queue/option_value.h"
 #include "headrace/schedules.h"
 #include "nodes/database/item.h"

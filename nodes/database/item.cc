@@ -5,8 +5,8 @@
 
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
-#include "core/call/job_options.h"
-#include "core/call/new_job.h"
+#include "core/call/job/job_options.h"
+#include "core/call/job/new_job.h"
 #include "core/call/workflow/item.h"
 #include "headrace/limits/messages.h"
 #include "nodes/database/json_parse.h"

@@ -2,8 +2,8 @@
 // What is accepted must read back as the same options.
 #include "core/base/check.h"
 #include "core/call/fields.h"
-#include "core/call/job_options.h"
-#include "core/call/new_job.h"
+#include "core/call/job/job_options.h"
+#include "core/call/job/new_job.h"
 #include "core/value/value_codec.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

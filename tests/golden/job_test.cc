@@ -1,5 +1,5 @@
 // The bytes of windows and jobs.
-#include "core/call/info_codec.h"
+#include "core/call/job/info_codec.h"
 #include "core/wire/blob.h"
 #include "core/wire/window.h"
 #include "headrace/limits/fields.h"

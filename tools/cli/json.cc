@@ -1,6 +1,6 @@
 #include "tools/cli/json.h"
 
-#include "core/call/job_value.h"
+#include "core/call/job/job_value.h"
 
 namespace headrace::cli {
 

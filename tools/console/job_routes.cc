@@ -3,7 +3,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "headrace/limits/console.h"
 #include "nodes/control/fan_out_calls.h"
 #include "tools/cli/events/selector_hints.h"

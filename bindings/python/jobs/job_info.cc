@@ -4,7 +4,7 @@
 #include "bindings/python/futures.h"
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/jobs/outcomes.h"
-#include "core/call/job_value.h"
+#include "core/call/job/job_value.h"
 
 namespace headrace::python {
 

@@ -3,8 +3,8 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/refusals.h"
-#include "core/call/job_option_types.h"
-#include "core/call/job_options.h"
+#include "core/call/job/job_option_types.h"
+#include "core/call/job/job_options.h"
 
 namespace headrace::python {
 namespace {

@@ -7,7 +7,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/futures.h"
 #include "bindings/python/jobs/workflows.h"
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 #include "nodes/control/try_calls.h"
 
 namespace headrace::python {

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "headrace/workflow.h"
 
 namespace headrace {

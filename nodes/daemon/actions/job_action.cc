@@ -4,8 +4,8 @@
 #include <optional>
 #include <random>
 
-#include "core/call/job_options.h"
-#include "core/call/new_job.h"
+#include "core/call/job/job_options.h"
+#include "core/call/job/new_job.h"
 #include "core/topic/system_topics.h"
 #include "nodes/daemon/actions/action_table.h"
 #include "nodes/daemon/actions/hops.h"

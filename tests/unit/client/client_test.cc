@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 #include <future>
 
-#include "core/call/info_codec.h"
+#include "core/call/job/info_codec.h"
 #include "core/value/value_codec.h"
 #include "fake_node.h"
 #include "tests/unit/transport/held_port.h"

@@ -3,10 +3,10 @@
 #include <set>
 
 #include "core/call/fields.h"
-#include "core/call/info_codec.h"
-#include "core/call/job_options.h"
-#include "core/call/job_value.h"
-#include "core/call/new_job.h"
+#include "core/call/job/info_codec.h"
+#include "core/call/job/job_options.h"
+#include "core/call/job/job_value.h"
+#include "core/call/job/new_job.h"
 #include "headrace/limits/events.h"
 
 namespace headrace {

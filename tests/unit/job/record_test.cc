@@ -3,8 +3,8 @@
 #include <catch2/catch.hpp>
 
 #include "core/base/random.h"
-#include "core/call/info_codec.h"
-#include "core/call/new_job.h"
+#include "core/call/job/info_codec.h"
+#include "core/call/job/new_job.h"
 #include "core/job_store/info.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"

@@ -1,5 +1,5 @@
 // What a node answers to clients, which bind nothing and are known by their routing ids.
-#include "core/call/info_codec.h"
+#include "core/call/job/info_codec.h"
 #include "core/value/value_codec.h"
 #include "core/wire/call.h"
 #include "core/wire/registration_calls.h"

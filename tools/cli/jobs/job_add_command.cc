@@ -6,7 +6,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "headrace/limits/messages.h"
 #include "nodes/daemon/trace_context.h"
 #include "tools/cli/commands.h"

@@ -8,7 +8,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "core/rows/hosts.h"
 #include "nodes/client/connection.h"
 #include "tools/cli/events/selector_hints.h"

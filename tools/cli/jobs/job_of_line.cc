@@ -2,7 +2,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 #include "tools/cli/json.h"
 
 namespace headrace::cli {

@@ -1,6 +1,6 @@
 #include "tools/cli/jobs/job_options.h"
 
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 #include "headrace/topic.h"
 #include "tools/cli/inputs.h"
 

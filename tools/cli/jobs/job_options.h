@@ -1,4 +1,4 @@
-// The flags for job options, made from the table in core/call/job_options.h.
+// The flags for job options, made from the table in core/call/job/job_options.h.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 #include "nodes/daemon/trace_context.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/jobs/job_filter.h"

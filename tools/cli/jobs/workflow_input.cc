@@ -3,7 +3,7 @@
 #include <functional>
 #include <utility>
 
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/workflows.h"
 #include "nodes/database/workflow_lines.h"

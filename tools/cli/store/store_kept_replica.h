@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "core/job_store/info.h"
 #include "core/job_store/segment.h"
 #include "core/store/leveldb_store.h"

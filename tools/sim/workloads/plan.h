@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 #include "headrace/job.h"
 
 namespace headrace::sim {

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "core/base/words.h"
-#include "core/call/job_value.h"
+#include "core/call/job/job_value.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"

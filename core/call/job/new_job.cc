@@ -1,12 +1,12 @@
-#include "core/call/new_job.h"
+#include "core/call/job/new_job.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
-#include "core/call/job_options.h"
-#include "core/call/job_query.h"
+#include "core/call/job/job_options.h"
+#include "core/call/job/job_query.h"
 #include "core/queue/queue_spec.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"

@@ -22,7 +22,7 @@ struct JobField {
   Value of(const JobInfo& info) const;
 };
 
-// The fields include every option of core/call/job_options.h that JobInfo reports.
+// The fields include every option of core/call/job/job_options.h that JobInfo reports.
 std::span<const JobField> job_fields();
 
 // The result is a list, because a ParamSet would not keep the order of job_fields().

@@ -1,7 +1,7 @@
-#include "core/call/job_value.h"
+#include "core/call/job/job_value.h"
 
-#include "core/call/job_option_types.h"
-#include "core/call/job_options.h"
+#include "core/call/job/job_option_types.h"
+#include "core/call/job/job_options.h"
 
 namespace headrace {
 namespace {

@@ -1,8 +1,8 @@
-#include "core/call/info_codec.h"
+#include "core/call/job/info_codec.h"
 
-#include "core/call/delivery_codec.h"
 #include "core/call/fields.h"
-#include "core/call/job_options.h"
+#include "core/call/job/delivery_codec.h"
+#include "core/call/job/job_options.h"
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/job.h"

@@ -1,4 +1,4 @@
-#include "core/call/delivery_codec.h"
+#include "core/call/job/delivery_codec.h"
 
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"

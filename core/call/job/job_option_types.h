@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 
 namespace headrace::option_types {
 

@@ -1,4 +1,4 @@
-#include "core/call/job_option_types.h"
+#include "core/call/job/job_option_types.h"
 
 #include <algorithm>
 #include <cmath>

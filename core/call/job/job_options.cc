@@ -1,4 +1,4 @@
-#include "core/call/job_options.h"
+#include "core/call/job/job_options.h"
 
 #include <algorithm>
 #include <array>
@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "core/base/words.h"
-#include "core/call/job_option_types.h"
-#include "core/call/new_job.h"
+#include "core/call/job/job_option_types.h"
+#include "core/call/job/new_job.h"
 #include "core/queue/option_value.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
