@@ -56,6 +56,17 @@ check_offers() { # rows of packages_of...
     "names, or install all libraries and tools in another way and set HEADRACE_PACKAGES=own."
 }
 
+# Repeats a command of apt for up to half an hour while another program holds one of apt's locks. apt's own option
+# DPkg::Lock::Timeout covers neither the lock of the lists nor that of the downloads, and all errors have one exit code.
+with_apt_lock() { # command...
+  local until=$((SECONDS + 1800)) output=$logs/apt-attempt.log holder
+  until "$@" 2>&1 | tee "$output"; do
+    holder=$(grep -m 1 '^E: Could not get lock' "$output") && ((SECONDS < until)) || return 1
+    say "waiting for apt's lock${holder#*get lock}"
+    sleep 2
+  done
+}
+
 install_packages() { # groups
   local admin=() names=() rows=() name oldest
   while read -r name oldest _; do
@@ -76,10 +87,10 @@ install_packages() { # groups
     if [[ -t 0 ]]; then sudo -v || die "sudo refused"; fi
     admin=(sudo -n)
   fi
-  step "update the list of Debian packages" "${admin[@]}" apt-get update
+  local apt=(with_apt_lock "${admin[@]}" env LC_ALL=C.UTF-8 LANGUAGE= DEBIAN_FRONTEND=noninteractive apt-get)
+  step "update the list of Debian packages" "${apt[@]}" update
   check_offers "${rows[@]}"
-  step "install Debian packages" "${admin[@]}" env DEBIAN_FRONTEND=noninteractive \
-    apt-get install -y --no-install-recommends "${names[@]}"
+  step "install Debian packages" "${apt[@]}" install -y --no-install-recommends "${names[@]}"
 }
 
 provide_packages() { # groups

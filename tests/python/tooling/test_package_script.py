@@ -1,11 +1,14 @@
 """tools/packages.sh must install what a group needs, and must name what a system lacks."""
 
+import fcntl
 import os
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from waiting import wait_for
 
 TOOLS = Path(__file__).resolve().parents[3] / "tools"
 TABLE = """\
@@ -19,7 +22,7 @@ browser   all            -     -      A browser
 APT = {
     "dpkg-query": 'cat "installed/$3" | sed "s/^/installed /"',
     "apt-cache": 'cat "offered/$2" 2>/dev/null | sed "s/^/  Candidate: /"',
-    "apt-get": 'echo "$*" >>calls',
+    "apt-get": 'echo "$*" >>calls; eval "${THEN:-}"',
     "sudo": 'shift; exec "$@"',
 }
 
@@ -81,6 +84,37 @@ def test_an_older_system_is_told_all_that_it_lacks_and_nothing_is_installed(prov
         "    libany is not available",
     ]
     assert "HEADRACE_PACKAGES=own" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("command", "lock"), [("update", "lists/lock"), ("install", "lock-frontend")]
+)
+def test_the_script_waits_while_another_program_holds_a_lock(provide, tmp_path, command, lock):
+    """The real apt-get takes the lock. It has folders of its own, no sources and no packages."""
+    (tmp_path / "lists/partial").mkdir(parents=True)
+    (tmp_path / "status").touch()
+    folders = ("Dir", "Dir::State", "Dir::Cache", "Dir::Etc", "Dir::Log")
+    settings = "".join(f'{name} "{tmp_path}";\n' for name in folders)
+    (tmp_path / "settings").write_text(f'{settings}Dir::State::status "{tmp_path}/status";\n')
+    real = f"APT_CONFIG={tmp_path}/settings {shutil.which('apt-get')} $1"
+    versions = {"cmake": "3.31", "libold": "2.1"}, {"libany": "1"}
+
+    def is_waiting():
+        return any("waiting for" in log.read_text() for log in tmp_path.glob("build/log/*"))
+
+    with ThreadPoolExecutor() as pool, open(tmp_path / lock, "w") as held:
+        fcntl.lockf(held, fcntl.LOCK_EX)
+        running = pool.submit(provide, *versions, THEN=real, LANGUAGE="de")
+        wait_for(lambda: is_waiting() or running.done())
+    done, calls = running.result()
+    assert done.returncode == 0, done.stderr
+    assert [call.split()[0] for call in calls].count(command) >= 2
+
+
+def test_another_failure_of_apt_is_not_repeated(provide):
+    done, calls = provide({}, {}, THEN="echo 'E: No space left'; exit 100")
+    assert (done.returncode, calls) == (1, ["update"])
+    assert "No space left" in done.stderr
 
 
 def test_own_packages_are_named_with_their_versions(provide):
