@@ -1,10 +1,12 @@
 """Run many seeds of every scenario of the simulator.
 
 Each scenario runs the seeds from 1 up, the seeds of failed_seeds.txt, and a range of fresh seeds.
-The fresh seeds come from the hash of the commit, so each commit tries new ones and repeats its own.
+The fresh seeds come from the committed trees of the simulated code. A change to that code tries new
+seeds, and no other change can escape a seed that fails.
 """
 
 import argparse
+import hashlib
 import json
 import os
 import random
@@ -15,6 +17,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
+SIMULATED_TREES = ("HEAD:core", "HEAD:tools/sim")
 FRESH_FROM = 1_000_000  # No fixed seed is this large.
 FRESH_RANGE = 16**9
 BATCH = 50  # The number of seeds that one process runs.
@@ -64,13 +67,13 @@ def failed_seeds():
     return [(scenario, int(seed)) for scenario, seed, *_ in rows]
 
 
-def seed_of_the_commit():
+def seed_of_the_code():
     """Outside a git checkout, the seed is random."""
     try:
-        head = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=HERE, text=True)
+        hashes = subprocess.check_output(["git", "rev-parse", *SIMULATED_TREES], cwd=HERE)
     except (OSError, subprocess.CalledProcessError):
         return random_seed()
-    return FRESH_FROM + int(head, 16) % FRESH_RANGE
+    return FRESH_FROM + int(hashlib.sha256(hashes).hexdigest(), 16) % FRESH_RANGE
 
 
 def random_seed():
@@ -120,7 +123,7 @@ def main():
     arguments = parser.parse_args()
 
     scenarios = scenarios_of(arguments.program)
-    fresh = random_seed() if arguments.random else seed_of_the_commit()
+    fresh = random_seed() if arguments.random else seed_of_the_code()
     print(f"{len(scenarios)} scenarios, each with {arguments.fixed} seeds from 1", end="")
     print(f" and {arguments.fresh} seeds from {fresh}", flush=True)
     batches = plan(scenarios, [(1, arguments.fixed), (fresh, arguments.fresh)])
