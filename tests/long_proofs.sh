@@ -132,9 +132,9 @@ subject released "The programs and the nodes of each release, beside today's"
 prove_released() { tools/test-released; }
 
 sanitize() { # preset
-  build "$1" sanitized_tests program_tests
+  build "$1" sanitized_tests
   [[ $1 == tsan ]] || run_tests cpu "$1" sanitized
-  run_tests waiting "$1" 'sanitized|program'
+  run_tests waiting "$1" sanitized
   report --strict
 }
 

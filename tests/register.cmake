@@ -1,15 +1,13 @@
 # Functions that register tests with CTest. Labels decide where tools/test runs a test:
 #   ci         Only CI runs the test. The labels fault, netns, seeds and soak mean this too.
 #   cpu        The test computes and never waits, so it runs at idle priority beside the others.
-#   sanitized  CI runs the test in the sanitizer builds, and does not compile it a third time.
-#   program    The test covers the program `headrace`, and CI runs it under the one sanitizer that the hash chooses.
+#   sanitized  CI runs the test in the sanitizer build, and does not compile it a second time.
 #   online     The test installs packages. The other Python and fault tests each get a network of their own.
 #   compiled   The test needs a test program, and not only the product. headrace_add_test sets this label.
 
 add_custom_target(default_tier_tests)  # What tools/test builds.
 add_custom_target(optimized_tests)     # What CI builds without a sanitizer.
-add_custom_target(sanitized_tests)     # What CI builds with each sanitizer.
-add_custom_target(program_tests)       # What CI builds with the chosen sanitizer.
+add_custom_target(sanitized_tests)     # What CI builds with the sanitizers.
 
 find_program(HEADRACE_PYTHON3 python3 REQUIRED)
 set(HEADRACE_SCRIPT ${HEADRACE_PYTHON3} -B)
@@ -39,10 +37,6 @@ function(headrace_add_test name)
   endif()
   if(TEST_LABELS MATCHES "fault|netns|seeds|soak")
     list(APPEND TEST_LABELS ci)
-  endif()
-  if(HEADRACE_SANITIZE AND "program" IN_LIST TEST_LABELS)
-    list(REMOVE_ITEM TEST_LABELS sanitized)
-    add_dependencies(program_tests ${TEST_NEEDS})
   endif()
   if(name MATCHES "^(fault|python)_" AND NOT "online" IN_LIST TEST_LABELS)
     list(PREPEND TEST_COMMAND ${PROJECT_SOURCE_DIR}/tests/own_network)

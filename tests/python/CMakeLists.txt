@@ -9,7 +9,7 @@ endif()
 set(program_folders cli console daemon operations)
 if(HEADRACE_SANITIZE)
   foreach(folder IN LISTS program_folders)
-    headrace_add_test(python_${folder} NEEDS headrace_cli LABELS program TIMEOUT 1200 COST 200
+    headrace_add_test(python_${folder} NEEDS headrace_cli LABELS sanitized TIMEOUT 1200 COST 200
                       COMMAND ${PROJECT_SOURCE_DIR}/tests/sanitized ${HEADRACE_PYTEST} tests/python/${folder})
   endforeach()
   return()
