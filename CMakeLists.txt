@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(headrace VERSION 0.5.0 DESCRIPTION "Peer-to-peer messaging and durable jobs over ZeroMQ" LANGUAGES NONE)
 
-# `pip install .` makes the Python module and the program headrace, and nothing else.
+# `pip install .` makes the Python module and the programs headrace and headrace-bench, and nothing else.
 option(HEADRACE_PYTHON "Build the Python module instead of the tests" OFF)
 set(whole ${PROJECT_IS_TOP_LEVEL})
 set(tools ${PROJECT_IS_TOP_LEVEL})
@@ -14,7 +14,7 @@ if(HEADRACE_PYTHON)
   set(whole OFF)
 endif()
 option(HEADRACE_TESTS "Build the tests" ${whole})
-option(HEADRACE_TOOLS "Build the programs headrace and headrace-sim" ${tools})
+option(HEADRACE_TOOLS "Build the programs headrace, headrace-bench and headrace-sim" ${tools})
 option(HEADRACE_WERROR "Treat warnings as errors, as the presets do" OFF)
 set(HEADRACE_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, as address,undefined")
 set(HEADRACE_SANITIZE_SKIP "" CACHE STRING "Checks of these sanitizers to leave out, for -fno-sanitize=")

@@ -29,6 +29,9 @@ endforeach()
 # A test file that nobody registered would pass by never running.
 get_property(registered GLOBAL PROPERTY HEADRACE_TEST_FILES)
 file(GLOB_RECURSE written CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
+if(NOT TARGET headrace_bench)
+  list(FILTER written EXCLUDE REGEX "/tests/unit/bench/")
+endif()
 foreach(file IN LISTS written)
   if(HEADRACE_SANITIZE OR NOT HEADRACE_TOOLS)  # These builds leave some tests out.
     break()

@@ -1,5 +1,7 @@
 add_subdirectory(cli)
-add_subdirectory(bench)
+if(NOT HEADRACE_QUICK AND NOT HEADRACE_SANITIZE)  # The figures of such builds would mean nothing.
+  add_subdirectory(bench)
+endif()
 if(HEADRACE_TESTS OR NOT HEADRACE_PYTHON)
   add_subdirectory(sim)
 endif()

@@ -47,20 +47,33 @@ def flags(programs):
     return {
         command: flags_in_help(text) | {"help", "version"}
         for command, text in help_texts(programs).items()
-        if command
+        if command and "\nNot installed: " not in text
     }
+
+
+def comparable(page, programs):
+    """Removes the benchmarks from the page if this build lacks them, as the quick build does."""
+    if (programs / "headrace-bench").exists():
+        return page
+    return re.sub(r"(?m)^\| \[bench\].*\n|^#+ headrace bench.*\n\n```text\n[^\0]*?^```\n\n", "", page)
+
+
+@pytest.mark.ci
+def test_the_optimized_build_has_the_benchmarks(flags):
+    assert "count" in flags["bench", "jobs"]
 
 
 def test_the_cli_page_is_current_in_any_environment(programs):
     unusual = {"HEADRACE_NODE": "tcp://127.0.0.1:1", "COLUMNS": "40", "LC_ALL": "C"}
     generate = [sys.executable, ROOT / GENERATOR, programs / "headrace"]
     fresh = subprocess.check_output(generate, env=os.environ | unusual, encoding="utf-8")
-    is_current = read("docs/reference/cli.md") == fresh
+    is_current = comparable(read("docs/reference/cli.md"), programs) == comparable(fresh, programs)
     assert is_current, f"run: python3 {GENERATOR} > docs/reference/cli.md"
 
 
-def test_the_cli_page_has_every_command_with_its_flags(flags):
-    sections = find(r"^#+ headrace (.+)\n\n```text\n([^\0]*?)^```", read("docs/reference/cli.md"))
+def test_the_cli_page_has_every_command_with_its_flags(flags, programs):
+    page = comparable(read("docs/reference/cli.md"), programs)
+    sections = find(r"^#+ headrace (.+)\n\n```text\n([^\0]*?)^```", page)
     shown = {tuple(title.split()): flags_in_help(text) for title, text in sections}
     # A daemon and a worker describe their own --owner.
     shared = {name: SHARED_FLAGS | {"owner"} for name in flags}

@@ -1,15 +1,21 @@
 #include "tools/cli/command.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <iostream>
+#include <system_error>
 #include <utility>
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "tools/cli/help_page.h"
 #include "tools/cli/json.h"
+#include "tools/cli/safe_output.h"
 #include "tools/cli/table.h"
+#include "transport/system/standard_streams.h"
 
 namespace headrace::cli {
 namespace {
@@ -117,6 +123,28 @@ void print_warning(std::string_view message) {
 void print_hint(std::string_view message) { print_message("headrace: hint: " + std::string(message)); }
 
 void print_version() { std::cout << "headrace " HEADRACE_VERSION "\n"; }
+
+int run_main(const Arguments& arguments, int (*program)(const Arguments&)) {
+  transport::fill_standard_streams();
+  filter_standard_streams();
+  const int code = program(arguments);
+  if (std::cout.flush() || code != kDone) return code;
+  return failure({Code::kInternal, "cannot write the output"});
+}
+
+std::vector<char*> to_argv(Arguments& words) {
+  std::vector<char*> argv;
+  for (auto& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  return argv;
+}
+
+int execute(Arguments command, const Arguments& arguments) {
+  command.insert(command.end(), arguments.begin(), arguments.end());
+  ::execvp(command.front().c_str(), to_argv(command).data());
+  const auto cause = std::generic_category().message(errno);
+  return failure({Code::kInternal, "cannot execute " + command.front() + ": " + cause});
+}
 
 std::size_t leading_options(const Arguments& arguments) {
   std::size_t count = 0;

@@ -1,12 +1,8 @@
 // The program `headrace`.
-#include <iostream>
-
-#include "tools/bench/command/bench_command.h"
+#include "tools/cli/bench_launcher.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/describing_commands.h"
 #include "tools/cli/cluster/host_command.h"
-#include "tools/cli/safe_output.h"
-#include "transport/system/standard_streams.h"
 
 namespace headrace::cli {
 namespace {
@@ -59,7 +55,7 @@ int run_program(const Arguments& arguments) {
        {"revoke", "revoke a credential permanently", run_revoke},
        {"authority", "protect, move or replace the cluster's signing key", run_authority},
 
-       {"bench", "measure Headrace on this machine", bench::run_bench, {}, "Tools"},
+       {"bench", "measure Headrace on this machine", launch_bench, {}, "Tools"},
        {"completion", "print a completion script for bash or zsh", completion},
        {"manual", "write the man pages into a folder", manual}},
       without_shortcut(arguments),
@@ -70,10 +66,5 @@ int run_program(const Arguments& arguments) {
 }  // namespace headrace::cli
 
 int main(int argc, char** argv) {
-  using namespace headrace::cli;
-  headrace::transport::fill_standard_streams();
-  filter_standard_streams();
-  const int code = run_program({argv + 1, argv + argc});
-  if (std::cout.flush() || code != kDone) return code;
-  return failure({headrace::Code::kInternal, "cannot write the output"});
+  return headrace::cli::run_main({argv + 1, argv + argc}, headrace::cli::run_program);
 }

@@ -43,6 +43,7 @@ def test_the_subscriber_reads_a_view(style: list[str]) -> None:
     assert report["view"] and report["lost"] == 0 and report["delivered_per_s"] > 0
 
 
+@pytest.mark.ci
 def test_an_interpreter_without_headrace_is_named(tmp_path: Path) -> None:
     (tmp_path / "headrace.py").write_text("raise ImportError('not here')")
     done = bench(f"--python={sys.executable}", "--json", PYTHONPATH=str(tmp_path))
@@ -66,6 +67,7 @@ def test_options_that_mean_nothing_there_are_refused() -> None:
     assert "--asyncio needs --python" in bench("--asyncio").stderr
 
 
+@pytest.mark.ci
 def test_a_python_worker_runs_jobs() -> None:
     done = bench(f"--python={sys.executable}", "--count", "1500", "--json", what="jobs")
     assert done.returncode == 0, done.stderr

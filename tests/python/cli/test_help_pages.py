@@ -11,14 +11,15 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from commands import ENVIRONMENT, Command, complaint, read_pages
+from commands import ENVIRONMENT, WITHOUT_AND_WITH_BENCH, Command, complaint, read_pages
 from processes import PROGRAM, Terminal, run
 
 
-@pytest.fixture(scope="module")
-def pages() -> dict[Command, str]:
+@pytest.fixture(scope="module", params=WITHOUT_AND_WITH_BENCH)
+def pages(request: pytest.FixtureRequest) -> dict[Command, str]:
     found = read_pages()
-    assert {("job", "add"), ("bench", "jobs"), ("worker",)} <= found.keys()
+    assert {("job", "add"), ("bench",), ("worker",)} <= found.keys()
+    assert ("bench", "jobs") in found or not request.param
     return found
 
 
@@ -61,7 +62,8 @@ def test_every_page_fits_80_columns_and_ends_with_an_example(pages: dict[Command
 
 
 def test_every_example_parses(pages: dict[Command, str]) -> None:
-    examples = {example for text in pages.values() for example in examples_of(text)}
+    installed = [text for text in pages.values() if "\nNot installed: " not in text]
+    examples = {example for text in installed for example in examples_of(text)}
     for words in (words for example in examples for words in calls_in(example)):
         command = max((one for one in pages if tuple(words[: len(one)]) == one), key=len)
         assert "COMMAND [OPTION...]\n" not in pages[command], words

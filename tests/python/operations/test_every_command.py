@@ -20,7 +20,7 @@ from string import Template
 
 import headrace
 import pytest
-from commands import read_pages
+from commands import WITHOUT_AND_WITH_BENCH, read_pages
 from processes import ANY_PORT, DEADLINE, PROGRAM, Daemon, Process, Terminal, closed_port, run
 from waiting import wait_for
 
@@ -310,12 +310,22 @@ def pages() -> dict[str, str]:
     return {name: text for name, text in found.items() if " COMMAND [OPTION...]\n" not in text}
 
 
+def is_bench(command: str) -> bool:
+    return command.split()[0] == "bench"
+
+
 def each_of(rows: list[Row]) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("row", rows, ids=lambda row: row.command)
+    cases = [
+        pytest.param(row, id=row.command, marks=[pytest.mark.ci] if is_bench(row.command) else [])
+        for row in rows
+    ]
+    return pytest.mark.parametrize("row", cases)
 
 
-def test_every_command_of_the_help_has_a_row(pages: dict[str, str]) -> None:
-    assert sorted(row.command for row in ALL_ROWS) == sorted(pages)
+@pytest.mark.parametrize("bench", WITHOUT_AND_WITH_BENCH)
+def test_every_command_of_the_help_has_a_row(pages: dict[str, str], bench: bool) -> None:
+    rows = [row.command for row in ALL_ROWS if is_bench(row.command) == bench]
+    assert sorted(rows) == sorted(name for name in pages if is_bench(name) == bench)
 
 
 @each_of(ROWS)

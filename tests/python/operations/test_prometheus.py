@@ -170,6 +170,7 @@ def test_a_secure_daemon_needs_a_viewer_for_the_command_and_nothing_for_http(
         assert "client" in complaint(*command, str(client), code=1, env=environment(tmp_path))
 
 
+@pytest.mark.ci
 def test_the_benchmark_measures_a_whole_scrape(tmp_path: Path) -> None:
     options = ["--queues", "2", "--topics", "5", "--scrapes", "3", "--dir", str(tmp_path)]
     report = json.loads(run("bench", "scrape", "--json", *options).stdout)

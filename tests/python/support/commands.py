@@ -10,6 +10,7 @@ import sys
 from contextlib import contextmanager
 from typing import Any
 
+import pytest
 from processes import PROGRAM, Daemon, Program, Terminal, run
 
 ID = re.compile(r"[0-9a-f]{32}")
@@ -71,6 +72,11 @@ def watch_terminal(node, words):
 
 Command = tuple[str, ...]
 ENVIRONMENT = {"VIRTUAL_ENV": sys.prefix}  # `headrace worker` looks for the package there.
+# Only the optimized build has the benchmarks, and CI runs only the cases with the marker `ci` there.
+WITHOUT_AND_WITH_BENCH = [
+    pytest.param(False, id="own"),
+    pytest.param(True, id="bench", marks=pytest.mark.ci),
+]
 
 
 def read_pages(command: Command = ()) -> dict[Command, str]:

@@ -1,5 +1,5 @@
 # `headrace bench` at a tiny size: that it measures and says what it promises, not how fast.
-if(NOT TARGET headrace_cli OR HEADRACE_SANITIZE)
+if(NOT TARGET headrace-bench)
   return()
 endif()
 foreach(check limits events stall stall_in_the_background killed latency jobs jobs_by_client jobs_standing jobs_in_queues

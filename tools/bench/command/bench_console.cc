@@ -16,6 +16,7 @@
 #include "tools/bench/jobs/jobs_roles.h"
 #include "tools/bench/scratch.h"
 #include "tools/bench/stats.h"
+#include "tools/cli/own_folder.h"
 #include "tools/console/web_files.h"
 
 namespace headrace::bench {
@@ -136,7 +137,8 @@ Result<void> become_console(ConsoleBoard& board, const std::string& printed) {
   if (!node) return fail(node.error());
   board.console = ::getpid();
   if (std::freopen(printed.c_str(), "w", stdout) != nullptr) {
-    ::execl("/proc/self/exe", "headrace", "console", "--json", "--http", "0", "--timeout", "20s",
+    const auto program = cli::own_folder() / "headrace";
+    ::execl(program.c_str(), "headrace", "console", "--json", "--http", "0", "--timeout", "20s",
             "--node", node->c_str(), nullptr);
   }
   return fail(Code::kInternal, "cannot start `headrace console`");

@@ -42,13 +42,6 @@ std::vector<std::string> python_interpreters() {
   return interpreters;
 }
 
-std::vector<char*> to_argv(Arguments& words) {
-  std::vector<char*> argv;
-  for (auto& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  return argv;
-}
-
 enum class Interpreter { kMissing, kLacksPackage, kHasPackage };
 
 Interpreter probe_interpreter(const std::string& python) {
@@ -91,11 +84,7 @@ int run_worker(const Arguments& arguments) {
       tried += (tried.empty() ? "" : ", ") + python;
       continue;
     }
-    Arguments words{python, "-m", "headrace", "worker"};
-    words.insert(words.end(), arguments.begin(), arguments.end());
-    ::execvp(python.c_str(), to_argv(words).data());
-    return failure({Code::kInternal,
-                    "cannot execute " + python + ": " + std::generic_category().message(errno)});
+    return execute({python, "-m", "headrace", "worker"}, arguments);
   }
   return failure({Code::kNotFound,
                   "the worker needs the Python package headrace, but " +
