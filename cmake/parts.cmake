@@ -1,6 +1,7 @@
 option(HEADRACE_GROUPS "Use unity builds and precompiled headers; off: compile each source by itself" ON)
 option(HEADRACE_QUICK "Compile all code as cold code" OFF)
 option(HEADRACE_JOIN_PARTS "Compile the large parts of core as two units" ${HEADRACE_QUICK})
+set(HEADRACE_EDITED "" CACHE STRING "Sources to compile outside their units, relative to the root; see tools/edit")
 
 # Sets the compiler options for one kind of code:
 #   hot   The options of the build type.
@@ -82,7 +83,11 @@ function(headrace_groups target)
   get_target_property(sources ${target} SOURCES)
   foreach(source IN LISTS sources)
     cmake_path(GET source FILENAME name)
-    if(name IN_LIST GROUP_APART)
+    cmake_path(ABSOLUTE_PATH source NORMALIZE OUTPUT_VARIABLE path)
+    cmake_path(RELATIVE_PATH path BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    if(path IN_LIST HEADRACE_EDITED)
+      continue()
+    elseif(name IN_LIST GROUP_APART)
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP apart)
     elseif(NOT name IN_LIST GROUP_ALONE)
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP main)
