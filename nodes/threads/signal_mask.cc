@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <bit>
@@ -42,6 +43,10 @@ std::uint64_t look_at_main() {
   return signals;
 }
 
+bool are_nearly_all(std::uint64_t signals) { return std::popcount(signals) > kLastSignal * 3 / 4; }
+
+constinit std::atomic<bool> has_lasted{false};  // The current block of all signals is not brief.
+
 std::uint64_t blocked_by_main(std::chrono::nanoseconds fresh) {
   static constinit std::atomic<std::int64_t> looked{0};
   static constinit std::atomic<std::uint64_t> blocked{0};
@@ -49,24 +54,30 @@ std::uint64_t blocked_by_main(std::chrono::nanoseconds fresh) {
   if (now - std::chrono::nanoseconds(looked.load(std::memory_order_relaxed)) >= fresh) {
     looked.store(now.count(), std::memory_order_relaxed);
     blocked.store(look_at_main(), std::memory_order_relaxed);
+    if (!are_nearly_all(blocked)) has_lasted = false;
   }
   return blocked.load(std::memory_order_relaxed);
 }
 
-bool are_nearly_all(std::uint64_t signals) { return std::popcount(signals) > kLastSignal * 3 / 4; }
-
 // A thread briefly blocks all signals whenever it starts a thread or a process. A callback must not
 // copy that mask, so this function waits for the end of the block, and returns the mask after it.
-// Once a block has lasted, the program evidently wants it, and no callback waits again.
+// Once a block has lasted, the program evidently wants it, and no callback waits until it ends.
 std::uint64_t after_brief_block() {
-  static constinit std::atomic<bool> has_lasted{false};
-  const auto until = std::chrono::steady_clock::now() + kLongestBriefBlock;
-  for (;;) {
+  for (std::chrono::nanoseconds waited{0};;) {
+    const auto began = std::chrono::steady_clock::now();
     const auto blocked = blocked_by_main(has_lasted ? kCheckEvery : std::chrono::milliseconds{0});
     if (has_lasted || !are_nearly_all(blocked)) return blocked;
-    if (std::chrono::steady_clock::now() >= until) has_lasted = true;
+    if (waited >= kLongestBriefBlock) has_lasted = true;
     std::this_thread::sleep_for(kRecheckAfter);
+    // A pause of the whole process says nothing about the block.
+    waited += std::min<std::chrono::nanoseconds>(std::chrono::steady_clock::now() - began, kCheckEvery);
   }
+}
+
+std::uint64_t bits_of(const sigset_t& mask) {
+  std::uint64_t bits = 0;
+  for (int signal = kLastSignal; signal > 0; --signal) bits = bits * 2 + (sigismember(&mask, signal) == 1 ? 1 : 0);
+  return bits;
 }
 
 }  // namespace
@@ -79,7 +90,7 @@ SignalMask::Scope::~Scope() {
 sigset_t SignalMask::now() const {
   auto blocked = blocked_by_main(kCheckEvery);
   // A program that had blocked all signals before it opened the node has nothing to wait for.
-  if (are_nearly_all(blocked) && sigismember(&opener_, kLastSignal) == 0) {
+  if (are_nearly_all(blocked) && !are_nearly_all(bits_of(opener_))) {
     blocked = after_brief_block();
   }
   sigset_t mask = opener_;

@@ -4,7 +4,8 @@
 // a process or thread that a callback starts would inherit that mask, and so not end on SIGTERM.
 //
 // So a callback runs with the mask of the thread that opened the node. Signals that the main thread
-// blocks at the time, for sigwait() or a signalfd, stay blocked as well.
+// blocks at the time, for sigwait() or a signalfd, stay blocked as well. If the main thread has
+// just blocked all signals, a Scope waits up to 250 ms for the end of that block.
 #pragma once
 
 #include <csignal>

@@ -113,6 +113,7 @@ TEST_CASE("a signal that the program waits for by sigwait does not reach its cal
 
 TEST_CASE(
     "a callback copies a lasting block of all signals from the main thread, but no brief one") {
+  CAPTURE(GENERATE("before any lasting block", "after a lasting block"));
   auto node = must(Node::open());
   Slot<int> calls;
   std::atomic<int> deaf{0};
@@ -120,7 +121,10 @@ TEST_CASE(
     if (!lets_in(SIGTERM)) ++deaf;
     calls.change([](int& value) { ++value; });
   }));
-  for (int round = 1; round <= 5; ++round) {
+  std::this_thread::sleep_for(Millis{20});
+  must(node.publish("t"));  // The node sees that no block lasts.
+  REQUIRE(calls.wait([](int value) { return value == 1; }));
+  for (int round = 2; round <= 6; ++round) {
     std::this_thread::sleep_for(Millis{20});  // The node's reading of the mask expires.
     {
       const ProgramSignals as_when_a_thread_starts;
@@ -136,6 +140,9 @@ TEST_CASE(
     must(node.publish("t"));
     return deaf > 0;
   }));
+  // If each of these callbacks waited, they would take more than four minutes.
+  for (int event = 0; event < 1000; ++event) must(node.publish("t"));
+  CHECK(eventually([&] { return deaf > 1000; }));
 }
 
 TEST_CASE("a node leaves the limit of open files as it is") {
