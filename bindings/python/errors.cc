@@ -74,6 +74,7 @@ py::object to_exception(const Error& error) {
   auto exception = py::reinterpret_borrow<py::object>(classes[known])(
       py::reinterpret_steal<py::object>(PyUnicode_DecodeUTF8(
           error.message.data(), static_cast<Py_ssize_t>(error.message.size()), "replace")));
+  if (error.reason != Error::Reason{}) exception.attr("_reason") = static_cast<int>(error.reason);
   if (known == 0) exception.attr("code") = number;
   if (error.code == Code::kOutcomeUnknown) {
     if (const auto id = id_in(error.message); !id.empty()) exception.attr("id") = id;

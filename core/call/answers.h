@@ -94,7 +94,7 @@ struct Added {
 
     template <typename Fields>
     void fields(Fields& f) {
-      f.number(index).number(why.code).text(why.message, limits::kErrorBytes);
+      f.number(index).number(why.code).text(why.message, limits::kErrorBytes).later(why.reason, {});
     }
   };
 
@@ -171,7 +171,8 @@ struct ChangedJobs {
         .number(why.code)
         .text(why.message, limits::kErrorBytes)
         .later_if(!open_workflows.empty(), [&] { f.ids(open_workflows, limits::kChangedJobs); })
-        .later(knows_kills, false);
+        .later(knows_kills, false)
+        .later(why.reason, {});
   }
 };
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "core/base/reason.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::call {
@@ -57,8 +58,7 @@ Result<AddJobs> add_of(std::vector<JobSpec> specs) {
     auto job = to_new_job(std::move(spec));
     if (!job && specs.size() == 1) return fail(job.error());
     if (!job)
-      return fail(job.error().code, "job " + std::to_string(add.jobs.size() + 1) +
-                                        " of the list: " + job.error().message);
+      return fail("job " + std::to_string(add.jobs.size() + 1) + " of the list: ", job.error());
     add.repeat = add.repeat || job->id;
     add.jobs.push_back(std::move(*job));
   }

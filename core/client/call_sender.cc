@@ -169,7 +169,7 @@ void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Byt
   if (call == nullptr) return;
   failover_.on_answered(*call);
   std::optional<Result<Answer>> answer;
-  if (reply.code != 0) answer = fail(static_cast<Code>(reply.code), std::string(reply.message));
+  if (reply.code != 0) answer = fail(error_of(reply));
   if (call->request.in_rounds) {
     if (!answer) answer = decode_answer(now.wall, call->request.call, body);
     if (const auto pause = pause_before_next_round(*answer, calls_.count())) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/wire/released_errors.h"
 
 namespace headrace::client {
 namespace {
@@ -21,8 +22,7 @@ void Failover::on_unanswered(MonoTime now, const OpenCall& call) {
   if (!node_.online || !is_forwarded || !call.sent || call.pauses) return;
   if (node_.holds(call.request.call)) return;
   // Through another node, these adds would overtake the earlier jobs. Release 0.3 says so in words.
-  const bool hands_over =
-      greeting.hands_over || call.wait_cause.find("hand its earlier jobs") != std::string::npos;
+  const bool hands_over = greeting.hands_over || wire::says_hands_over(call.wait_cause);
   if (hands_over && call::adds(call.request.call)) return;
   stalls_.on_unanswered(now, call.request.call, call.bytes);
 }

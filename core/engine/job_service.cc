@@ -174,7 +174,8 @@ void JobService::publish_alarms() {
 // Waiting callers are answered as soon as the outcome has reached the job's durability level.
 void JobService::ended(const job::Job& job) {
   if (is_failure(job.state) && !passes_failure_on(job)) raise_alarm(job);
-  if (job.extras && parts_.scheduler && job.error != job::kGaveWay)
+  const bool gave_way = job.state == JobState::kDropped && job.extended->gives_way;
+  if (job.extras && parts_.scheduler && !gave_way)
     parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
   for (const auto ticket : pending_calls_.take_waiters(job.id)) {
     if (job.stored() && (job.result_bytes > limits::kResultInRow || job.params_dropped)) {

@@ -1,6 +1,7 @@
 #include "core/engine/transfer_service.h"
 
 #include "core/store/meta.h"
+#include "core/wire/released_errors.h"
 
 namespace headrace {
 namespace {
@@ -32,7 +33,7 @@ Result<void> TransferService::open(const Snapshot& store) {
   return parts_.job_transfer->open(store);
 }
 
-Error TransferService::has_retired() const { return retired_error(node_.config.name); }
+Error TransferService::has_retired() const { return wire::retired_error(node_.config.name); }
 
 void TransferService::report_retired_set() {
   ReplicaPort* replicas = node_.config.replicas;

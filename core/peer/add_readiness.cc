@@ -1,13 +1,14 @@
 #include "core/peer/add_readiness.h"
 
 #include "core/base/words.h"
+#include "core/wire/released_errors.h"
 
 namespace headrace::progress {
 namespace {
 
 std::string refusal_of_store(const StoreParts& store) {
   const PeerConfig& config = store.node.config;
-  if (store.retired) return retired_error(config.name).message;
+  if (store.retired) return wire::retired_error(config.name).message;
   if (!store.room) return "the disk is full, so the node refuses new jobs; free some space";
   if (store.settings.freshness().written_off())
     return "the node was forgotten, so its jobs would not reach their cluster queues";

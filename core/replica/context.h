@@ -7,6 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/base/random.h"
+#include "core/base/reason.h"
 #include "core/replica/log.h"
 #include "core/replica/messages.h"
 #include "core/replica/options.h"
@@ -73,6 +74,9 @@ struct Context {
   }
   void end(Ending::Why why, std::string text) {
     if (!ending) ending = Ending{why, std::move(text)};
+  }
+  void end_after_failed_read(const Error& error) {
+    end(error.reason == Reason::kNoDescriptors ? Ending::Why::kReadFailed : Ending::Why::kDamaged, error.message);
   }
 
   Options options;

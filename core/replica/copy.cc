@@ -54,7 +54,7 @@ void CopySender::pump() {
 bool CopySender::produce() {
   if (const auto page = std::exchange(pages_->read, std::nullopt)) {
     if (!*page) {
-      self_.end(Ending::Why::kDamaged, page->error().message);
+      self_.end_after_failed_read(page->error());
       return false;
     }
     cut(**page);
@@ -71,7 +71,7 @@ bool CopySender::produce() {
     cut(end_->config, end_->index);
     return true;
   }
-  if (reader_.unreadable()) self_.end(Ending::Why::kDamaged, "an entry of its log cannot be read");
+  if (reader_.unreadable()) self_.end_after_failed_read(reader_.error());
   const Entry* entry = reader_.at(self_.turn, log, replayed_ + 1, self_.options.page_bytes);
   if (entry == nullptr) return false;
   cut(*entry);

@@ -105,7 +105,7 @@ void FollowerProgress::pump() {
   const Log& log = self_.log;
   if (sent_ < log.base()) go_back(log.base());
   if (reader_.unreadable().value_or(0) > log.base())
-    return self_.end(Ending::Why::kDamaged, "an entry of its log cannot be read");
+    return self_.end_after_failed_read(reader_.error());
   while (!probing_ && bytes_in_flight_ < self_.options.window_bytes && send_entries()) continue;
   // An empty message shows whether earlier ones were lost, and costs a slow member nothing.
   if ((probing_ || !in_flight_.empty()) && self_.turn.mono >= probe_at_) {

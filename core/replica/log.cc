@@ -133,6 +133,7 @@ const Entry* LogReader::at(Turn& turn, const Log& log, Index index, std::size_t 
       cursor->next();
     }
     if (read.entries.empty()) read.unreadable = index;
+    if (const auto status = cursor->status(); !status) read.reason = status.error().reason;
     return [weak, read = std::move(read)](Turn&) {
       if (const auto alive = weak.lock()) *alive = read;
     };

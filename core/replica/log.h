@@ -80,8 +80,9 @@ class LogReader final {
   // Returns null while the entry is being read. `index` is after log.base(), and at most
   // log.last(). The entry stays valid until the next call.
   const Entry* at(Turn& turn, const Log& log, Index index, std::size_t read_ahead);
-  // The first entry that could not be read. That is damage, unless the log has been trimmed.
+  // The first entry that could not be read. That is a failure, unless the log has been trimmed.
   std::optional<Index> unreadable() const { return state_->unreadable; }
+  Error error() const { return {Code::kStore, "an entry of its log cannot be read", state_->reason}; }
 
  private:
   struct State {
@@ -89,6 +90,7 @@ class LogReader final {
     std::deque<Entry> entries;
     bool reading = false;
     std::optional<Index> unreadable;
+    Error::Reason reason{};
   };
 
   std::shared_ptr<State> state_ = std::make_shared<State>();

@@ -47,6 +47,7 @@ struct Ending {
     kRemoved,     // With these three, the host has left the set.
     kDissolved,   //
     kSuperseded,  // The set has been recovered elsewhere. Keep the files.
+    kReadFailed,  // The failure says nothing about the files. Open them again.
   };
   Why why = Why::kDamaged;
   std::string text{};

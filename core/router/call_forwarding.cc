@@ -1,6 +1,7 @@
 // Calls that another node answers: the owner of a node without a store, or the one that has the job.
 #include <algorithm>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/context/node_advert.h"
 #include "core/router/add_parts.h"
@@ -256,13 +257,13 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
     if (call->relays->failed.insert(from).second) ask_owner(reply.call);
     return;
   }
+  Error error = reply.code == 0 ? Error{} : error_of(reply, node_.owners.name_of(from));
   if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
     call->searched->insert(from);
     take_hint(*call, reply.body.inlined);
-    return seek_on(reply.call, {Code::kNotFound, std::string(reply.message)});
+    return seek_on(reply.call, error);
   }
-  if (reply.code != 0 && call->to.is_zero() && node_.owners.is_set(from) &&
-      reply.message == retired_error(node_.owners.name_of(from)).message) {
+  if (error.reason == Reason::kRetired && call->to.is_zero() && node_.owners.is_set(from)) {
     if (call->repeated && !is_known_when_repeated(*call->question)) return overdue(reply.call);
     // The set has been dissolved and has not done the call, which waits for the successor.
     call->state = PendingCalls::State::kToAsk;
@@ -271,7 +272,8 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   }
   if (reply.code != 0) {
     pending_calls_.adds().answered(turn_.mono, reply.call);
-    return close_call(reply.call, fail(static_cast<Code>(reply.code), std::string(reply.message)));
+    if (error.reason == Reason::kRetired) error.reason = Reason::kNone;  // This node has not.
+    return close_call(reply.call, fail(std::move(error)));
   }
   const auto body = payloads_.take(source, reply.body);
   if (!body) return;  // lost: it is asked again

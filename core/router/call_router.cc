@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/joined_adds.h"
@@ -43,21 +44,20 @@ void drop_claims_of_leaf(call::Any& call, const MemberRecord& leaf) {
 
 // If all jobs of a joined add are refused alike, the call is refused. A node that has forwarded the
 // call then sees, for example, that its owner has retired.
-void tidy_refusals(Result<Answer>& answer, const std::string& node) {
+void tidy_refusals(Result<Answer>& answer) {
   auto& added = std::get<Added>(*answer);
   const auto& refused = added.refused;
   if (refused.empty()) return;
   // The node that has forwarded the add repeats all of it at the successor.
-  const Error retired = retired_error(node);
-  const auto is_retired = [&](const auto& one) { return one.why.message == retired.message; };
-  if (std::ranges::any_of(refused, is_retired)) {
-    answer = fail(retired);
+  const auto is_retired = [](const auto& one) { return one.why.reason == Reason::kRetired; };
+  if (const auto found = std::ranges::find_if(refused, is_retired); found != refused.end()) {
+    answer = fail(Error(found->why));
     return;
   }
   for (auto& refusal : added.refused)
     refusal.why.message = fit_text(refusal.why.message, limits::kErrorBytes);
   const auto is_like_first = [&](const Added::Refusal& refusal) {
-    return refusal.why.message == refused.front().why.message;
+    return refusal.why == refused.front().why;
   };
   if (refused.size() == added.ids.size() && std::ranges::all_of(refused, is_like_first))
     answer = fail(Error(refused.front().why));
@@ -248,7 +248,7 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
     return turn_.when(after, [this, joined = call->part_of, ticket,
                               told = std::move(answer)](Turn&) { collect(joined, ticket, told); });
   }
-  if (call->joined && answer) tidy_refusals(answer, node_.config.name);
+  if (call->joined && answer) tidy_refusals(answer);
   auto* job = answer ? std::get_if<JobInfo>(&*answer) : nullptr;
   if (job != nullptr && !is_terminal(job->state) && store_ != nullptr && store_->is_superseded())
     job->why = "its node is superseded by a restored copy";
@@ -308,6 +308,7 @@ void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const Af
   };
   if (!body) {
     reply.code = static_cast<std::uint8_t>(body.error().code);
+    reply.reason = body.error().reason;
     text = body.error().message.substr(0, limits::kErrorBytes);
     reply.message = text;
     if (body.error().code == Code::kNotFound && caller.kind == Caller::Kind::kNode)

@@ -5,6 +5,7 @@
 #include "core/base/utf8.h"
 #include "core/context/node_advert.h"
 #include "core/router/lookup_hint.h"
+#include "core/wire/released_errors.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/messages.h"
 
@@ -155,7 +156,7 @@ std::string OwnerRouting::owner_trouble(const PendingCalls::Entry& call) const {
            "or ID, and that it runs in the same cluster";
   }
   if (call::adds(*call.question) && node_.is_live(to) && awaits_hand_over()) {
-    return "node " + node_.config.name + " must first hand its earlier jobs over to " +
+    return "node " + node_.config.name + ' ' + wire::kHandsOver +
            node_.owners.name_of(to) + ": " + store_->why_not_handed_over();
   }
   return {};

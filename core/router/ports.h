@@ -20,13 +20,6 @@ class NodePort {
   virtual void serve(Ticket ticket, call::Any& call) = 0;
 };
 
-// The answer of a store that has retired to every change.
-inline Error retired_error(const std::string& node) {
-  return {Code::kForbidden, "node " + node +
-                                " has retired and handed its jobs over to other nodes: start with "
-                                "an empty data directory"};
-}
-
 // Serves the calls that need a store. Implemented by the StoreEngine.
 class StorePort {
  public:

@@ -10,6 +10,7 @@
 #include <memory>
 #include <vector>
 
+#include "core/base/reason.h"
 #include "core/store/file_formats/coding.h"
 #include "core/store/file_formats/log_records.h"
 #include "core/store/file_formats/manifest.h"
@@ -24,12 +25,13 @@ namespace fs = std::filesystem;
 using File = DatabaseFile;
 using Files = DatabaseFiles;
 
+tl::unexpected<Error> damaged_files(const std::string& what) {
+  return fail(Code::kStore, Reason::kDamaged, what + kAfterDamage);
+}
+
 tl::unexpected<Error> lost(const std::string& what) {
-  return fail(Code::kStore,
-              what +
-                  ". The directory is incomplete: a file was lost, or it was copied while a node "
-                  "used it" +
-                  kAfterDamage);
+  return damaged_files(
+      what + ". The directory is incomplete: a file was lost, or it was copied while a node used it");
 }
 
 std::string shown(const fs::path& file) {
@@ -119,8 +121,7 @@ Result<void> check_length(const File& file) {
   const auto size = static_cast<std::streamsize>(block.size());
   std::ifstream(file.path, std::ios::binary).seekg(-size, std::ios::end).read(block.data(), size);
   if (!has_wrong_length(block)) return {};
-  return fail(Code::kStore,
-              "a record in " + shown(file.path) + " has a wrong length" + kAfterDamage);
+  return damaged_files("a record in " + shown(file.path) + " has a wrong length");
 }
 
 }  // namespace
@@ -178,7 +179,7 @@ Result<void> check_files(const fs::path& database, leveldb::Env& env, const Log&
   const auto bytes = read_file(manifest.path);
   const auto listed = bytes ? read_manifest(*bytes) : std::nullopt;
   if (!bytes) return {};  // LevelDB reports the cause.
-  if (!listed) return fail(Code::kStore, shown(manifest.path) + " cannot be read" + kAfterDamage);
+  if (!listed) return damaged_files(shown(manifest.path) + " cannot be read");
   if (const auto wrong = misfits_of(files, *listed, env); !wrong.empty()) return lost(wrong[0]);
   for (auto log = files.logs.lower_bound(listed->log); log != files.logs.end(); ++log) {
     if (auto right = check_length(log->second); !right) return right;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/store/file_check.h"
+#include "core/store/leveldb_status.h"
 
 namespace headrace {
 
@@ -14,7 +15,7 @@ leveldb::Slice slice(BytesView bytes) { return {bytes.data(), bytes.size()}; }
 BytesView view(const leveldb::Slice& slice) { return {slice.data(), slice.size()}; }
 
 tl::unexpected<Error> unreadable(const leveldb::Status& status) {
-  return fail(Code::kStore, "the store could not be read: " + status.ToString() +
+  return fail(Code::kStore, reason_of(status), "the store could not be read: " + status.ToString() +
                                 (status.IsCorruption() ? kAfterDamage : ""));
 }
 
@@ -62,7 +63,7 @@ LevelDbSnapshot::~LevelDbSnapshot() {
 Result<std::optional<Bytes>> LevelDbSnapshot::get(BytesView key) const {
   Bytes value;
   const auto status = db_.Get(how_, slice(key), &value);
-  if (status.IsNotFound()) return std::nullopt;
+  if (is_missing_key(status)) return std::nullopt;
   if (!status.ok()) return unreadable(status);
   return value;
 }

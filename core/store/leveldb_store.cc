@@ -15,6 +15,7 @@
 #include "core/store/file_check.h"
 #include "core/store/foreign_file.h"
 #include "core/store/leveldb_snapshot.h"
+#include "core/store/leveldb_status.h"
 #include "core/store/meta.h"
 #include "core/store/reclaimer.h"
 
@@ -41,8 +42,9 @@ bool stage(const WriteBatch& batch, leveldb::WriteBatch& staging) {
   return erases;
 }
 
-tl::unexpected<Error> cannot_open(const std::filesystem::path& directory, const std::string& why) {
-  return fail(Code::kStore, "the store in " + directory.string() + " cannot be opened: " + why);
+tl::unexpected<Error> cannot_open(const std::filesystem::path& directory, const std::string& why,
+                                  Reason reason = Reason::kNone) {
+  return fail(Code::kStore, reason, "the store in " + directory.string() + " cannot be opened: " + why);
 }
 
 }  // namespace
@@ -90,7 +92,7 @@ Result<void> LevelDbStore::open_database() {
   if (auto made = make_directory(database_); !made) return made;
   if (auto checked = check_files(database_, *env_, options_.note); !checked) {
     if (const auto foreign = foreign_file(directory_)) return fail(*foreign);
-    return cannot_open(directory_, "it is damaged: " + checked.error().message);
+    return cannot_open(directory_, "it is damaged: " + checked.error().message, checked.error().reason);
   }
 
   leveldb::Options options;
@@ -114,8 +116,8 @@ Result<void> LevelDbStore::open_database() {
     return {};
   }
   if (const auto foreign = foreign_file(directory_)) return fail(*foreign);
-  if (status.IsIOError()) return cannot_open(directory_, status.ToString());
-  return cannot_open(directory_, "it is damaged: " + status.ToString() + kAfterDamage);
+  if (status.IsIOError()) return cannot_open(directory_, status.ToString(), reason_of(status));
+  return cannot_open(directory_, "it is damaged: " + status.ToString() + kAfterDamage, Reason::kDamaged);
 }
 
 Result<void> LevelDbStore::check_format() {
@@ -124,7 +126,7 @@ Result<void> LevelDbStore::check_format() {
     const auto now = snapshot();
     if (!now) return fail(now.error());
     const auto version = meta::format_version(**now);
-    if (!version) return cannot_open(directory_, version.error().message);
+    if (!version) return cannot_open(directory_, version.error().message, version.error().reason);
     if (version->value_or(0) > meta::kNewestFormat) {
       return cannot_open(directory_, "its format " + std::to_string(**version) + " is newer than " +
                                          std::to_string(meta::kNewestFormat) +
@@ -136,7 +138,8 @@ Result<void> LevelDbStore::check_format() {
       first->seek({});
       if (first->valid() || !first->status()) {
         return cannot_open(directory_,
-                           "its db directory holds data of another program; name another directory");
+                           "its db directory holds data of another program; name another directory",
+                           Reason::kDamaged);
       }
     }
   }
@@ -206,7 +209,8 @@ tl::unexpected<Error> LevelDbStore::die(const leveldb::Status& status) {
   const std::lock_guard lock(mutex_);
   dead_ = Error{Code::kStore, "the store in " + directory_.string() +
                                   " could not be written: " + status.ToString() +
-                                  "; nothing more is written until it is opened again"};
+                                  "; nothing more is written until it is opened again",
+                reason_of(status)};
   if (status.IsCorruption()) dead_->message += kAfterDamage;
   return fail(*dead_);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/reason.h"
 #include "core/store/keys.h"
 #include "core/store/record.h"
 
@@ -24,7 +25,7 @@ constexpr std::string_view kSettingsForgotten = "settings-forgotten";
 constexpr std::uint8_t kRecordVersion = 1;
 
 tl::unexpected<Error> unreadable(std::string_view name, const std::string& why) {
-  return fail(Code::kStore, "the stored " + std::string(name) + " cannot be read: " + why);
+  return fail(Code::kStore, Reason::kDamaged, "the stored " + std::string(name) + " cannot be read: " + why);
 }
 
 Result<std::optional<Bytes>> get(const Snapshot& snapshot, std::string_view name) {

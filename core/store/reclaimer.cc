@@ -8,6 +8,7 @@
 
 #include "core/base/program_signals.h"
 #include "core/store/file_formats/table_file.h"
+#include "core/store/leveldb_status.h"
 
 namespace headrace {
 namespace {
@@ -122,9 +123,7 @@ bool Reclaimer::is_gone(const Bytes& key) const {
   how.verify_checksums = true;
   how.fill_cache = false;
   Bytes value;
-  const auto status = db_.Get(how, key, &value);
-  // The text is compared, because a missing file also gives the status NotFound.
-  return status.ToString() == leveldb::Status::NotFound({}).ToString();
+  return is_missing_key(db_.Get(how, key, &value));
 }
 
 bool Reclaimer::may_compact() {

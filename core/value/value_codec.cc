@@ -7,6 +7,7 @@
 #include <msgpack.hpp>
 #include <optional>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "headrace/limits/messages.h"
@@ -43,7 +44,7 @@ class Encoder final {
 
   Result<Bytes> run(std::string_view root, const auto& value) {
     if (!put(value) || !has_room(0)) {
-      return fail(Code::kInvalid, std::string(root) + path_ + ": " + fault_);
+      return fail(Code::kInvalid, reason_, std::string(root) + path_ + ": " + fault_);
     }
     return std::move(out_.bytes);
   }
@@ -55,6 +56,7 @@ class Encoder final {
   }
   bool has_room(std::size_t more) {
     if (out_.bytes.size() + more <= most_) return true;
+    if (most_ == limits::kParamsBytes) reason_ = Reason::kParamsTooLarge;
     return refuse("more than " + std::to_string(most_) + " bytes in all; " +
                   (most_ > limits::kParamsBytes ? "store large data elsewhere and send its location"
                                                 : "put large data in the payload"));
@@ -122,6 +124,7 @@ class Encoder final {
   std::size_t depth_ = 0;
   std::string path_;
   std::string fault_;
+  Reason reason_{};
 };
 
 Bytes big_endian(std::uint64_t value, unsigned bytes) {

@@ -1,5 +1,6 @@
 #include "core/wire/call.h"
 
+#include "core/wire/released_errors.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
@@ -31,8 +32,10 @@ bool decode(Reader& in, WaitCause& cause) {
 
 void encode(Bytes& bytes, const AnswerMessage& reply) {
   Writer out(bytes);
-  out.array(6).u64(number(Kind::kAnswer)).u64(reply.call).u64(reply.code).bin(reply.message);
+  const bool has_reason = reply.reason != Reason::kNone;
+  out.array(has_reason ? 7 : 6).u64(number(Kind::kAnswer)).u64(reply.call).u64(reply.code).bin(reply.message);
   put(out, reply.body);
+  if (has_reason) out.u64(static_cast<std::uint8_t>(reply.reason));
 }
 
 bool decode(Reader& in, AnswerMessage& reply) {
@@ -40,7 +43,14 @@ bool decode(Reader& in, AnswerMessage& reply) {
   reply.code = static_cast<std::uint8_t>(in.u64(UINT8_MAX));
   reply.message = in.bin(limits::kErrorBytes);
   reply.body = read_payload(in);
+  reply.reason = in.at_end() ? Reason::kNone : static_cast<Reason>(in.u64(UINT8_MAX));
   return in.ok();
+}
+
+Error error_of(const AnswerMessage& reply, const std::string& sender) {
+  Error error{static_cast<Code>(reply.code), std::string(reply.message), reply.reason};
+  if (error.reason == Reason::kNone) error.reason = reason_of_released(error, sender);
+  return error;
 }
 
 void encode(Bytes& bytes, const ClientEventMessage& event) {

@@ -25,7 +25,11 @@ struct AnswerMessage {
   std::uint8_t code = 0;      // 0: done; else Code
   BytesView message;
   PayloadRef body;            // large ones come as blobs ahead of the reply, on the same lane
+  Error::Reason reason{};
 };
+
+// The error of an answer whose code is not 0. `sender` is the name of the node that has answered.
+Error error_of(const AnswerMessage& reply, const std::string& sender = {});
 
 // Why a call has no answer yet. A caller that gives up puts it into its error.
 struct WaitCause {

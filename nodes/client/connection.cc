@@ -9,6 +9,7 @@
 #include <future>
 
 #include "core/base/check.h"
+#include "core/base/reason.h"
 #include "core/router/add_parts.h"
 #include "nodes/control/on_stop.h"
 #include "nodes/threads/interrupt.h"
@@ -109,7 +110,7 @@ Result<void> Connection::call(Request request) {
 Result<std::optional<Begun>> Connection::begin(Request request, MonoTime room_deadline) {
   if (!is_ours()) return fail(parents());
   if (const auto* add = std::get_if<call::AddJobs>(&request.call); add != nullptr && needs_parts(*add)) {
-    return fail(Code::kInvalid,
+    return fail(Code::kInvalid, Reason::kBatchTooLarge,
                 "the batch is too large for a client: the limit is 2 MiB plus eight large "
                 "payloads; add fewer jobs per call, or add them through a Node");
   }

@@ -8,6 +8,7 @@
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
+#include "core/wire/released_errors.h"
 
 namespace headrace::control {
 
@@ -159,10 +160,8 @@ Result<std::string> judge_silent_seed(const std::string& set, const std::string&
                   "; start that node, or pass --force (Python: force=True) if no such set exists");
 }
 
-// The text is that of Replica::open(), also in release 0.3.
 bool has_copied_replica(const ReplicaInfo& host) {
-  return host.state == "damaged" &&
-         host.trouble.find("has been copied or restored") != std::string::npos;
+  return host.state == "damaged" && wire::says_copied(host.trouble);
 }
 
 bool stops_for_copied_replicas(const ReplicaSetInfo& set) {

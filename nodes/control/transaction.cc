@@ -2,6 +2,7 @@
 
 #include <sodium.h>
 
+#include "core/base/reason.h"
 #include "core/call/event_row.h"
 #include "headrace/jobs.h"
 #include "headrace/limits/durable.h"
@@ -96,7 +97,7 @@ Result<std::shared_ptr<CallTarget>> Transaction::next_item() {
 Result<void> Transaction::took(Result<void> item) {
   if (item && (++count_ > limits::kTransactionItems || items_.size() > limits::kTransactionBytes)) {
     item =
-        fail(Code::kFull, "the transaction is too large: the limit is " +
+        fail(Code::kFull, Reason::kCommitTooLarge, "the transaction is too large: the limit is " +
                               std::to_string(limits::kTransactionItems) + " events and jobs, and " +
                               std::to_string(limits::kTransactionBytes >> 20) + " MiB in total");
   }

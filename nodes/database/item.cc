@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
 #include "core/call/job/job_options.h"
@@ -181,7 +182,7 @@ Result<Item> make_workflow(const Written& row) {
 }  // namespace
 
 Error row_too_large() {
-  return {Code::kInvalid, "the row has more than " + std::to_string(kMostRowBytes) + " bytes"};
+  return {Code::kInvalid, "the row has more than " + std::to_string(kMostRowBytes) + " bytes", Reason::kCommitTooLarge};
 }
 
 Result<Item> to_item(Written row) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "core/base/reason.h"
 #include "core/base/words.h"
 #include "core/call/event_row.h"
 #include "core/call/workflow/item.h"
@@ -164,7 +165,7 @@ Result<void> RunUpdates::add_outputs(BytesView items, std::size_t count) {
   const auto most_jobs = is_old ? limits::kOldOutputJobs : limits::kOutputJobs;
   const auto most_bytes = is_old ? limits::kOldOutputBytes : limits::kOutputBytes;
   if (output_jobs_ + count > most_jobs || outputs_.size() + items.size() > most_bytes) {
-    return fail(Code::kFull,
+    return fail(Code::kFull, Reason::kCommitTooLarge,
                 "a job can add at most " + std::to_string(most_jobs) + " jobs and events, and " +
                     std::to_string(most_bytes >> 20) + " MiB in total" +
                     (is_old ? ", because its owner node runs a release before 0.4" : "") +

@@ -2,8 +2,7 @@
 
 #include <sodium.h>
 
-#include <string_view>
-
+#include "core/base/reason.h"
 #include "core/job_store/mend.h"
 #include "core/replica/founding.h"
 #include "core/store/file_check.h"
@@ -13,16 +12,10 @@
 
 namespace headrace::hosting {
 
-// All failures of a store have one code, so only the text tells them apart.
 std::optional<std::string> damage_in(const Error& error) {
-  const std::string& text = error.message;
+  if (error.reason != Reason::kDamaged) return {};
   // The advice does not apply to a replica.
-  if (const auto advice = text.find(kAfterDamage); advice != std::string::npos)
-    return text.substr(0, advice);
-  for (const std::string_view sign : {"cannot be opened: the stored ", "data of another program"}) {
-    if (text.find(sign) != std::string::npos) return text;
-  }
-  return {};
+  return error.message.substr(0, error.message.rfind(kAfterDamage));
 }
 
 std::uint64_t random_seed() {
@@ -61,7 +54,7 @@ Result<Disk::Opened> Disk::open_replica(const runtime::Storage::Reports& reports
       store.snapshot().and_then([&](const auto& rows) { return machine->open(boot_now(), *rows); });
   if (!loaded) {
     const Error& error = loaded.error();
-    if (error.message.find("IO error") != std::string::npos) return fail(error);
+    if (error.reason == Reason::kIoFailed || error.reason == Reason::kNoDescriptors) return fail(error);
     return damaged(damage_in(error).value_or(error.message));
   }
   directory_.note_fresh_at({});

@@ -131,6 +131,7 @@ void Keeper::write_copy(const Now& now, replica::CopyWrite write) {
 void Keeper::on_ending(const replica::Ending& ending) {
   switch (ending.why) {
     case replica::Ending::Why::kDamaged: return mark_damaged(is_damaged() ? damage() : ending.text);
+    case replica::Ending::Why::kReadFailed: return try_again_later(ending.text);
     case replica::Ending::Why::kDiverged: return set_aside_diverged(ending.text);
     case replica::Ending::Why::kRemoved:
       return leave(LogCode::info("replica.left"), ending.text, is_damaged());

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "core/base/reason.h"
 #include "core/store/record.h"
 #include "nodes/replica/disk.h"
 
@@ -13,8 +14,7 @@ namespace {
 
 void report_failed_read(LeadershipPeriod& leadership, const Error& error) {
   // A lack of descriptors says nothing about the files, so the set's node only starts again.
-  if (error.message.find(std::generic_category().message(EMFILE)) != std::string::npos)
-    return leadership.end();
+  if (error.reason == Reason::kNoDescriptors) return leadership.end();
   leadership.found_damage(damage_in(error).value_or(error.message));
 }
 

@@ -14,7 +14,8 @@ headrace_test(system_node SOURCES ${sources}
 if(NOT HEADRACE_SANITIZE)
   set(structure ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py)
   foreach(check core_is_pure includes_point_down folders_form_no_cycle files_are_short readme_is_true
-                classes_are_small folders_are_small python_imports_form_no_cycle tests_use_the_harness)
+                classes_are_small folders_are_small python_imports_form_no_cycle tests_use_the_harness
+                wording_decides_nothing)
     headrace_add_test(structure_${check} COMMAND ${structure} ${check})
   endforeach()
   headrace_add_test(structure_self_check COMMAND ${structure} --self-check)

@@ -236,6 +236,18 @@ def tests_use_the_harness(root: Root) -> Violations:
                 yield f"{name}:{line}: {fault}"
 
 
+READS_WORDING = re.compile(r'message(\.(r?find|starts_with|ends_with)\(| [!=]= )"|" (not )?in str\(error')
+READS_FOREIGN_WORDING = {"nodes/database/connection.cc"}  # Python's drivers give only SQLite's text.
+
+
+def wording_decides_nothing(root: Root) -> Violations:
+    files = list(sources(root, "core", "transport", "nodes", "bindings", "tools/cli", "tools/console"))
+    files += [(module, path.read_text()) for module, path in python_modules(root).items()]
+    for name, text in files:
+        if name not in READS_FOREIGN_WORDING and READS_WORDING.search(text):
+            yield f"{name}: looks for words in an error's message; use core/base/reason.h"
+
+
 CHECKS: Dict[str, Callable[[Root], Violations]] = {
     check.__name__: check
     for check in (
@@ -248,6 +260,7 @@ CHECKS: Dict[str, Callable[[Root], Violations]] = {
         folders_are_small,
         readme_is_true,
         tests_use_the_harness,
+        wording_decides_nothing,
     )
 }
 
@@ -358,6 +371,8 @@ PLANTED: List[Tuple[str, Dict[str, str]]] = [
     ("tests_use_the_harness", {"tests/python/a/test_a.py": "def wait_for(holds): ...\n"}),
     ("tests_use_the_harness", {"tests/python/a/test_a.py": "subprocess.Popen(['a'])\n"}),
     ("tests_use_the_harness", {"tests/python/a/test_a.py": "from subprocess import Popen\n"}),
+    ("wording_decides_nothing", {"nodes/a.cc": 'error.message.starts_with("full");\n'}),
+    ("wording_decides_nothing", {f"{PACKAGE}/a.py": '"full" in str(error)\n'}),
 ]
 CLEAN = {
     "README.md": "Run `build/release/bin/headrace`.\n",

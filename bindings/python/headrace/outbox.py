@@ -260,7 +260,7 @@ def _status(node: Node, id: str, row: tuple[Any, str] | None, timeout: Seconds) 
         with suppress(NotFound):
             return JobStatus(id, state, duplicate_of=error, job=node.jobs.get(error, timeout))
         return JobStatus(id, state, duplicate_of=error)
-    if not error.startswith(f"the id {id} belongs to"):
+    if not steps.says_id_is_taken(error, id):
         with suppress(Error):  # the job may have been added again
             return _status_of(node.jobs.get(id, timeout))
     return JobStatus(id, state, error)

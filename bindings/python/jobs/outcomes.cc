@@ -9,6 +9,7 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "core/base/reason.h"
 #include "core/value/value_codec.h"
 #include "nodes/control/call_target.h"
 #include "nodes/threads/interrupt.h"
@@ -40,10 +41,7 @@ std::optional<Outcome> outcome_if_finished(Result<Answer> answer) {
     return is_terminal(job.state) ? std::optional(outcome_of(std::move(job))) : std::nullopt;
   }
   const Error& error = answer.error();
-  if (error.code == Code::kNotFound) return UnreadOutcome{};
-  // Every release begins this refusal with these words. kFull also stands for too many calls.
-  if (error.code == Code::kFull && error.message.starts_with("the result of job "))
-    return UnreadOutcome{};
+  if (error.code == Code::kNotFound || error.reason == Reason::kResultTooLarge) return UnreadOutcome{};
   return std::nullopt;
 }
 

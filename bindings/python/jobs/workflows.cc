@@ -20,8 +20,7 @@ py::object workflow_spec_class() {
 }
 
 [[noreturn]] void raise_too_large(const std::string& limit) {
-  raise_invalid("the workflow is too large: the limit is " + limit +
-                "; let some of its jobs return the rest as workflows");
+  raise(workflow_too_large(limit).value());
 }
 
 // Converts one tree. A Python object can appear many times in a tree, so the size of the objects

@@ -6,6 +6,7 @@
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/job.h"
+#include "core/wire/released_errors.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -193,8 +194,8 @@ Bytes encode_infos(const std::vector<JobInfo>& infos) {
 Result<Bytes> encode_info(const JobInfo& info, std::size_t result_bytes) {
   const auto result = info.result ? encode(*info.result, result_bytes) : Result<Bytes>(Bytes{});
   if (!result) {
-    return fail(Code::kFull,
-                "the result of job " + info.id.hex() + " is larger than " +
+    return fail(Code::kFull, Reason::kResultTooLarge,
+                wire::kLargeResultBegins + info.id.hex() + " is larger than " +
                     std::to_string(result_bytes) +
                     " bytes, the limit of the caller's version of Headrace: upgrade the caller");
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/job/job_options.h"
@@ -72,7 +73,7 @@ Result<void> check_new(const NewJob& job) {
                                     ": store the data elsewhere and send its location");
   }
   if (job.params.size() > limits::kParamsBytes) {
-    return fail(Code::kInvalid, "the parameters take " + std::to_string(job.params.size()) +
+    return fail(Code::kInvalid, Reason::kParamsTooLarge, "the parameters take " + std::to_string(job.params.size()) +
                                     " bytes; the limit is " + std::to_string(limits::kParamsBytes) +
                                     ": put large data in the payload");
   }

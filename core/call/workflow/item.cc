@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/call/fields.h"
 #include "headrace/limits/durable.h"
@@ -21,11 +22,6 @@ struct EncodedStep {
     f.number(mode, static_cast<std::uint64_t>(PartsMode::kOnError)).one(job);
   }
 };
-
-tl::unexpected<Error> workflow_too_large(const std::string& limit) {
-  return fail(Code::kInvalid, "the workflow is too large: the limit is " + limit +
-                                  "; let some of its jobs return the rest as workflows");
-}
 
 Result<void> check_workflow_job(const NewJob& job, bool is_added_root) {
   if (job.level == Level::kMemory)
@@ -72,10 +68,7 @@ class WorkflowWriter final {
     const auto good = job.and_then([&](const NewJob& one) {
       return check_workflow_job(one, jobs_ == 0 && origin_ == WorkflowOrigin::kAdded);
     });
-    if (!good) {
-      return fail(good.error().code,
-                  "the job " + shown(topic_) + " of the workflow: " + good.error().message);
-    }
+    if (!good) return fail("the job " + shown(topic_) + " of the workflow: ", good.error());
     EncodedStep step{static_cast<std::uint32_t>(jobs_++ - parent), mode, std::move(*job)};
     call::Put::whole(steps_, step);
     if (steps_.size() + kHeadBytes <= limits::kTransactionBytes) return {};
@@ -102,6 +95,11 @@ bool attach_step(WorkflowStep& step, WorkflowStep& parent) {
 }
 
 }  // namespace
+
+tl::unexpected<Error> workflow_too_large(const std::string& limit) {
+  return fail(Code::kInvalid, Reason::kCommitTooLarge, "the workflow is too large: the limit is " + limit +
+                                  "; let some of its jobs return the rest as workflows");
+}
 
 Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin) {
   WorkflowWriter writer(origin);

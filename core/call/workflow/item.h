@@ -17,6 +17,7 @@ enum class WorkflowOrigin : std::uint8_t { kAdded, kReturned };
 
 // Returns the number of jobs. `items` is unchanged after an error, whose message names the job.
 Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin);
+tl::unexpected<Error> workflow_too_large(const std::string& limit);
 
 bool is_workflow_item(BytesView item);
 // Reads `items` only as far as it is well-formed, and decodes no item.

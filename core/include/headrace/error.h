@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -41,10 +42,17 @@ enum class Code : std::uint8_t {
 std::string_view code_name(Code code);
 
 struct Error {
+  enum class Reason : std::uint8_t;
+
   Code code = Code::kInternal;
   std::string message;
+  Reason reason{};  // Internal. Comparisons and `auto [code, message] = error` leave it out.
 
-  bool operator==(const Error&) const = default;
+  bool operator==(const Error& other) const { return code == other.code && message == other.message; }
+  template <std::size_t kIndex>
+  auto& get() { return std::get<kIndex>(std::tie(code, message)); }
+  template <std::size_t kIndex>
+  auto& get() const { return std::get<kIndex>(std::tie(code, message)); }
 };
 
 // Thrown by Result::value() if the Result holds an error. what() returns the error's message.
@@ -58,6 +66,12 @@ template <typename T>
 class Result;
 
 }  // namespace headrace
+
+template <>
+struct std::tuple_size<headrace::Error> : std::integral_constant<std::size_t, 2> {};
+template <std::size_t kIndex>
+struct std::tuple_element<kIndex, headrace::Error>
+    : std::tuple_element<kIndex, std::tuple<headrace::Code, std::string>> {};
 
 // and_then() takes functions that give a Result, too.
 template <typename T>

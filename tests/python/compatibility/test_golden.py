@@ -204,6 +204,7 @@ EXPECTED = {
     "lane_state_with_pool": [[72, [2000, 1, 1000, 4 << 20, 100, 50, 7], True]],
     "reply": [[90, 5, 0, b"", b"hi", 0]],
     "reply_refused": [[90, 5, 4, b"full", b"", 0]],
+    "reply_with_reason": [[90, 5, 4, b"full", b"", 0, 2]],
     "call_add_part": [[106, 5, False, 2, 7, [[JOB, "a.b", 4, None, 10, 0, b"", b"hi", 0]]]],
     "call_add_jobs": [
         [

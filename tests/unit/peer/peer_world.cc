@@ -148,6 +148,7 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
     const auto reach = one.reached.find(send->to);
     if (reach == one.reached.end()) return;
     if (loses && loses(send->message)) return;
+    if (alters) alters(send->message);
     from.receiver_incarnation = reach->second.incarnation;
     const Bytes& route = reach->second.route;
     auto* to = route.empty() ? at_endpoint(reach->second.control) : at_route(route);

@@ -103,6 +103,7 @@ class PeerWorld {
   std::size_t frames = 0;
   std::vector<std::pair<NodeId, Bytes>> seen;  // messages on the wire and who they went to
   std::function<bool(BytesView message)> loses;  // on its way between two nodes
+  std::function<void(Bytes& message)> alters;
   // Like a firewall, for every message on this lane and in this direction.
   std::function<bool(const TestPeer& from, const TestPeer& to, wire::Lane lane)> blocks;
   std::function<void(TestPeer& at, const Action& action)> observes;  // before it is carried out

@@ -1,4 +1,6 @@
 // A dissolution keeps the order of each key, and makes no job twice.
+#include "core/base/reason.h"
+#include "core/wire/call.h"
 #include "tests/unit/peer/set_world.h"
 
 namespace headrace {
@@ -229,6 +231,34 @@ TEST_CASE("A retired set does not guess the outcome of a repeated list with uniq
   CHECK(w.other.answers.at(add).error().code == Code::kOutcomeUnknown);
   CHECK(w.unfinished(w.host) == 2);
   CHECK(w.unfinished(w.other) == 0);
+}
+
+TEST_CASE("A retired set is recognized by its reason alone, and by the released sentence alone") {
+  const bool is_released = GENERATE(false, true);
+  KeyedSet w;
+  w.loses = is_answer;
+  const auto add = w.begin_add(w.other);
+  REQUIRE(w.until([&] { return w.unfinished(*w.set) == 1; }));
+  w.dissolve();
+  w.loses = {};
+  int altered = 0;
+  w.alters = [&](Bytes& message) {
+    wire::Reader in(message);
+    in.array(UINT32_MAX);
+    in.u64();
+    wire::AnswerMessage reply;
+    if (!is_answer(message) || !decode(in, reply) || reply.reason != Reason::kRetired) return;
+    if (is_released) reply.reason = Reason::kNone;
+    if (!is_released) reply.message = "other words";
+    Bytes changed;
+    encode(changed, reply);
+    message = changed;
+    ++altered;
+  };
+  REQUIRE(w.until([&] { return w.other.answers.contains(add); }));
+  CHECK(altered > 0);
+  CHECK(w.other.answers.at(add).has_value());
+  CHECK(w.unfinished(w.host) == 1);
 }
 
 TEST_CASE("An add whose answer is lost makes no second job after the set has retired") {

@@ -1,4 +1,5 @@
 // Single rules of the replicas, in a set without chance. tests/sim/raft_test.cc has the random faults.
+#include "core/base/reason.h"
 #include "core/replica/replica.h"
 
 #include <array>
@@ -11,6 +12,25 @@
 namespace headrace::replica {
 namespace {
 
+// Every read fails for one reason.
+class FailingRows final : public Snapshot, public Cursor {
+ public:
+  explicit FailingRows(Reason reason) : reason_(reason) {}
+  Result<std::optional<Bytes>> get(BytesView) const override { return fail(status().error()); }
+  std::unique_ptr<Cursor> cursor() const override { return std::make_unique<FailingRows>(reason_); }
+  void seek(BytesView) override {}
+  void seek_before(BytesView) override {}
+  bool valid() const override { return false; }
+  void next() override {}
+  void previous() override {}
+  BytesView key() const override { return {}; }
+  BytesView value() const override { return {}; }
+  Result<void> status() const override { return fail(Code::kStore, reason_, "any words"); }
+
+ private:
+  Reason reason_;
+};
+
 NodeId host_id(std::size_t number) { return NodeId::from_halves(1, number); }
 
 // Three hosts whose disks and network answer at once. Host 0 founds the set and is its primary.
@@ -21,6 +41,7 @@ class ThreeHosts final {
     std::unique_ptr<Replica> replica{};
     bool dead = false;
     bool disk_hangs = false;
+    std::optional<Reason> reads_fail{};
   };
 
   ThreeHosts() {
@@ -85,7 +106,7 @@ class ThreeHosts final {
       host.replica->on_commit(now_, commit.number, commit.number);
     }
     for (const ReadTask& task : output.reads)
-      host.replica->on_read(now_, task(*host.store->snapshot().value()));
+      host.replica->on_read(now_, host.reads_fail ? task(FailingRows(*host.reads_fail)) : task(*host.store->snapshot().value()));
     for (const CopyWrite& write : output.copy) {
       if (write.first) host.copy = std::make_unique<MemoryStore>();
       host.copy->write(write.batch, true).value();
@@ -126,6 +147,16 @@ TEST_CASE("A row with a wrong checksum ends the sender of a copy, and never reac
   CHECK_FALSE(has_row(set[1].copy.get()));
   const auto& ending = set.primary().ending();
   CHECK((ending && ending->why == Ending::Why::kDamaged) == damaged);
+}
+
+TEST_CASE("A lack of descriptors during a copy does not mark the sender as damaged") {
+  const bool lacks_descriptors = GENERATE(true, false);
+  ThreeHosts set;
+  set[0].reads_fail = lacks_descriptors ? Reason::kNoDescriptors : Reason::kIoFailed;
+  set.add(1);
+  const auto& ending = set.primary().ending();
+  const auto expected = lacks_descriptors ? Ending::Why::kReadFailed : Ending::Why::kDamaged;
+  CHECK((ending && ending->why == expected));
 }
 
 TEST_CASE("A host is removed only after the remaining quorum has answered again") {

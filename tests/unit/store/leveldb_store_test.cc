@@ -1,5 +1,8 @@
 // The disk's side: what survives, what failing does, what damage looks like.
+#include "core/base/reason.h"
 #include "core/store/leveldb_store.h"
+
+#include <sys/resource.h>
 
 #include <algorithm>
 
@@ -52,6 +55,7 @@ void check_refused_and_kept(const fs::path& directory, const std::string& word) 
   REQUIRE_FALSE(opened);
   CHECK(opened.error().code == Code::kStore);
   CHECK(opened.error().message.find(directory.string()) != std::string::npos);
+  if (word == "damaged") CHECK(opened.error().reason == Reason::kDamaged);
   CHECK(opened.error().message.find(word) != std::string::npos);
   const auto after = test::files_in(directory / "db");
   CHECK(std::includes(after.begin(), after.end(), before.begin(), before.end()));
@@ -166,6 +170,33 @@ TEST_CASE("a missing CURRENT or table is an error, and nothing is deleted") {
   check_refused_and_kept(directory.path(), "damaged");
 }
 
+TEST_CASE("a table that cannot be opened is an error, whose reason does not depend on the path") {
+  const test::TempDir parent;
+  const auto directory = parent.path() / "IO error: Too many open files";
+  fill(directory, many_rows());
+  test::open_store(directory);  // Moves the log into a table, which the next store has not opened.
+  const auto store = test::open_store(directory);
+  const auto snapshot = store->snapshot().value();
+  const auto table = file_of_kind(directory, ".ldb");
+  const auto reason_of_read = [&] {
+    const auto read = snapshot->get("k10000");
+    return read ? std::nullopt : std::optional(read.error().reason);
+  };
+
+  fs::remove(table);
+  CHECK(reason_of_read() == Reason::kNone);
+  fs::create_directory(table);
+  CHECK(reason_of_read() == Reason::kIoFailed);
+
+  rlimit before{};
+  ::getrlimit(RLIMIT_NOFILE, &before);
+  const rlimit none{0, before.rlim_max};
+  ::setrlimit(RLIMIT_NOFILE, &none);
+  const auto reason = reason_of_read();
+  ::setrlimit(RLIMIT_NOFILE, &before);
+  CHECK(reason == Reason::kNoDescriptors);
+}
+
 TEST_CASE("no flipped bit of a table goes unnoticed by a walk, or changes what it reads") {
   const test::TempDir directory;
   const auto many = many_rows();
@@ -181,6 +212,7 @@ TEST_CASE("no flipped bit of a table goes unnoticed by a walk, or changes what i
     const auto read = test::try_rows(*test::open_store(copy.path()));
     if (read) CHECK(*read == many);
     if (!read) CHECK(read.error().code == Code::kStore);
+    if (!read) CHECK(read.error().reason == Reason::kDamaged);
     if (!read) ++found;
   }
   CHECK(found > 15);  // the rest fell on padding and the filter-less meta block

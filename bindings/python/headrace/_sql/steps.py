@@ -80,6 +80,11 @@ def find_job(table: str, id: str, _: Target) -> Steps[tuple[str, str] | None]:
     return max(found, key=lambda row: row[0] == "PENDING", default=None)
 
 
+def says_id_is_taken(error: str, id: str) -> bool:
+    """Reads the error of a DEAD row. The table has no column for a reason, so the text is fixed."""
+    return error.startswith(f"the id {id} belongs to")
+
+
 def explain_row_error(error: str) -> str:
     """Names the cause if a relay has marked a row DEAD only because the relay is too old."""
     if re.fullmatch("option .headers.: a job has no such option", error):

@@ -8,6 +8,7 @@ from typing import Any, ClassVar, Protocol, TypeVar
 
 from .. import _headrace
 from .._headrace import Full, Invalid
+from .._reasons import BATCH_TOO_LARGE, COMMIT_TOO_LARGE, reason_of
 from .._types import Params
 from .._workflow_spec import WorkflowSpec
 from .hooks import Hook
@@ -180,7 +181,7 @@ class _Call:
 
     def drop_trace(self, error: Exception) -> bool:
         """Returns whether the jobs have a trace context, and might fit without that context."""
-        is_about_size = "MiB" in str(error) or "the row has more than" in str(error)
+        is_about_size = reason_of(error) in (BATCH_TOO_LARGE, COMMIT_TOO_LARGE)
         self._has_dropped_trace = is_about_size and bool(self._span and self._span.headers)
         return self._has_dropped_trace
 

@@ -196,7 +196,7 @@ class OutboxJob:
         if state == "PENDING":
             return TaskInfo(self.id, "PENDING", why=f"it is in the outbox table; {_RELAY_ADVICE}")
         if state == "DEAD":
-            if not error.startswith(f"the id {self.id} belongs to"):
+            if not steps.says_id_is_taken(error, self.id):
                 with suppress(Error):  # The job may have been added again.
                     return StoredJob(self._source, self.id).info(timeout)
             return TaskInfo(self.id, "DEAD", error=error)

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from typing import Any, Protocol
 
 from .._headrace import Closed, Full, Invalid, RunningJob
+from .._reasons import BATCH_TOO_LARGE, reason_of
 from .._types import Params
 from .._workflow_spec import WorkflowSpec
 from .jobs import ClientSource, FollowUpJob, JobRef, StoredJob
@@ -94,13 +95,14 @@ def _explaining_size(calls: list[Call]) -> Iterator[None]:
     try:
         yield
     except Invalid as error:
-        if "too large for a client" not in str(error):
+        if reason_of(error) != BATCH_TOO_LARGE:
             raise
-        raise Invalid(
+        error.args = (
             f"cannot enqueue these {len(calls)} jobs in one commit, because they exceed 2 MiB with "
             "their arguments; none was enqueued; split them over several calls of enqueue_many(), "
-            "or call enqueue() for each job"
-        ) from None
+            "or call enqueue() for each job",
+        )
+        raise
 
 
 def _specs(topic: str, calls: list[Call]) -> list[Any]:

@@ -9,6 +9,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from .._headrace import Invalid
+from .._reasons import PARAMS_TOO_LARGE, reason_of
 from .converter import Mismatch, Unsupported
 
 if TYPE_CHECKING:
@@ -98,9 +99,8 @@ class Signature:
 
     def explain_size(self, error: Invalid) -> None:
         """Rewrites the error for large parameters, which advises a payload. A task has none."""
-        text = str(error)
-        if text.endswith("put large data in the payload"):
-            name = text.partition("params.")[2].partition(": ")[0]
+        if reason_of(error) == PARAMS_TOO_LARGE:
+            name = str(error).partition("params.")[2].partition(": ")[0]
             error.args = (
                 f"{self.name}(): {name}{': ' if name else ''}the parameters exceed 1 MiB in total; "
                 "store large data in a file or a database, and pass its path or key",

@@ -78,6 +78,7 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
 void JobChanger::give_way(const JobId& id, std::function<void()> done) {
   const auto use = [this, done](Turn& turn, const Result<JobPtr>& job) {
     if (job && (*job)->adder.node.is_zero() && waiting_.contains(**job)) {
+      (*job)->extended.edit().gives_way = true;
       finisher_.cancel_waiting(turn, *job, JobState::kDropped, kGaveWay);
     } else if (job && (*job)->adder.node.is_zero() && (*job)->dispatch) {
       (*job)->extended.edit().gives_way = true;

@@ -8,7 +8,7 @@
 
 namespace headrace::job {
 
-// Stored as the error of a job and compared later, so the text must not change.
+// The error of a job that is dropped because it has the flag `gives_way`.
 inline constexpr const char* kGaveWay = "another node has made it, too, while this one was away";
 
 // The callee must pass the fact on only after this turn's batch has reached the job's level.

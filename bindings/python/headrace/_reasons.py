@@ -1,0 +1,9 @@
+"""The internal reasons that tell errors of one class apart, as in core/base/reason.h."""
+
+BATCH_TOO_LARGE = 3
+COMMIT_TOO_LARGE = 4
+PARAMS_TOO_LARGE = 5
+
+
+def reason_of(error: BaseException) -> int:
+    return getattr(error, "_reason", 0)

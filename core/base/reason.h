@@ -1,0 +1,31 @@
+// The reasons that tell errors of one code apart. Code decides by these, and never by a message.
+#pragma once
+
+#include "headrace/error.h"
+
+namespace headrace {
+
+// The numbers are part of the wire protocol. A later release may send other numbers.
+enum class Error::Reason : std::uint8_t {
+  kNone = 0,
+  kRetired = 1,         // The node that gives this answer has retired.
+  kResultTooLarge = 2,  // The job's result exceeds the size that the caller accepts.
+  kBatchTooLarge = 3,   // A client cannot send these jobs in one call.
+  kCommitTooLarge = 4,  // For a transaction, a workflow, a job's outputs or a row of an outbox.
+  kParamsTooLarge = 5,
+  kDamaged = 6,        // The store's files have wrong contents.
+  kIoFailed = 7,       // The system has failed to read or write the store's files.
+  kNoDescriptors = 8,  // The process or the system cannot open another file.
+};
+using Reason = Error::Reason;
+
+inline tl::unexpected<Error> fail(Code code, Reason reason, std::string message) {
+  return fail(Error{code, std::move(message), reason});
+}
+
+// Puts `context` before the message, and keeps the code and the reason.
+inline tl::unexpected<Error> fail(const std::string& context, const Error& cause) {
+  return fail(cause.code, cause.reason, context + cause.message);
+}
+
+}  // namespace headrace
