@@ -76,7 +76,8 @@ struct Context {
     if (!ending) ending = Ending{why, std::move(text)};
   }
   void end_after_failed_read(const Error& error) {
-    end(error.reason == Reason::kNoDescriptors ? Ending::Why::kReadFailed : Ending::Why::kDamaged, error.message);
+    end(error.reason == Reason::kNoDescriptors ? Ending::Why::kReadFailed : Ending::Why::kDamaged,
+        error.message);
   }
 
   Options options;

@@ -82,7 +82,9 @@ class LogReader final {
   const Entry* at(Turn& turn, const Log& log, Index index, std::size_t read_ahead);
   // The first entry that could not be read. That is a failure, unless the log has been trimmed.
   std::optional<Index> unreadable() const { return state_->unreadable; }
-  Error error() const { return {Code::kStore, "an entry of its log cannot be read", state_->reason}; }
+  Error error() const {
+    return {Code::kStore, "an entry of its log cannot be read", state_->reason};
+  }
 
  private:
   struct State {

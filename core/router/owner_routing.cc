@@ -156,8 +156,8 @@ std::string OwnerRouting::owner_trouble(const PendingCalls::Entry& call) const {
            "or ID, and that it runs in the same cluster";
   }
   if (call::adds(*call.question) && node_.is_live(to) && awaits_hand_over()) {
-    return "node " + node_.config.name + ' ' + wire::kHandsOver +
-           node_.owners.name_of(to) + ": " + store_->why_not_handed_over();
+    return "node " + node_.config.name + ' ' + wire::kHandsOver + node_.owners.name_of(to) + ": " +
+           store_->why_not_handed_over();
   }
   return {};
 }

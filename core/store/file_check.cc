@@ -31,7 +31,8 @@ tl::unexpected<Error> damaged_files(const std::string& what) {
 
 tl::unexpected<Error> lost(const std::string& what) {
   return damaged_files(
-      what + ". The directory is incomplete: a file was lost, or it was copied while a node used it");
+      what +
+      ". The directory is incomplete: a file was lost, or it was copied while a node used it");
 }
 
 std::string shown(const fs::path& file) {

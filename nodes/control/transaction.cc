@@ -96,10 +96,10 @@ Result<std::shared_ptr<CallTarget>> Transaction::next_item() {
 
 Result<void> Transaction::took(Result<void> item) {
   if (item && (++count_ > limits::kTransactionItems || items_.size() > limits::kTransactionBytes)) {
-    item =
-        fail(Code::kFull, Reason::kCommitTooLarge, "the transaction is too large: the limit is " +
-                              std::to_string(limits::kTransactionItems) + " events and jobs, and " +
-                              std::to_string(limits::kTransactionBytes >> 20) + " MiB in total");
+    item = fail(Code::kFull, Reason::kCommitTooLarge,
+                "the transaction is too large: the limit is " +
+                    std::to_string(limits::kTransactionItems) + " events and jobs, and " +
+                    std::to_string(limits::kTransactionBytes >> 20) + " MiB in total");
   }
   return good_ = std::move(item);
 }

@@ -182,7 +182,8 @@ Result<Item> make_workflow(const Written& row) {
 }  // namespace
 
 Error row_too_large() {
-  return {Code::kInvalid, "the row has more than " + std::to_string(kMostRowBytes) + " bytes", Reason::kCommitTooLarge};
+  return {Code::kInvalid, "the row has more than " + std::to_string(kMostRowBytes) + " bytes",
+          Reason::kCommitTooLarge};
 }
 
 Result<Item> to_item(Written row) {

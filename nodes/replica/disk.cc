@@ -54,7 +54,8 @@ Result<Disk::Opened> Disk::open_replica(const runtime::Storage::Reports& reports
       store.snapshot().and_then([&](const auto& rows) { return machine->open(boot_now(), *rows); });
   if (!loaded) {
     const Error& error = loaded.error();
-    if (error.reason == Reason::kIoFailed || error.reason == Reason::kNoDescriptors) return fail(error);
+    if (error.reason == Reason::kIoFailed || error.reason == Reason::kNoDescriptors)
+      return fail(error);
     return damaged(damage_in(error).value_or(error.message));
   }
   directory_.note_fresh_at({});

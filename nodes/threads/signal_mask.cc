@@ -70,13 +70,15 @@ std::uint64_t after_brief_block() {
     if (waited >= kLongestBriefBlock) has_lasted = true;
     std::this_thread::sleep_for(kRecheckAfter);
     // A pause of the whole process says nothing about the block.
-    waited += std::min<std::chrono::nanoseconds>(std::chrono::steady_clock::now() - began, kCheckEvery);
+    waited +=
+        std::min<std::chrono::nanoseconds>(std::chrono::steady_clock::now() - began, kCheckEvery);
   }
 }
 
 std::uint64_t bits_of(const sigset_t& mask) {
   std::uint64_t bits = 0;
-  for (int signal = kLastSignal; signal > 0; --signal) bits = bits * 2 + (sigismember(&mask, signal) == 1 ? 1 : 0);
+  for (int signal = kLastSignal; signal > 0; --signal)
+    bits = bits * 2 + (sigismember(&mask, signal) == 1 ? 1 : 0);
   return bits;
 }
 

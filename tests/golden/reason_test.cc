@@ -30,7 +30,8 @@ TEST_CASE("The refusal of a single job keeps its reason, also one of a later rel
 }
 
 TEST_CASE("Releases 0.3 and 0.4 send and expect one sentence for a retired set") {
-  const std::string rest = " has retired and handed its jobs over to other nodes: start with an empty data directory";
+  const std::string rest =
+      " has retired and handed its jobs over to other nodes: start with an empty data directory";
   CHECK(retired_error("main").message == "node main" + rest);
   CHECK(reason_in(Code::kForbidden, "node main" + rest) == Reason::kRetired);
   CHECK(reason_in(Code::kForbidden, "node other" + rest) == Reason::kNone);

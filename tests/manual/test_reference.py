@@ -55,7 +55,9 @@ def comparable(page, programs):
     """Removes the benchmarks from the page if this build lacks them, as the quick build does."""
     if (programs / "headrace-bench").exists():
         return page
-    return re.sub(r"(?m)^\| \[bench\].*\n|^#+ headrace bench.*\n\n```text\n[^\0]*?^```\n\n", "", page)
+    return re.sub(
+        r"(?m)^\| \[bench\].*\n|^#+ headrace bench.*\n\n```text\n[^\0]*?^```\n\n", "", page
+    )
 
 
 @pytest.mark.ci

@@ -81,7 +81,7 @@ void collect_pages(const Program& program, const Arguments& path, const std::str
   program(arguments);
   if (pages.size() == index) return;
   pages[index].summary = summary;
-  if (pages.size() > index + 1) return;  // The command has added the pages of its subcommands.
+  if (pages.size() > index + 1) return;     // The command has added the pages of its subcommands.
   const auto groups = pages[index].groups;  // A copy, because `pages` grows.
   for (const auto& group : groups) {
     for (const auto& command : group.commands) {

@@ -41,7 +41,8 @@ std::optional<Outcome> outcome_if_finished(Result<Answer> answer) {
     return is_terminal(job.state) ? std::optional(outcome_of(std::move(job))) : std::nullopt;
   }
   const Error& error = answer.error();
-  if (error.code == Code::kNotFound || error.reason == Reason::kResultTooLarge) return UnreadOutcome{};
+  if (error.code == Code::kNotFound || error.reason == Reason::kResultTooLarge)
+    return UnreadOutcome{};
   return std::nullopt;
 }
 

@@ -73,9 +73,10 @@ Result<void> check_new(const NewJob& job) {
                                     ": store the data elsewhere and send its location");
   }
   if (job.params.size() > limits::kParamsBytes) {
-    return fail(Code::kInvalid, Reason::kParamsTooLarge, "the parameters take " + std::to_string(job.params.size()) +
-                                    " bytes; the limit is " + std::to_string(limits::kParamsBytes) +
-                                    ": put large data in the payload");
+    return fail(Code::kInvalid, Reason::kParamsTooLarge,
+                "the parameters take " + std::to_string(job.params.size()) +
+                    " bytes; the limit is " + std::to_string(limits::kParamsBytes) +
+                    ": put large data in the payload");
   }
   if (job.id && job.id->is_zero()) return fail(Code::kInvalid, "a job's id must not be zero");
   return job.extras ? check_extras(*job.extras, job.not_before.has_value()) : Result<void>{};

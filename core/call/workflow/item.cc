@@ -97,8 +97,9 @@ bool attach_step(WorkflowStep& step, WorkflowStep& parent) {
 }  // namespace
 
 tl::unexpected<Error> workflow_too_large(const std::string& limit) {
-  return fail(Code::kInvalid, Reason::kCommitTooLarge, "the workflow is too large: the limit is " + limit +
-                                  "; let some of its jobs return the rest as workflows");
+  return fail(Code::kInvalid, Reason::kCommitTooLarge,
+              "the workflow is too large: the limit is " + limit +
+                  "; let some of its jobs return the rest as workflows");
 }
 
 Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin) {

@@ -202,10 +202,10 @@ def test_tracing_keeps_the_callers_context_and_never_fails_an_add(tracer, idle, 
 def test_a_workflow_that_fits_only_without_its_trace_is_added(tracer, idle, node, caplog):
     token = context.attach(baggage.set_baggage("tenant", "x" * 4000))
     try:
-        headrace.group(idle.bind() for _ in range(5000)).enqueue()
+        headrace.gather(idle.bind() for _ in range(9000)).then(idle).enqueue()
     finally:
         context.detach(token)
-    assert node.jobs.count() >= 5000 and "begin new traces" in caplog.text
+    assert node.jobs.count() == 9001 and "begin new traces" in caplog.text
 
 
 def test_a_failed_enqueue_is_an_error(traces, tracer, idle):

@@ -1,6 +1,6 @@
 // Single rules of the replicas, in a set without chance. tests/sim/raft_test.cc has the random faults.
-#include "core/base/reason.h"
 #include "core/replica/replica.h"
+#include "core/base/reason.h"
 
 #include <array>
 #include <catch2/catch.hpp>
@@ -106,7 +106,8 @@ class ThreeHosts final {
       host.replica->on_commit(now_, commit.number, commit.number);
     }
     for (const ReadTask& task : output.reads)
-      host.replica->on_read(now_, host.reads_fail ? task(FailingRows(*host.reads_fail)) : task(*host.store->snapshot().value()));
+      host.replica->on_read(now_, host.reads_fail ? task(FailingRows(*host.reads_fail))
+                                                  : task(*host.store->snapshot().value()));
     for (const CopyWrite& write : output.copy) {
       if (write.first) host.copy = std::make_unique<MemoryStore>();
       host.copy->write(write.batch, true).value();
