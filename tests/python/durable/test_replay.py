@@ -71,9 +71,12 @@ def test_a_replay_fails_if_the_disk_cannot_read_the_kept_events(site):
     settle(node)
     node.close()
     node = site.open("lone")  # The opening moves the events from the log to a table.
+    # Deleted copies of the payload may stand before and after the kept copy, which has this key.
+    key = b"bill\0s" + (16).to_bytes(8, "big")
     for table in site.folder.glob("lone/**/*.ldb"):
-        with table.open("r+b") as file:  # The kept copy follows the deleted pending copy.
-            if (at := file.read().rfind(payloads[15][50_000:50_016])) >= 0:
+        with table.open("r+b") as file:
+            contents = file.read()
+            if (at := contents.find(payloads[15][50_000:50_016], contents.find(key))) >= 0:
                 file.seek(at)
                 file.write(bytes(16))
     with pytest.raises(headrace.OutcomeUnknown, match=r"has ended after 11 events.*checksum"):
