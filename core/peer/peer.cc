@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/context/contacts.h"
 #include "core/engine/store_engine.h"
+#include "core/peer/node_service.h"
 #include "core/peer/progress_watch.h"
 #include "core/store/meta.h"
 
@@ -59,10 +60,13 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     engine_ = std::move(engine);
   }
   progress_ = std::make_unique<progress::ProgressWatch>(node_, router_, intake_, engine_ ? &engine_->parts() : nullptr);
+  service_ = std::make_unique<NodeService>(NodeService::Parts{
+      node_, router_, intake_, this->store(), *progress_, revocations_,
+      [this] { return members(turn_); }, [this](MetricList& out) { metrics(out); }});
   router_.open(engine_.get(), {stored_set_, is_new});
   if (!is_superseded()) node_.membership.start(now.mono);
   publish_advert();
-  sample_activity();
+  service_->sample_activity();
   return {};
 }
 
@@ -239,7 +243,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   store_used_set();
   if (engine_) engine_->end_turn(gate_.is_open());
   progress_->end_turn(gate_.reached().synced);
-  if (now.mono >= activity_.next_sample()) sample_activity();
+  if (now.mono >= service_->next_sample()) service_->sample_activity();
 
   if (std::exchange(node_.members_changed, false)) turn_.act(MembersChanged{});
   if (!was_ready_ && ready()) {
@@ -275,7 +279,7 @@ MonoTime Peer::next_timer(const Now& now) const {
 }
 
 MonoTime Peer::next_sample() const {
-  return std::min({activity_.next_sample(), progress_->next_look(), engine_ ? engine_->next_sample() : kNever});
+  return std::min({service_->next_sample(), progress_->next_look(), engine_ ? engine_->next_sample() : kNever});
 }
 
 // --- What it knows.

@@ -19,7 +19,6 @@
 #include "core/base/metric_list.h"
 #include "core/context/node_context.h"
 #include "core/job/consumer/job_intake.h"
-#include "core/peer/activity_log.h"
 #include "core/peer/commit_gate.h"
 #include "core/peer/host_report.h"
 #include "core/peer/leaf_service.h"
@@ -32,6 +31,7 @@
 
 namespace headrace {
 
+class NodeService;
 class StoreEngine;
 struct StoreParts;
 namespace job {
@@ -165,24 +165,6 @@ class Peer final : private NodePort {
 
   // peer_calls.cc: the calls of Server::kNode.
   void serve(Ticket ticket, call::Any& call) override;
-  Result<Answer> answer(const Caller& caller, call::Hello& call);
-  Result<Answer> answer(const Caller& caller, call::ListMembers& call) const;
-  Result<Answer> answer(const Caller& caller, call::ListRegistrations& call) const;
-  Result<Answer> answer(const Caller& caller, call::ReadMetrics& call) const;
-  Result<Answer> answer(const Caller& caller, call::ReadReport& call);
-  Result<Answer> answer(const Caller& caller, call::ViewQueues& call) const;
-  Result<Answer> answer(const Caller& caller, call::ViewReplica& call) const;
-  Result<Answer> answer(const Caller& caller, call::ChangeReplicas& call);
-  Result<Answer> answer(const Caller& caller, call::Revoke& call);
-  Result<Answer> answer(const Caller& caller, call::Subscribe& call);
-  Result<Answer> answer(const Caller& caller, call::Unsubscribe& call);
-
-  // peer_activity.cc
-  call::HistorySample present_sample() const;
-  call::LinkTotals link_totals() const;
-  void sample_activity();
-  Result<Answer> answer(const Caller& caller, call::ReadHistory& call) const;
-  Result<Answer> answer(const Caller& caller, call::ReadActivity& call) const;
 
   NodeContext node_;
   Turn& turn_ = node_.turn;
@@ -198,7 +180,7 @@ class Peer final : private NodePort {
   HostReport host_report_{node_};
   TopicListWarning topic_list_warning_{node_, router_};
   CommitGate gate_;
-  ActivityLog activity_;
+  std::unique_ptr<NodeService> service_;
 
   AfterQueue<Continuation> later_;
   bool resumes_ = false;  // some of these need not wait
