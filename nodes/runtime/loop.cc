@@ -31,7 +31,11 @@ Loop::Loop(LoopParts parts)
       discovery_(discovery_options(parts_), discovery_hooks(), new_seed()),
       identities_(!parts_.setup.protection.security.admitted_users.empty(), parts_.note),
       calls_(parts_.done),
-      jobs_(parts_.setup.identity.id, now_, peer_, calls_) {}
+      jobs_(parts_.setup.identity.id, now_, peer_, calls_),
+      events_({parts_.plane, parts_.durables, parts_.callbacks, parts_.note,
+               [this](std::function<void()> task) { post([task = std::move(task)](Loop&) { task(); }); },
+               [this] { again_ = true; }},
+              now_, peer_) {}
 
 Loop::~Loop() { join(Millis{0}); }
 
@@ -350,7 +354,7 @@ void Loop::finish() {
   discovery_.stop();
   if (hosting_) hosting_->close();
   parts_.transport.close(last_flush_);
-  clients_.reset();
+  events_.unbind();
   peer_.reset();
   links_.reset();
   storage_.reset();
@@ -372,15 +376,6 @@ void Loop::leave() {
 void Loop::cancel_call(CallNumber call) {
   if (peer_) peer_->forget_call(call);
   calls_.answer({call, fail(Code::kClosed, "the call was cancelled")});
-}
-
-void Loop::registrations_changed(Bytes registrations) {
-  registrations_ = std::move(registrations);
-  if (peer_) peer_->set_registrations(now_, registrations_);
-}
-
-void Loop::send_event_control(const NodeId& to, Bytes message) {
-  if (peer_) peer_->send_event_control(to, std::move(message));
 }
 
 }  // namespace headrace::runtime

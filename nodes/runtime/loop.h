@@ -26,13 +26,12 @@
 
 #include "core/call/joined_adds.h"
 #include "core/peer/peer.h"
-#include "nodes/events/clients.h"
-#include "nodes/events/durable_callbacks.h"
 #include "nodes/events/event_plane.h"
 #include "nodes/runtime/board.h"
 #include "nodes/runtime/calls.h"
 #include "nodes/runtime/client_identities.h"
 #include "nodes/runtime/discovery.h"
+#include "nodes/runtime/event_bridge.h"
 #include "nodes/runtime/hosting.h"
 #include "nodes/runtime/job_runner.h"
 #include "nodes/runtime/links.h"
@@ -98,9 +97,8 @@ class Loop final : private transport::TransportEvents {
 
   // --- On hr-loop: for tasks and conditions.
   JobRunner& jobs() { return jobs_; }
+  EventBridge& events() { return events_; }
   void cancel_call(CallNumber call);  // Answers the call with kClosed, if it is still open.
-  void follow_durable(const std::string& name);  // whether it has a callback
-  void shut_events() { parts_.plane.refuse_events(); }
   void resign();  // as the primary of a replica set
   bool has_resigned() const { return !hosting_ || hosting_->has_resigned(); }
   void leave();
@@ -111,8 +109,6 @@ class Loop final : private transport::TransportEvents {
   bool adds_idle() const { return !peer_ || calls_.adds() == 0; }
   bool commits_idle() const { return !storage_ || submitted_ == through_; }
   bool links_idle() const { return (!links_ || links_->idle()) && now_.mono >= linger_until_; }
-  void registrations_changed(Bytes registrations);  // of the event plane
-  void send_event_control(const NodeId& to, Bytes message);
 
  private:
   struct Submission {
@@ -189,15 +185,7 @@ class Loop final : private transport::TransportEvents {
   void act(SendClient& action);
   void act(Reach& action);
   void act(Unreach& action);
-  void act(SystemEvent& action) { parts_.plane.publish_system(action.topic, action.params); }
-  void act(HandleRows& action);
-  void act(DurableEnded& action);
-  template <typename Large>
-  void act(Boxed<Large>& action) { act(*action); }
   void act(AnswerCall& action);
-  void act(ClientSubscribe& action);
-  void act(ClientUnsubscribe& action);
-  void act(ClientPublish& action);
   void act(ServeCall& action);
   void act(MembersChanged&) { members_.on_changed(); }
   void act(ReadyNow&) { parts_.board.set_ready(); }
@@ -234,7 +222,6 @@ class Loop final : private transport::TransportEvents {
   std::unique_ptr<Storage> storage_;
   std::optional<Links> links_;
   std::unique_ptr<Peer> peer_;
-  std::unique_ptr<Clients> clients_;
   call::AddJoiner adds_{32};  // PlainAdds, while the inbox is being taken; more would only leave the processor's cache
   std::vector<Waiter> adders_;
   CommitNumber submitted_ = 0;
@@ -254,8 +241,8 @@ class Loop final : private transport::TransportEvents {
   RevocationKeeper revocations_{parts_.setup, parts_.transport, parts_.note};
   Calls calls_;
   JobRunner jobs_;
+  EventBridge events_;
   std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();
-  Bytes registrations_;
   std::vector<Condition> conditions_;
   std::vector<Submission> later_;  // their time to begin has not come
 

@@ -8,21 +8,27 @@ namespace headrace::runtime {
 
 namespace {
 
-template <typename Action>
-concept JobAction = requires(JobRunner& jobs, Action& action) { jobs.act(action); };
+template <typename Part, typename Action>
+concept ActsOn = requires(Part& part, Action& action) { part.act(action); };
+
+auto& unboxed(auto& action) { return action; }
+template <typename Large>
+Large& unboxed(Boxed<Large>& action) { return *action; }
 
 }  // namespace
 
 void Loop::carry_out(TurnOutput output) {
   const auto act_one = [this]<typename What>(What& what) {
-    if constexpr (JobAction<What>) {
+    if constexpr (ActsOn<JobRunner, What>) {
       again_ |= jobs_.act(what);
+    } else if constexpr (ActsOn<EventBridge, What>) {
+      events_.act(what);
     } else {
       act(what);
     }
   };
   const auto act_all = [&] {
-    for (auto& action : output.actions) std::visit(act_one, action);
+    for (auto& action : output.actions) std::visit([&](auto& what) { act_one(unboxed(what)); }, action);
     output.actions.clear();
   };
   if (!output.commits.empty()) {
@@ -55,7 +61,7 @@ void Loop::end_hosting_turn() {
   for (const Send& send : output.sends) {
     if (links_) links_->append(send.to, send.lane, send.message);
   }
-  for (auto& event : output.events) act(event);
+  for (auto& event : output.events) events_.act(event);
   if (hosted_ == hosting_->hosted()) return;
   hosted_ = hosting_->hosted();
   if (peer_) peer_->set_hosted(now_, hosted_);
@@ -84,38 +90,7 @@ void Loop::act(Reach& action) {
 
 void Loop::act(Unreach& action) { links_->unreach(action.node); }
 
-void Loop::act(HandleRows& action) {
-  parts_.callbacks.push([this, era = era_, rows = std::move(action)] {
-    parts_.durables.run(rows, [this, era, name = rows.name](const DurableCallbacks::Outcome& outcome) {
-      post([era, name, outcome](Loop& loop) {
-        if (loop.peer_ && loop.era_ == era)
-          loop.peer_->on_rows_handled(name, outcome.handled, outcome.error, outcome.give_up);
-        loop.follow_durable(name);
-      });
-    });
-  });
-}
-
-void Loop::act(DurableEnded& action) {
-  parts_.callbacks.push([this, id = parts_.durables.end(action.name)] { parts_.plane.remove_registration(id); });
-}
-
-void Loop::follow_durable(const std::string& name) {
-  if (peer_ && storage_) peer_->attend(name, parts_.durables.has(name));
-}
-
 void Loop::act(AnswerCall& action) { calls_.answer(std::move(action)); }
-
-void Loop::act(ClientSubscribe& action) {
-  if (auto subscribed = clients_->subscribe(action); !subscribed) {
-    parts_.note(LogCode::warning("event.client_registration_failed"),
-                "a client's registration failed: " + subscribed.error().message);
-  }
-}
-
-void Loop::act(ClientUnsubscribe& action) { clients_->unsubscribe(action); }
-
-void Loop::act(ClientPublish& action) { clients_->publish(action); }
 
 // An answer that comes in a later life of the Peer is dropped: the client asks that one again.
 void Loop::act(ServeCall& action) {

@@ -214,20 +214,12 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
   for (auto& mail : own_mail_) mail.emplace(to_self);
   submitted_ = through_ = 0;
   peer_ = std::make_unique<Peer>(std::move(config), parts_.plane);
-  clients_ = std::make_unique<Clients>(
-      parts_.plane,
-      [this, era = era_](const std::function<void(Peer&)>& use) {
-        if (peer_ && era == era_) use(*peer_);
-        again_ = true;
-      },
-      [this](std::function<void()> task) { post([task = std::move(task)](Loop&) { task(); }); });
   if (auto opened = peer_->open(now_, snapshot.get()); !opened) return opened;
   if (storage_) {
     if (auto started = storage_->start(reports()); !started) return started;
   }
   jobs_.runs().bind(now_, *peer_, era_);
-  for (const auto& name : parts_.durables.names()) follow_durable(name);
-  if (!registrations_.empty()) peer_->set_registrations(now_, registrations_);
+  events_.bind(era_);
   members_.on_changed();
   return {};
 }
@@ -241,7 +233,7 @@ void Loop::end_life(const Error& why) {
   jobs_.runs().stop_all(StopReason::kLost);
   revocations_.apply(gone_clients_);  // The Peer may have learned of one in its last turn.
   waiting_reads_.clear();
-  clients_.reset();
+  events_.unbind();
   peer_.reset();
   // A revoked node may have passed its own revocation on, and those frames must still leave.
   if (!revocations_.own_revocation()) links_.reset();

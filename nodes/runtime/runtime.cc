@@ -183,10 +183,10 @@ void Runtime::make_plane(Incarnation incarnation) {
   hooks.note = log();
   hooks.in_callback = [this] { return in_callback(); };
   hooks.send_control = [this](const NodeId& to, Bytes message) {
-    loop_->send_event_control(to, std::move(message));
+    loop_->events().send_control(to, std::move(message));
   };
   hooks.registrations_changed = [this](Bytes registrations) {
-    loop_->registrations_changed(std::move(registrations));
+    loop_->events().set_registrations(std::move(registrations));
   };
   EventPlaneConfig config{setup_.identity.id, incarnation, setup_.cluster,
                           setup_.internal.callbacks_on_loop};
@@ -326,7 +326,7 @@ void Runtime::wind_down(MonoTime drained_by) {
   loop_->wait_until([](Loop& loop) { return loop.jobs().is_idle(); }, drained_by);
   places_.shut();
   plane_->shut();
-  loop_->post([](Loop& loop) { loop.shut_events(); });
+  loop_->post([this](Loop&) { plane_->refuse_events(); });
   loop_->wait_until(
       [this](Loop& loop) { return loop.adds_idle() && plane_->idle() && done_.idle(); },
       drained_by);

@@ -49,7 +49,7 @@ Result<std::shared_ptr<RegistrationHandle>> Runtime::add_durable(
     return fail(id.error());
   }
   entry->plain = *id;
-  loop_->post([name](Loop& loop) { loop.follow_durable(name); });
+  loop_->post([name](Loop& loop) { loop.events().follow_durable(name); });
   return std::make_shared<RegistrationHandle>(
       RegistrationHandle{weak_from_this(), *id, false, entry});
 }
@@ -57,7 +57,7 @@ Result<std::shared_ptr<RegistrationHandle>> Runtime::add_durable(
 bool Runtime::remove_durable(DurableCallbacks::Entry& entry) {
   plane_->remove_registration(entry.plain);
   const bool first = durables_.remove(entry);
-  loop_->post([name = entry.name](Loop& loop) { loop.follow_durable(name); });
+  loop_->post([name = entry.name](Loop& loop) { loop.events().follow_durable(name); });
   return first;
 }
 
