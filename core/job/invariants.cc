@@ -488,6 +488,10 @@ void JobIntake::invariants() const {
         "A run that must stop without its owner is watched, or will be at its deadline.");
   }
   HEADRACE_INVARIANT(places == places_, "The runs of each shared place are counted.");
+  owners_.invariants();
+}
+
+void OwnerExchange::invariants() const {
   for (const auto& [token, completion] : completions_) {
     HEADRACE_INVARIANT(token == completion.job->token, "A completion is kept under its token.");
     HEADRACE_INVARIANT(next_repeat_ <= completion.repeat,

@@ -142,7 +142,7 @@ call::HistorySample present_sample(const ServiceParts& parts) {
 call::LinkTotals link_totals(const ServiceParts& parts) {
   call::LinkTotals links;
   parts.node.events.count_links(links);
-  parts.intake.count_links(links);
+  parts.intake.owners().count_links(links);
   if (parts.store != nullptr) parts.store->relay->count_links(links);
   return links;
 }

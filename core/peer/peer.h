@@ -107,7 +107,7 @@ class Peer final : private NodePort {
   bool idle() const;
   bool relayed(const Now& now) const;  // durable events and jobs are at all destinations that take them
   bool inboxes_empty(const Now& now) const;  // ... and handled here, as far as can be
-  bool told() const { return intake_.told(); }  // owners know how the jobs that it ran have ended
+  bool told() const { return intake_.owners().pending() == 0; }  // owners know how the jobs that it ran have ended
   bool knows_consumers(const Now& now) const;  // well enough for leave() to warn of the jobs that stay here
   void leave(const Now& now);
 

@@ -31,7 +31,7 @@ bool JobIntake::runs_alone(MonoTime now) {
   std::erase_if(lone_, [&](const Lone& lone) {
     const auto at = running_.find(lone.run);
     if (at != running_.end() && !at->second.refused) return false;
-    return !completions_.contains(lone.token) || lone.until <= now;
+    return !owners_.is_pending(lone.token) || lone.until <= now;
   });
   return std::any_of(lone_.begin(), lone_.end(), [&](const Lone& lone) {
     const auto at = running_.find(lone.run);

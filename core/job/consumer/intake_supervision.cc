@@ -82,7 +82,7 @@ bool JobIntake::is_drained(const Now& now) const {
     const auto changed = std::max(overrun_->since, running.late ? running.limit_at : MonoTime{});
     return watched_.contains(run) && running.answered < changed;
   };
-  return completions_.empty() && std::ranges::none_of(running_, delays_kill);
+  return owners_.pending() == 0 && std::ranges::none_of(running_, delays_kill);
 }
 
 void JobIntake::notify(Notice notice, const HeldJob& job) const {

@@ -82,8 +82,8 @@ void JobIntake::on_order(Turn& turn, const NodeId& from, Incarnation life, const
   };
   const auto runs = runs_that([&](const Running& running) { return meant(*running.job); });
   if (!runs.empty()) return obey(turn, runs.front(), order);
-  if (const auto at = completions_.find(order.token); at != completions_.end()) {
-    if (order.doubts && at->second.blob == 0) send(turn, at->second);
+  if (owners_.is_pending(order.token)) {
+    if (order.doubts) owners_.repeat_if_small(turn, order.token);
     return;
   }
   if (order.say == Order::Say::kGoOn && !order.doubts) return;

@@ -8,7 +8,6 @@
 #include "core/flow/period.h"
 #include "core/job/limited.h"
 #include "core/job/terms_codec.h"
-#include "core/wire/blob.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
@@ -16,34 +15,9 @@
 namespace headrace::job {
 namespace {
 
-// A lost completion is rare and its list entry keeps the lease meanwhile: repeats need not be eager.
-constexpr Millis kFirstRepeat{500};
-constexpr unsigned kLastRepeat = 10;  // times the first
-constexpr std::size_t kControlResult = 4096;  // larger results travel on the data lane
-constexpr unsigned kRepeatsUntilBlocked = 4;  // 7.5 s, and more for a result of several megabytes
-// A large result that is repeated while it is under way pushes itself out of a slow link.
-constexpr std::size_t kSlowLink = 4 << 20;  // a second
 // Periods for which a stopped consumer that holds nothing still tells owners so. They may have forgotten it, and never
 // answer; what arrives later is handed back.
 constexpr unsigned kFarewell = 50;
-
-// A handler may have kept the job (RunningJob::hold), so its contents are left to it.
-std::shared_ptr<HeldJob> without_contents(const std::shared_ptr<HeldJob>& held) {
-  const HeldJob& job = *held;
-  if (job.params.size() + job.payload.size() <= sizeof job) return held;
-  auto rest = std::make_shared<HeldJob>();
-  rest->from = job.from;
-  rest->life = job.life;
-  rest->item = job.item;
-  rest->token = job.token;
-  rest->number = job.number;
-  rest->id = job.id;
-  rest->attempt = job.attempt;
-  rest->deliveries = job.deliveries;
-  return rest;
-}
-
-Nanos first_pause(std::size_t large) { return kFirstRepeat + Millis{large * 1000 / kSlowLink}; }
 
 }  // namespace
 
@@ -121,19 +95,13 @@ std::vector<QueueConsumer> JobIntake::loads() const {
   return loads;
 }
 
-JobIntake::Owner& JobIntake::hear(const NodeId& from, Incarnation life) {
-  Owner& owner = owners_[from];
-  ++owner.messages;
-  if (owner.life < life) {
-    if (owner.life != 0) on_incarnation(from, life);
-    owner.life = life;
-  }
-  return owner;
+void JobIntake::hear(const NodeId& from, Incarnation life) {
+  if (owners_.hear(from, life)) on_incarnation(from, life);
 }
 
 void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const wire::JobItem& item,
                         Bytes payload) {
-  Owner& owner = hear(from, life);
+  hear(from, life);
   const auto at = consumers_.find(item.window.consumer);
   if (at == consumers_.end()) return hand_back(turn, from, {{{item.job_number, item.token}}});  // its handler is gone
   Rare<Terms> terms;
@@ -141,7 +109,7 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   Consumer& consumer = at->second;
   const SenderKey sender{from, item.window.queue};
   if (consumer.window.on_item(sender, life, item.head) != Arrival::kTaken) return;
-  ++owner.jobs;
+  owners_.count_job(from);
   consumer.automatic.on_item(item.params.size() + payload.size());
   auto job = std::make_shared<HeldJob>();
   job->from = sender;
@@ -216,24 +184,16 @@ void JobIntake::on_done_ack(Turn& turn, const NodeId& from, Incarnation life, co
 }
 
 void JobIntake::answered(Turn& turn, const wire::Token& token) {
-  const auto at = completions_.find(token);
-  if (at == completions_.end()) return;
-  const Completion& completion = at->second;
-  const auto consumer = consumers_.find(completion.consumer);
-  if (consumer != consumers_.end()) {
-    consumer->second.window.on_acknowledged(completion.job->from, completion.job->life, completion.job->item);
-    if (completion.overdue) consumer->second.window.on_over(completion.job->from, completion.job->item);
-  }
-  const bool large = completion.blob != 0;
-  const NodeId owner = completion.job->from.node;
-  if (completion.lane() == wire::Lane::kData && owners_.contains(owner)) owners_.at(owner).data_blocked = false;
-  completions_.erase(at);
-  if (large) send_next_large(turn, owner);
+  const auto run = owners_.acknowledge(turn, token);
+  const auto consumer = run ? consumers_.find(run->consumer) : consumers_.end();
+  if (consumer == consumers_.end()) return;
+  consumer->second.window.on_acknowledged(run->job->from, run->job->life, run->job->item);
+  if (run->overdue) consumer->second.window.on_over(run->job->from, run->job->item);
 }
 
 void JobIntake::on_claims_ack(Turn& turn, const NodeId& from, Incarnation life,
                               const wire::JobClaimsAck& ack) {
-  Owner& owner = hear(from, life);
+  hear(from, life);
   std::unordered_set<wire::Token, TokenHash> refused;
   for (const auto& claim : ack.refused) {
     answered(turn, claim.token);
@@ -244,12 +204,7 @@ void JobIntake::on_claims_ack(Turn& turn, const NodeId& from, Incarnation life,
        })) {
     refuse(turn, run);
   }
-  const auto old = [&](const HeldJob& job) { return job.from.node == from && job.life < owner.life; };
-  const bool more =
-      std::any_of(running_.begin(), running_.end(),
-                  [&](const auto& entry) { return old(*entry.second.job) && is_claimed(turn, entry.second); }) ||
-      std::any_of(completions_.begin(), completions_.end(), [&](const auto& entry) { return old(*entry.second.job); });
-  owner.claims_due = more;  // the list renews the leases, so it goes on while there is one
+  owners_.review_claims(from, claimed_runs(turn));
 }
 
 void JobIntake::set_waiting(RunId run, bool waiting) {
@@ -287,7 +242,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   const bool may_pause = running.job->priority && (end.retry_after || !(running.stopping || consumer->second.stopped));
   const bool goes_back = end.kind == JobEnd::Kind::kHandBack && !may_pause;
   // On the window's list stays only what an answer will take off.
-  if (running.refused ? !completions_.contains(running.job->token) : goes_back) {
+  if (running.refused ? !owners_.is_pending(running.job->token) : goes_back) {
     window.hand_back(running.job->from, running.job->item);
     if (watched != watched_.end()) report(turn, running, watched->second);
     if (!running.refused) hand_back(turn, {running.job}, true);
@@ -316,8 +271,6 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
   end.result += end.outputs;
   wire::JobDone done{running.job->token, running.job->number, static_cast<std::uint8_t>(end.kind), end.result,
                      end.error, end.retry_after, end.traceback};
-  Completion completion{running.consumer, without_contents(running.job), {}, {}, 0, kNever,
-                        first_pause(0), running.overdue};
   const auto watched = watched_.find(run);
   const bool news = watched != watched_.end() && watched->second.serial > watched->second.noted;
   const auto notes = news ? call::to_bytes(watched->second.notes) : Bytes{};
@@ -331,49 +284,7 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
   for (Lone& lone : lone_) {
     if (lone.run == run) lone.until = turn.mono + running.job->trusted_for();
   }
-  if (end.result.size() > limits::kResultInRow) {
-    done.result = {};
-    done.blob = completion.blob = turn.next_blob();
-    completion.pause = first_pause(end.result.size());
-    completion.result = std::move(end.result);
-  }
-  completion.message.reserve(56 + done.result.size());
-  encode(completion.message, done);
-  if (completion.blob == 0 || !sends_large(running.job->from.node)) send(turn, completion);
-  completions_.emplace(running.job->token, std::move(completion));
-}
-
-wire::Lane JobIntake::Completion::lane() const {
-  return blob != 0 || message.size() > kControlResult ? wire::Lane::kData : wire::Lane::kControl;
-}
-
-void JobIntake::send(Turn& turn, Completion& completion) {
-  const auto& owner = completion.job->from.node;
-  const auto lane = completion.lane();
-  wire::cut_blob(completion.blob, completion.result, limits::kChunkBytes,
-                 [&](Bytes piece) { turn.send(owner, lane, std::move(piece)); });
-  turn.send(owner, lane, completion.message);
-  completion.repeat = turn.mono + completion.pause;
-  completion.pause = std::min(completion.pause * 2, first_pause(completion.result.size()) * kLastRepeat);
-  next_repeat_ = std::min(next_repeat_, completion.repeat);
-}
-
-// Large results go to an owner one after the other: together they could push each other out of a slow link for ever.
-bool JobIntake::sends_large(const NodeId& to) const {
-  return std::any_of(completions_.begin(), completions_.end(), [&](const auto& entry) {
-    const Completion& completion = entry.second;
-    return completion.blob != 0 && completion.repeat != kNever && completion.job->from.node == to;
-  });
-}
-
-void JobIntake::send_next_large(Turn& turn, const NodeId& to) {
-  if (sends_large(to)) return;
-  Completion* next = nullptr;
-  for (auto& [token, completion] : completions_) {
-    if (completion.blob == 0 || completion.job->from.node != to) continue;
-    if (next == nullptr || completion.blob < next->blob) next = &completion;
-  }
-  if (next != nullptr) send(turn, *next);
+  owners_.complete(turn, {running.consumer, running.job, running.overdue}, done, std::move(end.result));
 }
 
 void JobIntake::on_round_trip(const NodeId& node, Nanos took) {
@@ -396,28 +307,15 @@ void JobIntake::on_dead(const NodeId& node) {
 
 void JobIntake::on_incarnation(const NodeId& node, Incarnation life) {
   for (auto& [number, consumer] : consumers_) consumer.window.on_incarnation(node, life);
-  const auto at = owners_.find(node);
-  if (at == owners_.end() || at->second.life >= life) return;  // nothing came from an earlier life
-  Owner& owner = at->second;
-  // Also with nothing to claim: the empty list is what tells the owner that nothing of it runs here.
-  owner.claims_due = true;
-  owner.claims_at = MonoTime::min();
-  owner.life = life;
-  // What was on its way to the earlier life is lost, and a large result would not be repeated for long.
-  for (auto& [token, completion] : completions_) {
-    if (completion.blob == 0 || completion.repeat == kNever || completion.job->from.node != node) continue;
-    completion.repeat = next_repeat_ = MonoTime{};
-    completion.pause = first_pause(completion.result.size());
-  }
+  owners_.on_incarnation(node, life);
 }
 
 void JobIntake::forget(Turn& turn, const NodeId& node) {
   for (auto& [number, consumer] : consumers_) consumer.window.forget(node);
-  std::erase_if(completions_, [&](const auto& entry) { return entry.second.job->from.node == node; });
+  owners_.forget(node);
   // Nobody is left to be told how they end.
   const auto of_node = [&](const Running& running) { return running.job->from.node == node; };
   for (const auto run : runs_that(of_node)) refuse(turn, run);
-  owners_.erase(node);
 }
 
 void JobIntake::end_turn(Turn& turn) {
@@ -435,9 +333,7 @@ void JobIntake::end_turn(Turn& turn) {
   }
   start_waiting(turn);
   check_watched(turn);
-  for (auto& [node, owner] : owners_) {
-    if (owner.claims_due && owner.claims_at <= turn.mono) send_claims(turn, node, owner);
-  }
+  if (owners_.has_claims_due(turn.mono)) owners_.send_claims(turn, claimed_runs(turn));
 }
 
 void JobIntake::collect(Turn& turn, ConsumerNumber number, Consumer& consumer) {
@@ -468,46 +364,15 @@ void JobIntake::set_marks(Consumer& consumer, MonoTime now) {
   consumer.window.set_marks(marks);
 }
 
-void JobIntake::hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs, bool started) {
-  std::map<NodeId, wire::JobHandBack> by_owner;
-  for (const auto& job : jobs) by_owner[job->from.node].jobs.push_back({job->number, job->token});
-  for (auto& [node, back] : by_owner) {
-    back.started = started;
-    hand_back(turn, node, back);
-  }
-}
-
-void JobIntake::hand_back(Turn& turn, const NodeId& to, const wire::JobHandBack& back) {
-  Bytes message;
-  encode(message, back);
-  turn.send(to, wire::Lane::kControl, std::move(message));
-}
-
 // A run that was told to stop keeps its place under an order or a limit until it ends, or its lease does.
-bool JobIntake::is_claimed(const Now& now, const Running& running) {
-  const Terms& terms = *running.job->terms;
-  return !running.refused || (terms.in_order && now.mono < running.answered + place_is_kept_for(terms.lease));
-}
-
-void JobIntake::send_claims(Turn& turn, const NodeId& to, Owner& owner) {
-  std::vector<wire::JobClaim> claims;
-  Millis again = 10 * kWindowPeriod;
-  const auto claim = [&](const HeldJob& job) {
-    if (job.from.node != to || job.life >= owner.life) return;
-    claims.push_back({job.number, job.token});
-    again = std::clamp<Millis>(job.terms->lease / 4, kWindowPeriod, again);
-  };
+OwnerExchange::Jobs JobIntake::claimed_runs(const Now& now) const {
+  OwnerExchange::Jobs jobs;
   for (const auto& [run, running] : running_) {
-    if (is_claimed(turn, running)) claim(*running.job);
+    const Terms& terms = *running.job->terms;
+    if (!running.refused || (terms.in_order && now.mono < running.answered + place_is_kept_for(terms.lease)))
+      jobs.push_back(running.job.get());
   }
-  for (const auto& [token, completion] : completions_) claim(*completion.job);
-  for (const auto& part : wire::in_messages(std::move(claims))) {
-    Bytes message;
-    encode(message, part);
-    turn.send(to, wire::Lane::kControl, std::move(message));
-  }
-  owner.claims_at = turn.mono + again;
-  next_repeat_ = std::min(next_repeat_, owner.claims_at);
+  return jobs;
 }
 
 void JobIntake::tick(Turn& turn) {
@@ -524,39 +389,7 @@ void JobIntake::tick(Turn& turn) {
       at = consumer.quiet > kFarewell ? consumers_.erase(at) : std::next(at);
     }
   }
-  if (next_repeat_ <= turn.mono) repeat_completions(turn);
-}
-
-void JobIntake::repeat_completions(Turn& turn) {
-  next_repeat_ = kNever;
-  std::vector<Completion*> due;
-  for (auto& [token, completion] : completions_) {
-    if (completion.repeat <= turn.mono) due.push_back(&completion);
-    else next_repeat_ = std::min(next_repeat_, completion.repeat);
-  }
-  std::sort(due.begin(), due.end(), [](auto* a, auto* b) { return a->job->token < b->job->token; });
-  for (Completion* completion : due) {
-    if (completion->lane() == wire::Lane::kData) check_data_lane(turn, *completion);
-    send(turn, *completion);
-  }
-  for (const auto& [node, owner] : owners_) {
-    if (owner.claims_due) next_repeat_ = std::min(next_repeat_, std::max(owner.claims_at, turn.mono));
-  }
-}
-
-// An owner that is offline or paused sends nothing, so its data port is not blamed.
-void JobIntake::check_data_lane(Turn& turn, Completion& completion) {
-  const auto at = owners_.find(completion.job->from.node);
-  if (at == owners_.end()) return;
-  Owner& owner = at->second;
-  const bool spoke = std::exchange(completion.owner_messages, owner.messages) != owner.messages;
-  completion.ignored = spoke ? completion.ignored + 1 : 0;
-  if (completion.ignored < kRepeatsUntilBlocked || std::exchange(owner.data_blocked, true)) return;
-  const Contact contact = find_contact_ ? find_contact_(at->first) : Contact{at->first.hex()};
-  turn.note(LogCode::warning("job.result_undelivered"),
-            "node " + contact.name + " answers, but has not acknowledged the result of job " +
-                completion.job->id.hex() + ", which was sent to its data port at " + contact.data_endpoint +
-                "; open this port in the firewall, or check whether the network or that node's disk is overloaded");
+  if (owners_.next_timer() <= turn.mono) owners_.repeat_completions(turn);
 }
 
 void JobIntake::held_up() {
@@ -564,11 +397,7 @@ void JobIntake::held_up() {
 }
 
 MonoTime JobIntake::next_timer() const {
-  return std::min({next_period_, next_repeat_, next_watch_, next_begin_by_, next_supervision_});
-}
-
-void JobIntake::count_links(call::LinkTotals& links) const {
-  for (const auto& [node, owner] : owners_) links[node].jobs_received = owner.jobs;
+  return std::min({next_period_, owners_.next_timer(), next_watch_, next_begin_by_, next_supervision_});
 }
 
 void JobIntake::metrics(MetricList& out) const {
@@ -585,7 +414,7 @@ void JobIntake::metrics(MetricList& out) const {
             "Jobs that were passed to handlers on this node.");
   out.gauge("headrace_consumer_jobs_waiting", waiting,
             "Running jobs on this node whose handlers wait for another job.");
-  out.gauge("headrace_consumer_completions_pending", completions_.size(),
+  out.gauge("headrace_consumer_completions_pending", owners_.pending(),
             "Outcomes that the owner node has not acknowledged yet.");
 }
 

@@ -15,18 +15,16 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
 #include "core/base/metric_list.h"
 #include "core/base/random.h"
-#include "core/call/activity_calls.h"
 #include "core/flow/auto_marks.h"
 #include "core/flow/window_receiver.h"
-#include "core/job/contact.h"
 #include "core/job/messages.h"
+#include "core/job/consumer/owner_exchange.h"
 #include "core/job/consumer/prefetch.h"
 #include "core/job/consumer/supervision.h"
 #include "core/job/topic_set.h"
@@ -105,7 +103,7 @@ class JobIntake final {
   explicit JobIntake(Incarnation self, unsigned parallel = 0, std::optional<Supervision> supervision = {})
       : self_(self), parallel_(parallel), supervision_(std::move(supervision)) {}
 
-  void find_contacts_by(FindContact find) { find_contact_ = std::move(find); }
+  void find_contacts_by(FindContact find) { owners_.find_contacts_by(std::move(find)); }
 
   ConsumerNumber add_consumer(ConsumerConfig config);
   // Takes in nothing more and hands back what has not started; what runs goes on, and is answered for.
@@ -118,12 +116,8 @@ class JobIntake final {
   std::vector<ConsumerAdvert> adverts() const;  // of those that take jobs
   std::vector<QueueConsumer> loads() const;
   // True once nothing runs and every completion is answered.
-  bool idle() const { return running_.empty() && completions_.empty(); }
-  // ... but for completions that owners will never answer, which are kept until these are forgotten.
-  bool idle_without(const std::set<NodeId>& gone) const {
-    return running_.empty() && std::ranges::all_of(completions_, [&](const auto& one) { return gone.contains(one.second.job->from.node); });
-  }
-  bool told() const { return completions_.empty(); }  // every completion is answered
+  bool idle() const { return running_.empty() && owners_.pending() == 0; }
+  const OwnerExchange& owners() const { return owners_; }
   // Whether a consumer that takes jobs has several topics or patterns.
   bool has_topic_list() const {
     return std::ranges::any_of(consumers_, [](const auto& one) {
@@ -135,7 +129,6 @@ class JobIntake final {
   const std::optional<Overrun>& overrun() const { return overrun_; }
   void metrics(MetricList& out) const;
   void report_progress(MonoTime now, call::ProgressReport& report) const;
-  void count_links(call::LinkTotals& links) const;
 
   // Mail of an owner. `life` is the sending node's incarnation. The payload of a job comes resolved.
   void on_item(Turn& turn, const NodeId& from, Incarnation life, const wire::JobItem& item, Bytes payload);
@@ -241,49 +234,14 @@ class JobIntake final {
     wire::Token token;
     MonoTime until = kNever;  // for the answer to its completion
   };
-  struct Completion {
-    ConsumerNumber consumer = 0;
-    std::shared_ptr<HeldJob> job;  // without contents, unless they are small
-    Bytes message;
-    Bytes result;                  // a large one, which goes ahead of the message
-    std::uint64_t blob = 0;        // its number; 0: the message has it all
-    MonoTime repeat{};             // kNever: another large result is on its way to that owner
-    Nanos pause{};                 // after the next time that it is sent
-    bool overdue = false;          // its handler runs on
-    std::uint64_t owner_messages = 0;  // Owner::messages at the last repeat
-    unsigned ignored = 0;              // repeats before which the owner spoke, but did not acknowledge it
 
-    wire::Lane lane() const;
-  };
-  struct TokenHash {
-    std::size_t operator()(const wire::Token& token) const {
-      return static_cast<std::size_t>(token.life + token.number);  // neighbours stay neighbours in memory
-    }
-  };
-  struct Owner {
-    Incarnation life = 0;
-    bool claims_due = false;
-    MonoTime claims_at{};
-    std::uint64_t messages = 0;  // received from this owner
-    std::uint64_t jobs = 0;      // taken from this owner
-    bool data_blocked = false;   // logged, and no large result has been acknowledged since
-  };
-
-  Owner& hear(const NodeId& from, Incarnation life);
+  void hear(const NodeId& from, Incarnation life);
   static void set_marks(Consumer& consumer, MonoTime now);
   void collect(Turn& turn, ConsumerNumber number, Consumer& consumer);
   std::vector<RunId> runs_that(const std::function<bool(const Running&)>& fits) const;
   void complete(Turn& turn, RunId run, const Running& running, JobEnd end, Nanos took);
-  static void hand_back(Turn& turn, const NodeId& to, const wire::JobHandBack& back);
-  void hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs, bool started = false);
-  static bool is_claimed(const Now& now, const Running& running);
-  void send_claims(Turn& turn, const NodeId& to, Owner& owner);
+  OwnerExchange::Jobs claimed_runs(const Now& now) const;
   void answered(Turn& turn, const wire::Token& token);
-  void send(Turn& turn, Completion& completion);
-  bool sends_large(const NodeId& to) const;
-  void send_next_large(Turn& turn, const NodeId& to);
-  void repeat_completions(Turn& turn);
-  void check_data_lane(Turn& turn, Completion& completion);
 
   // intake_start.cc
   using Meant = std::function<bool(const HeldJob&)>;
@@ -335,18 +293,15 @@ class JobIntake final {
   Incarnation self_;
   unsigned parallel_;
   std::optional<Supervision> supervision_;
-  FindContact find_contact_;
   std::optional<Overrun> overrun_;
   MonoTime next_supervision_ = kNever;
   ConsumerNumber last_number_ = 0;
   RunId last_run_ = 0;
   std::map<ConsumerNumber, Consumer> consumers_;
   std::unordered_map<RunId, Running> running_;
-  std::unordered_map<wire::Token, Completion, TokenHash> completions_;
-  std::map<NodeId, Owner> owners_;
+  OwnerExchange owners_;
   std::map<std::string, KnownHome, std::less<>> homes_;  // by queue
   MonoTime next_period_ = kNever;
-  MonoTime next_repeat_ = kNever;
   std::map<RunId, Watch> watched_;
   MonoTime next_watch_ = kNever;
   MonoTime next_begin_by_ = kNever;

@@ -387,7 +387,9 @@ bool Machine::idle() const {
     if (load.held > 0) return false;  // its window is not whole again
   }
   const auto& retired = world_.ledger.retired;
-  return (retired.empty() ? process.peer->idle() : process.peer->intake().idle_without(retired)) && process.handlers.idle() && process.calls.empty() &&
+  const job::JobIntake& intake = process.peer->intake();
+  return (retired.empty() ? process.peer->idle() : intake.running() == 0 && intake.owners().awaits_only(retired)) &&
+         process.handlers.idle() && process.calls.empty() &&
          process.disk.idle();
 }
 
