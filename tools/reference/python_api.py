@@ -113,4 +113,7 @@ def read_package() -> dict[str, Definition]:
     django = "django/_backend.py", "django/_declarations.py", "django/_failure_hooks.py"
     tasks = "_tasks/app.py", "_tasks/completion.py", "_tasks/handle.py", "_tasks/workflow.py"
     nested = "_sql/sources.py", "_values/registry.py", "testing/*.py"
-    return read_modules("*.py", "*.pyi", *nested, *tasks, *django)
+    found = read_modules("*.py", "*.pyi", "_tasks/producer.py", *nested, *tasks, *django)
+    task, base = found["Task"], found.pop("TaskProducer")  # Users see one class.
+    task.bases, task.members = base.bases, base.members | task.members
+    return found

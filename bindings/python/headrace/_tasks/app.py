@@ -7,19 +7,11 @@ from __future__ import annotations
 
 import functools
 import os
-from collections.abc import (
-    AsyncIterator,
-    Callable,
-    Coroutine,
-    Iterable,
-    Iterator,
-    Mapping,
-    Sequence,
-)
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from contextvars import Context
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, ParamSpec, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol, TypeVar, overload
 
 from .._connect import connect, endpoint_list
 from .._headrace import Invalid, JobInfo, Node, RunningJob, _to_seconds
@@ -28,43 +20,36 @@ from .._task_options import (
     FAILURE_HOOK_KEYWORDS,
     SCHEDULE_KEYWORDS,
     TASK_KEYWORDS,
-    USING_KEYWORDS,
     FailureHookOptions,
     TaskOptions,
     backoff_options,
-    check_db_or_now,
     check_keywords,
     checked_defaults,
     checked_queues,
-    merge_job_options,
-    only_job_options,
-    options_to_send,
     with_defaults,
 )
-from .._types import JobOptions, Seconds
+from .._types import Seconds
 from .._values import Signature
-from .calls import CallEncoder, templates_of
 from .celery_names import missing_attribute
 from .enqueue_hooks import EnqueueHooks
 from .handle import TaskHandle
 from .hooks import Hook, shared_job_hooks
 from .jobs import JobRef, StoredJob
 from .names import check_topic, choose_topic
+from .producer import P, R_co, TaskProducer
 from .routes import DirectRoute, FollowUpRoute, Route
 from .runner import TaskRunner, retry_filter
-from .workflow import Step, Workflow, bind
+from .workflow import Step, Workflow
 
 if TYPE_CHECKING:
     from uuid import UUID
 
-    from typing_extensions import Self, Unpack
+    from typing_extensions import Unpack
 
     from .._headrace import Client
     from .._task_failure import TaskFailure
 
-P = ParamSpec("P")
 R = TypeVar("R")
-R_co = TypeVar("R_co", covariant=True)
 _JobHook = TypeVar("_JobHook", bound=Callable[[RunningJob], object])
 """A hook around each job, which the decorator returns unchanged."""
 _EnqueueHook = TypeVar("_EnqueueHook", bound=Callable[[str, int, dict[str, str]], object])
@@ -77,9 +62,6 @@ _FailureHook = TypeVar("_FailureHook", bound=Callable[["TaskFailure"], object])
 _Async = Callable[P, Coroutine[Any, Any, R]]
 """An `async def` function with the parameters `P` and the result `R`."""
 
-Calls = Iterable[tuple[Any, ...] | Mapping[str, Any]]
-"""The arguments of several jobs: a tuple of positional or a dict of keyword arguments for each."""
-
 
 class Interceptor(Protocol):
     """Replaces the node and the outbox table of every app during a test."""
@@ -90,7 +72,7 @@ class Interceptor(Protocol):
     def node(self) -> Node: ...
 
 
-class Task(Generic[P, R_co]):
+class Task(TaskProducer[P, R_co]):
     """A function that `App.task()` has decorated. Calling the task calls the function directly.
 
     The type parameters are the function's parameters and its result. See docs/guides/tasks.md.
@@ -111,20 +93,14 @@ class Task(Generic[P, R_co]):
         self, app: App, signature: Signature, topic: str, options: Mapping[str, Any]
     ) -> None:
         functools.update_wrapper(self, signature.function, updated=())
+        super().__init__(signature, topic, options, app._route)
         self.app = app
         self.function = signature.function
-        self.topic = topic
-        self.options = MappingProxyType(merge_job_options({}, only_job_options(options)))
         self.is_async = signature.is_async
-        self._declared_options = self.options
-        self._encoder = CallEncoder(signature, self.options, templates_of(signature, options))
         self._backoff = backoff_options(options)
         self._retry_filter = retry_filter(options.get("retry_on"))
         self._read_arguments: Callable[[Any], Any] = signature.decode_by_name
-        self._signature = signature
         self._runner = TaskRunner(app, topic, signature, app._job_hooks, app._enqueue_hooks)
-        self._db: object = None
-        self._now = False
 
     def __repr__(self) -> str:
         return f"<headrace.Task {self.topic}>"
@@ -141,93 +117,6 @@ class Task(Generic[P, R_co]):
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:
         result: R_co = self.function(*args, **kwargs)
         return result
-
-    def using(
-        self, *, db: object = None, now: bool | None = None, **options: Unpack[JobOptions]
-    ) -> Self:
-        """Returns a copy of the task that enqueues with other `JobOptions`.
-
-        Args:
-            db: A database connection or session, of a kind that `headrace.outbox` accepts. The job
-                is written to the outbox table, and commits with your transaction.
-            now: In a running task, enqueues at once instead of when that task's job succeeds.
-        """
-        check_keywords("using", options, USING_KEYWORDS)
-        copy = object.__new__(type(self))
-        vars(copy).update(vars(self))
-        if options:
-            copy.options = MappingProxyType(merge_job_options(self.options, options))
-            sent = options_to_send(self._declared_options, copy.options)
-            copy._encoder = self._encoder.using(sent, changed=options)
-        if db is not None:
-            copy._db = db
-        if now is not None:
-            copy._now = now
-        check_db_or_now(copy._db, copy._now)
-        return copy
-
-    def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
-        """Adds a job that calls the function with these arguments, and returns its handle.
-
-        The call returns when the job is stored. In a running task, the job is stored only if that
-        task's job succeeds.
-
-        Raises:
-            TypeError: The arguments do not match the function's parameters.
-            Invalid: A value does not match its annotation, or cannot be stored.
-            Full: The running task has reached its limit of 100,000 jobs or 32 MiB.
-            Unreachable: No node listens at the app's endpoint.
-        """
-        params, options = self._encoder.encode(args, kwargs)
-        try:
-            job = self.app._route(self._db, self._now).add(self.topic, params, options)
-        except Invalid as error:
-            self._signature.explain_size(error)
-            raise
-        return TaskHandle(job, self._signature)
-
-    async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
-        """The async form of `enqueue()`. If you cancel the call, the job may still be stored."""
-        params, options = self._encoder.encode(args, kwargs)
-        try:
-            job = await self.app._route(self._db, self._now).aadd(self.topic, params, options)
-        except Invalid as error:
-            self._signature.explain_size(error)
-            raise
-        return TaskHandle(job, self._signature)
-
-    def enqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
-        """Adds several jobs in one commit, either all or none.
-
-        Each item of `calls` is a tuple of positional arguments or a dict of keyword arguments.
-        Outside a worker and without `db=`, the jobs must fit into 2 MiB, which is about 20,000 jobs
-        with small arguments. A larger batch raises `Invalid`. A running task can enqueue 100,000
-        jobs or 32 MiB in total, and beyond that the call raises `Full`.
-        """
-        encoded = self._encoder.encode_many(calls)
-        try:
-            jobs = self.app._route(self._db, self._now).add_many(self.topic, encoded)
-        except Invalid as error:
-            self._signature.explain_size(error)
-            raise
-        return [TaskHandle(job, self._signature) for job in jobs]
-
-    async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
-        """The async form of `enqueue_many()`."""
-        encoded = self._encoder.encode_many(calls)
-        try:
-            jobs = await self.app._route(self._db, self._now).aadd_many(self.topic, encoded)
-        except Invalid as error:
-            self._signature.explain_size(error)
-            raise
-        return [TaskHandle(job, self._signature) for job in jobs]
-
-    def bind(self, /, *args: P.args, **kwargs: P.kwargs) -> Workflow[R_co]:
-        """Returns a `Workflow` of one call with these arguments, and enqueues nothing.
-
-        Raises the errors of `enqueue()` for wrong arguments. See docs/guides/workflows.md.
-        """
-        return bind(self._step(), args, kwargs)
 
     def run_job(self, job: RunningJob) -> Any:
         """Runs a job of a task that is not async, and returns the result in its stored form.
@@ -252,17 +141,10 @@ class Task(Generic[P, R_co]):
         return await call(self.function, job)
 
     def _step(self) -> Step:
-        if self._db is not None or self._now:
-            raise Invalid(
-                f"{self.topic}: all jobs of a workflow commit together; pass db= or now= to "
-                "using() of the whole workflow, just before enqueue()"
-            )
+        step = super()._step()
         if App._interceptor is not None:  # The workflow's last task may belong to another app.
             App._interceptor.include(self.app)
-        signature, declared = self._signature, self._declared_options
-        encode, templates = signature.encode_arguments, self._encoder.templates
-        route = self.app._route
-        return Step(self.topic, self.options, declared, encode, route, signature, templates)
+        return step
 
 
 class AsyncTask(Task[P, R_co]):
