@@ -1,6 +1,6 @@
 // The program `headrace-bench`, which takes the arguments of `headrace bench`.
 #include "tools/bench/command/bench_command.h"
-#include "tools/cli/bench_launcher.h"
+#include "tools/cli/commands.h"
 
 int main(int argc, char** argv) {
   using namespace headrace;

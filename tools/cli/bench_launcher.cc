@@ -1,5 +1,4 @@
-#include "tools/cli/bench_launcher.h"
-
+// `headrace bench`: executes the program `headrace-bench`, which is in the folder of `headrace`.
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,7 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "nodes/daemon/actions/child_process.h"
-#include "tools/cli/own_folder.h"
+#include "tools/cli/commands.h"
+#include "transport/system/programs.h"
 
 namespace headrace::cli {
 
@@ -45,7 +45,7 @@ int collect_bench_pages(const std::string& program) {
 }  // namespace
 
 int launch_bench(const Arguments& arguments) {
-  const std::string program = own_folder() / "headrace-bench";
+  const std::string program = transport::own_folder() / "headrace-bench";
   if (::access(program.c_str(), F_OK) == 0) {
     return is_collecting_help() ? collect_bench_pages(program) : execute({program}, arguments);
   }

@@ -15,6 +15,7 @@
 #include "tools/cli/json.h"
 #include "tools/cli/safe_output.h"
 #include "tools/cli/table.h"
+#include "transport/system/programs.h"
 #include "transport/system/standard_streams.h"
 
 namespace headrace::cli {
@@ -132,16 +133,9 @@ int run_main(const Arguments& arguments, int (*program)(const Arguments&)) {
   return failure({Code::kInternal, "cannot write the output"});
 }
 
-std::vector<char*> to_argv(Arguments& words) {
-  std::vector<char*> argv;
-  for (auto& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  return argv;
-}
-
 int execute(Arguments command, const Arguments& arguments) {
   command.insert(command.end(), arguments.begin(), arguments.end());
-  ::execvp(command.front().c_str(), to_argv(command).data());
+  ::execvp(command.front().c_str(), transport::to_argv(command).data());
   const auto cause = std::generic_category().message(errno);
   return failure({Code::kInternal, "cannot execute " + command.front() + ": " + cause});
 }

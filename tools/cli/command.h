@@ -54,8 +54,6 @@ void print_version();
 // The body of main(). Prepares the standard streams, and fails if the output cannot be written.
 int run_main(const Arguments& arguments, int (*program)(const Arguments&));
 
-// The words as exec() takes them. The result points into `words`.
-std::vector<char*> to_argv(Arguments& words);
 // Replaces this process with `command`, followed by `arguments`. Returns only after a failure.
 int execute(Arguments command, const Arguments& arguments);
 

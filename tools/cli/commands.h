@@ -1,7 +1,7 @@
 // The commands of the program `headrace`, one file each.
 #pragma once
 
-#include "tools/cli/command.h"
+#include "tools/cli/help_page.h"
 
 namespace headrace::cli {
 
@@ -44,5 +44,12 @@ int run_keygen(const Arguments& arguments);
 int run_keys(const Arguments& arguments);
 int run_revoke(const Arguments& arguments);
 int run_authority(const Arguments& arguments);
+int run_completion(const Arguments& arguments, const Program& program);
+int run_manual(const Arguments& arguments, const Program& program);
+
+// Replaces this process with `headrace-bench`. During all_help_pages(), collects its pages instead.
+int launch_bench(const Arguments& arguments);
+// For `headrace-bench`: runs `benchmarks`, or prints their pages if launch_bench() asks for those.
+int serve_launcher(const Arguments& arguments, const Program& benchmarks);
 
 }  // namespace headrace::cli

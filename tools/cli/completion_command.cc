@@ -5,7 +5,7 @@
 
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
-#include "tools/cli/describing_commands.h"
+#include "tools/cli/commands.h"
 #include "tools/cli/options.h"
 
 namespace headrace::cli {

@@ -1,7 +1,5 @@
 // The program `headrace`.
-#include "tools/cli/bench_launcher.h"
 #include "tools/cli/commands.h"
-#include "tools/cli/describing_commands.h"
 #include "tools/cli/cluster/host_command.h"
 
 namespace headrace::cli {

@@ -10,7 +10,7 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
-#include "tools/cli/describing_commands.h"
+#include "tools/cli/commands.h"
 #include "tools/cli/json.h"
 #include "tools/cli/options.h"
 

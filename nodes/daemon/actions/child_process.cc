@@ -17,6 +17,7 @@
 
 #include "nodes/daemon/actions/memory_file.h"
 #include "transport/system/file_limit.h"
+#include "transport/system/programs.h"
 
 namespace headrace::daemon {
 namespace {
@@ -44,14 +45,6 @@ class Fd final {
 
 tl::unexpected<Error> failed(const std::string& what, int error) {
   return fail(Code::kInvalid, what + ": " + std::strerror(error));
-}
-
-std::vector<char*> pointers(const std::vector<std::string>& texts) {
-  std::vector<char*> all;
-  all.reserve(texts.size() + 1);
-  for (const auto& text : texts) all.push_back(const_cast<char*>(text.c_str()));
-  all.push_back(nullptr);
-  return all;
 }
 
 int wait_for(pid_t pid) {
@@ -111,8 +104,8 @@ int read_start_error(Pipe& report) {
 // Neither our descriptors, nor our signals' masks and handlers, nor our process group, nor our limit
 // of open files, which posix_spawn can't change.
 Result<pid_t> start(const ChildProcess& child, const Streams& streams) {
-  const auto arguments = pointers(child.arguments);
-  const auto environment = pointers(child.environment);
+  const auto arguments = transport::to_argv(child.arguments);
+  const auto environment = transport::to_argv(child.environment);
   auto report = make_pipe();
   if (!report) return fail(report.error());
   // No handler of ours may run in the new process while it has our memory.

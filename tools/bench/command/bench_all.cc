@@ -1,11 +1,11 @@
-#include "tools/bench/command/bench_all.h"
-
+// The command `headrace bench all`.
 #include <algorithm>
 #include <cmath>
 #include <iostream>
 #include <string>
 #include <vector>
 
+#include "tools/bench/command/bench_command.h"
 #include "tools/bench/command/bench_options.h"
 #include "tools/bench/headline.h"
 #include "tools/bench/lan/lan.h"

@@ -1,5 +1,5 @@
-#include "tools/bench/command/bench_changes.h"
-
+// The command `headrace bench changes`.
+#include "tools/bench/command/bench_command.h"
 #include "tools/bench/command/bench_options.h"
 #include "tools/bench/jobs/changes.h"
 

@@ -5,15 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "tools/bench/jobs/backlog.h"
-#include "tools/bench/command/bench_all.h"
-#include "tools/bench/command/bench_changes.h"
 #include "tools/bench/command/bench_console.h"
-#include "tools/bench/command/bench_jobs.h"
-#include "tools/bench/command/bench_leaves.h"
 #include "tools/bench/command/bench_options.h"
-#include "tools/bench/command/bench_replicas.h"
 #include "tools/bench/command/bench_scrape.h"
-#include "tools/bench/command/bench_workflows.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/events/events.h"
 #include "tools/bench/events/events_python.h"

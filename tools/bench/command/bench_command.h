@@ -8,4 +8,12 @@ namespace headrace::bench {
 // As every command of the program. Starts processes, so call it before there is any thread.
 int run_bench(const cli::Arguments& arguments);
 
+// The subcommands that have a file of their own.
+int run_headline_bench(const cli::Arguments& arguments);
+int run_changes_bench(const cli::Arguments& arguments);
+int run_jobs_bench(const cli::Arguments& arguments);
+int run_leaves_bench(const cli::Arguments& arguments);
+int run_replicas_bench(const cli::Arguments& arguments);
+int run_workflows_bench(const cli::Arguments& arguments);
+
 }  // namespace headrace::bench

@@ -16,8 +16,8 @@
 #include "tools/bench/jobs/jobs_roles.h"
 #include "tools/bench/scratch.h"
 #include "tools/bench/stats.h"
-#include "tools/cli/own_folder.h"
 #include "tools/console/web_files.h"
+#include "transport/system/programs.h"
 
 namespace headrace::bench {
 namespace {
@@ -137,7 +137,7 @@ Result<void> become_console(ConsoleBoard& board, const std::string& printed) {
   if (!node) return fail(node.error());
   board.console = ::getpid();
   if (std::freopen(printed.c_str(), "w", stdout) != nullptr) {
-    const auto program = cli::own_folder() / "headrace";
+    const auto program = transport::own_folder() / "headrace";
     ::execl(program.c_str(), "headrace", "console", "--json", "--http", "0", "--timeout", "20s",
             "--node", node->c_str(), nullptr);
   }

@@ -1,11 +1,11 @@
-#include "tools/bench/command/bench_jobs.h"
-
+// The command `headrace bench jobs`.
 #include <algorithm>
 #include <array>
 #include <initializer_list>
 #include <string>
 #include <vector>
 
+#include "tools/bench/command/bench_command.h"
 #include "tools/bench/command/bench_options.h"
 #include "tools/bench/jobs/jobs.h"
 #include "tools/bench/jobs/jobs_python.h"

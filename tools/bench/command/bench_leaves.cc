@@ -1,9 +1,9 @@
-#include "tools/bench/command/bench_leaves.h"
-
+// The command `headrace bench leaves`.
 #include <array>
 #include <cstdint>
 
 #include "tools/bench/cluster/leaves.h"
+#include "tools/bench/command/bench_command.h"
 #include "tools/bench/command/bench_options.h"
 
 namespace headrace::bench {

@@ -1,11 +1,11 @@
-#include "tools/bench/command/bench_replicas.h"
-
+// The command `headrace bench replicas`.
 #include <array>
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "tools/bench/cluster/replicas.h"
+#include "tools/bench/command/bench_command.h"
 #include "tools/bench/command/bench_report.h"
 #include "tools/cli/options.h"
 

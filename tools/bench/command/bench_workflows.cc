@@ -1,5 +1,5 @@
-#include "tools/bench/command/bench_workflows.h"
-
+// The command `headrace bench workflows`.
+#include "tools/bench/command/bench_command.h"
 #include "tools/bench/command/bench_options.h"
 #include "tools/bench/jobs/workflows.h"
 

@@ -14,7 +14,7 @@
 #include "tools/bench/meeting.h"
 #include "tools/bench/scratch.h"
 #include "tools/bench/usage.h"
-#include "tools/cli/own_folder.h"
+#include "transport/system/programs.h"
 
 namespace headrace::bench {
 namespace {
@@ -89,15 +89,14 @@ Result<void> watch(BacklogBoard& board, const BacklogOptions& options, Node& nod
 // Runs `headrace status` as a process, and returns the milliseconds from its start to its end.
 Result<double> time_status(std::string endpoint, const std::filesystem::path& output,
                            std::uint64_t jobs) {
-  std::array<std::string, 5> words{"headrace", "status", "--json", "--node", std::move(endpoint)};
-  std::vector<char*> arguments;
-  for (auto& word : words) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
+  const std::vector<std::string> words{"headrace", "status", "--json", "--node",
+                                       std::move(endpoint)};
+  const auto arguments = transport::to_argv(words);
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, output.c_str(),
                                    O_WRONLY | O_CREAT | O_TRUNC, S_IRUSR | S_IWUSR);
-  const auto program = cli::own_folder() / "headrace";
+  const auto program = transport::own_folder() / "headrace";
   const auto began = now_ns();
   pid_t child = 0;
   const bool ran =

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "tools/bench/meeting.h"
+#include "transport/system/programs.h"
 
 namespace headrace::bench {
 namespace {
@@ -22,10 +23,7 @@ Result<void> become_logged(std::vector<std::string>& words, const std::string& l
   const int fd = ::creat(log.c_str(), 0600);
   ::dup2(fd, STDOUT_FILENO);
   ::dup2(fd, STDERR_FILENO);
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (auto& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
+  const auto argv = transport::to_argv(words);
   ::execvp(argv[0], argv.data());
   // Debian puts servers there, outside the $PATH of an ordinary user.
   ::execv(("/usr/sbin/" + words.front()).c_str(), argv.data());

@@ -13,6 +13,7 @@
 
 #include "tools/cli/commands.h"
 #include "tools/cli/help_page.h"
+#include "transport/system/programs.h"
 
 namespace headrace::cli {
 namespace {
@@ -47,8 +48,8 @@ enum class Interpreter { kMissing, kLacksPackage, kHasPackage };
 Interpreter probe_interpreter(const std::string& python) {
   Arguments words{python, "-c", kFindPackage};
   pid_t child = 0;
-  if (::posix_spawnp(&child, python.c_str(), nullptr, nullptr, to_argv(words).data(), environ) !=
-      0) {
+  if (::posix_spawnp(&child, python.c_str(), nullptr, nullptr, transport::to_argv(words).data(),
+                     environ) != 0) {
     return Interpreter::kMissing;
   }
   // If SIGCHLD is ignored, the status is lost. The interpreter then reports a missing package.

@@ -200,7 +200,6 @@ class Machine final {
   bool up() const { return process_ != nullptr; }
   bool paused() const { return paused_; }
   bool consumes() const { return consumes_; }
-  void set_consumes(bool consumes) { consumes_ = consumes; }
 
   void receive(wire::Lane lane, const std::shared_ptr<const Bytes>& frame);
   void receive_from_client(const Bytes& route, wire::Lane lane, const std::shared_ptr<const Bytes>& frame);  // or a leaf

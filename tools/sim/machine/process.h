@@ -35,7 +35,6 @@ struct Machine::Process {
   // The loop.
   std::deque<Input> inputs;
   bool turn_due = false;
-  bool ticked_for_nothing = false;
   std::uint64_t timer = 0;  // the newest
   MonoTime paused_at{};
   Nanos held_up{0};
