@@ -30,6 +30,12 @@ network_check() { HEADRACE_BIN=$bin tests/fault/run "tests/netns/$1.py" "$2"; } 
 subject lint "The linters, with clang-tidy on all folders"
 prove_lint() { tools/lint --all; }
 
+subject alone "Each source of the libraries compiles and links outside its unit, as tools/edit needs"
+prove_alone() {
+  cmake --preset quick -B build/alone -DHEADRACE_EDITED="$(git ls-files {core,nodes,transport}/'*.cc' | paste -sd ';')"
+  cmake --build build/alone --target installed_files -- -k 0
+}
+
 subject seeds "1,000 random seeds of each scenario, and the seeds that have failed"
 prove_seeds() { build/venv/bin/python -B tests/sim/seeds.py "$bin/headrace-sim" --fresh 1000 --random; }
 

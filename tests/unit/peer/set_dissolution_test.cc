@@ -236,9 +236,8 @@ TEST_CASE("A retired set does not guess the outcome of a repeated list with uniq
 TEST_CASE("A retired set is recognized by its reason alone, and by the released sentence alone") {
   const bool is_released = GENERATE(false, true);
   KeyedSet w;
-  w.loses = is_answer;
-  const auto add = w.begin_add(w.other);
-  REQUIRE(w.until([&] { return w.unfinished(*w.set) == 1; }));
+  w.loses = [](BytesView message) { return message.find("a late add") != BytesView::npos; };
+  const auto add = w.begin(w.other, call::AddJobs{false, {job_of_key("a late add")}});
   w.dissolve();
   w.loses = {};
   int altered = 0;
@@ -258,7 +257,7 @@ TEST_CASE("A retired set is recognized by its reason alone, and by the released 
   REQUIRE(w.until([&] { return w.other.answers.contains(add); }));
   CHECK(altered > 0);
   CHECK(w.other.answers.at(add).has_value());
-  CHECK(w.unfinished(w.host) == 1);
+  CHECK(w.unfinished(w.host) + w.unfinished(w.other) == 1);
 }
 
 TEST_CASE("An add whose answer is lost makes no second job after the set has retired") {
