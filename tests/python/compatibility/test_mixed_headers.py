@@ -1,4 +1,4 @@
-"""Jobs with headers meet the owners, workers and relays of a release."""
+"""Jobs with headers meet the owners, workers and relays of release 0.3.0, which has none."""
 
 import json
 import re
@@ -11,13 +11,13 @@ import pytest
 from commands import say
 from headrace import outbox
 from processes import DEADLINE, Daemon, Process
-from releases import RELEASES, ROOT, since
+from releases import RELEASES, ROOT
 from waiting import wait_for
 
 pytestmark = [
     pytest.mark.long,
     pytest.mark.released,
-    pytest.mark.parametrize("release", since("0.3.0")),
+    pytest.mark.parametrize("release", ["0.3.0"]),
 ]
 HEADERS = {"locale": "de"}
 

@@ -7,13 +7,10 @@ from processes import DEADLINE, Daemon
 from releases import RELEASES, since
 from waiting import wait_for
 
-pytestmark = [
-    pytest.mark.long,
-    pytest.mark.released,
-    pytest.mark.parametrize("release", since("0.3.0")),
-]
+pytestmark = [pytest.mark.long, pytest.mark.released]
 
 
+@pytest.mark.parametrize("release", ["0.3.0"])
 def test_a_leaf_warns_of_a_released_store_and_runs_the_jobs_of_the_others(
     release, tmp_path, caplog
 ):
@@ -32,6 +29,7 @@ def test_a_leaf_warns_of_a_released_store_and_runs_the_jobs_of_the_others(
         assert unserved.info().state == "QUEUED"
 
 
+@pytest.mark.parametrize("release", since("0.3.0"))
 def test_a_released_worker_runs_jobs_beside_a_leaf(release, tmp_path):
     with (
         headrace.Node(data=tmp_path) as store,

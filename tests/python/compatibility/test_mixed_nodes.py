@@ -140,7 +140,7 @@ def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, rele
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_a_burst_on_one_topic_reaches_released_and_current_subscribers(elsewhere, release):
-    """Only today's subscriber reads the short form of an event that repeats a topic."""
+    """Subscribers before release 0.4 cannot read the short form of a repeated topic."""
     old = elsewhere(RELEASES[release], data=None)
     nodes = [old, *(elsewhere(data=None, join=[old.endpoint]) for _ in range(2))]
     for node in nodes:
@@ -198,7 +198,7 @@ def test_queues_events_and_schedules_cross_between_a_release_and_today(
 
 
 @pytest.mark.parametrize("older", ["owner", "forwarder"])
-@pytest.mark.parametrize("release", since("0.2"))
+@pytest.mark.parametrize("release", ["0.2", "0.3.0"])
 def test_an_older_node_never_drops_the_filter_by_credential(elsewhere, release, older):
     owner = elsewhere(RELEASES[release] if older == "owner" else TODAY)
     front = elsewhere(RELEASES[release], data=None, join=owner.endpoint)

@@ -9,13 +9,10 @@ from processes import DEADLINE, Daemon, run
 from releases import RELEASES, since
 from waiting import wait_for
 
-pytestmark = [
-    pytest.mark.long,
-    pytest.mark.released,
-    pytest.mark.parametrize("release", since("0.3.0")),
-]
+pytestmark = [pytest.mark.long, pytest.mark.released]
 
 
+@pytest.mark.parametrize("release", ["0.3.0"])
 def test_a_released_daemon_passes_the_options_of_tasks_on(release, tmp_path, caplog):
     app = headrace.App("shop")
     app.task(lambda: None, name="shop.charge", max_attempts=1, priority=8)
@@ -39,6 +36,7 @@ def test_a_released_daemon_passes_the_options_of_tasks_on(release, tmp_path, cap
             assert (info.max_attempts, info.priority) == (1, 8)
 
 
+@pytest.mark.parametrize("release", ["0.3.0"])
 def test_a_worker_names_a_released_owner_that_calls_no_failure_hook(release, tmp_path, caplog):
     app = headrace.App("shop", queues={"mail": {"rate": "10/s"}})
     app.task(lambda: None, name="shop.charge")
@@ -52,6 +50,7 @@ def test_a_worker_names_a_released_owner_that_calls_no_failure_hook(release, tmp
     assert "call no failure hook and have the backoff of their queue" in caplog.text
 
 
+@pytest.mark.parametrize("release", ["0.3.0"])
 def test_a_released_owner_keeps_its_limit_of_follow_up_jobs(release, tmp_path):
     def fan_out(job):
         for _ in range(10_000):
@@ -68,9 +67,10 @@ def test_a_released_owner_keeps_its_limit_of_follow_up_jobs(release, tmp_path):
         assert worker.queues["default"].info().queued == 10_000
 
 
+@pytest.mark.parametrize("release", since("0.3.0"))
 def test_waiting_handlers_get_their_results_from_a_released_owner(release, tmp_path):
     def descend(job):
-        assert job.is_last_attempt is None
+        assert job.is_last_attempt is (None if release == "0.3.0" else False)
         depth = job.params["depth"]
         return depth and 1 + worker.jobs.add("tree", {"depth": depth - 1}).result(DEADLINE)
 
@@ -84,6 +84,7 @@ def test_waiting_handlers_get_their_results_from_a_released_owner(release, tmp_p
         assert [job.result(DEADLINE) for job in jobs] == depths
 
 
+@pytest.mark.parametrize("release", since("0.3.0"))
 def test_many_results_come_from_a_released_owner(release, tmp_path):
     def zeros(size: int) -> bytes:
         return bytes(size)
@@ -100,6 +101,7 @@ def test_many_results_come_from_a_released_owner(release, tmp_path):
         assert [len(job.result(DEADLINE)) for job in jobs] == sizes
 
 
+@pytest.mark.parametrize("release", ["0.3.0"])
 def test_a_kill_is_refused_at_a_released_owner_and_through_a_released_node(release, tmp_path):
     with (
         Elsewhere(RELEASES[release], {"data": str(tmp_path / "old")}) as old,
@@ -116,6 +118,7 @@ def test_a_kill_is_refused_at_a_released_owner_and_through_a_released_node(relea
         assert (tally.refused, tally.away) == (1, []) and "cannot kill jobs" in tally.why
 
 
+@pytest.mark.parametrize("release", ["0.3.0"])
 def test_a_released_worker_is_not_expected_to_kill(release, tmp_path):
     with (
         headrace.Node(data=tmp_path) as new,
