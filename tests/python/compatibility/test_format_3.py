@@ -24,7 +24,7 @@ def start_workers(node):
     node.consume("collect", lambda job: [part.error or part.result for part in job.parts()])
 
 
-def test_the_parents_and_their_outcomes_are_as_they_were(kept):
+def check_parents_and_outcomes(kept):
     infos = {id: kept.jobs.get(id) for id in (WAITING, FAILED, RETRIED, RETURNED, READY, DONE)}
     assert {id: (info.state, info.parts) for id, info in infos.items()} == {
         WAITING: ("DELAYED", JobParts(total=4, succeeded=2, unsuccessful=1)),
@@ -46,7 +46,7 @@ def test_the_parents_and_their_outcomes_are_as_they_were(kept):
     assert kept.jobs.count(tag=f"workflow:{WAITING}") == 6
 
 
-def test_the_waiting_workflows_finish(kept):
+def check_waiting_workflows_finish(kept):
     start_workers(kept)
     results = [kept.jobs.handle(id).result(DEADLINE) for id in (WAITING, RETRIED, RETURNED, READY)]
     assert results == [[1, "x" * 1000, [2], "the drill is blunt"], [None, 5], [4], [6]]
@@ -54,9 +54,22 @@ def test_the_waiting_workflows_finish(kept):
     wait_for(lambda: [job.state for job in kept.jobs.find(topic="alarm")] == ["QUEUED"], DEADLINE)
 
 
-def test_the_failed_workflow_runs_its_error_handler_and_can_be_retried(kept):
+def check_error_handler_and_retry(kept):
     alarms = []
     kept.consume("alarm", lambda job: alarms.extend(part.id for part in job.parts()))
     assert wait_for(lambda: alarms, DEADLINE) == [FAILED]
     start_workers(kept)  # Nobody consumes `echo`, so that part cannot run again.
     assert kept.jobs.retry(FAILED).result(DEADLINE) == [3, None]
+
+
+# The stores of release 0.4.0 have the same workflows, and pass these checks in this order.
+WORKFLOW_CHECKS = (
+    check_parents_and_outcomes,
+    check_waiting_workflows_finish,
+    check_error_handler_and_retry,
+)
+
+
+@pytest.mark.parametrize("check", WORKFLOW_CHECKS)
+def test_the_workflows_go_on(kept, check):
+    check(kept)

@@ -11,7 +11,8 @@ from releases import RELEASES, ROOT, TODAY, run_frozen, since
 
 pytestmark = [pytest.mark.long, pytest.mark.released]
 
-TASKS = RELEASES["0.3.0"].files / "typed_tasks.py"
+# The files of a release use only what it added, so each later release runs them too.
+FILES_AND_BUILDS = [(written, build) for written in since("0.3.0") for build in since(written)]
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -25,18 +26,19 @@ def test_the_programs_of_a_release_run_on_that_release(release):
 
 
 @pytest.mark.parametrize("older", ["commands", "daemon"])
-@pytest.mark.parametrize("release", since("0.3.0"))
-def test_the_commands_of_one_build_use_the_daemon_of_the_other(release, older):
+@pytest.mark.parametrize(("written", "release"), FILES_AND_BUILDS)
+def test_the_commands_of_one_build_use_the_daemon_of_the_other(written, release, older):
     builds = {"commands": TODAY, "daemon": TODAY, older: RELEASES[release]}
-    script = RELEASES[release].files / "program.sh"
+    script = RELEASES[written].files / "program.sh"
     run_frozen(script, builds["commands"].program, builds["daemon"].program)
 
 
 @pytest.mark.parametrize("older", ["producer", "worker", "producer daemon", "worker daemon"])
-@pytest.mark.parametrize("release", since("0.3.0"))
-def test_tasks_cross_between_a_release_and_today(tmp_path, release, older):
+@pytest.mark.parametrize(("written", "release"), FILES_AND_BUILDS)
+def test_tasks_cross_between_a_release_and_today(tmp_path, written, release, older):
     builds = dict.fromkeys(("producer", "daemon", "worker"), TODAY)
     builds |= dict.fromkeys(older.split(), RELEASES[release])
+    tasks = RELEASES[written].files / "typed_tasks.py"
     database = tmp_path / "tasks.db"
     write_rows = f"""if True:
         import sqlite3, typed_tasks, headrace.outbox
@@ -48,7 +50,7 @@ def test_tasks_cross_between_a_release_and_today(tmp_path, release, older):
 
         def like(role):
             variables = {"HEADRACE_NODE": daemon.endpoint, "PYTHONDONTWRITEBYTECODE": "1"}
-            return {"env": builds[role].environment | variables, "cwd": TASKS.parent}
+            return {"env": builds[role].environment | variables, "cwd": tasks.parent}
 
         run_command([sys.executable, "-c", write_rows], **like("producer"))
         command = [sys.executable, "-m", "headrace", "worker", "typed_tasks:app", "--processes=1"]
@@ -58,7 +60,7 @@ def test_tasks_cross_between_a_release_and_today(tmp_path, release, older):
         ):
             left = "SELECT state, error FROM headrace_outbox"
             worker.wait_until(lambda: not db.execute(left).fetchall(), "the relay", interval=0.05)
-            run_frozen(TASKS, "new", "rows", **like("producer"))
+            run_frozen(tasks, "new", "rows", **like("producer"))
 
 
 @pytest.mark.timeout(330)

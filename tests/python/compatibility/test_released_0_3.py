@@ -29,12 +29,12 @@ def open_node(data, name, **options):
     return headrace.Node(name=name, data=data / name, keep_results=CENTURY, **options)
 
 
-def check_jobs(node):
-    """Checks the jobs of fill() in make_data.py."""
+def check_jobs(node, **other_counts):
+    """Checks the jobs of fill() in make_data.py, and how many jobs each other topic has."""
     counts = {"ledger.book": 100, "image.resize": 30, "render.frame": 1, "far.ahead": 1}
     counts |= {"ended.well": 1, "ended.badly": 2, "ended.later": 1, "part.polish": 1}
     topics = [job.topic for job in node.jobs.find(limit=1000, timeout=DEADLINE)]
-    assert {topic: topics.count(topic) for topic in topics} == counts
+    assert {topic: topics.count(topic) for topic in topics} == counts | other_counts
 
     ahead = node.jobs.get("ac" * 16)
     assert (ahead.state, ahead.not_before.year, ahead.params) == ("DELAYED", 2999, {"at": MOMENT})
@@ -102,8 +102,9 @@ def test_a_daemon_keeps_a_durable_action(data):
         assert job.params["floor"] == 2
 
 
-@pytest.mark.parametrize("hosts", [HOSTS, ("anvil", "cedar")], ids=["all", "without_the_primary"])
-def test_a_replica_set_elects_a_primary_and_runs_its_jobs(data, hosts, caplog):
+@contextlib.contextmanager
+def open_replica_set(data, hosts, caplog):
+    """Yields the host `anvil` and the set, once the set has a primary."""
     with contextlib.ExitStack() as stack:
         anvil = stack.enter_context(open_node(data, "anvil"))
         for name in hosts[1:]:
@@ -117,13 +118,19 @@ def test_a_replica_set_elects_a_primary_and_runs_its_jobs(data, hosts, caplog):
         main = wait_for(working, DEADLINE, anvil.replicas.list, interval=0.1)
         assert (main.name, [host.name for host in main.hosts]) == ("main", list(HOSTS))
         assert anvil.jobs.get("ab" * 16, timeout=DEADLINE).owner == main.id
-        check_jobs(anvil)
-        check_definitions(anvil, main.id)
-        check_durable_events(anvil)
+        yield anvil, main
     # A host that cannot read its replica would get a new copy, and would then look healthy too.
     assert not {getattr(record, "headrace_code", "") for record in caplog.records} & {
         "replica.damaged"
     }
+
+
+@pytest.mark.parametrize("hosts", [HOSTS, ("anvil", "cedar")], ids=["all", "without_the_primary"])
+def test_a_replica_set_elects_a_primary_and_runs_its_jobs(data, hosts, caplog):
+    with open_replica_set(data, hosts, caplog) as (anvil, main):
+        check_jobs(anvil)
+        check_definitions(anvil, main.id)
+        check_durable_events(anvil)
 
 
 def test_a_worker_runs_the_waiting_tasks_and_the_tasks_in_an_outbox(data):
