@@ -19,6 +19,7 @@ sys.path.append(str(Path(__file__).parent / "support"))
 from databases import db, server  # noqa: E402, F401 - fixtures
 from processes import isolate_environment  # noqa: E402
 
+pytest.register_assert_rewrite("frozen_work")
 isolate_environment()
 # A command that writes a credential needs a real folder.
 os.environ["XDG_CONFIG_HOME"] = tempfile.mkdtemp(prefix="headrace_config_")

@@ -1,7 +1,6 @@
 """The data of release 0.3.0 opens whole. tests/golden/released/0.3.0/make_data.py describes it."""
 
 import contextlib
-import datetime
 import json
 import os
 import sqlite3
@@ -9,80 +8,28 @@ import sys
 
 import headrace
 import pytest
+from frozen_work import (
+    HOSTS,
+    MOMENT,
+    check_definitions,
+    check_durable_events,
+    check_jobs,
+    connect,
+    credential,
+    open_node,
+    open_replica_set,
+)
 from headrace import outbox
 from processes import DEADLINE, Daemon, Program, reserved_endpoint, run
 from releases import RELEASES, run_frozen
 from waiting import wait_for
 
 RELEASE = RELEASES["0.3.0"]
-CENTURY = 100 * 365 * 86400
-MOMENT = datetime.datetime(2024, 2, 29, 12, 0, 0, 5, tzinfo=datetime.timezone.utc)
-HOSTS = ("anvil", "birch", "cedar")
 
 
 @pytest.fixture
 def data(tmp_path):
     return RELEASE.unpack(tmp_path)
-
-
-def open_node(data, name, **options):
-    return headrace.Node(name=name, data=data / name, keep_results=CENTURY, **options)
-
-
-def check_jobs(node, **other_counts):
-    """Checks the jobs of fill() in make_data.py, and how many jobs each other topic has."""
-    counts = {"ledger.book": 100, "image.resize": 30, "render.frame": 1, "far.ahead": 1}
-    counts |= {"ended.well": 1, "ended.badly": 2, "ended.later": 1, "part.polish": 1}
-    topics = [job.topic for job in node.jobs.find(limit=1000, timeout=DEADLINE)]
-    assert {topic: topics.count(topic) for topic in topics} == counts | other_counts
-
-    ahead = node.jobs.get("ac" * 16)
-    assert (ahead.state, ahead.not_before.year, ahead.params) == ("DELAYED", 2999, {"at": MOMENT})
-    assert (ahead.title, ahead.tags, ahead.priority) == ("Grün", ["old"], 9)
-    assert (ahead.correlation_id, ahead.max_attempts) == ("request-7", 2**32 - 1)
-    well = node.jobs.get("cd" * 16)
-    assert (well.state, well.result, well.log) == ("SUCCEEDED", {"holes": 4}, ["drilling"])
-    badly = node.jobs.get("ce" * 16)
-    assert (badly.state, badly.error, badly.worker) == ("GIVEN_UP", "the drill is blunt", node.name)
-    assert node.jobs.get(badly.retried_as).retry_of == badly.id
-    later = node.jobs.get("cf" * 16)
-    assert (later.state, later.kept, later.attempt) == ("QUEUED", {"page": 7}, 1)
-    (delivery,) = later.delivery_log
-    assert (delivery.node, delivery.outcome, delivery.error) == (node.id, "failed", "not yet")
-    assert node.jobs.add("render.frame", unique="frame-1").id == "ab" * 16
-
-    booked, resized = [], {f"camera-{n}": [] for n in range(3)}
-    node.consume("ledger.book", lambda job: booked.append(job.params["n"]), parallel=4)
-    node.consume("image.resize", lambda job: resized[job.key].append(job.params["n"]), parallel=4)
-    node.consume("render.frame", lambda job: bytes(job.payload) == b"p" * 400_000)
-    node.consume("part.polish", lambda job: job.params["grit"])  # This job ran at the kill.
-    assert node.jobs.handle("ab" * 16).result(DEADLINE) is True
-    assert node.jobs.handle("ef" * 16).result(DEADLINE) == 400
-    wait_for(lambda: len(booked) + sum(map(len, resized.values())) == 130, DEADLINE)
-    assert booked == list(range(100))
-    assert resized == {f"camera-{n}": list(range(n, 30, 3)) for n in range(3)}
-
-
-def check_definitions(node, owner):
-    """Checks the settings, queues and schedules of fill() in make_data.py."""
-    assert node.settings["colours"] == {"names": ["red", "grün"], "raw": b"\x00\xff"}
-    queues = node.queues.info(timeout=DEADLINE).queues
-    assert (queues["ledger"].type, queues["ledger"].options["max_attempts"]) == ("ordered", 3)
-    assert (queues["images"].type, queues["images"].options["concurrency"]) == ("keyed", 2)
-    once, yearly = node.schedules.list(timeout=DEADLINE)
-    assert (once.event["topic"], once.next[0].year, once.home) == ("year.begun", 2999, owner)
-    assert (yearly.when, yearly.tz, yearly.state) == (["0 3 1 1 *"], "Europe/Berlin", "suspended")
-    assert (yearly.job["params"], yearly.home) == ({"kind": "full"}, owner)
-
-
-def check_durable_events(node):
-    """Checks the durable events of fill() in make_data.py."""
-    (dead,) = node.outbox.rows("billing")
-    assert (dead.id, dead.params) == ("da" * 16, {"order": -1})
-    billed = []
-    node.register("order.>", lambda event: billed.append(event.params["order"]), durable="billing")
-    wait_for(lambda: len(billed) >= 20, DEADLINE)
-    assert billed == list(range(20))
 
 
 def test_a_store_opens_whole(data):
@@ -100,29 +47,6 @@ def test_a_daemon_keeps_a_durable_action(data):
         client.publish("alarm.fire", {"floor": 2}, durable=True, require=1)
         (job,) = wait_for(lambda: client.jobs.find(topic="alarm.handle"), DEADLINE)
         assert job.params["floor"] == 2
-
-
-@contextlib.contextmanager
-def open_replica_set(data, hosts, caplog):
-    """Yields the host `anvil` and the set, once the set has a primary."""
-    with contextlib.ExitStack() as stack:
-        anvil = stack.enter_context(open_node(data, "anvil"))
-        for name in hosts[1:]:
-            stack.enter_context(open_node(data, name, join=anvil.endpoint))
-
-        def working():
-            (found,) = anvil.replicas.list(timeout=DEADLINE)
-            voters = [h.name for h in found.hosts if h.voter and h.state in ("primary", "backup")]
-            return found if found.primary and voters == list(hosts) else None
-
-        main = wait_for(working, DEADLINE, anvil.replicas.list, interval=0.1)
-        assert (main.name, [host.name for host in main.hosts]) == ("main", list(HOSTS))
-        assert anvil.jobs.get("ab" * 16, timeout=DEADLINE).owner == main.id
-        yield anvil, main
-    # A host that cannot read its replica would get a new copy, and would then look healthy too.
-    assert not {getattr(record, "headrace_code", "") for record in caplog.records} & {
-        "replica.damaged"
-    }
 
 
 @pytest.mark.parametrize("hosts", [HOSTS, ("anvil", "cedar")], ids=["all", "without_the_primary"])
@@ -180,14 +104,6 @@ def test_a_relay_delivers_the_outbox_rows(data, node):
         wait_for(lambda: db.execute(left).fetchall() == [("DEAD", "no JSON")], DEADLINE)
         db.execute("BEGIN IMMEDIATE")
         assert not outbox.first_time(db, "ef" * 16, "billing")
-
-
-def credential(data, name):
-    return data / "keys" / f"{name}.cred"
-
-
-def connect(daemon, data, name):
-    return headrace.connect(daemon.endpoint, credential=credential(data, name), timeout=DEADLINE)
 
 
 # Each place that can hold the revocation is tried alone.

@@ -7,11 +7,9 @@ import sys
 
 import headrace
 import pytest
-from processes import DEADLINE, Daemon, Process, run
-from releases import RELEASES, run_frozen
-from test_format_3 import WORKFLOW_CHECKS
-from test_released_0_3 import (
+from frozen_work import (
     HOSTS,
+    WORKFLOW_CHECKS,
     check_definitions,
     check_durable_events,
     check_jobs,
@@ -20,6 +18,8 @@ from test_released_0_3 import (
     open_node,
     open_replica_set,
 )
+from processes import DEADLINE, Daemon, Process, run
+from releases import RELEASES, run_frozen
 from waiting import wait_for
 
 RELEASE = RELEASES["0.4.0"]
