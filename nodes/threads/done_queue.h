@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/base/log.h"
+#include "core/call/answers.h"
 #include "core/turn/actions.h"
 #include "nodes/threads/places.h"
 #include "nodes/threads/workers.h"
