@@ -1,5 +1,6 @@
 // The reasons of errors, and the sentences that released nodes send and read. Never edit a sentence.
 #include "core/call/answers.h"
+#include "core/call/fields.h"
 #include "core/wire/call.h"
 #include "core/wire/released_errors.h"
 #include "tests/golden/golden.h"
