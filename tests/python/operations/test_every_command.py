@@ -311,7 +311,7 @@ def pages() -> dict[str, str]:
 
 
 def is_bench(command: str) -> bool:
-    return command.split()[0] == "bench"
+    return command.partition(" ")[0] == "bench"
 
 
 def each_of(rows: list[Row]) -> pytest.MarkDecorator:

@@ -72,7 +72,7 @@ def watch_terminal(node, words):
 
 Command = tuple[str, ...]
 ENVIRONMENT = {"VIRTUAL_ENV": sys.prefix}  # `headrace worker` looks for the package there.
-# Only the optimized build has the benchmarks, and CI runs only the cases with the marker `ci` there.
+# Only the optimized build has the benchmarks, and the marker `ci` makes a case run there.
 WITHOUT_AND_WITH_BENCH = [
     pytest.param(False, id="own"),
     pytest.param(True, id="bench", marks=pytest.mark.ci),
