@@ -208,6 +208,21 @@ def test_a_workflow_that_fits_only_without_its_trace_is_added(tracer, idle, node
     assert node.jobs.count() == 9001 and "begin new traces" in caplog.text
 
 
+def test_follow_up_jobs_that_fit_only_without_their_trace_are_added(tracer, idle, node, caplog):
+    @idle.app.task(name="fan", max_attempts=1)
+    def fan() -> None:
+        idle.using(delay="1h").enqueue_many([()] * 9000)
+
+    token = context.attach(baggage.set_baggage("tenant", "x" * 4000))
+    try:
+        with idle.app.running_on(node):
+            node.consume(fan.topic, fan.run_job)
+            fan.enqueue().result(DEADLINE)
+    finally:
+        context.detach(token)
+    assert node.jobs.count() == 9001 and "begin new traces" in caplog.text
+
+
 def test_a_failed_enqueue_is_an_error(traces, tracer, idle):
     with tracer.start_as_current_span("request") as request, pytest.raises(headrace.NotFound):
         idle.using(queue="missing").enqueue()

@@ -142,9 +142,9 @@ class FollowUpRoute(Route):
 
 
 def _with_remedy(error: Closed | Full, topic: str) -> Closed | Full:
-    failure = f"cannot enqueue {topic} to follow the running job: {error}"
+    """Changes the message in place, so that the error keeps its reason."""
+    remedy = ", or enqueue with using(now=True), which stores each job at once"
     if isinstance(error, Closed):
-        return Closed(
-            f"{failure}; in a coroutine that outlives its job, enqueue with using(now=True)"
-        )
-    return Full(f"{failure}, or enqueue with using(now=True), which stores each job at once")
+        remedy = "; in a coroutine that outlives its job, enqueue with using(now=True)"
+    error.args = (f"cannot enqueue {topic} to follow the running job: {error}{remedy}",)
+    return error
