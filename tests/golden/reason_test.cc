@@ -12,6 +12,11 @@ Reason reason_in(Code code, const std::string& sentence) {
   return error_of({5, static_cast<std::uint8_t>(code), sentence, {}}, "main").reason;
 }
 
+constexpr bool equals_its_parts(const Error& error) {
+  const auto& [code, message] = error;
+  return error == Error{code, message};
+}
+
 }  // namespace
 
 TEST_CASE("A reason is the last field of an answer") {
@@ -59,7 +64,7 @@ TEST_CASE("The released sentences for a hand-over and for a copied replica are r
 
 TEST_CASE("For a program, an error consists of its code and its message") {
   Error error{Code::kFull, "full", Reason::kCommitTooLarge};
-  CHECK(error == Error{Code::kFull, "full"});
+  CHECK(equals_its_parts(error));
   auto [code, copy] = error;
   auto& [same_code, message] = error;
   const auto& [read_code, read] = error;

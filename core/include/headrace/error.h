@@ -48,11 +48,11 @@ struct Error {
   std::string message;
   Reason reason{};  // Internal. Comparisons and `auto [code, message] = error` leave it out.
 
-  bool operator==(const Error& other) const { return code == other.code && message == other.message; }
+  constexpr bool operator==(const Error& other) const { return code == other.code && message == other.message; }
   template <std::size_t kIndex>
-  auto& get() { return std::get<kIndex>(std::tie(code, message)); }
+  constexpr auto& get() { return std::get<kIndex>(std::tie(code, message)); }
   template <std::size_t kIndex>
-  auto& get() const { return std::get<kIndex>(std::tie(code, message)); }
+  constexpr auto& get() const { return std::get<kIndex>(std::tie(code, message)); }
 };
 
 // Thrown by Result::value() if the Result holds an error. what() returns the error's message.
