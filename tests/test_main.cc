@@ -50,7 +50,11 @@ int main(int argc, char** argv) {
   ::setenv("XDG_CONFIG_HOME", config.c_str(), 1);
   ::unsetenv("HEADRACE_CREDENTIAL");
   ::unsetenv("HEADRACE_MIGRATE");
-  const int failed = Catch::Session().run(argc, argv);
+  Catch::Session session;
+#if CATCH_VERSION_MAJOR < 3  // Version 3 fails by itself if a filter matches no test.
+  session.configData().warnings = Catch::WarnAbout::NoTests;
+#endif
+  const int failed = session.run(argc, argv);
   std::error_code ignored;
   std::filesystem::remove_all(config, ignored);
   return failed;

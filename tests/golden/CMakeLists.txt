@@ -4,3 +4,5 @@ headrace_test(golden LABELS cpu
   LIBRARIES headrace_core_peer headrace_core_replica)
 target_compile_definitions(test_golden PRIVATE
   HEADRACE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}")
+headrace_add_test(unmatched_filter_fails COMMAND sh -c "$<TARGET_FILE:test_golden> nothing || echo has failed" PRINTS "No tests ran.*has failed"
+                  NEEDS test_golden LABELS sanitized)
