@@ -45,7 +45,8 @@ int collect_bench_pages(const std::string& program) {
 }  // namespace
 
 int launch_bench(const Arguments& arguments) {
-  const std::string program = transport::own_folder() / "headrace-bench";
+  const std::string program = transport::own_program().replace_filename("headrace-bench");
+  ::setenv("HEADRACE_BENCH_LAUNCHER", transport::own_program().c_str(), 1);
   if (::access(program.c_str(), F_OK) == 0) {
     return is_collecting_help() ? collect_bench_pages(program) : execute({program}, arguments);
   }

@@ -1,17 +1,18 @@
 // Helps to start other programs.
 #pragma once
 
+#include <cerrno>
 #include <filesystem>
 #include <string>
 #include <vector>
 
 namespace headrace::transport {
 
-// The folder of the running program, with links resolved. Without /proc, the usual folder.
-inline std::filesystem::path own_folder() {
+// The running program, with links resolved. Without /proc, the name by which it was started.
+inline std::filesystem::path own_program() {
   std::error_code unknown;
   const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
-  return unknown ? "/usr/bin" : program.parent_path();
+  return unknown ? program_invocation_name : program;
 }
 
 // The words as exec() takes them. The result points into `words`.

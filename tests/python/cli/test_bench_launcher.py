@@ -46,3 +46,12 @@ def test_the_arguments_and_the_exit_code_pass_through_also_behind_a_link(alone, 
 @pytest.mark.parametrize("shell", ["bash", "zsh"])
 def test_the_completion_has_the_options_of_the_benchmarks(shell):
     assert "--link-mbit" in call(PROGRAM, "completion", shell).stdout
+
+
+@pytest.mark.ci
+def test_a_benchmark_starts_the_program_under_any_name(tmp_path):
+    renamed = shutil.copy(PROGRAM, tmp_path / "renamed")
+    shutil.copy(f"{PROGRAM}-bench", tmp_path)
+    for command in ([renamed, "bench"], [f"{PROGRAM}-bench"]):
+        done = call(*command, "backlog", "--status", "--count", "10", "--dir", tmp_path)
+        assert done.returncode == 0, done.stderr

@@ -17,7 +17,6 @@
 #include "tools/bench/scratch.h"
 #include "tools/bench/stats.h"
 #include "tools/console/web_files.h"
-#include "transport/system/programs.h"
 
 namespace headrace::bench {
 namespace {
@@ -137,9 +136,9 @@ Result<void> become_console(ConsoleBoard& board, const std::string& printed) {
   if (!node) return fail(node.error());
   board.console = ::getpid();
   if (std::freopen(printed.c_str(), "w", stdout) != nullptr) {
-    const auto program = transport::own_folder() / "headrace";
-    ::execl(program.c_str(), "headrace", "console", "--json", "--http", "0", "--timeout", "20s",
-            "--node", node->c_str(), nullptr);
+    const char* program = std::getenv("HEADRACE_BENCH_LAUNCHER");
+    ::execl(program, "headrace", "console", "--json", "--http", "0", "--timeout", "20s", "--node",
+            node->c_str(), nullptr);
   }
   return fail(Code::kInternal, "cannot start `headrace console`");
 }

@@ -96,12 +96,11 @@ Result<double> time_status(std::string endpoint, const std::filesystem::path& ou
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, output.c_str(),
                                    O_WRONLY | O_CREAT | O_TRUNC, S_IRUSR | S_IWUSR);
-  const auto program = transport::own_folder() / "headrace";
+  const char* program = std::getenv("HEADRACE_BENCH_LAUNCHER");
   const auto began = now_ns();
   pid_t child = 0;
-  const bool ran =
-      posix_spawn(&child, program.c_str(), &files, nullptr, arguments.data(), environ) == 0 &&
-      waitpid(child, nullptr, 0) == child;
+  const bool ran = posix_spawn(&child, program, &files, nullptr, arguments.data(), environ) == 0 &&
+                   waitpid(child, nullptr, 0) == child;
   const double millis = seconds_since(began) * 1000;
   posix_spawn_file_actions_destroy(&files);
   const auto shown = nlohmann::json::parse(std::ifstream(output), nullptr, false);

@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <string>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -25,10 +24,8 @@ constexpr const char* kFindPackage =
 
 // The interpreters to try, in order. A name without a folder is looked up in $PATH.
 std::vector<std::string> python_interpreters() {
-  std::vector<std::filesystem::path> folders;
-  std::error_code unknown;
-  const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
-  if (!unknown) folders.push_back(program.parent_path());
+  const auto program = transport::own_program();
+  std::vector<std::filesystem::path> folders{program.parent_path()};
   // A link or a script beside the interpreter may have started this program.
   const std::filesystem::path invoked = program_invocation_name;
   if (invoked.has_parent_path() && invoked != program) folders.push_back(invoked.parent_path());
