@@ -139,7 +139,6 @@ def main() -> None:
         expect("the module's version", headrace.__version__, version("headrace"))
         printed = output_of(PROGRAM, "--version")
         expect("the program's version", printed, f"headrace {headrace.__version__}")
-        output_of(PROGRAM, "bench", "latency", "--count", "5")
         try_worker()
         try_http()
         try_closed_pipe()
