@@ -13,8 +13,11 @@
 #include "transport/system/forks.h"
 #include "transport/dialling/redial_watch.h"
 #include "transport/sockets.h"
+#include "transport/system/send_backlog.h"
 #include "transport/system/standard_streams.h"
 #include "transport/system/steady_time.h"
+#include "transport/system/tcp.h"
+#include "transport/system/thread_sanitizer.h"
 #include "transport/certificates/certificate_client.h"
 #include "transport/system/waker.h"
 #include "transport/dialling/zones.h"
@@ -82,9 +85,11 @@ class ClientChannel::Impl {
   Result<void> set_data_endpoint(const Endpoint& data);
   Result<void> send(Lane lane, Bytes& frame, Millis timeout);
   Result<std::optional<Frame>> recv(Millis timeout);
+  std::optional<std::uint64_t> bytes_acknowledged();
 
   const RoutingId self_ = RoutingId::new_client();
   Waker waker_;
+  int control_fd_ = -1;  // The descriptor over which the last frame came.
   std::optional<Error> refusal_;
   bool was_cut_off_ = false;
 
@@ -479,6 +484,7 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
   for (;;) {
     zmq::message_t body;
     if (control() && take_part(control(), body)) {
+      control_fd_ = unchecked([&] { return zmq_msg_get(body.handle(), ZMQ_SRCFD); });
       if (!body.more()) return Frame(std::move(body));
       while (body.more() && take_part(control(), body)) continue;  // no frame of ours: dropped
       continue;
@@ -545,5 +551,18 @@ Result<void> ClientChannel::send(wire::Lane lane, Bytes& frame, Millis timeout) 
 }
 Result<std::optional<Frame>> ClientChannel::recv(Millis timeout) { return impl_->recv(timeout); }
 void ClientChannel::wake() { impl_->waker_.wake(); }
+
+// Other connections of this process to the same node count too. They share the link.
+std::optional<std::uint64_t> ClientChannel::Impl::bytes_acknowledged() {
+  std::optional<std::uint64_t> bytes;
+  const auto& data = dealer_of(Lane::kData);
+  if (data.watch.holds_first() && !data.watch.never_connected(SteadyClock::now() - data.opened)) bytes = 0;
+  for (const SendBacklog& backlog : send_backlogs()) {
+    if (backlog.peer == data_at_) bytes = bytes.value_or(0) + backlog.acknowledged;
+  }
+  return bytes;
+}
+std::optional<std::uint64_t> ClientChannel::bytes_acknowledged() const { return impl_->bytes_acknowledged(); }
+std::uint64_t ClientChannel::bytes_received() const { return tcp_counts(impl_->control_fd_).received; }
 
 }  // namespace headrace::transport

@@ -75,6 +75,10 @@ class ClientChannel final {
   Result<std::optional<Frame>> recv(Millis timeout);
   void wake();
 
+  // Counts of the kernel, which include unfinished frames. See send_backlogs() for the cost.
+  std::optional<std::uint64_t> bytes_acknowledged() const;  // Only while the data lane has a backlog.
+  std::uint64_t bytes_received() const;
+
  private:
   class Impl;
   explicit ClientChannel(std::unique_ptr<Impl> impl);

@@ -18,6 +18,7 @@
 #include "transport/listening/acceptor.h"
 #include "transport/listening/leaf_routes.h"
 #include "transport/sockets.h"
+#include "transport/system/send_backlog.h"
 #include "transport/system/waker.h"
 #include "transport/turn_share.h"
 
@@ -368,6 +369,20 @@ void Transport::watch(std::span<const int> fds) { impl_->watch(fds); }
 void Transport::wake() { impl_->waker_.wake(); }
 TransportStats Transport::stats() const { return impl_->stats_; }
 void Transport::close(Millis flush) { impl_->close(flush); }
+
+std::vector<LinkId> Transport::sending_links() {
+  std::vector<LinkId> links;
+  auto& acceptor = impl_->acceptor();
+  for (const SendBacklog& backlog : send_backlogs()) {
+    if (!backlog.advances) continue;
+    for (const LinkId link : impl_->dealers().links_with_data_to(backlog.peer)) links.push_back(link);
+    const auto leaf = acceptor ? acceptor->data_peer(backlog.fd) : std::nullopt;
+    for (const auto& [link, route] : impl_->leaves().routes()) {
+      if (route == leaf) links.push_back(link);
+    }
+  }
+  return links;
+}
 
 void Transport::metrics(MetricList& out) const {
   const TransportStats now = stats();

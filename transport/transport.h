@@ -187,6 +187,8 @@ class Transport final {
   // Ends the wait of poll(), or the next one. Any thread, until the Transport is destroyed.
   void wake();
 
+  // The links whose data lane has a backlog that advances. See send_backlogs() for the cost.
+  std::vector<LinkId> sending_links();
   TransportStats stats() const;
   void metrics(MetricList& out) const;
 

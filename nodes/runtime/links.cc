@@ -316,6 +316,14 @@ bool Links::idle() const {
          std::ranges::all_of(dials_, [](const auto& dial) { return dial.second.waiting.empty(); });
 }
 
+std::vector<NodeId> Links::sending_to() const {
+  std::vector<NodeId> nodes;
+  for (const auto link : transport_.sending_links()) {
+    if (const auto node = nodes_.find(link); node != nodes_.end()) nodes.push_back(node->second);
+  }
+  return nodes;
+}
+
 std::optional<NodeId> Links::on_room(transport::LinkId link, wire::Lane lane) {
   const auto node = nodes_.find(link);
   if (node == nodes_.end()) return std::nullopt;

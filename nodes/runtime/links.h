@@ -83,6 +83,7 @@ class Links final {
   }
   // Nothing waits for a lane.
   bool idle() const;
+  std::vector<NodeId> sending_to() const;  // See Transport::sending_links().
   void metrics(MetricList& out) const;
 
  private:

@@ -84,6 +84,15 @@ void Dealers::lost_addresses(const std::vector<std::string>& hosts) const {
   end_connections(hosts, dialled);
 }
 
+std::vector<LinkId> Dealers::links_with_data_to(const Endpoint& peer) const {
+  std::vector<LinkId> found;
+  for (const auto& [id, link] : links_) {
+    const auto& dealer = link.dealers[index(Lane::kData)];
+    if (dealer && dealer->connected_to == peer) found.push_back(id);
+  }
+  return found;
+}
+
 // Closes idle control DEALERs beyond `kept_control`, the least recently used first.
 void Dealers::close_spare() {
   if (open_[index(Lane::kControl)] <= options_.kept_control) return;

@@ -58,6 +58,7 @@ class Dealers final {
   Sent send(LinkId id, Lane lane, Bytes& frame);
   std::vector<Bytes> take_spare() { return spare_->take(); }
   void close(Millis flush);
+  std::vector<LinkId> links_with_data_to(const Endpoint& peer) const;
 
   // Closes the DEALERs to keys that the KeyTable has revoked.
   void close_revoked();

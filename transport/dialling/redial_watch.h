@@ -43,6 +43,7 @@ class RedialWatch final {
   Put put(zmq::socket_t& dealer, Bytes& frame, const std::shared_ptr<SpareFrames>& spare = nullptr);
 
   bool has_put() const { return used_; }
+  bool holds_first() const { return !first_.expired(); }  // The first frame has not left libzmq.
 
   // Each is true if the DEALER, which was dialled `age` ago, is to be replaced. The first is cheap
   // enough for every send. The second includes the first, and is for a DEALER that seems full. It

@@ -220,6 +220,12 @@ std::vector<std::pair<int, Dialler>> Connections::unanswered(wire::Lane lane) {
   return waiting;
 }
 
+std::optional<RoutingId> Connections::data_peer(int fd) {
+  const MutexLock lock(mutex_);
+  const Connection* connection = find({wire::Lane::kData, fd, uses_});
+  return connection != nullptr ? connection->from : std::nullopt;
+}
+
 std::uint64_t Connections::ticket() {
   const MutexLock lock(mutex_);
   return uses_;

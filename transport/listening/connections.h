@@ -81,6 +81,7 @@ class Connections final {
   std::vector<RoutingId> close_keys(const std::vector<trust::Key>& keys);
 
   std::size_t size();
+  std::optional<RoutingId> data_peer(int fd);  // Known from its first frame on.
 
  private:
   struct Look {  // A connection as close_stalled() saw it last.

@@ -26,6 +26,7 @@ class LeafRoutes final {
 
   LinkId open(const RoutingId& leaf);
   void close(LinkId link) { routes_.erase(link); }
+  const std::unordered_map<LinkId, RoutingId>& routes() const { return routes_; }
   // kNoRoute: the link is closed, or the leaf has no connection on this lane at the moment.
   Put put(Acceptor& acceptor, LinkId link, Lane lane, Bytes& frame);
 
