@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 from collections.abc import Iterator
@@ -35,6 +36,14 @@ HURRY = """{
     return fetch(`${url}${url.includes("?") ? "&" : "?"}fresh=1`, options);
   };
 }"""
+# Delays each POST as a loaded machine can, which exposes a test that does not wait for its change.
+SLOW_POSTS = """{
+  const { fetch } = window;
+  window.fetch = async (url, options) => {
+    if (options?.method === "POST") await new Promise((resolve) => setTimeout(resolve, 400));
+    return fetch(url, options);
+  };
+}"""
 # The page's own listener runs first, and removes the previous page.
 FOLLOW_LINK = """(route) => new Promise((resolve) => {
   const before = location.hash;
@@ -66,6 +75,8 @@ class Ui:
         context = self.browser.new_context(**({"viewport": WIDE} | options))
         context.set_default_timeout(PATIENCE * 1000)
         context.add_init_script(HURRY)
+        if os.environ.get("HEADRACE_TEST_SLOW_POSTS"):
+            context.add_init_script(SLOW_POSTS)
         page = context.new_page()
         page.on("pageerror", lambda error: self.errors.append(f"{error}\n{error.stack}"))
         page.on("console", self._on_message)
@@ -86,8 +97,14 @@ class Ui:
 
     def confirm(self, page: Any, label: str) -> None:
         """Presses the dialog's button that has exactly this label, and waits for the change."""
-        with page.expect_response(lambda response: response.request.method == "POST"):
-            page.get_by_role("dialog").get_by_role("button", name=label, exact=True).click()
+        button = page.get_by_role("dialog").get_by_role("button", name=label, exact=True)
+        button.wait_for()  # Before it asks, the page may select the jobs with another POST.
+        with page.expect_request(
+            lambda request: request.method == "POST" and not request.url.endswith("/select")
+        ) as change:
+            button.click()
+        assert change.value.response() is not None
+        self.expect(page.locator(".toast.active")).to_have_count(0)  # Further batches may follow.
 
     def is_read_only(self, button: Any) -> None:
         """Checks the reason too, because every button is disabled while the page connects."""

@@ -210,9 +210,8 @@ def test_the_library_keeps_a_moved_row_focused_and_shows_data_exactly(ui, consol
 @pytest.mark.ci
 def test_the_page_leaves_the_header_authorization_to_a_proxy(ui, console):
     page = ui.open(console)
-    with page.expect_response(re.compile("/api/status")) as caught:
-        page.reload()
-    assert caught.value.ok and "authorization" not in caught.value.request.all_headers()
+    response = page.wait_for_event("response", lambda one: "/api/status" in one.url)
+    assert response.ok and "authorization" not in response.request.all_headers()
 
 
 @pytest.mark.ci

@@ -12,7 +12,7 @@ from typing import Any
 
 import headrace
 import pytest
-from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
+from browsing import MARKUP, NARROW, SLOW_POSTS, Ui, ui  # noqa: F401
 from commands import say
 from consoles import PATIENCE, Receiver
 from durable_site import callbacks_raise
@@ -197,6 +197,7 @@ def test_a_long_action_can_be_cancelled(ui: Ui, node: headrace.Node) -> None:
     page.get_by_role("button", name="Stop 1,001 jobs").click()
     reports(ui, page, "Stopped 0 of 1,001 jobs…")
     page.get_by_role("button", name="Cancel the rest").click()
+    wait_for(lambda: page.evaluate("true") and held, PATIENCE)  # Routes run only during a call.
     held[0].continue_()
     reports(ui, page, "Stopped 1,000 of 1,001 jobs.", "so 1 job did not change")
     ui.expect(tab(page, "Queued", 1)).to_be_visible()
@@ -318,6 +319,7 @@ def test_only_a_known_command_gets_a_button(ui: Ui, node: headrace.Node) -> None
     page = ui.open(console, "/jobs")
     page.route("**/api/status", lambda route: route.fulfill(json=status))
     ui.go(page, "/")
+    page.evaluate(f"() => {SLOW_POSTS}")
     remedy(page, "Made up", "Stop the jobs").click()
     ui.confirm(page, "Stop 1 job")
     assert job.info().state == "STOPPED"
