@@ -65,3 +65,39 @@ def test_a_second_edit_compiles_only_its_file_until_that_file_is_forgotten(edit,
 def test_a_wrong_argument_is_refused_before_the_build(edit, word, message):
     output = edit(word, code=1)
     assert message in output and "configure" not in output
+
+
+PACKAGE_RULES = """
+cmake_minimum_required(VERSION 3.25)
+project(small NONE)
+add_custom_target(_headrace COMMAND mkdir -p bindings/python
+                            COMMAND touch bindings/python/_headrace.so)
+add_custom_target(installed_files COMMAND mkdir -p bin COMMAND echo rebuilt > bin/headrace)
+"""
+
+
+def test_a_python_test_runs_with_the_rebuilt_package(edit, tmp_path):
+    venv = tmp_path / "build/venv"
+    venv.unlink()  # The script must not replace the package of the running tests.
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", venv], check=True)
+    (packages,) = venv.glob("lib/*/site-packages")
+    for name, text in {
+        "CMakeLists.txt": PACKAGE_RULES,
+        "bindings/python/headrace/new.py": "",
+        "bindings/python/pytest_headrace/plugin.py": "",
+        "tests/python/test_a.py": "",
+        "tests/python/run": '#!/bin/sh\necho "pytest $* with $HEADRACE_BIN"; exit 5',
+        packages / "pybind11.py": "",
+        packages / "headrace/deleted.py": "",
+        venv / "bin/headrace": "old",
+        venv / "headrace-package": "the stamp of tools/setup",
+    }.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+        (tmp_path / name).chmod(0o755)
+    output = edit("../tests/python/test_a.py::test_b", "--", "-x", code=5)
+    assert f"pytest tests/python/test_a.py::test_b -x with {tmp_path}/build/edit/bin" in output
+    installed = {file.name for file in packages.glob("*headrace/*")}
+    assert installed == {"new.py", "_headrace.so", "plugin.py"}
+    assert (venv / "bin/headrace").read_text() == "rebuilt\n"
+    assert not (venv / "headrace-package").exists()
