@@ -19,8 +19,9 @@
 #include "bindings/python/refusals.h"
 #include "bindings/python/replicas.h"
 #include "bindings/python/settings.h"
-#include "bindings/python/supervised_node.h"
-#include "bindings/python/worker_service.h"
+#include "bindings/python/worker/standard_streams.h"
+#include "bindings/python/worker/supervised_node.h"
+#include "bindings/python/worker/worker_service.h"
 
 namespace {
 
@@ -68,6 +69,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_client(module);
   bind_supervised_node(module);
   bind_worker_service(module);
+  bind_standard_streams(module);
   bind_greenlets(module);
   close_classes(module);
   apply_docstrings(module);

@@ -18,7 +18,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/greenlets.h"
 #include "bindings/python/open_client.h"
-#include "bindings/python/supervised_node.h"
+#include "bindings/python/worker/supervised_node.h"
 #include "nodes/runtime/setup.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"

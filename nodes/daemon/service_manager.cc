@@ -74,18 +74,20 @@ void ServiceManager::stopping(std::string_view status) {
   send("STOPPING=1\n" + status_assignment(status));
 }
 
-std::jthread ServiceManager::watch(const Node& node, Extend extend) const {
+std::jthread ServiceManager::watch(const Node& node, Extend extend,
+                                   const std::function<bool()>& is_healthy) const {
   if (socket_ < 0) return {};
   const bool has_watchdog = watchdog_ > Micros{0};
   const auto beat = has_watchdog ? std::clamp(std::chrono::floor<Millis>(watchdog_ / 4),
                                               kShortestBeat, kLongestBeat)
                                  : kLongestBeat;
-  return std::jthread([this, &node, extend, beat, has_watchdog](const std::stop_token& stop) {
+  return std::jthread([=, this, &node](const std::stop_token& stop) {
     std::mutex mutex;
     std::condition_variable_any stopped;
     std::unique_lock lock(mutex);
     while (!stop.stop_requested()) {
-      if (node.metrics({}, kLongestBeat)) {  // Only the loop can answer this call.
+      // Only the loop can answer this call.
+      if (node.metrics({}, kLongestBeat) && (!is_healthy || is_healthy())) {
         if (has_watchdog) send("WATCHDOG=1");
         // systemd would apply an extension to the watchdog too.
         const Stage stage = stage_;

@@ -10,6 +10,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -34,9 +35,11 @@ class ServiceManager final {
   // Until the result is destroyed, a thread pings the node's loop at intervals. Each answer feeds
   // the watchdog, and extends the time limit of a start or a stop. A long drain is therefore not
   // cut short, but a daemon that hangs is killed. Choose kStop if the start waits for other
-  // processes, because the loop also answers while those processes hang.
+  // processes, because the loop also answers while those processes hang. An answer does not
+  // count if `is_healthy`, which runs on that thread, returns false.
   enum class Extend : std::uint8_t { kStartAndStop, kStop };
-  [[nodiscard]] std::jthread watch(const Node& node, Extend extend = Extend::kStartAndStop) const;
+  [[nodiscard]] std::jthread watch(const Node& node, Extend extend = Extend::kStartAndStop,
+                                   const std::function<bool()>& is_healthy = {}) const;
 
  private:
   enum class Stage : std::uint8_t { kStarting, kRunning, kStopping };

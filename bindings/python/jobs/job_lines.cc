@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "bindings/python/interpreter.h"
+#include "bindings/python/worker/standard_streams.h"
 #include "headrace/time.h"
 
 namespace headrace::python {
@@ -79,7 +80,7 @@ std::string_view write_line(int descriptor, const JobLine& line) {
   if (descriptor < 0 || !is_printable_ascii(line.topic) || !is_printable_ascii(line.outcome))
     return text;
   const GilRelease released;
-  const auto written = ::write(descriptor, text.data(), text.size());
+  const auto written = write_or_drop(descriptor, text);
   return written > 0 ? text.substr(static_cast<std::size_t>(written)) : text;
 }
 

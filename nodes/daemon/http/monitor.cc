@@ -6,6 +6,7 @@
 #include "nodes/control/fan_out.h"
 #include "nodes/daemon/http/readiness.h"
 #include "nodes/daemon/http/scrape.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::daemon {
 namespace {
@@ -45,10 +46,17 @@ void Monitor::set_trouble(std::string text) {
   state_.trouble = std::move(text);
 }
 
+void Monitor::renew(Millis valid_for) {
+  expires_at_ = runtime::deadline_after(runtime::mono_now(), valid_for);
+}
+
+bool Monitor::has_expired() const { return runtime::mono_now() > expires_at_.load(); }
+
 HttpResponse Monitor::respond(const HttpRequest& request) {
   transport::MutexLock lock(mutex_);
-  const State state = state_;
+  State state = state_;
   lock.unlock();
+  if (has_expired()) state.trouble = "the main thread of the " + program_ + " is stuck";
   if (request.path == "/metrics") return metrics(state);
   if (request.path == "/healthz") return health(state);
   if (request.path == "/readyz") return readiness(state);

@@ -6,6 +6,7 @@
 // Owned by the daemon's main thread. Requests run on the threads of the HttpServer.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <utility>
@@ -31,6 +32,9 @@ class Monitor final {
   void set_stopping();
   // Unless `text` is empty, /healthz and /readyz answer 503 with this reason.
   void set_trouble(std::string text);
+  // Without another call within `valid_for`, both answer 503 too.
+  void renew(Millis valid_for);
+  bool has_expired() const;  // Any thread.
 
  private:
   struct State {
@@ -46,6 +50,7 @@ class Monitor final {
   HttpResponse readiness(const State& state) const;
 
   const std::string program_;
+  std::atomic<MonoTime> expires_at_{kNever};
   transport::Mutex mutex_;
   State state_ HEADRACE_GUARDED_BY(mutex_);
   std::unique_ptr<HttpServer> server_;  // The last member, so that its threads end first.

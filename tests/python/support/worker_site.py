@@ -32,10 +32,12 @@ class Site:
         """Runs a worker that exits by itself."""
         return run_command([*command, *arguments, *leaf], code=None, **self._options(env))
 
-    def launch(self, *arguments, app="worker_app:app", command=COMMAND, env=None, leaf=LEAF):
+    def launch(
+        self, *arguments, app="worker_app:app", command=COMMAND, env=None, leaf=LEAF, **popen
+    ):
         """Starts a worker with one process, unless the arguments ask for more."""
         command = [*command, app, "--json", "--processes=1", *leaf, *arguments]
-        return self._cleanup.enter_context(Process(command, **self._options(env)))
+        return self._cleanup.enter_context(Process(command, **self._options(env), **popen))
 
     def start(self, *arguments, **options):
         """Launches a worker, and waits until the worker is ready."""

@@ -113,3 +113,27 @@ def test_a_worker_whose_processes_hang_in_their_start_is_not_healthy(site):
     wait_for(lambda: get(worker, "/healthz") == hung, DEADLINE)
     site.release("start")
     wait_for(lambda: get(worker, "/healthz") == (200, "ok\n"), DEADLINE)
+
+
+STUCK_HANDLER = """
+import logging
+from headrace._worker import service
+from worker_app import app, hold
+
+service._HEALTHY_FOR = 1.0
+logging.getLogger("headrace").addFilter(
+    lambda record: "was killed by" not in record.getMessage() or hold("handler")
+)
+"""
+
+
+@pytest.mark.ci
+def test_the_health_of_a_worker_expires_while_its_supervisor_is_stuck(site):
+    (site.folder / "shop.py").write_text(STUCK_HANDLER)
+    worker, _ = site.back_end(ANY_HTTP_PORT, app="shop")
+    os.kill(site.started("hook.entered"), signal.SIGKILL)
+    site.started("handler")
+    stuck = (503, "the main thread of the worker is stuck\n")
+    wait_for(lambda: get(worker, "/healthz") == get(worker, "/readyz") == stuck, DEADLINE)
+    site.release("handler")
+    wait_for(lambda: get(worker, "/healthz") == (200, "ok\n"), DEADLINE)

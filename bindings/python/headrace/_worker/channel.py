@@ -19,9 +19,12 @@ INTERRUPT = "interrupt"  # Tell the running jobs to stop, and exit soon in any c
 RETIRE = "retire"  # Like STOP, but the running jobs have no deadline.
 # From the child:
 READY = "ready"  # The child takes jobs. The ID of its node follows.
+ALIVE = "alive"  # A heartbeat. The number of lines that the child has dropped so far follows.
 STOPPING = "stopping"  # The child wants to exit, and asks for STOP.
 WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wait for other jobs.
 HUNG = "hung"  # Like STOPPING, and a thread hangs, whose programs must be killed after the exit.
+SENDING = "sending"  # After INTERRUPT: the last results still advance over a slow link.
+CLOSED = "closed"  # The child has left its hooks and closed its node, and can be replaced now.
 # From the child's node, followed by the fields of a `Run`. See core/job/consumer/supervision.h.
 TIME_LIMIT = "time_limit"
 KILLED = "killed"

@@ -8,15 +8,14 @@ import io
 import math
 import os
 import sys
-import time
 from typing import TYPE_CHECKING
 
 from .. import _failure, _log
-from .._headrace import Node, _open_supervised
+from .._headrace import Node, _dropped_lines, _open_supervised, _start_heartbeat
 from .._tasks.app import App
 from . import channel, logs, stacks
 from .channel import Assignment, Channel
-from .consumers import LOOK_EVERY, RETURN_WITHIN, Consumers
+from .consumers import LOOK_EVERY, Consumers
 from .exit_limit import limit_exit
 from .file_limit import set_file_limit
 from .handlers import Budget, JobBudget, MemoryBudget
@@ -25,6 +24,7 @@ from .lifeline import die_with_parent, kill_process_group
 from .loading import load_app
 from .ports import open_on_admitted_ports
 from .signals import Signals
+from .streams import guard_streams
 
 if TYPE_CHECKING:
     from .pool_calls import PoolCalls
@@ -44,7 +44,6 @@ class Child:
         self._pool_calls: PoolCalls | None = None
         self._takes_jobs = True
         self._why_replaced: str | None = None
-        self._give_up_at = math.inf
         self._told: set[str] = set()
 
     def run(self) -> bool:
@@ -59,6 +58,7 @@ class Child:
                 kind, chosen, self._parent.fileno(), key, given.drain, cancellable, stacks.SIGNAL
             ),
         )
+        _start_heartbeat(os.dup(self._parent.fileno()), node)
         with node, self._app.running_on(node):
             if self._app.needs_loop:
                 from .pool_calls import PoolCalls  # noqa: PLC0415 - only async tasks need it
@@ -71,6 +71,10 @@ class Child:
             finished = self._serve()
             self._tell(channel.STOPPING)  # The parent now limits the time for the hooks.
             self._consumers.close(finished, self.has_hung_thread)
+        self._tell(f"{channel.ALIVE} {_dropped_lines()}")
+        # Under a memory limit, the machine may have no room for this process and its replacement.
+        if finished and self._why_replaced and not (given.max_memory or self.has_hung_thread):
+            self._tell(channel.CLOSED)
         return finished
 
     def _budgets(self) -> list[Budget]:
@@ -94,7 +98,7 @@ class Child:
 
     def _serve(self) -> bool:
         """Returns `True` when the last job has finished, or `False` if jobs ignore an interrupt."""
-        while time.monotonic() < self._give_up_at:
+        while not self._consumers.is_overdue(lambda: self._parent.send(channel.SENDING)):
             self._consumers.check()
             self._check_threads()
             self._take_orders()
@@ -132,7 +136,6 @@ class Child:
         if orders or self._signals.stops or not self._takes_jobs:
             self._stop_consuming()
         if channel.INTERRUPT in orders:
-            self._give_up_at = time.monotonic() + RETURN_WITHIN
             self._consumers.interrupt()
 
     def _has_finished(self) -> bool:
@@ -151,6 +154,7 @@ class Child:
 def main() -> None:
     connection, lifeline, stack_file = map(int, sys.argv[2:])
     die_with_parent(lifeline)
+    guard_streams()
     stacks.write_to(stack_file)
     _failure.in_worker = True
     os.set_inheritable(connection, False)
@@ -167,6 +171,7 @@ def main() -> None:
 
 
 def _run(assignment: Assignment, parent: Channel) -> Child:
+    _start_heartbeat(os.dup(parent.fileno()), None)  # The heartbeats outlast the channel.
     if assignment.file_limit is not None:
         set_file_limit(assignment.file_limit)
     with contextlib.suppress(OSError):  # A deploy may have removed the folder.

@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 from .. import _log
 from .._connect import connect
-from .._headrace import Error, Forbidden, Invalid, Node, _check_may_consume
+from .._headrace import Error, Forbidden, Invalid, Node, _check_may_consume, _write_or_drop
 from .._tasks.app import App
 from .._tasks.queues import create_missing
 from . import logs, reloader
@@ -34,6 +34,7 @@ from .printable import printable
 from .relays import relaying
 from .service import Service
 from .signals import Signals, reset_signals
+from .streams import DroppedLines, abandon_blocked_streams, guard_streams
 from .supervisor import Supervisor
 
 
@@ -62,6 +63,7 @@ def _start(
 ) -> int:
     try:
         options = read_options()
+        guard_streams()
         if reloader.is_under_reloader():
             reloader.follow_reloader()
         elif options.reload:
@@ -103,8 +105,8 @@ def _write(descriptor: int, text: str) -> None:
     for stream in (sys.__stdout__, sys.__stderr__):
         with contextlib.suppress(AttributeError, OSError, ValueError):
             stream.flush()  # type: ignore[union-attr]
-    with contextlib.suppress(OSError), open(descriptor, "wb", closefd=False) as file:
-        file.write(printable(text).encode(errors="backslashreplace"))
+    with contextlib.suppress(OSError):
+        _write_or_drop(descriptor, printable(text).encode(errors="backslashreplace"))
 
 
 def _load(options: Options) -> App:
@@ -143,6 +145,7 @@ def _run(
         # A leaf needs few files, and some programs that tasks start fail with a high limit.
         file_limit=first_file_limit if child_keywords["leaf"] else None,
     )
+    dropped = DroppedLines()
     advice = LeafAdvice(node, uses_leaves=child_keywords["leaf"])
 
     def assign() -> Assignment:
@@ -150,10 +153,15 @@ def _run(
         return dataclasses.replace(assignment, node_keywords=keywords)
 
     def check() -> None:
+        # In the foreground, a task that holds the GIL also holds up this thread.
+        service.renew(expires=not options.foreground)
+        dropped.report(runner.dropped_lines)
         node._check_credential()
         advice.check()
 
-    with Signals(signal.SIGCHLD) as signals, node, service.watching(node):
+    at_end = contextlib.ExitStack()
+    at_end.callback(abandon_blocked_streams)
+    with Signals(signal.SIGCHLD) as signals, node, service.watching(node), at_end:
         service.set_trouble("the worker has not started its processes yet")
         node._warn_of_unprotected_authority()
         for topic in app.tasks:  # Otherwise each child would fail with a traceback.
@@ -190,6 +198,8 @@ def _run(
                 set_trouble=service.set_trouble,
                 check=check,
             )
+            dropped.report(runner.dropped_lines, at_once=True)
+            service.renew(expires=False)
     if options.burst:
         burst.conclude()
     _log.info("worker.stopped", "the worker has stopped")

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import math
+import time
 import warnings
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from .. import _log
-from .._headrace import Consumer, Node
+from .._headrace import Consumer, Node, _is_sending
 from .._tasks.app import App
 from .channel import Assignment
 from .handlers import Budget, async_handler, thread_handler
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 
 RETURN_WITHIN = 3.0  # The time for an interrupted job to return.
 LOOK_EVERY = 0.01  # While a process waits for its last jobs.
+_SEND_WITHIN = 600.0  # A limit is needed, because the application's connections count as progress.
 
 
 class Consumers:
@@ -31,6 +33,7 @@ class Consumers:
     def __init__(self, app: App, node: Node, signals: Signals) -> None:
         self._app = app
         self._node = node
+        self._interrupted_at = self._progress_at = math.inf
         self._consumers: list[Consumer] = []
         self._loop: EventLoop | None = None
         if app.needs_loop:
@@ -60,10 +63,20 @@ class Consumers:
 
     def interrupt(self) -> None:
         """Tells the running jobs to stop."""
+        self._interrupted_at = self._progress_at = time.monotonic()
         for consumer in self._consumers:
             consumer._interrupt()
         if self._loop is not None:
             self._loop.interrupt()
+
+    def is_overdue(self, on_progress: Callable[[], None] = lambda: None) -> bool:
+        """Whether the time after `interrupt()` is over. It restarts while the last results move."""
+        now = time.monotonic()
+        is_due = self._progress_at + 0.25 < now < self._interrupted_at + _SEND_WITHIN
+        if is_due and self.count_jobs()[0] == 0 and _is_sending():
+            self._progress_at = now
+            on_progress()
+        return now >= self._progress_at + RETURN_WITHIN
 
     def count_jobs(self) -> tuple[int, int, int]:
         """Counts the running jobs, those of them that wait for a job, and unconfirmed outcomes."""

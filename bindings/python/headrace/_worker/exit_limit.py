@@ -14,6 +14,7 @@ import threading
 from collections.abc import Callable
 
 from .. import _log
+from .._headrace import _write_or_drop
 from .._threads import NativeThread, unpatched
 
 _THREADS_WITHIN = 5.0
@@ -49,7 +50,7 @@ def limit_exit(code: int, waits_for_threads: bool = True) -> None:
             f"which have not returned within {_EXIT_WITHIN:g}s\n"
         )
         with contextlib.suppress(OSError):
-            os.write(2, text.encode())
+            _write_or_drop(2, text.encode())
         os._exit(code)
 
     watchdog = _during_exit(_THREADS_WITHIN if waits_for_threads else 0, leave_threads)

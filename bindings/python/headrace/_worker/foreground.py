@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import math
 import os
 import sys
 import time
@@ -14,7 +13,7 @@ from .._headrace import Node
 from .._tasks.app import App
 from . import logs
 from .channel import Assignment
-from .consumers import LOOK_EVERY, RETURN_WITHIN, Consumers
+from .consumers import LOOK_EVERY, Consumers
 from .signals import Signals
 from .supervisor import log_stopping
 from .terminal import terminal_restored
@@ -28,6 +27,7 @@ class Foreground:
 
     def __init__(self, assignment: Assignment, app: App, node: Node, signals: Signals) -> None:
         self.node_ids = frozenset([node.id])
+        self.dropped_lines = 0
         self._assignment = assignment
         self._app = app
         self._node = node
@@ -61,17 +61,15 @@ class Foreground:
     def _stop(self, consumers: Consumers) -> bool:
         """Returns `False` if interrupted jobs are still running."""
         consumers.stop()
-        if self._await_jobs(consumers, self._assignment.drain, until_stops=2):
+        end = time.monotonic() + self._assignment.drain
+        if self._await_jobs(consumers, lambda: time.monotonic() >= end or self._signals.stops >= 2):
             return True
         consumers.interrupt()
-        return self._await_jobs(consumers, RETURN_WITHIN)
+        return self._await_jobs(consumers, consumers.is_overdue)
 
-    def _await_jobs(
-        self, consumers: Consumers, timeout: float, until_stops: float = math.inf
-    ) -> bool:
-        deadline = time.monotonic() + timeout
+    def _await_jobs(self, consumers: Consumers, is_over: Callable[[], bool]) -> bool:
         while any(consumers.count_jobs()):
-            if time.monotonic() >= deadline or self._signals.stops >= until_stops:
+            if is_over():
                 return False
             consumers.check()
             self._signals.wait(LOOK_EVERY)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import re
+import time
 from typing import Any
 
 from .._connect import connect
@@ -34,6 +35,7 @@ def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
 
 def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Node, dict[str, Any]]:
     endpoint = named or _DEFAULT_ENDPOINT
+    started = time.monotonic()
     try:
         keywords = _options_to_join(
             named, leaf=options.leaf, **_shared_keywords(options), **_own_keywords(options)
@@ -48,12 +50,14 @@ def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Nod
             f"the node at {endpoint} belongs to the cluster {keywords['cluster']!r}, not "
             f"{cluster!r}; check --node and --cluster"
         )
+    # The first connection shows how slow the link or the node is, and a join needs several more.
+    patience = _JOIN_WITHIN + 4 * (time.monotonic() - started)
     if keywords["leaf"]:
-        return _open_leaf(keywords, runs_jobs=options.foreground), keywords
-    _check_release(options, endpoint)
+        return _open_leaf(keywords, patience, runs_jobs=options.foreground), keywords
+    _check_release(options, endpoint, patience)
     node = open_on_admitted_ports(keywords, lambda chosen: Node(**chosen))
     try:
-        node.wait_ready(_JOIN_WITHIN)
+        node.wait_ready(patience)
     except Timeout:
         node.close()
         raise WorkerError(
@@ -67,10 +71,10 @@ def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Nod
     return node, keywords
 
 
-def _open_leaf(keywords: dict[str, Any], runs_jobs: bool) -> Node:
+def _open_leaf(keywords: dict[str, Any], patience: float, runs_jobs: bool) -> Node:
     node = (LeafNode if runs_jobs else Node)(**keywords)
     try:
-        node.wait_ready(_JOIN_WITHIN)
+        node.wait_ready(patience)
     except Timeout:
         node.close()
         raise WorkerError(
@@ -81,12 +85,12 @@ def _open_leaf(keywords: dict[str, Any], runs_jobs: bool) -> Node:
     return node
 
 
-def _check_release(options: Options, endpoint: str) -> None:
+def _check_release(options: Options, endpoint: str, patience: float) -> None:
     """Refuses a node of release 0.1 or 0.2, which would dispatch the jobs of only one task."""
     with connect(endpoint, **_link_keywords(options)) as client:
-        client.members()  # This connects, and the client then knows what the node supports.
+        client.members(timeout=patience)  # The client then knows what the node supports.
         try:
-            client.metrics()
+            client.metrics(timeout=patience)
         except Unreachable:
             raise WorkerError(
                 f"the node at {endpoint} runs release 0.1 or 0.2, which cannot serve this worker; "

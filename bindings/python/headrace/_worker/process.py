@@ -20,6 +20,8 @@ from .stacks import StackFile
 
 # After the interruption: the time for jobs to return, for hooks to run and for the node to close.
 _EXIT_WITHIN = 15.0
+_HEARTBEAT_WITHIN = 30.0
+_LONGEST_STEP = 2.0  # A parent that runs looks at each child at least twice a second.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -48,7 +50,12 @@ class Process:
         self.stack_at_exit = ""
         self.was_stopped = False
         self.end_is_expected = False
-        self.deadline = math.inf  # When `advance()` takes the next step of the shutdown.
+        self.has_closed = False  # Only the exit of the interpreter remains.
+        self.dropped_lines = 0
+        self._age, self._aged_at = 0.0, time.monotonic()
+        self._heard_at = 0.0
+        self._was_killed = False
+        self._deadline = math.inf  # When `advance()` takes the next step of the shutdown.
         self._drain = assignment.drain
         self.was_interrupted = False
         self._has_hung_thread = False
@@ -74,6 +81,10 @@ class Process:
         own = dataclasses.replace(assignment, node_keywords=keywords, node_key=identity.key)
         self.channel.send(own.to_line())
 
+    @property
+    def time_to_deadline(self) -> float:
+        return self._deadline - self._now()
+
     def retire(self) -> None:
         """Lets the running jobs finish without a deadline, while another child takes new jobs."""
         self.is_waiting = True
@@ -85,7 +96,7 @@ class Process:
         if self.was_stopped:
             return
         self.was_stopped = True
-        self.deadline = time.monotonic() + self._drain
+        self._deadline = self._now() + self._drain
         self.channel.send(channel.STOP)
         if not self.is_ready:
             self.end_is_expected = True
@@ -97,13 +108,14 @@ class Process:
         if self.was_interrupted:
             return
         self.was_interrupted = self.end_is_expected = True
-        self.deadline = time.monotonic() + _EXIT_WITHIN
+        self._deadline = self._now() + _EXIT_WITHIN
         self.channel.send(channel.INTERRUPT)
 
     def kill(self) -> None:
         """Kills the child and the processes that its tasks have started."""
-        self.end_is_expected = True
-        self.deadline = math.inf
+        self.end_is_expected = self._was_killed = True
+        self.is_ready = False
+        self._deadline = self._now() + _EXIT_WITHIN
         self._send_signal(signal.SIGKILL)  # A new child may not have a group of its own yet.
         self._kill_group()
 
@@ -117,13 +129,23 @@ class Process:
                 self._kill_group()
             self._follow_crash()
             self._close()
-        elif time.monotonic() >= self.deadline:
+        elif self.time_to_deadline <= 0:
             self._escalate()
+        elif self._now() - self._heard_at >= _HEARTBEAT_WITHIN and not self._was_killed:
+            self.kill()
+            message = "process %d has sent no heartbeat for %gs, so it is killed"
+            _log.warning("worker.process_hung", message, self.pid, _HEARTBEAT_WITHIN)
         return code
 
     def join(self) -> None:
         self._collect(0)
         self._close()
+
+    def _now(self) -> float:
+        """Counts only the time in which the parent runs, because a pause may include the child."""
+        before, self._aged_at = self._aged_at, time.monotonic()
+        self._age += min(self._aged_at - before, _LONGEST_STEP)
+        return self._age
 
     def _collect(self, flags: int) -> int | None:
         if self._exit_code is None:
@@ -139,6 +161,13 @@ class Process:
         if word == channel.READY:
             self.is_ready = True
             (self.node_id,) = details
+        elif word == channel.ALIVE:
+            self._heard_at = self._now()
+            self.dropped_lines = max(self.dropped_lines, int(details[0]))
+        elif word == channel.SENDING:
+            self._deadline = self._now() + _EXIT_WITHIN
+        elif word == channel.CLOSED:
+            self.has_closed = True
         elif word == channel.STOPPING:
             self.stop()
         elif word == channel.HUNG:
@@ -198,6 +227,9 @@ class Process:
             self._outcomes.follow(run, "its process has ended", self.stack_at_exit)
 
     def _escalate(self) -> None:
+        if self._was_killed:  # The child is stuck in the kernel, so it keeps its identity.
+            self.is_waiting, self._deadline = True, math.inf
+            return
         if self._is_killed_after_drain:
             self.kill()
             return

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import os
 from collections.abc import Iterator
 
 from .._headrace import Node, _Service
+
+_HEALTHY_FOR = 30.0
 
 
 class Service:
@@ -41,6 +44,10 @@ class Service:
     def set_trouble(self, text: str) -> None:
         """Makes /healthz and /readyz answer 503 with this text, unless the text is empty."""
         self._service.set_trouble(text)
+
+    def renew(self, expires: bool) -> None:
+        """If this sign of life `expires`, the health checks and the watchdog need another soon."""
+        self._service.renew(_HEALTHY_FOR if expires else math.inf)
 
     def stopping(self) -> None:
         self._service.stopping("Waiting for running jobs")

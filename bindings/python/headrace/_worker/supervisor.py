@@ -20,6 +20,7 @@ from .signals import Signals
 
 _START_ATTEMPTS = 5
 _MORE_WAITING = 4  # Beyond `size`: the children that may wait with a job on probation.
+_MORE_EXITING = 4  # Beyond `size`: the children that are replaced before they have exited.
 _FIRST_PAUSE = 0.25  # Doubles after each failed start.
 _READY_AGAIN_WITHIN = 60.0  # A worker with no ready process for longer is not healthy.
 
@@ -37,6 +38,7 @@ class Supervisor:
         outcomes: Outcomes,
     ) -> None:
         self.node_ids: frozenset[str] = frozenset()  # Of all children so far, for any thread.
+        self.dropped_lines = 0  # By all children so far.
         self._outcomes = outcomes
         self._launcher = launcher
         self._assign = assign  # The seeds in an assignment change with the cluster.
@@ -44,6 +46,7 @@ class Supervisor:
         self._size = size
         self._signals = signals
         self._children: list[Process] = []
+        self._replaced: set[Process] = set()  # These children have given up their identities.
         self._new_identities = (Identity(f"{name}-{number}") for number in itertools.count(1))
         self._free_identities: list[Identity] = []
         self._orphans = Orphans()
@@ -80,7 +83,7 @@ class Supervisor:
                 if self._is_stopping and not self._children:
                     break
                 self._start_children()
-                ready = sum(child.is_ready for child in self._children)
+                ready = sum(child.is_ready for child in self._current)
                 if ready >= self._size and not self._was_ready and not was_stopping:
                     self._was_ready = True
                     on_ready()
@@ -97,12 +100,16 @@ class Supervisor:
         return self._signals_handled > 0 or self._failure is not None
 
     @property
+    def _current(self) -> list[Process]:
+        return [child for child in self._children if child not in self._replaced]
+
+    @property
     def _vacancies(self) -> int:
-        working = sum(not child.is_waiting for child in self._children)
+        working = sum(not child.is_waiting for child in self._current)
         return 0 if self._is_stopping else self._size - working
 
     def _find_trouble(self) -> str:
-        ready = sum(child.is_ready for child in self._children)
+        ready = sum(child.is_ready for child in self._current)
         if ready > 0:
             self._last_ready_at = time.monotonic()
         if self._is_stopping or ready >= self._size:
@@ -124,21 +131,26 @@ class Supervisor:
 
     def _advance_children(self) -> None:
         for child in self._children.copy():
-            was_ready = child.is_ready
+            was_ready, dropped = child.is_ready, child.dropped_lines
             code = child.advance()
+            self.dropped_lines += child.dropped_lines - dropped
             if child.is_ready and not was_ready:
                 self._failed_starts = 0
                 self.node_ids |= {child.node_id}
+            may_overlap = child.has_closed and len(self._replaced) < self._size + _MORE_EXITING
+            if (code is not None or may_overlap) and child not in self._replaced:
+                self._replaced.add(child)
+                self._free_identities.append(child.identity)
             if code is not None:
                 self._children.remove(child)
-                self._free_identities.append(child.identity)
+                self._replaced.remove(child)
                 self._note_end(child, code)
             elif child.requests:
                 self._answer(child)
 
     def _answer(self, child: Process) -> None:
         requests, child.requests = child.requests, set()
-        waiting = sum(other.is_waiting for other in self._children)
+        waiting = sum(other.is_waiting for other in self._current)
         if channel.ALONE_WAITS in requests and waiting < self._size + _MORE_WAITING:
             child.retire()
         if channel.STALLED not in requests:
@@ -202,11 +214,11 @@ class Supervisor:
     def _wait(self) -> None:
         if self._is_stopping and not self._children:
             return
-        until = min((child.deadline for child in self._children), default=math.inf)
+        timeout = min((child.time_to_deadline for child in self._children), default=math.inf)
         if self._vacancies > 0:
-            until = min(until, self._start_at)
+            timeout = min(timeout, self._start_at - time.monotonic())
         channels = (child.channel.fileno() for child in self._children if child.channel.is_open)
-        self._signals.wait(until - time.monotonic(), channels)
+        self._signals.wait(timeout, channels)
 
 
 def log_stopping(drain: float) -> None:

@@ -1,4 +1,4 @@
-#include "bindings/python/worker_service.h"
+#include "bindings/python/worker/worker_service.h"
 
 #include <memory>
 #include <string>
@@ -29,8 +29,10 @@ class WorkerService final {
   }
 
   void watch(const NodeObject& node) {
+    if (!monitor_) raise_invalid("the service is closed");
     node_ = node.node;
-    watcher_ = manager_.watch(node_->get(), daemon::ServiceManager::Extend::kStop);
+    watcher_ = manager_.watch(node_->get(), daemon::ServiceManager::Extend::kStop,
+                              [this] { return !monitor_->has_expired(); });
   }
 
   void ready(const std::string& status, bool has_store) {
@@ -41,6 +43,10 @@ class WorkerService final {
 
   void set_trouble(const std::string& text) {
     if (monitor_) monitor_->set_trouble(text);
+  }
+
+  void renew(const py::object& valid_for) {
+    if (monitor_) monitor_->renew(to_millis(valid_for, "valid_for"));
   }
 
   void stopping(const std::string& status) {
@@ -86,6 +92,7 @@ void bind_worker_service(py::module_& module) {
       .def("watch", &WorkerService::watch)
       .def("ready", &WorkerService::ready)
       .def("set_trouble", &WorkerService::set_trouble)
+      .def("renew", &WorkerService::renew)
       .def("stopping", &WorkerService::stopping)
       .def("close", &WorkerService::close);
 }

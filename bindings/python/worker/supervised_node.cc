@@ -1,5 +1,11 @@
-#include "bindings/python/supervised_node.h"
+#include "bindings/python/worker/supervised_node.h"
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <limits>
 #include <string>
@@ -7,8 +13,13 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/node.h"
+#include "bindings/python/worker/standard_streams.h"
 #include "core/base/words.h"
+#include "nodes/control/fan_out.h"
+#include "nodes/threads/thread.h"
 #include "transport/address.h"
+#include "transport/system/send_backlog.h"
 
 namespace headrace::python {
 
@@ -31,12 +42,35 @@ py::object open_supervised(const py::object& node_class, const py::dict& keyword
   return py::reinterpret_steal<py::object>(node);
 }
 
+// Tells the parent once a second that this process runs, and that the loop of `node` answers.
+void start_heartbeat(int socket, const py::object& node) {
+  static constexpr Millis kPeriod{1000}, kAnswerWithin{20'000};
+  static constexpr int kMostUnread = 8192;  // The socket of a paused parent keeps room for notices.
+  static std::atomic<int> newest = 0;
+  std::weak_ptr<CallTarget> target;
+  if (!node.is_none()) target = node.cast<const NodeObject&>().node->target();
+  const auto beat = [socket, target, number = ++newest] {
+    for (int unread = 0; number == newest; std::this_thread::sleep_for(kPeriod)) {
+      const auto answer = control::FanOut(target, kAnswerWithin).ask_and_wait(call::Hello{});
+      if (!answer && answer.error().code == Code::kTimeout) continue;
+      if (::ioctl(socket, SIOCOUTQ, &unread) == 0 && unread > kMostUnread) continue;
+      const auto line = "alive " + std::to_string(dropped_lines()) + '\n';
+      ::send(socket, line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    }
+  };
+  take(runtime::start_thread("hr-heartbeat", beat)).detach();
+}
+
 }  // namespace
 
 std::optional<runtime::Supervisor> take_supervisor() { return std::exchange(next_supervisor, {}); }
 
 void bind_supervised_node(py::module_& module) {
   module.def("_open_supervised", open_supervised);
+  module.def("_start_heartbeat", start_heartbeat);
+  module.def("_is_sending", [] {
+    return std::ranges::any_of(transport::send_backlogs(), &transport::SendBacklog::advances);
+  });
   module.def("_to_seconds", [](py::handle duration, const std::string& what) {
     const auto span = to_millis(duration, what.c_str());
     return span == Millis::max() ? std::numeric_limits<double>::infinity()

@@ -1,4 +1,4 @@
-// Opens the node of a child process of `headrace worker`. See nodes/runtime/supervisor.h.
+// The node and the heartbeats of a child of `headrace worker`. See nodes/runtime/supervisor.h.
 #pragma once
 
 #include <pybind11/pybind11.h>
