@@ -9,5 +9,6 @@ namespace headrace {
 inline constexpr Millis kWindowPeriod{100};
 inline constexpr unsigned kPatience = 2;       // periods without news before somebody asks
 inline constexpr unsigned kLanePatience = 10;  // periods with items under way and none passing
+inline constexpr unsigned kMostLaneDoublings = 6;  // of that patience, for a lane that is only slow
 
 }  // namespace headrace

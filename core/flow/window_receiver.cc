@@ -15,7 +15,7 @@ namespace headrace {
 
 Arrival WindowReceiver::on_item(const SenderKey& from, Incarnation life,
                                 const wire::ItemHead& head) {
-  Sender* sender = hear(from, life);
+  Sender* sender = hear(from, life, head.announce);
   if (sender == nullptr) return Arrival::kDropped;
   const auto id = head.id();
   const bool current = id.session == sender->account.session;
@@ -23,6 +23,9 @@ Arrival WindowReceiver::on_item(const SenderKey& from, Incarnation life,
   learn(*sender, head.announce);
   if (current && id.n <= sender->account.passed) return Arrival::kDropped;
   if (current) pass(*sender, id.n, true);
+  // With a fixed patience, an item that takes longer would be refused and sent again for ever.
+  if (!current && sender->account.probe && !std::exchange(sender->account.was_slow, true))
+    sender->doublings = std::min(sender->doublings + 1, kMostLaneDoublings);
   const bool room = occupancy_ < high();
   if (!current || !room) {
     answer(*sender);  // the list of what is held, without this item, is the refusal
@@ -35,7 +38,7 @@ Arrival WindowReceiver::on_item(const SenderKey& from, Incarnation life,
 }
 
 void WindowReceiver::on_mark(const SenderKey& from, Incarnation life, const wire::Mark& mark) {
-  Sender* sender = hear(from, life);
+  Sender* sender = hear(from, life, mark.announce);
   if (sender == nullptr) return;
   Account& account = sender->account;
   const bool current = mark.announce.session == account.session;
@@ -51,10 +54,15 @@ void WindowReceiver::on_mark(const SenderKey& from, Incarnation life, const wire
 
 void WindowReceiver::on_announce(const SenderKey& from, Incarnation life,
                                  const wire::Announce& announce) {
-  Sender* sender = hear(from, life);
+  Sender* sender = hear(from, life, announce);
   if (sender == nullptr) return;
   learn(*sender, announce);
   if (announce.query) answer(*sender);
+}
+
+void WindowReceiver::on_piece(const NodeId& node) {
+  for (auto at = senders_.lower_bound({node, {}}); at != senders_.end() && at->first.node == node; ++at)
+    at->second.account.stuck = 0;
 }
 
 void WindowReceiver::on_acknowledged(const SenderKey& from, Incarnation life,
@@ -87,6 +95,21 @@ WindowReceiver::Sender* WindowReceiver::hear(const SenderKey& from, Incarnation 
   sender->account.silent = false;
   sender->account.unanswered = 0;
   recount(*sender);
+  return sender;
+}
+
+// If the newest announcement counts less than an earlier one, the sender has forgotten this window.
+// It has then taken its items back, and the two ends start a new session.
+WindowReceiver::Sender* WindowReceiver::hear(const SenderKey& from, Incarnation life,
+                                             const wire::Announce& announce) {
+  Sender* sender = hear(from, life);
+  if (sender == nullptr || announce.number <= sender->number) return sender;
+  const Account& account = sender->account;
+  const bool counts_less = announce.sent() < account.passed || announce.burned < account.burned;
+  if (announce.session == account.session ? counts_less : account.met && !announce.session.exists()) {
+    drop_waiting(from, *sender);
+    open(*sender);
+  }
   return sender;
 }
 

@@ -65,6 +65,8 @@ class WindowReceiver final {
   Arrival on_item(const SenderKey& from, Incarnation life, const wire::ItemHead& head);
   void on_mark(const SenderKey& from, Incarnation life, const wire::Mark& mark);
   void on_announce(const SenderKey& from, Incarnation life, const wire::Announce& announce);
+  // A piece of a large payload has come from this node, so its data lane is not stalled.
+  void on_piece(const NodeId& node);
   // The owner has the outcome of `item`: it leaves the list.
   void on_acknowledged(const SenderKey& from, Incarnation life, const wire::ItemId& item);
 
@@ -138,6 +140,7 @@ class WindowReceiver final {
     bool met = false;                        // the sender has announced in this session
     bool silent = false;  // opened because it did not answer: no credit until it speaks
     bool probe = false;   // opened because its data lane stalled: no credit until a mark passes
+    bool was_slow = false;  // That lane has delivered an item after all.
 
     std::uint64_t reserve() const { return limit - burned - passed; }
     std::uint64_t under_way() const { return used > burned + passed ? used - burned - passed : 0; }
@@ -149,6 +152,7 @@ class WindowReceiver final {
     std::uint64_t number = 0;  // the highest announcement
     std::uint64_t want = 0;
     std::uint64_t weight = 1;
+    unsigned doublings = 0;    // of kLanePatience
     std::uint64_t stamp = 0;   // when it was last given credit
     std::uint64_t target = 0;  // its fair share of places, of the last refill
     std::uint64_t held = 0, finished = 0;
@@ -163,6 +167,7 @@ class WindowReceiver final {
 
   // Finds or opens the sender's account. Null: not to be heard.
   Sender* hear(const SenderKey& from, Incarnation life);
+  Sender* hear(const SenderKey& from, Incarnation life, const wire::Announce& announce);
   Sender* find(const SenderKey& key);
   void learn(Sender& sender, const wire::Announce& announce);
   static bool credible(const Account& account, const wire::Announce& announce, std::uint64_t n);

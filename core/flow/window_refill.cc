@@ -169,7 +169,7 @@ bool WindowReceiver::reclaim(Sender& sender) {
   const bool asked = account.ask > account.burned || may_waste_credit(sender);
   account.unanswered = asked ? account.unanswered + 1 : 0;
   const bool silent = account.unanswered > kPatience;
-  const bool stalled = account.stuck > kLanePatience && another_is_short(sender);
+  const bool stalled = account.stuck > (kLanePatience << sender.doublings) && another_is_short(sender);
   if (!silent && !stalled) return false;
   open(sender);
   account.silent = silent;

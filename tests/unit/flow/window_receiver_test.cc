@@ -439,3 +439,17 @@ TEST_CASE("what its sender took back leaves the list, and its place when its run
   CHECK_FALSE(pair.receiver.on_ended(kKey, pair.item(1)));  // nobody waits for it
   CHECK(pair.receiver.occupancy() == 0);
 }
+
+TEST_CASE("A receiver opens a new session for a sender that has forgotten the window") {
+  Pair pair({4, 2});
+  REQUIRE(pair.send() == Arrival::kTaken);
+  const auto before = pair.sender.session();
+  // A sender of release 0.4 learns the session from a state, but ignores the counters.
+  const auto known = GENERATE(false, true) ? before : wire::Session{};
+  pair.receiver.on_announce(kKey, 3, {.number = 100, .session = known, .want = 9});
+  pair.collect();
+  CHECK(pair.dropped.size() == 1);
+  CHECK(pair.to(kKey)->session > before);
+  CHECK(pair.to(kKey)->passed == 0);
+  CHECK(pair.to(kKey)->limit == 4);
+}
