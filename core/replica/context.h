@@ -1,6 +1,7 @@
 // Context: the state that the parts of one Replica share.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -94,6 +95,8 @@ struct Context {
   bool node_is_open = false;        // The set's node runs at this host.
   std::vector<NodeId> unreached;    // The members that do not answer probes.
   MonoTime writing_since = kNever;  // When the oldest unfinished write began.
+  // For each member, when its last answered probe was sent, or else its first probe.
+  std::map<NodeId, MonoTime> probed_at;
   // The last number given to an Append or a copy. All followers share the series: a re-added member
   // has a new FollowerProgress, and must not take a new copy for the rest of an old one.
   std::uint64_t serial = 0;

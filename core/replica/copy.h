@@ -22,7 +22,7 @@ class CopySender final {
   // Returns whether the receiver has made progress.
   bool on_progress(const CopyProgress& progress);
   // Reads and sends as much as the window allows.
-  void pump();
+  void pump(bool answers_probes);
 
   // The copy needs the entries after this one.
   Index needs() const { return replayed_; }
@@ -57,7 +57,7 @@ class CopySender final {
   std::deque<CopyPiece> pieces_;  // From progress_.written on.
   std::uint64_t sent_ = 0;
   CopyProgress progress_;
-  MonoTime progress_at_, repeat_at_;
+  MonoTime progress_at_, repeat_at_, sent_at_{};
 };
 
 class CopyReceiver final {

@@ -160,7 +160,7 @@ void FollowerProgress::pump_copy() {
     self_.note(LogCode::info("replica.copy_started"), "sending a copy to node " + member_.name);
     copy_ = std::make_unique<CopySender>(self_, member_, ++self_.serial);
   }
-  if (copy_) copy_->pump();
+  if (copy_) copy_->pump(sends_probes());
 }
 
 bool FollowerProgress::has_caught_up() const {

@@ -17,11 +17,13 @@ void Probes::tick() {
   if (now < next_timer()) return;
   due_at_ = now + kProbeEvery;
   const Config& config = self_.config();
-  std::erase_if(answered_at_, [&](const auto& one) { return config.find(one.first) == nullptr; });
+  std::erase_if(self_.probed_at,
+                [&](const auto& one) { return config.find(one.first) == nullptr; });
   self_.unreached.clear();
   for (const Member& member : config.members) {
     if (member.host == self_.options.host) continue;
-    if (now >= answered_at_.try_emplace(member.host, now).first->second + limits::kReplicaLateAfter)
+    if (now >=
+        self_.probed_at.try_emplace(member.host, now).first->second + limits::kReplicaLateAfter)
       self_.unreached.push_back(member.host);
     send(member.host, Probe::Way::kToHost);
   }
@@ -38,8 +40,9 @@ void Probes::on_probe(const NodeId& from, const Head& head, const Probe& probe) 
 
 void Probes::on_reply(const NodeId& from, const ProbeReply& reply) {
   const MonoTime sent{reply.sent};
-  const auto answered = answered_at_.find(from);
-  if (answered == answered_at_.end() || sent < answered->second || sent > self_.turn.mono) return;
+  const auto answered = self_.probed_at.find(from);
+  if (answered == self_.probed_at.end() || sent < answered->second || sent > self_.turn.mono)
+    return;
   answered->second = sent;
   self_.clocks.record(self_.turn, from, sent, reply.clock);
   if (self_.turn.mono < sent + limits::kReplicaLateAfter) std::erase(self_.unreached, from);

@@ -5,8 +5,6 @@
 // answer also carries the other host's clock. The results go into the Context.
 #pragma once
 
-#include <map>
-
 #include "core/replica/context.h"
 
 namespace headrace::replica {
@@ -25,8 +23,6 @@ class Probes final {
 
   Context& self_;
   MonoTime due_at_ = MonoTime::min();
-  // When the last answered probe was sent, or else the first probe.
-  std::map<NodeId, MonoTime> answered_at_;
 };
 
 }  // namespace headrace::replica

@@ -42,6 +42,9 @@ class ThreeHosts final {
     bool dead = false;
     bool disk_hangs = false;
     std::optional<Reason> reads_fail{};
+    Nanos time_per_byte{};  // Of the data lane from this host.
+    std::deque<std::pair<MonoTime, Send>> in_transit{};
+    std::size_t data_bytes = 0;
   };
 
   ThreeHosts() {
@@ -88,11 +91,29 @@ class ThreeHosts final {
     host.replica->open_blank(now_, {});
   }
 
+  std::vector<Send> arriving(Host& from, const std::vector<Send>& sends) const {
+    if (from.time_per_byte == Nanos{}) return sends;
+    std::vector<Send> due;
+    auto& queue = from.in_transit;
+    for (const Send& send : sends) {
+      if (send.lane == wire::Lane::kControl) {
+        due.push_back(send);
+        continue;
+      }
+      from.data_bytes += send.message.size();
+      const MonoTime start = queue.empty() ? now_.mono : queue.back().first;
+      queue.emplace_back(start + from.time_per_byte * std::ssize(send.message), send);
+    }
+    for (; !queue.empty() && queue.front().first <= now_.mono; queue.pop_front())
+      due.push_back(std::move(queue.front().second));
+    return due;
+  }
+
   void turn(std::size_t number) {
     Host& host = hosts_.at(number);
     if (host.dead) return;
     const Output output = host.replica->end_turn(now_);
-    for (const Send& send : output.sends) {
+    for (const Send& send : arriving(host, output.sends)) {
       if (send.to.low() >= hosts_.size()) continue;  // For the set's node, which does not run here.
       wire::Reader in(send.message);
       in.array(SIZE_MAX);
@@ -148,6 +169,16 @@ TEST_CASE("A row with a wrong checksum ends the sender of a copy, and never reac
   CHECK_FALSE(has_row(set[1].copy.get()));
   const auto& ending = set.primary().ending();
   CHECK((ending && ending->why == Ending::Why::kDamaged) == damaged);
+}
+
+TEST_CASE("A copy crosses a link of 2 Mbit/s once") {
+  ThreeHosts set;
+  REQUIRE(set[0].store->write(one_row(record::seal(1, Bytes(4'000'000, 'x'))), true));
+  set[0].time_per_byte = Micros{4};
+  set.add(1);
+  set.pass(Millis{16'000});
+  CHECK(has_row(set[1].store.get()));
+  CHECK(set[0].data_bytes < 4'200'000);
 }
 
 TEST_CASE("A lack of descriptors during a copy does not mark the sender as damaged") {
