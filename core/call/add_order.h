@@ -31,6 +31,7 @@ class AddOrder final {
   void open(std::uint64_t number, const Any& call, bool sent = false);
   bool empty() const { return adds_.empty(); }
   bool has(std::uint64_t number) const { return adds_.contains(number); }
+  std::uint64_t oldest() const { return adds_.begin()->first; }  // Not if empty().
   // The add that is to be sent now, if any. Call this until it returns nothing, after every input.
   std::optional<Next> next(MonoTime now);
   // These two ignore a number that is not open.
@@ -43,7 +44,7 @@ class AddOrder final {
   MonoTime repeat_at() const { return repeat_at_; }
   // The receiver may only be slow, so few adds are repeated at first, and more with each answer.
   void time_out() { go_back(kProbeBytes); }
-  void keep_waiting(MonoTime now) { repeat_at_ = now + kRepeatAfter; }
+  void keep_waiting(MonoTime now, Millis span = kRepeatAfter) { repeat_at_ = now + span; }
 
  private:
   static constexpr Millis kRepeatAfter{1'000};

@@ -10,6 +10,7 @@
 #include "core/context/peer_config.h"
 #include "core/member/membership.h"
 #include "core/schedule/declared.h"
+#include "core/turn/receipts.h"
 #include "core/turn/turn.h"
 
 namespace headrace {
@@ -31,6 +32,7 @@ struct NodeContext {
   OwnerDirectory owners{membership};
   schedule::Declared declared;
   Turn turn;
+  Receipts receipts{[this](const NodeId& node) { return node != config.id && is_live(node); }};
 
   MonoTime opened{};
   MonoTime advert_at = kNever;

@@ -57,7 +57,7 @@ Result<void> JobService::open(const Snapshot& store, job::QueueTablePtr queues) 
 
 void JobService::tick() {
   parts_.owner->tick(turn_);
-  partial_adds_.forget_silent(turn_.mono);
+  partial_adds_.forget_silent(turn_.mono, router_.payloads());
 }
 
 // --- Calls.

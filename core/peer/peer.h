@@ -70,6 +70,8 @@ class Peer final : private NodePort {
   void on_client_gone(const Now& now, BytesView client);
   void on_connection_closed(const Now& now, BytesView client);  // The control connection of a client or a leaf.
   void held_up(const Now& now, Nanos duration);
+  // The machine was suspended for this time, which `now.mono` leaves out. It counts only for the leases that this node holds.
+  void on_suspend(Nanos duration) { intake_.on_suspend(duration); }
   void set_room(bool room);  // the store takes new work
   // The replica set that this node hosts, while that set is active. The node keeps its jobs there.
   void set_hosted(const Now& now, std::optional<HostedSet> set);
@@ -77,7 +79,7 @@ class Peer final : private NodePort {
 
   // A call of this node's own program. Answered once by AnswerCall, at `deadline` at the latest; kNever: the answer
   // takes as long as the store does. Adds get an id here unless they bring one.
-  void ask(const Now& now, CallNumber number, call::Any call, MonoTime deadline);
+  void ask(const Now& now, CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind = DeadlineKind::kFixed);
   void forget_call(CallNumber number);
 
   job::ConsumerNumber add_consumer(const Now& now, job::ConsumerConfig config);

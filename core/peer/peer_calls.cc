@@ -5,10 +5,10 @@
 
 namespace headrace {
 
-void Peer::ask(const Now& now, CallNumber number, call::Any call, MonoTime deadline) {
+void Peer::ask(const Now& now, CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind) {
   at(now);
   follow_listening();
-  router_.ask(number, std::move(call), deadline);
+  router_.ask(number, std::move(call), deadline, kind);
 }
 
 void Peer::forget_call(CallNumber number) { router_.pending_calls().close_of_program(number); }

@@ -160,6 +160,7 @@ void Peer::on_node_mail(const NodeId& from, Incarnation life, wire::Kind kind, w
   } else if (!is_call_kind(kind)) {
     known_kind = on_job_mail(from, life, kind, in);
   } else {
+    if (kind == wire::Kind::kBlob) intake_.on_piece(from);
     follow_listening();
     known_kind = router_.receive_from_node(from, life, kind, in);
   }

@@ -104,6 +104,7 @@ void Peer::follow(const MemberChanged& change) {
     node_.events.forget_member(id);
     member_details_.forget(id);
     node_.owners.forget(id);
+    node_.receipts.forget(id);
     member_security_.forget(id);
     router_.on_forgotten(id);
     intake_.forget(turn_, id);
@@ -122,6 +123,7 @@ void Peer::follow(const MemberRestarted& restart) {
   node_.events.remove_member(restart.id);
   member_details_.on_restarted(restart.id);
   node_.declared.set(restart.id, {});
+  node_.receipts.forget(restart.id);
   if (engine_) engine_->on_restarted(restart);
   router_.payloads().forget(Bytes(restart.id.raw()));  // the next life numbers them anew
   if (!node_.is_live(restart.id)) return;

@@ -14,8 +14,7 @@ namespace {
 constexpr std::size_t kFieldBytes = 48;  // of a job on the wire, beside its texts, at most
 constexpr std::size_t kCallBytes = 64;   // of a call on the wire, beside its jobs, at most
 constexpr std::size_t kMessageBytes = wire::kMessageBytes - 1024 - kIdentityBytes;
-constexpr std::size_t kPartBytes =
-    4 << 20;  // arrives before it is asked for again, also over a slow link
+constexpr std::size_t kPartBytes = 4 << 20;
 constexpr std::chrono::seconds kPartSilence{30};
 
 // The size of a job's extras in memory is quick to compute, but is often several times too high.
@@ -97,6 +96,7 @@ Result<std::size_t> AddParts::take(MonoTime now, const Caller& caller, call::Add
   const auto [at, is_new] = adds_.try_emplace(key);
   Begun& add = at->second;
   if (is_new) add.holder = holder_of(caller.identity);
+  add.source = caller.kind == Caller::Kind::kClient ? caller.client : Bytes(caller.node.raw());
   add.heard = now;
   if (part.first != add.jobs.size()) return std::min<std::size_t>(add.jobs.size(), part.total - 1);
   for (auto& job : part.jobs) {
@@ -127,9 +127,12 @@ AddParts::Adds::iterator AddParts::erase(Adds::iterator add) {
   return adds_.erase(add);
 }
 
-void AddParts::forget_silent(MonoTime now) {
+void AddParts::forget_silent(MonoTime now, const LargePayloads& payloads) {
   for (auto at = adds_.begin(); at != adds_.end();) {
-    at = at->second.heard + kPartSilence <= now ? erase(at) : std::next(at);
+    const MonoTime since = now - kPartSilence;
+    const bool is_silent =
+        at->second.heard <= since && !payloads.is_arriving(at->second.source, since);
+    at = is_silent ? erase(at) : std::next(at);
   }
 }
 

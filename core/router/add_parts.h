@@ -11,6 +11,7 @@
 #include "core/base/shares.h"
 #include "core/call/calls.h"
 #include "core/router/caller.h"
+#include "core/router/large_payloads.h"
 
 namespace headrace {
 
@@ -28,13 +29,14 @@ class AddParts final {
   // Returns how many jobs of the add have arrived. Once all have arrived, they are moved into `part`.
   // Fails with kFull or kInvalid.
   Result<std::size_t> take(MonoTime now, const Caller& caller, call::AddPart& part);
-  void forget_silent(MonoTime now);
+  void forget_silent(MonoTime now, const LargePayloads& payloads);
 
  private:
   struct Begun {
     std::vector<NewJob> jobs;
     std::size_t bytes = 0;
     MonoTime heard{};
+    Bytes source{};        // As LargePayloads knows the caller.
     std::string holder{};  // See Shares.
   };
   using Adds = std::map<std::pair<Bytes, std::uint64_t>, Begun>;  // By source and call.

@@ -15,6 +15,7 @@ namespace {
 
 constexpr unsigned kPutOff = 30;      // repeats of a call
 constexpr unsigned kAskInSearch = 2;  // then an owner that is silent is passed over
+constexpr Millis kPieceWithin{3'000};
 constexpr Millis kOwnerWait{20'000};  // then it is asked again
 
 // Whether a retired store that has done the call accepts its repeat. The store knows a list of jobs
@@ -179,7 +180,7 @@ void CallRouter::send_call(Ticket ticket) {
          [&](BytesView large) {
            const auto blob = turn_.next_blob();
            wire::cut_blob(blob, large, limits::kChunkBytes, [&](Bytes piece) {
-             turn_.send(*owner, wire::Lane::kData, std::move(piece));
+             node_.receipts.send(turn_, *owner, wire::Lane::kData, std::move(piece));
            });
            return blob;
          });
@@ -192,9 +193,33 @@ void CallRouter::send_call(Ticket ticket) {
     const Bytes inner = std::exchange(message, {});
     encode(message, CallOnBehalf{std::move(*identity), inner});
   }
-  turn_.send(*owner, lane, std::move(message));
+  call.sent = node_.receipts.send(turn_, *owner, lane, std::move(message));
+  call.lane = lane;
+  ++call.copies;
   call.repeated = call.state == PendingCalls::State::kAsked;
   call.state = PendingCalls::State::kAsked;
+}
+
+bool CallRouter::may_repeat(const PendingCalls::Entry& call) {
+  return node_.receipts.may_repeat(turn_, call.asked_of, call.lane, call.sent);
+}
+
+void CallRouter::repeat_adds() {
+  call::AddOrder& adds = pending_calls_.adds();
+  if (!may_repeat(pending_calls_.at(adds.oldest())))
+    return adds.keep_waiting(turn_.mono, Receipts::kAskAgain);
+  adds.time_out();
+}
+
+// Copies that arrive and get no answer are no progress.
+bool CallRouter::makes_progress(const PendingCalls::Entry& call) const {
+  constexpr unsigned kMostCopies = 3;
+  if (call.caller.deadline_kind == DeadlineKind::kFixed || call.waits) return false;
+  if (call.state != PendingCalls::State::kAsked) return false;
+  if (call.lane == wire::Lane::kData)
+    return call.copies <= kMostCopies && node_.receipts.advances(turn_.mono, call.asked_of) &&
+           !node_.receipts.may_repeat(turn_, call.asked_of, call.lane, call.sent);
+  return payloads_.is_arriving(Bytes(call.asked_of.raw()), turn_.mono - Receipts::kStalledAfter);
 }
 
 // No answer came for a while. A large one may be on its way: asked again, the owner would send it again, and push it out
@@ -217,7 +242,7 @@ void CallRouter::ask_again(Ticket ticket) {
     return serve_here(ticket);
   const auto owner = call.to.is_zero() ? routing_.choice().chosen() : call.to;
   const bool comes =
-      owner && !call.adds && payloads_.is_arriving(Bytes(owner->raw()), turn_.mono - kAskAgain);
+      owner && !call.adds && payloads_.is_arriving(Bytes(owner->raw()), turn_.mono - kPieceWithin);
   const bool guessed = call.searched && !call.waits && !call.to.is_zero() &&
                        !has_made(call.to, job_of(*call.question)) &&
                        !routing_.is_undissolved_set(call.to);
@@ -227,6 +252,7 @@ void CallRouter::ask_again(Ticket ticket) {
                    {Code::kNotFound, "no reachable owner has job " + job_of(*call.question).hex() +
                                          "; node " + call.to.hex() + " does not answer"});
   }
+  if (!may_repeat(call)) return pending_calls_.ask_at(ticket, turn_.mono + Receipts::kAskAgain);
   if (!comes || call.put_off++ >= kPutOff) return ask_owner(ticket);
   pending_calls_.ask_at(ticket, turn_.mono + kAskAgain);
 }
@@ -237,6 +263,7 @@ void CallRouter::part_arrived(Ticket ticket, BytesView body) {
   wire::Reader in(body);
   const auto there = in.u64(jobs.size());
   if (!in.ok() || std::exchange(*call.part, there) == there) return;  // said before
+  if (there > 0) call.copies = 0;
   if (there < jobs.size()) return ask_owner(ticket);
   Added added;
   if (!call::from_bytes(in.rest(), added) || added.ids.size() != jobs.size())
@@ -246,10 +273,10 @@ void CallRouter::part_arrived(Ticket ticket, BytesView body) {
 
 void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   wire::AnswerMessage reply;
-  if (!decode(in, reply)) return;
+  const NodeId from = NodeId::from_raw(source);
+  if (!decode(in, reply) || node_.receipts.take_answer(turn_.mono, from, reply.call)) return;
   PendingCalls::Entry* call = pending_calls_.find(reply.call);
   if (call == nullptr || call->question == nullptr) return;
-  const NodeId from = NodeId::from_raw(source);
   const bool is_relayed = call->relays && call->relays->asked.contains(from);
   if (!is_relayed && from != (call->to.is_zero() ? routing_.choice().chosen() : call->to))
     return;  // of one that was asked before

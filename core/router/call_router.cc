@@ -80,8 +80,9 @@ void CallRouter::open(StorePort* store, UsedSet::Start start) {
   routing_.open(store, std::move(start));
 }
 
-void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline) {
-  begin({Caller::Kind::kProgram, number}, std::move(call), deadline);
+void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind) {
+  if (deadline == kNever) kind = DeadlineKind::kFromProgress;  // For the one that dispatch() sets.
+  begin({.call = number, .deadline_kind = kind}, std::move(call), deadline);
 }
 
 void CallRouter::ask_own(call::Any call, std::function<void(const Answer&)> then,
@@ -146,6 +147,7 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
   const auto asked = pending_calls_.repeated(caller);
   if (asked) tell_wait_cause(pending_calls_.first_part(*asked));
   if (asked && kind != call::WaitJob::kKind) return true;
+  if (!node_.receipts.may_answer_again(turn_, caller.node, caller.call)) return true;
   if (const Error* why = pending_calls_.refused(caller)) {
     reply(caller, fail(*why));
     return true;
@@ -189,7 +191,11 @@ bool CallRouter::has_room_for_adds() const {
 void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
   const auto* joined = call::joined_add(call);
   const std::size_t parts = joined != nullptr ? joined->jobs.size() : 0;
-  const auto ticket = pending_calls_.open(std::move(caller), deadline, parts);
+  const auto* wait = std::get_if<call::WaitJob>(&call);
+  const auto ticket =
+      wait != nullptr && caller.kind == Caller::Kind::kProgram
+          ? pending_calls_.open_round(turn_.mono, std::move(caller), deadline, wait->id)
+          : pending_calls_.open(std::move(caller), deadline, parts);
   auto& open = pending_calls_.at(ticket);
   pending_calls_.count_if_request(ticket, call);
   open.changes = call::changes(call);
@@ -298,10 +304,10 @@ void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const Af
   reply.call = caller.call;
   std::string text;
   Bytes hint;
+  const bool large = body && body->size() > kControlBody;
   const auto out = [&](Bytes message) {
     if (caller.kind == Caller::Kind::kClient)
       return turn_.act(SendClient{caller.client, std::move(message)}, after);
-    const bool large = body && body->size() > kControlBody;
     turn_.act(
         Send{caller.node, large ? wire::Lane::kData : wire::Lane::kControl, std::move(message)},
         after);
@@ -323,6 +329,8 @@ void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const Af
   Bytes message;
   encode(message, reply);
   out(std::move(message));
+  if (large && caller.kind == Caller::Kind::kNode)
+    node_.receipts.on_answer_sent(turn_, caller.node, caller.call, after);
 }
 
 void CallRouter::pass_on_warning(Ticket ticket, BytesView answer) {
@@ -334,9 +342,13 @@ void CallRouter::pass_on_warning(Ticket ticket, BytesView answer) {
 }
 
 void CallRouter::tick() {
-  for (const auto ticket : pending_calls_.take_overdue(turn_.mono)) overdue(ticket);
+  for (const auto ticket : pending_calls_.take_overdue(turn_.mono)) {
+    makes_progress(pending_calls_.at(ticket))
+        ? pending_calls_.set_deadline(ticket, turn_.mono + kAskAgain)
+        : overdue(ticket);
+  }
   for (const auto ticket : pending_calls_.take_to_ask(turn_.mono)) ask_again(ticket);
-  if (pending_calls_.adds().repeat_at() <= turn_.mono) pending_calls_.adds().time_out();
+  if (pending_calls_.adds().repeat_at() <= turn_.mono) repeat_adds();
   subscriptions_.drop_silent_clients();
 }
 
@@ -373,6 +385,7 @@ void CallRouter::overdue(Ticket ticket) {
   if (!call.waits) return close_call(ticket, fail(Code::kTimeout, no_answer(call)));
   const auto job = *call.waits;
   if (call.caller.kind == Caller::Kind::kProgram) {
+    if (asked) pending_calls_.end_round(turn_.mono, ticket, job);
     return close_call(ticket,
                       fail(Code::kTimeout, "job " + job.hex() + " has not finished in time"));
   }

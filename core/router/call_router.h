@@ -34,7 +34,7 @@ class CallRouter final {
 
   // --- Calls that arrive.
   // A call of the node's own program.
-  void ask(CallNumber number, call::Any call, MonoTime deadline);
+  void ask(CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind);
   // A call that the node makes for itself. Either `then` or `failed` is called, in a later turn.
   void ask_own(call::Any call, std::function<void(const Answer&)> then,
                std::function<void(const Error&)> failed = {});
@@ -135,6 +135,9 @@ class CallRouter final {
   void send_call(Ticket ticket);
   void is_away(Ticket ticket);
   void ask_again(Ticket ticket);
+  void repeat_adds();
+  bool may_repeat(const PendingCalls::Entry& call);
+  bool makes_progress(const PendingCalls::Entry& call) const;
   void part_arrived(Ticket ticket, BytesView body);
   void on_reply(wire::Reader& in, const Bytes& source);
 

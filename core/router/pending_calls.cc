@@ -95,6 +95,24 @@ bool PendingCalls::is_in_order(const Caller& caller, call::Any& call) {
 Ticket PendingCalls::open(Caller caller, MonoTime deadline, std::size_t parts) {
   const auto ticket = ++last_;
   last_ += parts;
+  return open_as(ticket, std::move(caller), deadline);
+}
+
+void PendingCalls::end_round(MonoTime now, Ticket ticket, const JobId& job) {
+  const bool all_are_old = std::exchange(round_ended_, now) + kNextRoundWithin <= now;
+  if (all_are_old || ended_rounds_.size() >= limits::kPendingCalls) ended_rounds_.clear();
+  ended_rounds_.emplace(job, std::pair(ticket, now));
+}
+
+Ticket PendingCalls::open_round(MonoTime now, Caller caller, MonoTime deadline, const JobId& job) {
+  while (const auto round = ended_rounds_.extract(job)) {
+    const auto [ticket, ended] = round.mapped();
+    if (now < ended + kNextRoundWithin) return open_as(ticket, std::move(caller), deadline);
+  }
+  return open(std::move(caller), deadline);
+}
+
+Ticket PendingCalls::open_as(Ticket ticket, Caller caller, MonoTime deadline) {
   if (caller.kind != Caller::Kind::kProgram) {
     Source& source = open_[caller.source()];
     source.calls.emplace(caller.call, ticket);

@@ -22,6 +22,7 @@
 #include "core/call/add_order.h"
 #include "core/call/calls.h"
 #include "core/router/caller.h"
+#include "core/turn/receipts.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
 #include "headrace/time.h"
@@ -80,7 +81,10 @@ class PendingCalls final {
     unsigned asked = 0;         // How often `to` has been asked in a search.
     bool repeated = false;      // The call was sent again, so an earlier copy may have been served.
     unsigned put_off = 0;       // The repeats that were postponed while a large answer arrived.
-    std::string wait_cause{};   // The last cause of delay that the answering node has reported.
+    Receipts::Stamp sent{};     // Of the last copy, and that copy's lane.
+    wire::Lane lane{};
+    unsigned copies = 0;       // How often the call, or its present part, was sent.
+    std::string wait_cause{};  // The last cause of delay that the answering node has reported.
     std::function<void(const Answer&)> then{};   // For a call that the node makes itself.
     std::function<void(const Error&)> failed{};  // The same.
   };
@@ -101,6 +105,10 @@ class PendingCalls final {
 
   // A joined add reserves the tickets after its own for its `parts` jobs.
   Ticket open(Caller caller, MonoTime deadline, std::size_t parts = 0);
+  // A program waits for a job in rounds, and the answer of another node may take longer than one
+  // round. So the next round takes over the ticket of a round that has just timed out.
+  void end_round(MonoTime now, Ticket ticket, const JobId& job);
+  Ticket open_round(MonoTime now, Caller caller, MonoTime deadline, const JobId& job);
   // If the call is a request, counts it as such until it is closed.
   void count_if_request(Ticket ticket, const call::Any& call);
   // Opens the reserved ticket of each of the add's `ids`. These calls take over the deadline.
@@ -138,10 +146,15 @@ class PendingCalls final {
   void invariants() const;
 
  private:
+  static constexpr Millis kNextRoundWithin{1'000};
   using Times = std::multimap<MonoTime, Ticket>;
   std::vector<Ticket> take(Times& times, MonoTime now, MonoTime Entry::*when);
 
+  Ticket open_as(Ticket ticket, Caller caller, MonoTime deadline);
+
   Ticket last_ = 0;
+  std::multimap<JobId, std::pair<Ticket, MonoTime>> ended_rounds_;
+  MonoTime round_ended_{};
   std::unordered_map<Ticket, Entry> calls_;
   std::unordered_map<std::uint64_t, Ticket> of_program_;  // By the number of the program's call.
   struct Source {

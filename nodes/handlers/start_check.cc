@@ -15,17 +15,28 @@ constexpr Millis kReadBacklogWithin{500};  // Jobs that were sent during a pause
 
 void Pauses::on_loop(MonoTime now, MonoTime due) {
   const MonoTime before = std::exchange(seen_at_, now);
-  if (now - due_.load(std::memory_order_relaxed) > kLoopIsLateAfter) {
-    // The pause may have begun at any time while the loop slept.
-    const auto steps = std::min(static_cast<std::size_t>((now - before) / kStep), kSteps);
-    for (std::size_t n = 0; n <= steps; ++n) ended_at_[n] = now;
-  }
+  // The pause may have begun at any time while the loop slept.
+  if (now - due_.load(std::memory_order_relaxed) > kLoopIsLateAfter) record(now, now - before);
   due_.store(due, std::memory_order_release);
 }
 
-// The loop writes `due_` last, so a pause shows in one of the two values.
+Nanos Pauses::notice_suspend(MonoTime now) {
+  const Nanos total = time_suspended(), length = total - suspended_.load();
+  if (length < kStep) return {};
+  record(now, length);
+  suspended_ = total;
+  return length;
+}
+
+void Pauses::record(MonoTime end, Nanos length) {
+  const auto steps = std::min(static_cast<std::size_t>(length / kStep), kSteps);
+  for (std::size_t n = 0; n <= steps; ++n) ended_at_[n] = end;
+}
+
+// The loop writes `ended_at_` first, so a pause shows there or in one of the other two values.
 bool Pauses::concerns(MonoTime arrived, Millis length, MonoTime now) const {
   if (now - due_.load(std::memory_order_acquire) >= length) return true;
+  if (time_suspended() - suspended_.load() >= length) return true;
   return arrived <= ended_at_[static_cast<std::size_t>(length / kStep)].load() + kReadBacklogWithin;
 }
 

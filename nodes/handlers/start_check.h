@@ -9,11 +9,12 @@
 #include <cstddef>
 #include <memory>
 
-#include "headrace/time.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
 
-// The times at which a node's loop was stalled. The loop writes them, and any thread reads them.
+// The times at which a node's loop was stalled or its machine was suspended. The loop writes them,
+// and any thread reads them.
 class Pauses final {
  public:
   static constexpr Millis kAlwaysHarmless{700};
@@ -21,6 +22,8 @@ class Pauses final {
 
   // The loop runs at `now`, and will call this again by `due`.
   void on_loop(MonoTime now, MonoTime due);
+  // Returns for how long the machine was suspended since the last call.
+  Nanos notice_suspend(MonoTime now);
 
   // Whether a pause of at least `length` (up to kNeverHarmless) affects a job that arrived then.
   bool concerns(MonoTime arrived, Millis length, MonoTime now) const;
@@ -29,6 +32,9 @@ class Pauses final {
   static constexpr Millis kStep{100};
   static constexpr std::size_t kSteps = kNeverHarmless / kStep;
 
+  void record(MonoTime end, Nanos length);
+
+  std::atomic<Nanos> suspended_{time_suspended()};
   MonoTime seen_at_{};  // Only the loop uses it.
   std::atomic<MonoTime> due_{kNever};
   // At index n: the end of the latest pause that lasted n steps or more.

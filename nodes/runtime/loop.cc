@@ -194,6 +194,7 @@ void Loop::woke_up() {
   parts_.plane.after_sleep();
   now_ = now();
   jobs_.pauses().on_loop(now_.mono, now_.mono);
+  if (const Nanos slept = jobs_.pauses().notice_suspend(now_.mono); peer_ && slept > Nanos{}) peer_->on_suspend(slept);
   if (peer_ && now_.mono > due_ && now_.mono - due_ > kHeldUp) {
     peer_->held_up(now_, now_.mono - due_);
     parts_.board.held_up(now_.mono - due_);
@@ -265,7 +266,7 @@ void Loop::begin_adds() {
   if (adders_.empty()) return;
   // With a store of its own the node always knows in the end.
   const auto deadline = parts_.setup.keeps() ? kNever : now_.mono + kOwnerAnswers;
-  peer_->ask(now_, calls_.open(std::exchange(adders_, {})), adds_.take(), deadline);
+  peer_->ask(now_, calls_.open(std::exchange(adders_, {})), adds_.take(), deadline, DeadlineKind::kFromProgress);
 }
 
 void Loop::take(Submission& call) {

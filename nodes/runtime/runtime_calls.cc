@@ -28,9 +28,9 @@ tl::unexpected<Error> interrupted_call(bool adds) {
 }
 
 // Begins it at the Peer.
-BeginCall begin(call::Any call, MonoTime deadline) {
-  return [call = std::move(call), deadline](Peer& peer, const Now& now, CallNumber number) mutable {
-    peer.ask(now, number, std::move(call), deadline);
+BeginCall begin(call::Any call, MonoTime deadline, DeadlineKind kind = DeadlineKind::kFixed) {
+  return [call = std::move(call), deadline, kind](Peer& peer, const Now& now, CallNumber number) mutable {
+    peer.ask(now, number, std::move(call), deadline, kind);
   };
 }
 
@@ -131,7 +131,8 @@ Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer
   const auto bytes = call::bytes_of(call);
   if (auto place = places_.take(bytes, kNever); !place) return place;
   const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
-  if (loop_->call({std::move(done), true, bytes, true}, begin(std::move(call), deadline))) return {};
+  if (loop_->call({std::move(done), true, bytes, true}, begin(std::move(call), deadline, DeadlineKind::kFromProgress)))
+    return {};
   places_.give_back(1, bytes);
   return node_closed();
 }

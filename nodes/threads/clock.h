@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <ctime>
 
 #include "headrace/time.h"
 
@@ -12,6 +13,18 @@ inline WallTime wall_now() {
   return std::chrono::time_point_cast<Micros>(std::chrono::system_clock::now());
 }
 inline Now now() { return {mono_now(), wall_now()}; }
+
+// Unlike mono_now(), this clock goes on while the machine is suspended.
+inline MonoTime boot_time() {
+  timespec time{};
+  ::clock_gettime(CLOCK_BOOTTIME, &time);
+  return MonoTime{std::chrono::seconds{time.tv_sec} + Nanos{time.tv_nsec}};
+}
+// The sum of the machine's suspends. A delay between the two readings can only lower the result.
+inline Nanos time_suspended() {
+  const MonoTime boot = boot_time();
+  return boot - mono_now();
+}
 
 // For waits of the standard library, which take its own clock.
 inline std::chrono::steady_clock::time_point steady(MonoTime time) {

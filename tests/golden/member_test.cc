@@ -105,7 +105,8 @@ TEST_CASE("Messages of membership have the bytes of the specification") {
 }
 
 TEST_CASE("An advert has one entry for each pattern of a consumer") {
-  job::JobIntake intake(1000);
+  Receipts receipts([](const NodeId&) { return false; });
+  job::JobIntake intake(1000, receipts);
   const job::TopicSet topics({*TopicPattern::parse("b"), *TopicPattern::parse("a.*")});
   intake.add_consumer({topics, 2, {}});
   const auto& bytes = golden("advert_topic_list_body");
@@ -114,7 +115,8 @@ TEST_CASE("An advert has one entry for each pattern of a consumer") {
 }
 
 TEST_CASE("An advert marks a consumer that can kill its runs") {
-  job::JobIntake intake(1000);
+  Receipts receipts([](const NodeId&) { return false; });
+  job::JobIntake intake(1000, receipts);
   intake.add_consumer({.topics = *TopicPattern::parse("work"), .parallel = 2, .marks = {}, .kills_work = true});
   const auto& bytes = golden("advert_can_kill_body");
   CHECK(to_hex(encode_advert({intake.adverts(), {}})) == to_hex(bytes));

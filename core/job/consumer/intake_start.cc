@@ -79,7 +79,9 @@ unsigned JobIntake::start_some(Turn& turn, Consumer& consumer) {
   unsigned started = 0;
   while (!consumer.waiting.empty() && (parallel_ == 0 || started == 0)) {
     const HeldJob& job = *consumer.waiting.front();
-    if (job.terms->alone || consumer.running >= (job.must_ask(turn.mono) ? slots : places)) break;
+    if (job.terms->alone ||
+        consumer.running >= (job.must_ask(turn.mono + suspended_) ? slots : places))
+      break;
     started += start_first(turn, consumer) ? 1U : 0U;
   }
   return started;
@@ -103,8 +105,8 @@ bool JobIntake::start_first(Turn& turn, Consumer& consumer) {
   Running& running = running_.emplace(run, Running{consumer.number, job, turn.mono}).first->second;
   if (terms.alone) lone_.push_back({run, job->token});
   if (const auto place = job->shared_place()) ++places_[*place];
-  running.asked = job->must_ask(turn.mono);
-  running.answered = terms.fenced && !running.asked ? job->granted_at() : turn.mono;
+  running.asked = job->must_ask(turn.mono + suspended_);
+  running.answered = terms.fenced && !running.asked ? job->granted_at() - suspended_ : turn.mono;
   if (running.asked) {
     watch(turn, run).asking = true;
   } else {

@@ -105,7 +105,8 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
   const auto at = watched_.find(run);
   if (at == watched_.end() || order.sent == 0) return;
   Watch& watched = at->second;
-  running.answered = std::clamp(MonoTime{Nanos{order.sent - 1}}, running.answered, turn.mono);
+  running.answered =
+      std::clamp(MonoTime{Nanos{order.sent - 1}} - suspended_, running.answered, turn.mono);
   if (order.serial > watched.noted) turn.act(JobNoted{run, watched.noted = order.serial});
   watched.stalled_since = order.stalled ? std::min(watched.stalled_since, turn.mono) : kNever;
   if (order.stalled) check_stall(turn, *running.job);
@@ -159,7 +160,7 @@ void JobIntake::report(Turn& turn, const Running& running, Watch& watched) const
     watched.report_at = std::min(watched.report_at, turn.mono + kReportAgain);
   watched.reported = turn.mono;
   Report report{job.number, job.token,
-                static_cast<std::uint64_t>(turn.mono.time_since_epoch().count()) + 1,
+                static_cast<std::uint64_t>((turn.mono + suspended_).time_since_epoch().count()) + 1,
                 watched.serial};
   if (news) report.notes = watched.notes;
   report.awaited = watched.awaited;

@@ -139,6 +139,10 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   consumer.waiting.push_back(std::move(job));
 }
 
+void JobIntake::on_piece(const NodeId& from) {
+  for (auto& [number, consumer] : consumers_) consumer.window.on_piece(from);
+}
+
 void JobIntake::on_mark(Turn&, const NodeId& from, Incarnation life, const wire::WindowId& window,
                         const wire::Mark& mark) {
   hear(from, life);
@@ -394,6 +398,12 @@ void JobIntake::tick(Turn& turn) {
 
 void JobIntake::held_up() {
   for (const auto& [run, running] : running_) keep_reporting(run);
+}
+
+void JobIntake::on_suspend(Nanos duration) {
+  suspended_ += duration;
+  for (auto& [run, running] : running_) running.answered -= duration;
+  held_up();
 }
 
 MonoTime JobIntake::next_timer() const {

@@ -64,6 +64,7 @@ struct HeldJob {
 
   MonoTime expires() const { return terms->start_within != Millis{} ? arrived + terms->start_within : kNever; }
   bool expired(MonoTime now) const { return expires() <= now; }
+  // The next two functions use the clock of reports: see JobIntake::suspended_.
   MonoTime granted_at() const { return MonoTime{Nanos{terms->granted - 1}}; }
   // Whether the job may begin only when its owner has answered a report.
   bool must_ask(MonoTime now) const {
@@ -100,8 +101,8 @@ struct KnownHome {
 class JobIntake final {
  public:
   // `parallel`: of all consumers together; 0: no limit.
-  explicit JobIntake(Incarnation self, unsigned parallel = 0, std::optional<Supervision> supervision = {})
-      : self_(self), parallel_(parallel), supervision_(std::move(supervision)) {}
+  JobIntake(Incarnation self, Receipts& receipts, unsigned parallel = 0, std::optional<Supervision> supervision = {})
+      : self_(self), parallel_(parallel), supervision_(std::move(supervision)), owners_(receipts) {}
 
   void find_contacts_by(FindContact find) { owners_.find_contacts_by(std::move(find)); }
 
@@ -132,6 +133,7 @@ class JobIntake final {
 
   // Mail of an owner. `life` is the sending node's incarnation. The payload of a job comes resolved.
   void on_item(Turn& turn, const NodeId& from, Incarnation life, const wire::JobItem& item, Bytes payload);
+  void on_piece(const NodeId& from);
   void on_mark(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& window,
                const wire::Mark& mark);
   void on_announce(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& window,
@@ -166,6 +168,8 @@ class JobIntake final {
   MonoTime next_timer() const;
   // The loop stood still: owners may have taken jobs back meanwhile.
   void held_up();
+  // The machine was suspended. The node's clock has not counted that time, but the owners' clocks have.
+  void on_suspend(Nanos duration);
 
   // For tests and checkers: unfinished jobs of a consumer, and its marks.
   std::uint64_t occupancy(ConsumerNumber number) const { return consumers_.at(number).window.occupancy(); }
@@ -303,6 +307,7 @@ class JobIntake final {
   std::map<std::string, KnownHome, std::less<>> homes_;  // by queue
   MonoTime next_period_ = kNever;
   std::map<RunId, Watch> watched_;
+  Nanos suspended_{};  // In total. The times in reports include it, so an answer from before a suspend is old.
   MonoTime next_watch_ = kNever;
   MonoTime next_begin_by_ = kNever;
   std::map<RunId, MonoTime> past_deadline_;  // The runs whose `begin_by` passed in the last turn.

@@ -13,8 +13,8 @@ constexpr Millis kFirstRepeat{500};
 constexpr unsigned kLastRepeat = 10;          // The longest pause, as a multiple of the first.
 constexpr std::size_t kControlResult = 4096;  // Larger results travel on the data lane.
 constexpr unsigned kRepeatsUntilBlocked = 4;  // 7.5 s, and more for a result of several megabytes.
-// An early repeat of a large result would push the first copy out of a slow link.
-constexpr std::size_t kSlowLink = 4 << 20;  // Bytes per second.
+// The owner acknowledges a result only after it has stored the result.
+constexpr std::size_t kSlowDisk = 4 << 20;  // Bytes per second.
 
 // A handler may have kept the job (RunningJob::hold), so its contents are left to it.
 std::shared_ptr<HeldJob> without_contents(std::shared_ptr<HeldJob> held) {
@@ -29,10 +29,11 @@ std::shared_ptr<HeldJob> without_contents(std::shared_ptr<HeldJob> held) {
   rest->id = job.id;
   rest->attempt = job.attempt;
   rest->deliveries = job.deliveries;
+  if (job.terms) rest->terms.edit().lease = job.terms->lease;
   return rest;
 }
 
-Nanos first_pause(std::size_t large) { return kFirstRepeat + Millis{large * 1000 / kSlowLink}; }
+Nanos first_pause(std::size_t large) { return kFirstRepeat + Millis{large * 1000 / kSlowDisk}; }
 
 }  // namespace
 
@@ -68,7 +69,9 @@ void OwnerExchange::on_incarnation(const NodeId& node, Incarnation life) {
   owner.life = life;
   // A large result that was on its way is lost, and its next repeat would come late.
   for (auto& [token, done] : completions_) {
-    if (done.blob == 0 || done.repeat == kNever || done.job->from.node != node) continue;
+    if (done.job->from.node != node) continue;
+    done.sent = {};
+    if (done.blob == 0 || done.repeat == kNever) continue;
     done.repeat = next_repeat_ = MonoTime{};
     done.pause = first_pause(done.result.size());
   }
@@ -116,9 +119,21 @@ void OwnerExchange::send(Turn& turn, Completion& completion) {
   const auto& owner = completion.job->from.node;
   const auto lane = completion.lane();
   wire::cut_blob(completion.blob, completion.result, limits::kChunkBytes,
-                 [&](Bytes piece) { turn.send(owner, lane, std::move(piece)); });
-  turn.send(owner, lane, completion.message);
-  completion.repeat = turn.mono + completion.pause;
+                 [&](Bytes piece) { receipts_.send(turn, owner, lane, std::move(piece)); });
+  completion.sent = receipts_.send(turn, owner, lane, completion.message);
+  // The timer of a repeat that had to wait is already running.
+  if (!std::exchange(completion.is_due, false)) set_timer(turn.mono, completion);
+}
+
+void OwnerExchange::repeat(Turn& turn, Completion& completion) {
+  if (receipts_.may_repeat(turn, completion.job->from.node, completion.lane(), completion.sent))
+    return send(turn, completion);
+  completion.is_due = true;
+  next_repeat_ = std::min(next_repeat_, turn.mono + Receipts::kAskAgain);
+}
+
+void OwnerExchange::set_timer(MonoTime now, Completion& completion) {
+  completion.repeat = now + completion.pause;
   completion.pause =
       std::min(completion.pause * 2, first_pause(completion.result.size()) * kLastRepeat);
   next_repeat_ = std::min(next_repeat_, completion.repeat);
@@ -146,13 +161,17 @@ void OwnerExchange::repeat_completions(Turn& turn) {
   next_repeat_ = kNever;
   std::vector<Completion*> due;
   for (auto& [token, completion] : completions_) {
-    if (completion.repeat <= turn.mono) due.push_back(&completion);
+    if (completion.is_due || completion.repeat <= turn.mono) due.push_back(&completion);
     if (completion.repeat > turn.mono) next_repeat_ = std::min(next_repeat_, completion.repeat);
   }
   std::sort(due.begin(), due.end(), [](auto* a, auto* b) { return a->job->token < b->job->token; });
   for (Completion* completion : due) {
-    if (completion->lane() == wire::Lane::kData) check_data_lane(turn, *completion);
-    send(turn, *completion);
+    if (completion->repeat <= turn.mono) {
+      if (completion->lane() == wire::Lane::kData) check_data_lane(turn, *completion);
+      set_timer(turn.mono, *completion);
+      completion->is_due = true;
+    }
+    repeat(turn, *completion);
   }
   for (const auto& [node, owner] : owners_) {
     if (owner.claims_due)
@@ -166,7 +185,8 @@ void OwnerExchange::check_data_lane(Turn& turn, Completion& completion) {
   if (at == owners_.end()) return;
   Owner& owner = at->second;
   const bool spoke = std::exchange(completion.owner_messages, owner.messages) != owner.messages;
-  completion.ignored = spoke ? completion.ignored + 1 : 0;
+  const bool is_only_slow = completion.is_due && receipts_.advances(turn.mono, at->first);
+  completion.ignored = spoke && !is_only_slow ? completion.ignored + 1 : 0;
   if (completion.ignored < kRepeatsUntilBlocked || std::exchange(owner.data_blocked, true)) return;
   const Contact contact = find_contact_ ? find_contact_(at->first) : Contact{at->first.hex()};
   turn.note(LogCode::warning("job.result_undelivered"),

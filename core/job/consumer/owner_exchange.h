@@ -10,6 +10,7 @@
 
 #include "core/call/activity_calls.h"
 #include "core/job/contact.h"
+#include "core/turn/receipts.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
 
@@ -32,6 +33,8 @@ class OwnerExchange final {
     bool overdue = false;  // The handler is still running.
   };
 
+  explicit OwnerExchange(Receipts& receipts) : receipts_(receipts) {}
+
   void find_contacts_by(FindContact find) { find_contact_ = std::move(find); }
   // Counts a message. Returns true if the owner has restarted, so that on_incarnation() is due.
   bool hear(const NodeId& from, Incarnation life);
@@ -48,7 +51,7 @@ class OwnerExchange final {
   void complete(Turn& turn, EndedRun run, wire::JobDone& done, Bytes&& result);
   std::optional<EndedRun> acknowledge(Turn& turn, const wire::Token& token);
   void repeat_if_small(Turn& turn, const wire::Token& token) {
-    if (Completion& done = completions_.at(token); done.blob == 0) send(turn, done);
+    if (Completion& done = completions_.at(token); done.blob == 0) repeat(turn, done);
   }
   void repeat_completions(Turn& turn);
   MonoTime next_timer() const { return next_repeat_; }
@@ -72,6 +75,8 @@ class OwnerExchange final {
     std::uint64_t blob = 0;    // The number of the large result, or 0.
     MonoTime repeat = kNever;  // kNever while another large result is on its way to the owner.
     Nanos pause{};             // The delay after the next send.
+    Receipts::Stamp sent{};
+    bool is_due = false;               // A repeat waits for the earlier copy.
     std::uint64_t owner_messages = 0;  // Owner::messages at the last repeat.
     unsigned ignored = 0;  // The repeats before which the owner sent only other messages.
 
@@ -86,11 +91,14 @@ class OwnerExchange final {
   };
 
   void send(Turn& turn, Completion& completion);
+  void repeat(Turn& turn, Completion& completion);
+  void set_timer(MonoTime now, Completion& completion);
   bool sends_large(const NodeId& to) const;
   void send_next_large(Turn& turn, const NodeId& to);
   void check_data_lane(Turn& turn, Completion& completion);
   Jobs jobs_to_claim(const NodeId& node, Jobs jobs) const;
 
+  Receipts& receipts_;
   FindContact find_contact_;
   std::unordered_map<wire::Token, Completion, TokenHash> completions_;
   std::map<NodeId, Owner> owners_;

@@ -63,6 +63,19 @@ def test_a_worker_adds_returns_and_runs_workflows_and_reads_headers(owner, join,
     assert owner.ask("[one.leaf for one in node.members() if one.name == 'other']") == [leaf]
 
 
+@pytest.mark.timeout(240)
+def test_workers_get_jobs_again_after_their_owner_has_forgotten_them(owner, join):
+    workers = {"member": join(), "leaf": join(leaf=True)}
+    for topic, worker in workers.items():
+        worker.do(f"node.consume('{topic}', lambda job: bytes(2_000_000))")
+        owner.do(f"node.jobs.add('{topic}').result(30)")
+        worker.pause()
+    wait_for(lambda: owner.ask("len(node.members())") == 1, 150, interval=1)
+    for topic, worker in workers.items():
+        worker.resume()
+        assert owner.ask(f"len(node.jobs.add('{topic}').result(30))") == 2_000_000
+
+
 def test_a_leaf_serves_the_stores_of_both_builds(builds, owner, join, tmp_path):
     other = join(data=str(tmp_path / "other"))
     with Elsewhere(builds["other"], {"join": [owner.endpoint], "leaf": True}) as leaf:

@@ -148,7 +148,8 @@ class IntakeWorld {
   };
 
   Turn now{{MonoTime{1h}, WallTime{24h * 365 * 50}}};
-  JobIntake intake{1000};
+  Receipts receipts{[](const NodeId&) { return false; }};  // No copy is ever in transit.
+  JobIntake intake{1000, receipts};
   ConsumerNumber number = 0;
   NodeId owner = NodeId::from_halves(1, 1);
   Incarnation life = kOwnerLife;

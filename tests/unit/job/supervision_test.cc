@@ -15,7 +15,8 @@ using namespace std::chrono_literals;
 // An intake with two slots, and an owner that acknowledges every outcome.
 class SupervisedIntake {
  public:
-  explicit SupervisedIntake(std::optional<Supervision> rules) : intake_(7, 0, std::move(rules)) {
+  explicit SupervisedIntake(std::optional<Supervision> rules)
+      : intake_(7, receipts_, 0, std::move(rules)) {
     number_ = intake_.add_consumer({*TopicPattern::parse("*"), 2, Marks{4, 2}});
     sender_.set_want(100);
     settle();
@@ -111,6 +112,7 @@ class SupervisedIntake {
 
   const NodeId owner_ = node_id(1);
   Turn now_{{MonoTime{1h}, WallTime{24h * 365 * 50}}};
+  Receipts receipts_{[](const NodeId&) { return false; }};
   JobIntake intake_;
   WindowSender sender_{kLife};
   ConsumerNumber number_ = 0;

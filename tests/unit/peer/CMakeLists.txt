@@ -8,5 +8,6 @@ headrace_test(unit_peer LABELS cpu ci
           topic_list_warning_test.cc activity_test.cc set_moves_test.cc set_routing_test.cc
           set_dissolution_test.cc worker_role_test.cc workflow_test.cc
           quick_jobs_test.cc lookup_test.cc protocol_level_test.cc progress_test.cc set_operations_test.cc
+          forgotten_worker_test.cc slow_link_test.cc
   ALONE settings_test.cc
   LIBRARIES headrace_core_peer)

@@ -32,7 +32,7 @@ TEST_CASE("An add in parts is stored once and whole, whichever of its messages i
   int sent = 0;
   w.loses = [&](BytesView message) {
     REQUIRE(w.stored() % 20 == 0);
-    return kind_of(message) == kind && ++sent == lost;
+    return kind_of(message) == kind && !is_receipt(message) && ++sent == lost;
   };
   w.begin(1, 20, limits::kChunkBytes + 1);
   CHECK(w.adder.answers.empty());
@@ -83,7 +83,7 @@ TEST_CASE("Parts are held up to their limit, and until their caller falls silent
   for (std::size_t i = 0; i < kFit; ++i) REQUIRE(send(i).value() == i + 1);
   CHECK(send(kFit).error().code == Code::kFull);
   CHECK(send(0).value() == 1);
-  parts.forget_silent(MonoTime{std::chrono::seconds{30}});
+  parts.forget_silent(MonoTime{std::chrono::seconds{30}}, {});
   CHECK(send(1).value() == 0);
 }
 

@@ -458,7 +458,7 @@ TEST_CASE("An owner is not asked again while a large answer comes") {
   w.settle();
   send_pieces(w, owner, bare, 20);
   CHECK(count(w, call::GetJob::kKind) == 1);
-  w.advance(2s);
+  w.advance(4s);
   CHECK(count(w, call::GetJob::kKind) > 1);
   w.loses = {};
   w.advance(2s);

@@ -18,6 +18,12 @@ wire::Kind kind_of(BytesView message) {
   return static_cast<wire::Kind>(in.u64());
 }
 
+bool is_receipt(BytesView message) {
+  wire::Reader in(message);
+  in.array(UINT32_MAX);
+  return in.u64() == wire::number(wire::Kind::kAnswer) && in.u64() >> 62 == 1;
+}
+
 TestPeer& PeerWorld::add(std::uint64_t number, bool with_store, const std::string& owner,
                          bool daemon) {
   PeerConfig config;
@@ -194,7 +200,8 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
 }
 
 bool PeerWorld::turn(TestPeer& one) {
-  if (one.peer->next_timer(now) <= now.mono) one.peer->tick(now_at(one));
+  if (one.frozen) return false;
+  if (one.peer->next_timer(now_at(one)) <= now_at(one).mono) one.peer->tick(now_at(one));
   auto output = one.peer->end_turn(now_at(one));
   bool moved = !output.commits.empty() || !output.reads.empty() || !output.actions.empty();
   for (const auto& commit : output.commits) {
@@ -216,12 +223,24 @@ bool PeerWorld::turn(TestPeer& one) {
   return moved;
 }
 
+bool PeerWorld::is_delayed(Frame& frame) {
+  if (rate > 0 && frame.due == MonoTime{}) {
+    MonoTime& busy = busy_until_[{frame.to, frame.lane}];
+    frame.due = busy = std::max(busy, now.mono) + Micros{frame.bytes.size() * 1'000'000 / rate};
+  }
+  return frame.to->frozen || frame.due > now.mono;
+}
+
 void PeerWorld::settle() {
   for (int rounds = 0;; ++rounds) {
     REQUIRE(rounds < 5000);
     bool moved = false;
     for (auto& one : peers) moved |= turn(*one);
     for (auto& mail : std::exchange(wire_, {})) {
+      if (is_delayed(mail)) {
+        wire_.push_back(std::move(mail));
+        continue;
+      }
       moved = true;
       ++frames;
       const auto keep = std::make_shared<const Bytes>(std::move(mail.bytes));
@@ -236,8 +255,12 @@ void PeerWorld::advance(Nanos duration) {
   const auto end = now.mono + duration;
   while (now.mono < end) {
     auto next = end;
-    for (auto& one : peers)
-      next = std::min(next, std::max(now.mono + Millis{1}, one->peer->next_timer(now)));
+    for (auto& one : peers) {
+      if (one->frozen) continue;
+      const MonoTime timer = std::min(end, one->peer->next_timer(now_at(*one))) + one->slept;
+      next = std::min(next, std::max(now.mono + Millis{1}, timer));
+    }
+    if (rate > 0) next = std::min(next, now.mono + Millis{20});
     now.wall += std::chrono::ceil<Micros>(next - now.mono);
     now.mono = next;
     settle();
@@ -288,7 +311,7 @@ void PeerWorld::hand_over(TestPeer& from, bool retire) {
 }
 
 void PeerWorld::finish(TestPeer& at, std::size_t i, JobEnd end) {
-  at.peer->on_job_ended(now, at.started.at(i).run, std::move(end), Millis{1});
+  at.peer->on_job_ended(now_at(at), at.started.at(i).run, std::move(end), Millis{1});
   settle();
 }
 

@@ -49,7 +49,9 @@ struct TestPeer {
   bool disk_stands_still = false, reads_stand_still = false;
   decltype(TurnOutput::reads) reads;  // that wait meanwhile
   bool cut = false;  // nothing comes in or goes out
+  bool frozen = false;  // It takes no turns, and its frames wait.
   Micros clock_ahead{0};
+  Nanos slept{0};  // Its monotonic clock has missed this time.
   IdentityPtr identity;           // What the stores verify about the connections of this leaf.
   std::map<NodeId, Bytes> routes;  // A leaf's routing ID at each store that it dials.
   CommitNumber synced = 0, told = 0;
@@ -69,7 +71,7 @@ class PeerWorld {
   // A frame of these messages from an admitted leaf, over its connections.
   void send_as_leaf(TestPeer& leaf, TestPeer& store, const std::vector<Bytes>& messages);
   // What the clocks of that node show.
-  Now now_at(const TestPeer& one) const { return {now.mono, now.wall + one.clock_ahead}; }
+  Now now_at(const TestPeer& one) const { return {now.mono - one.slept, now.wall + one.clock_ahead}; }
   // Until nothing is under way.
   void settle();
   void advance(Nanos duration);
@@ -101,6 +103,8 @@ class PeerWorld {
   Now now{MonoTime{std::chrono::hours{1}}, WallTime{std::chrono::hours{24 * 365 * 50}}};
   std::vector<std::unique_ptr<TestPeer>> peers;
   std::size_t frames = 0;
+  // Bytes per second with which each node receives each lane. 0 means no limit.
+  std::size_t rate = 0;
   std::vector<std::pair<NodeId, Bytes>> seen;  // messages on the wire and who they went to
   std::function<bool(BytesView message)> loses;  // on its way between two nodes
   std::function<void(Bytes& message)> alters;
@@ -123,7 +127,10 @@ class PeerWorld {
     wire::Lane lane;
     Bytes route{};  // Of a leaf that has sent the frame.
     IdentityPtr identity{};
+    MonoTime due{};
   };
+  bool is_delayed(Frame& frame);
+  std::map<std::pair<TestPeer*, wire::Lane>, MonoTime> busy_until_;
   std::vector<Frame> wire_;
   CallNumber last_call_ = 0;
   unsigned last_route_ = 0;
@@ -131,5 +138,6 @@ class PeerWorld {
 
 NewJob new_job(const std::string& topic = "work");
 wire::Kind kind_of(BytesView message);
+bool is_receipt(BytesView message);
 
 }  // namespace headrace

@@ -9,7 +9,7 @@ TEST_CASE("A node without a store moves from its host to the new set, and stores
   std::vector<CallNumber> calls;
   int answers = 0;
   w.loses = [&](BytesView message) {
-    return kind_of(message) == wire::Kind::kAnswer && ++answers % 3 == 0;
+    return kind_of(message) == wire::Kind::kAnswer && !is_receipt(message) && ++answers % 3 == 0;
   };
   for (int i = 0; i < 40; ++i) {
     if (i == 10) w.create();

@@ -89,6 +89,8 @@ void ConsumerMonitor::on_state(Turn& turn, const NodeId& from, Incarnation life,
   leases_.renew(turn, *window);
   std::vector<std::uint64_t> back;
   window->sender.on_state(state, back);
+  // A consumer that gets no receipts repeats no large result, but it still lists the result.
+  if (window->sender.flights() == 0 && !state.held.empty()) window->reach.on_repeated_result();
   for (const auto number : back) requeuer_.requeue(turn, number);
   const wire::WindowOver over{state.session.receiver, window->sender.over(state)};
   if (!over.items.empty())
