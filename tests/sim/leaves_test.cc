@@ -45,5 +45,17 @@ TEST_CASE("leaves that return too late after a failover are caught") {
   CHECK(caught("farm", Plant::kDialsSlowly, Check::kFarmResumes));
 }
 
+TEST_CASE("a worker that gets no job after it was forgotten is caught") {
+  CHECK(caught("absences", Plant::kKeepsOldSessions, Check::kEachWorkerWorks));
+}
+
+TEST_CASE("a worker that keeps its lease through a suspend is caught") {
+  CHECK(caught("absences", Plant::kIgnoresSuspends, Check::kLeasesEnd));
+}
+
+TEST_CASE("a result that is repeated behind its earlier copy is caught") {
+  CHECK(caught("slow-links", Plant::kProbesOvertake, Check::kNoCopies));
+}
+
 }  // namespace
 }  // namespace headrace::sim

@@ -13,7 +13,7 @@ void Network::send(MachineNumber from, MachineNumber to, wire::Lane lane, Bytes 
     return;
   }
   const auto frame = std::make_shared<const Bytes>(std::move(bytes));
-  const auto when = std::max<MonoTime>(events_.now() + delay(), way.last + Nanos{1});
+  const auto when = std::max<MonoTime>(events_.now() + delay(), way.last + Nanos{1}) + weather_.time_to_send(frame->size());
   way.last = when;
   carry(when, from, to, lane, frame);
   if (lane == wire::Lane::kControl && weather_.duplicate > 0 &&

@@ -27,6 +27,9 @@ struct Weather {
   double loss = 0;             // chance of a frame to begin a run of losses
   Nanos loss_run{Millis{20}};  // the longest
   double duplicate = 0;        // of a control frame
+  std::size_t rate = 0;        // Bytes per second of each lane and direction. 0 means no limit.
+
+  Nanos time_to_send(std::size_t bytes) const { return Nanos{rate == 0 ? 0 : bytes * 1'000'000'000 / rate}; }
 };
 
 class Network final {

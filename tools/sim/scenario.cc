@@ -128,6 +128,33 @@ Scenario stalls() {
   return s;
 }
 
+Scenario absences() {
+  Scenario s;
+  s.name = "absences";
+  s.line = "machines are paused, suspended or cut off until the others have forgotten them";
+  s.owners = 2;
+  s.owners_consume = s.through_owner = s.leaves = true;
+  s.jobs = 80;
+  s.span = std::chrono::seconds{200};
+  s.keyed = 0.4;
+  s.hanging = 0.1;
+  s.absences = 3;
+  return s;
+}
+
+Scenario slow_links() {
+  Scenario s;
+  s.name = "slow-links";
+  s.line = "large payloads and results cross links of 2 Mbit/s with a round trip of 400 ms: every job runs once";
+  s.owners = 2;
+  s.through_owner = s.leaves = s.exact = true;
+  s.jobs = 30;
+  s.span = std::chrono::seconds{40};
+  s.weather = {.delay = Millis{200}, .jitter = Millis{5}, .rate = 250'000};
+  s.huge = 0.15;
+  return s;
+}
+
 Scenario standstills() {
   Scenario s;
   s.name = "standstills";
@@ -471,7 +498,7 @@ const std::vector<Scenario>& scenarios() {
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
       queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(),
       schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes(),
-      quick_limits(), quick_queues(), standstills()});
+      quick_limits(), quick_queues(), standstills(), absences(), slow_links()});
   return all;
 }
 

@@ -79,6 +79,7 @@ struct Scenario {
   unsigned broken = 0;  // machines that can run no job, just before the last; with these, some jobs run nowhere
   unsigned consumer_kills = 0, owner_kills = 0, power_cuts = 0;
   unsigned cuts = 0, pauses = 0, hand_backs = 0, clock_jumps = 0;
+  unsigned absences = 0;     // See workload_absences.cc.
   bool standstills = false;  // see stall_faults.h
   bool workers_pause = true;  // If false, only machines with a store pause.
 };

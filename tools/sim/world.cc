@@ -176,6 +176,7 @@ Report World::run() {
   plan_changes();
   plan_operations();
   plan_faults();
+  plan_absences();
   plan_events();
   if (set_) set_->plan();
   standstills_->plan();
@@ -192,6 +193,7 @@ Report World::run() {
   if (schedules_) schedules_->stop();
   if (workflows_ && !workflows_->settle()) return report();
   settle();
+  check_each_worker();
   if (schedules_) schedules_->finish();
   if (durable_) durable_->drain();  // what the last jobs have published
   settle_records();
@@ -209,7 +211,7 @@ void World::calm() {
   trace_.line(events_.now(), "calm");
   calm_ = true;
   network_.heal_all();
-  network_.set_weather({});
+  if (scenario_.weather.rate == 0) network_.set_weather({});  // All work must end over slow links too.
   for (MachineNumber i = 0; i < machines_.size(); ++i) {
     if (gone_[i]) continue;
     machine(i).resume(true);

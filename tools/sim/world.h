@@ -102,6 +102,13 @@ class World final {
   void plan_farm();
   void await_farm(std::vector<Tag> waiting, MonoTime failed_at);
 
+  // workload_absences.cc
+  void plan_absences();
+  void be_absent(MachineNumber number);
+  void isolate(MachineNumber number, Nanos duration);
+  void check_each_worker();
+  void check_workers_of(MachineNumber store);
+
   // event_workload.cc
   Wish plan_wish(MachineNumber machine, bool counted);
   void plan_events();

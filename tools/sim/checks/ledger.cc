@@ -65,7 +65,10 @@ const char* name_of(Check check) {
                                                               "no outcome is left behind",
                                                               "only workflows raise the store's format",
                                                               "stores and leaves see each other",
-                                                              "a farm works again after a failover"};
+                                                              "a farm works again after a failover",
+                                                              "each worker gets jobs again",
+                                                              "leases end during an absence",
+                                                              "slow links carry no copies"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 

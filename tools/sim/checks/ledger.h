@@ -69,8 +69,11 @@ enum class Check : unsigned {
   kStoreFormat,     // See store_format.h.
   kLeafViews,       // See leaf_views.h.
   kFarmResumes,     // Every leaf of a farm runs a job within 15 s after the primary has failed.
+  kEachWorkerWorks,  // After the faults, each running consumer gets a job of each store.
+  kLeasesEnd,        // After a long absence, a run under an order stops even without a network.
+  kNoCopies,         // A result crosses a slow link once.
 };
-inline constexpr std::size_t kChecks = 49;
+inline constexpr std::size_t kChecks = 52;
 const char* name_of(Check check);
 
 class Ledger final {
@@ -141,6 +144,7 @@ class Ledger final {
   void reopened(MachineNumber machine);
   void out_of_touch(MachineNumber machine);
   void stands_still(MachineNumber machine);
+  void expect_leases_ended(MachineNumber machine);
 
   // Jobs change their owner: ledger_travel.cc.
   struct Travel {

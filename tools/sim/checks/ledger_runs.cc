@@ -80,6 +80,14 @@ void Ledger::stands_still(MachineNumber machine) {
   for (auto& [token, run] : runs_) run.stood_still |= run.machine == machine;
 }
 
+void Ledger::expect_leases_ended(MachineNumber machine) {
+  for (const auto& [token, run] : runs_) {
+    const auto& [owner, key] = run.key;
+    if (run.machine == machine && run.stood_still && !key.empty() && owner != ids_[machine])
+      broken(Check::kLeasesEnd, "job " + std::to_string(run.tag) + " runs on without a lease");
+  }
+}
+
 void Ledger::check_fate(const Tracked& tracked, const JobInfo& info) {
   const auto name =
       "job " + std::to_string(tracked.plan.tag) + " is " + std::string(to_string(info.state));

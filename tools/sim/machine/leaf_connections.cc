@@ -94,8 +94,12 @@ void LeafConnections::carry(const ConnectionPtr& connection, bool from_leaf, Byt
     return;
   }
   ++seen_["leaf frames"];
-  const Nanos delay = world_.network.delay();
+  Nanos delay = world_.network.delay();
   auto& transit = connection->transit(from_leaf);
+  if (const Weather& weather = world_.network.weather(); weather.rate > 0) {
+    if (!transit.empty()) delay = std::max(delay, transit.back().due - world_.events.now());
+    delay += weather.time_to_send(frame.size());
+  }
   transit.push_back({world_.events.now() + delay, std::make_shared<const Bytes>(std::move(frame))});
   if (transit.size() == 1) after(delay, connection, [=, this] { arrive(connection, from_leaf); });
 }

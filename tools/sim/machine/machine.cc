@@ -51,7 +51,7 @@ std::string Machine::named() const { return "m" + std::to_string(plan_.number); 
 Now Machine::now() const {
   const auto mono = world_.events.now();
   const auto since = std::chrono::duration_cast<Micros>(mono.time_since_epoch());
-  return {mono, kEpoch + since + (host_ != nullptr ? host_ : this)->plan_.clock_offset};
+  return {mono - suspended_, kEpoch + since + (host_ != nullptr ? host_ : this)->plan_.clock_offset};
 }
 
 // --- The process.
@@ -199,12 +199,24 @@ void Machine::pause() {
   if (tenant_ != nullptr) tenant_->paused();
 }
 
+void Machine::suspend() {
+  if (!up() || paused_) return;
+  pause();
+  process_->is_suspended = true;
+}
+
 void Machine::resume(bool told) {
   if (!paused_) return;
   world_.trace.line(world_.events.now(), named() + " goes on");
   world_.ledger.out_of_touch(plan_.number);
   paused_ = false;
-  if (told) process_->held_up += world_.events.now() - process_->paused_at;
+  const Nanos absence = world_.events.now() - process_->paused_at;
+  if (std::exchange(process_->is_suspended, false)) {
+    suspended_ += absence;
+    if (world_.plant != Plant::kIgnoresSuspends) process_->peer->on_suspend(absence);
+  } else if (told) {
+    process_->held_up += absence;
+  }
   process_->handlers.end_due_runs();
   if (tenant_ != nullptr) tenant_->resumed(told);
   wake();
@@ -339,7 +351,7 @@ void Machine::set_timer() {
   const auto next = std::min(process_->peer->next_timer(now()), event_program().plane().next_timer());
   if (next == kNever || misses_timers()) return;
   const auto number = ++process_->timer;
-  world_.events.at(next, [this, life = life_, number] {
+  world_.events.at(next + suspended_, [this, life = life_, number] {
     if (life == life_ && up() && process_->timer == number) wake();
   });
 }

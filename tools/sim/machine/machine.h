@@ -92,6 +92,9 @@ enum class Plant : std::uint8_t {
   kBlocksLeafData,        // No leaf can open a data connection.
   kEchoesLeaves,          // A leaf stops without a farewell, and its last frames arrive again and again.
   kDialsSlowly,           // Once jobs run, a leaf needs 15 s to open a connection.
+  kKeepsOldSessions,      // Neither end of a window notices that the owner has forgotten the window.
+  kIgnoresSuspends,       // A node is not told that its machine was suspended.
+  kProbesOvertake,        // The probes of Receipts take the control lane.
 };
 
 // Ways in which work stands still although all processes run: see stall_faults.h.
@@ -189,6 +192,7 @@ class Machine final {
   void kill();        // what was written stays
   void lose_power();  // what was synced stays
   void pause();
+  void suspend();          // A pause that the machine's monotonic clock does not count.
   void resume(bool told);  // whether the loop notices how long it stood still
   void set_clock(Micros by) { plan_.clock_offset += by; }
   void stop_consuming();   // for good: it hands back what has not started
@@ -334,6 +338,7 @@ class Machine final {
   std::shared_ptr<EventProgram> kept_event_program_;  // from one life of the Peer to the next
   bool paused_ = false;
   bool leaving_ = false;
+  Nanos suspended_{};  // In total.
   StandstillState standstill_;
   MonoTime last_job_mail_{};
   std::uint64_t last_job_kind_ = 0;

@@ -22,6 +22,16 @@ bool is_of_records(wire::Kind kind) {
   return kind >= wire::Kind::kSettingDigest && kind <= wire::Kind::kSettingChanges;
 }
 
+// A sender that replaces a forgotten one numbers its announcements from 2^32 on.
+bool is_from_new_sender(wire::Kind kind, wire::Reader in) {
+  wire::WindowId window;
+  wire::Announce announce;
+  if (kind != wire::Kind::kAnnounce) return false;
+  decode(in, window);
+  decode(in, announce);
+  return announce.number >> 32 != 0;
+}
+
 std::size_t index(wire::Lane lane) { return static_cast<std::size_t>(lane); }
 
 }  // namespace
@@ -68,6 +78,9 @@ void Machine::watch(const NodeId& to, BytesView message) {
   } else if (kind == wire::Kind::kJobDone) {
     wire::JobDone done;
     if (decode(in, done) && done.error.starts_with("it ran longer")) world_.ledger.run_was_late(done.token);
+    const bool is_slow = world_.network.weather().rate > 0 && (done.blob != 0 || !done.result.empty());
+    if (is_slow && !process_->results_sent.insert(done.token).second)
+      world_.ledger.broken(Check::kNoCopies, named() + " repeats a result over a link that loses nothing");
   } else if (kind == wire::Kind::kStreamRows) {
     world_.ledger.rows_sent(in);
   } else if (kind == wire::Kind::kJobDoneAck) {
@@ -83,6 +96,8 @@ void Machine::act(Send& action) {
   if (world_.plant == Plant::kSwallowsEnds && kind == wire::Kind::kJobDone) return;
   if (world_.plant == Plant::kHidesRecords && is_of_records(kind)) return;
   if (world_.plant == Plant::kEchoesLeaves && kind == wire::Kind::kLeave) return;
+  if (world_.plant == Plant::kKeepsOldSessions && is_from_new_sender(kind, in)) return;
+  if (world_.plant == Plant::kProbesOvertake && kind == call::Hello::kKind) action.lane = wire::Lane::kControl;
   if (action.to == id_) {
     watch(action.to, action.message);
     process_->own[index(action.lane)]->append(action.message);

@@ -31,12 +31,14 @@ struct Machine::Process {
   std::array<std::unique_ptr<wire::FrameBuilder>, 2> own;
   std::map<job::ConsumerNumber, Consumer> consumers;
   std::map<CallNumber, Answered> calls;
+  std::set<wire::Token> results_sent;  // Over a slow data lane.
 
   // The loop.
   std::deque<Input> inputs;
   bool turn_due = false;
   std::uint64_t timer = 0;  // the newest
   MonoTime paused_at{};
+  bool is_suspended = false;
   Nanos held_up{0};
   unsigned idle_turns = 0;
   MonoTime idle_since{};

@@ -27,6 +27,7 @@ struct JobPlan {
   unsigned fails = 0;
   JobEnd::Kind end = JobEnd::Kind::kOk;
   Nanos run_time{Millis{1}};
+  std::size_t result_bytes = 0;
   bool poison = false;  // it ends its process
   bool runs_nowhere = false;  // no worker has its program
   bool notes = false;

@@ -25,6 +25,7 @@ JobPlan World::plan_job() {
     plan.payload_bytes = 4000 + random_.below(9000);
   else
     plan.payload_bytes = random_.below(300);
+  if (scenario_.weather.rate > 0 && random_.chance(0.2)) plan.result_bytes = 1000 << random_.below(12);
   if (random_.chance(scenario_.delayed)) plan.not_before = Millis{random_.between(1, 8000)};
   if (random_.chance(scenario_.own_ids)) {
     plan.id = random_id<JobId>(random_);
