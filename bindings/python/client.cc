@@ -14,9 +14,11 @@
 #include "bindings/python/jobs/schedules.h"
 #include "bindings/python/node.h"
 #include "bindings/python/settings.h"
+#include "core/base/pinned_address.h"
 #include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
 #include "nodes/client/follow_node.h"
+#include "nodes/client/store_list.h"
 #include "transport/endpoint.h"
 
 namespace headrace::python {
@@ -31,10 +33,12 @@ std::optional<std::string> named_endpoint(const py::object& node) {
   if (const char* named = std::getenv("HEADRACE_NODE"); !given && named != nullptr) text = named;
   if (text.empty()) return std::nullopt;
   const std::string source = given ? "node: " : "$HEADRACE_NODE: ";
-  const auto nodes = client::endpoints_of({.endpoint = text});
+  std::vector<NodeId> pins;
+  const auto nodes = client::endpoints_of({.endpoint = text}, &pins);
   if (!nodes) raise_invalid(source + nodes.error().message);
   std::vector<std::string> endpoints;
-  for (const auto& one : *nodes) endpoints.push_back(one.text());
+  for (const auto& one : *nodes)
+    endpoints.push_back(PinnedAddress{pins[endpoints.size()], one.text()}.text());
   return client::join_endpoints(endpoints);
 }
 
@@ -54,7 +58,20 @@ std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object
   return std::make_shared<OpenClient>(std::move(options), !named);
 }
 
-py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
+client::StoreList store_list_of(const py::object& node, const py::object& cluster) {
+  const auto named = named_endpoint(node);
+  const auto endpoint = named.value_or(std::string(kDefaultEndpoint));
+  if (!named)
+    client::warn_of_another_users_node(take(transport::Endpoint::parse(endpoint)), "--node");
+  return {endpoint, text_or_empty(cluster, "cluster")};
+}
+
+py::object stores_of(const NodeObject& node, const std::string& seeds) {
+  const auto stores = client::pinned_stores(node.node->get().members(), seeds);
+  return from_value(Value::Array(stores.begin(), stores.end()));
+}
+
+py::dict keywords_to_join(client::StoreList& stores, const py::kwargs& given) {
   const auto option = [&](const char* name) { return given.attr("get")(name); };
   const auto is_set = [&](const char* name) { return static_cast<bool>(py::bool_(option(name))); };
   NodeOptions options;
@@ -69,11 +86,7 @@ py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
   options.migrate = is_set("migrate");
   options.is_private = is_set("private");
   options.leaf = is_set("leaf");
-  const auto named = named_endpoint(node);
-  const auto endpoint = named.value_or(std::string(kDefaultEndpoint));
-  if (!named)
-    client::warn_of_another_users_node(take(transport::Endpoint::parse(endpoint)), "--node");
-  const auto joining = waiting([&] { return options_to_join(endpoint, options); });
+  const auto joining = waiting([&] { return stores.join(options); });
 
   py::dict keywords = given.attr("copy")();
   keywords["cluster"] = from_text(joining.cluster);
@@ -136,7 +149,12 @@ void bind_client(py::module_& module) {
   bind_host_methods(client);
   bind_client_publish(client);
   bind_client_subscribe(client);
-  module.def("_open_client", open_client).def("_options_to_join", keywords_to_join);
+  module.def("_open_client", open_client).def("_pinned_stores", stores_of);
+  py::class_<client::StoreList>(module, "_StoreList")
+      .def(py::init(&store_list_of))
+      .def_property_readonly("seeds", &client::StoreList::seeds)
+      .def("options_to_join", keywords_to_join)
+      .def("save", [](client::StoreList& self, NodeObject& node) { self.save(node.node->get()); });
   module.def("_recommend_leaf", leaf_advice);
 }
 

@@ -1,4 +1,4 @@
-// The class Client, and the functions _open_client and _options_to_join.
+// The class Client, _open_client, and what a worker needs to join a node.
 #pragma once
 
 #include <pybind11/pybind11.h>

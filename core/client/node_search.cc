@@ -62,18 +62,31 @@ std::optional<Greeting> NodeSearch::greeting_in(BytesView frame) {
 void NodeSearch::record(MonoTime now, std::size_t attempt, Result<Greeting> outcome) {
   if (over_) return;
   const auto fit = [this](const Greeting& node) { return plan_.rule.fit(node); };
+  const auto is_named = [this](std::size_t endpoint) { return pin_at(endpoint).is_zero(); };
+  const auto rank = [&](std::size_t endpoint, const Greeting& node) {
+    return std::pair(is_named(endpoint) && fit(node) != OwnerRule::Fit::kRefused, fit(node));
+  };
+  const std::size_t at = plan_.order[attempt];
+  if (is_named(at)) ++named_ended_;
   if (!outcome) {
     failures_[attempt] = outcome.error();
+  } else if (!is_named(at) && outcome->id != pin_at(at)) {
+    failures_[attempt] = {Code::kNotFound, "another node has this address now"};
   } else if (!plan_.cluster.empty() && outcome->cluster != plan_.cluster) {
     failures_[attempt] = {Code::kForbidden, "the node belongs to cluster '" + outcome->cluster +
                                                 "', not '" + plan_.cluster + "'"};
-  } else if (!found_ || fit(*outcome) > fit(found_->greeting)) {
+  } else if (!found_ || rank(at, *outcome) > rank(found_->endpoint, found_->greeting)) {
     const bool set_exists = outcome->outside_set || fit(*outcome) == OwnerRule::Fit::kRefused;
     settle_at_ = std::min(deadline(), now + (set_exists ? kWaitForSet : kLookForSet));
     found_ = FoundNode{plan_.order[attempt], std::move(*outcome)};
   }
-  over_ = ++ended_ == plan_.order.size() ||
-          (found_ && fit(found_->greeting) == OwnerRule::Fit::kPreferred);
+  over_ = ++ended_ == plan_.order.size();
+  if (over_ || !found_) return;
+  const auto [named, best] = rank(found_->endpoint, found_->greeting);
+  const bool preferred = best == OwnerRule::Fit::kPreferred;
+  const bool only_pins_left =
+      std::cmp_equal(named_ended_, std::ranges::count_if(plan_.order, is_named));
+  over_ = only_pins_left ? named || preferred : named && preferred;
 }
 
 Result<FoundNode> NodeSearch::result() const {

@@ -26,6 +26,9 @@ struct SearchPlan {
   Millis timeout;                      // For the whole search.
   OwnerRule rule;
   std::uint64_t revocations = 0;  // As in call::Hello.
+  // For each endpoint, the only node that counts there, or zero. May be empty. The user has not
+  // named a pinned endpoint, so any usable node at another endpoint is better.
+  std::vector<NodeId> pins{};
 };
 
 struct FoundNode {
@@ -58,10 +61,15 @@ class NodeSearch final {
   Result<FoundNode> result() const;
 
  private:
+  NodeId pin_at(std::size_t endpoint) const {
+    return endpoint < plan_.pins.size() ? plan_.pins[endpoint] : NodeId{};
+  }
+
   SearchPlan plan_;
   MonoTime began_;
   std::vector<std::optional<Error>> failures_;  // By attempt.
   std::size_t ended_ = 0;                       // The number of recorded attempts.
+  std::size_t named_ended_ = 0;                 // The recorded attempts without a pin.
   std::optional<FoundNode> found_;
   MonoTime settle_at_ = kNever;
   bool over_ = false;

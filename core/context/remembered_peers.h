@@ -23,6 +23,7 @@ class RememberedPeers final {
   static RememberedPeers read(const Snapshot& store);
 
   const std::vector<std::string>& endpoints() const { return endpoints_; }
+  const std::map<NodeId, std::string>& stores() const { return stores_; }
   void update(const NodeId& self, const Membership& membership, const SharedSettings& settings);
   void write(WriteBatch& batch) const;
 

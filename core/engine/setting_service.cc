@@ -61,6 +61,14 @@ Result<void> SettingService::open(const Snapshot& store) {
                    " cluster settings could not be read and were moved to quarantine; other nodes "
                    "still have them");
   }
+  const auto tell_membership = [this] {
+    std::set<NodeId> stores;
+    for (const auto& [id, by_itself] : settings_.retired()) stores.insert(id);
+    node_.membership.set_retired(std::move(stores));
+  };
+  parts_.records.subscribe([](std::string_view name) { return name.starts_with(kStoreNames); },
+                           tell_membership);
+  tell_membership();
   return {};
 }
 
@@ -77,6 +85,10 @@ void SettingService::review(bool can_send) {
     settings_.set_discovery({can_send, members_known, node_.membership.silent_seeds()});
   }
   settings_.review(turn_.mono);
+  // The silent seeds may be the stores that have retired.
+  if (!node_.membership.ready() && settings_.up_to_date() && !settings_.retired().empty() &&
+      (!settings_.knows_keepers() || node_.membership.has_view()))
+    node_.membership.stop_waiting_for_seeds();
   for (auto& note : settings_.take_notes()) {
     // A superseded store waits for no other store.
     if (!parts_.generation.is_superseded()) turn_.act(std::move(note));

@@ -12,6 +12,8 @@ namespace {
 constexpr unsigned kRememberedTries = 8;  // then, once others are known, the address is given up
 constexpr unsigned kTriesUntilLogged = 5;  // about six seconds
 constexpr std::size_t kDialledLately = 1'024;
+constexpr std::size_t kMissingAtOnce = 8;
+constexpr std::chrono::seconds kGreetMissingEvery{30};
 
 }  // namespace
 
@@ -44,16 +46,18 @@ void Joiner::start() {
     }
   }
   reconnect_at_ = shared_.now + shared_.jittered(shared_.profile.reconnect_interval);
+  greet_missing_at_ = shared_.now + kGreetMissingEvery;
 }
 
-std::uint64_t Joiner::say_hello(const std::string& endpoint, const MemberRecord* expected) {
+std::uint64_t Joiner::say_hello(const std::string& endpoint, const MemberRecord* expected,
+                                NodeId to) {
   wire::Hello hello;
   hello.round = ++last_round_;
   hello.self = shared_.alive_update(shared_.self());
   if (expected != nullptr && expected->state != MemberState::kAlive) {
     hello.belief = shared_.state_update(*expected);
   }
-  shared_.send(NodeId{}, endpoint, hello);
+  shared_.send(to, endpoint, hello);
   return hello.round;
 }
 
@@ -100,6 +104,32 @@ void Joiner::tick() {
     });
   }
   if (reconnect_at_ <= shared_.now) reconnect();
+  if (greet_missing_at_ <= shared_.now) greet_missing();
+}
+
+// These hellos name their receiver, because another cluster may have the address by now.
+void Joiner::greet_missing() {
+  greet_missing_at_ = shared_.now + kGreetMissingEvery;
+  std::erase_if(missing_, [this](const PinnedAddress& one) {
+    const MemberRecord* member = shared_.table.find(one.node);
+    return (member != nullptr && member->live()) || shared_.retired.contains(one.node);
+  });
+  for (auto left = std::min(missing_.size(), kMissingAtOnce); left > 0; --left) {
+    const auto& [id, endpoint] = missing_[missing_greeted_++ % missing_.size()];
+    const MemberRecord* member = shared_.table.find(id);
+    const bool is_redialled =
+        member != nullptr && member->state == MemberState::kDead && member->about().has_store;
+    // In a large cluster, a few members are enough.
+    if (!is_redialled && shared_.random.below(shared_.table.live()) < kMissingAtOnce)
+      say_hello(endpoint, member, id);
+  }
+}
+
+void Joiner::look_for(NodeId node, const std::string& endpoint) {
+  if (missing_.empty()) greet_missing_at_ = shared_.now + kGreetMissingEvery;
+  std::erase_if(missing_, [&](const PinnedAddress& one) { return one.node == node; });
+  if (missing_.size() == limits::kRememberedStores) missing_.erase(missing_.begin());
+  missing_.push_back({node, endpoint});
 }
 
 // With probability dead/live, so that a cluster dials each of its dead about once an interval,
@@ -154,6 +184,12 @@ void Joiner::synced(NodeId with) {
 }
 
 void Joiner::lost(NodeId member) {
+  // A member without a store returns through the stores, unless the cluster has none.
+  const auto has_store = [](const MemberRecord& one) { return one.about().has_store; };
+  const MemberRecord& gone = *shared_.table.find(member);
+  if (has_store(gone) ||
+      (gone.state == MemberState::kDead && std::ranges::none_of(shared_.table.all(), has_store)))
+    look_for(member, gone.about().control_endpoint);
   for (auto& contact : contacts_) {
     if (contact.id != member) continue;
     contact.attempts = 0;
@@ -199,6 +235,7 @@ bool Joiner::settled() const {
 MonoTime Joiner::next() const {
   MonoTime next = kNever;
   if (shared_.table.all().size() > shared_.table.live()) next = reconnect_at_;
+  if (!missing_.empty()) next = std::min(next, greet_missing_at_);
   for (const auto& contact : contacts_) next = std::min(next, contact.next_at);
   return next;
 }

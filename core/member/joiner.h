@@ -1,5 +1,6 @@
 // Who to say hello to: seeds and remembered peers until they answer and again when they are lost,
 // dead members now and then, and whoever is heard of but not known. Never gives up on a seed.
+// A lost store is also greeted after the table of members has dropped it, until it is retired.
 #pragma once
 
 #include <map>
@@ -7,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/pinned_address.h"
 #include "core/member/shared.h"
 
 namespace headrace {
@@ -32,6 +34,7 @@ class Joiner final {
   void refused(std::uint64_t round, const std::string& reason, NodeId member = {});
   void synced(NodeId with);
   void lost(NodeId member);
+  void look_for(NodeId node, const std::string& endpoint);
 
   // Who answered last there; zero: nobody did, or it is no address that was given.
   NodeId met_at(const std::string& endpoint) const;
@@ -65,16 +68,22 @@ class Joiner final {
     MonoTime next_at = kNever;  // kNever while it is a live member
   };
 
-  std::uint64_t say_hello(const std::string& endpoint, const MemberRecord* expected);
+  // Unless `to` is zero, any other node at the endpoint ignores the hello.
+  std::uint64_t say_hello(const std::string& endpoint, const MemberRecord* expected,
+                          NodeId to = {});
   void dial(Contact& contact);
   void log_failure(Contact& contact, LogCode code, const std::string& why);
   void reconnect();
+  void greet_missing();
 
   Shared& shared_;
   std::uint64_t last_round_;
   std::vector<Contact> contacts_;
   std::map<std::string, MonoTime> dialled_;  // by hello(), lately
   MonoTime reconnect_at_ = kNever;
+  std::vector<PinnedAddress> missing_;  // In the order of their loss.
+  std::size_t missing_greeted_ = 0;
+  MonoTime greet_missing_at_{};
   std::string last_refusal_;  // As logged for an address that was not given.
 };
 

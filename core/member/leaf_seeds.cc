@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/pinned_address.h"
 #include "core/base/utf8.h"
 
 namespace headrace {
@@ -15,6 +16,7 @@ constexpr std::uint64_t kTicksPerLostSeed = 5;
 
 LeafSeeds::LeafSeeds(Shared& shared, const std::vector<std::string>& endpoints) : shared_(shared) {
   for (const std::string& endpoint : endpoints) {
+    if (!PinnedAddress::split(endpoint).node.is_zero()) continue;
     if (std::ranges::find(seeds_, endpoint, &Seed::endpoint) == seeds_.end())
       seeds_.push_back({endpoint, shared.first_number()});
   }
@@ -82,7 +84,7 @@ bool LeafSeeds::includes(const NodeId& node) const {
 
 NodeId LeafSeeds::met_at(const std::string& endpoint) const {
   const auto seed = std::ranges::find(seeds_, endpoint, &Seed::endpoint);
-  return seed == seeds_.end() ? NodeId{} : seed->id;
+  return seed == seeds_.end() ? PinnedAddress::split(endpoint).node : seed->id;
 }
 
 std::vector<std::string> LeafSeeds::silent() const {

@@ -59,6 +59,8 @@ class Membership final {
   // Before start(): a live member that is known beforehand, kept in MembershipOptions::lives. Nobody
   // is told. For a world that begins with a cluster that has long been formed.
   void know(const LifeRef& life);
+  // Before start(): a store of an earlier start. It is greeted until it is live or retired.
+  void look_for(NodeId store, const std::string& endpoint) { joiner_.look_for(store, endpoint); }
   // Once, first. Dials seeds and remembered peers.
   void start(MonoTime now);
 
@@ -96,6 +98,11 @@ class Membership final {
   void set_generation(MonoTime now, std::uint64_t generation);
   // Another store is known in this generation. A node that states a lower one is refused.
   void know_generation(NodeId store, std::uint64_t generation) { generations_.raise(store, generation); }
+
+  // The stores that have retired or were forgotten.
+  void set_retired(std::set<NodeId> stores) { shared_.retired = std::move(stores); }
+  const std::set<NodeId>& retired() const { return shared_.retired; }
+  void stop_waiting_for_seeds() { ready_ = true; }
 
   // This node's public statement, at most limits::kAdvertBytes. The same bytes again change
   // nothing.

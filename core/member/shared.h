@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -39,6 +40,7 @@ struct Shared {
   MemberTable table;
   BroadcastQueue gossip;
   Suspicions suspicions;
+  std::set<NodeId> retired;  // Stores that have retired or were forgotten. Only a store knows them.
   std::vector<MemberOutput> outputs;
 
   const MemberRecord& self() const { return table.all().front(); }  // added first, never removed

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "core/base/pinned_address.h"
 #include "core/base/utf8.h"
 #include "headrace/limits/membership.h"
 
@@ -19,8 +20,13 @@ constexpr std::chrono::seconds kWarnOfStoreAfter{10};
 constexpr std::chrono::seconds kWaitForOtherStore{2};
 
 // A crashed store is dialled for the first few of so many ticks, while other stores are alive.
-constexpr std::uint64_t kTicksPerProbe = 20;
-constexpr std::uint64_t kTicksOfProbe = 4;
+constexpr std::uint64_t kTicksPerProbe = 30;
+constexpr std::uint64_t kTicksOfProbe = 12;  // A secure connection takes nine round trips.
+// All absent stores also take turns at a probe that is long enough for an overloaded store.
+constexpr std::uint64_t kTicksOfLongProbe = 45;
+
+// The leaf has only the ID and the control endpoint of such a store.
+bool is_only_pinned(const MemberRecord& record) { return record.life->incarnation == 0; }
 
 MonoTime now_plus_up_to(Shared& shared, Millis most) {
   return most == Millis{0} ? shared.now
@@ -46,10 +52,23 @@ StoreLinks::StoreLinks(Shared& shared, const std::vector<std::string>& seeds, By
     : shared_(shared),
       key_(std::move(key)),
       seeds_(shared, seeds),
-      last_token_(shared.first_number()) {}
+      last_token_(shared.first_number()) {
+  for (const std::string& seed : seeds) {
+    const auto [id, address] = PinnedAddress::split(seed);
+    if (id.is_zero() || shared.table.find(id) != nullptr) continue;
+    auto about = std::make_shared<wire::Description>();
+    about->name = id.hex();
+    about->control_endpoint = address;
+    about->has_store = true;
+    add({{wire::UpdateKind::kAlive, id, {}, {}, 0, std::move(about)}, wire::UpdateKind::kDead}, {});
+  }
+}
 
 void StoreLinks::start(MonoTime now) {
+  for (const MemberRecord& record : shared_.table.all())
+    shared_.table.change(record, [now](MemberRecord& changed) { changed.since = now; });
   seeds_.ping();
+  review();
   ping_at_ = now + shared_.jittered(shared_.profile.leaf_ping_interval);
 }
 
@@ -58,9 +77,12 @@ void StoreLinks::receive(MonoTime now, const NodeId& from, Incarnation life,
   if (ping_at_ == kNever || from == shared_.self_id) return;
   shared_.now = now;
   if (const auto* view = std::get_if<wire::LeafView>(&message)) {
+    if (!is_of_own_cluster(*view) && !seeds_.includes(from)) return void(unproven_ = {from, *view});
     on_view(from, life, *view);
   } else if (const auto* ack = std::get_if<wire::LeafAck>(&message)) {
     if (!seeds_.on_ack(from, *ack)) on_ack(from, life, *ack);
+    if (unproven_.first == from && seeds_.includes(from))
+      on_view(from, life, std::exchange(unproven_, {}).second);
   } else if (std::holds_alternative<wire::Leave>(message)) {
     const MemberRecord* record = shared_.table.find(from);
     if (record == nullptr || record->life->incarnation != life) return;
@@ -93,7 +115,11 @@ void StoreLinks::on_ack(const NodeId& from, Incarnation life, const wire::LeafAc
   if (life != record->life->incarnation) {
     // A restored store may have a lower incarnation than its dead original. Members would make it
     // restart above that number, but a leaf's word does not count, so the leaf starts afresh.
-    if (life < record->life->incarnation && !record->live()) forget(from);
+    if (life < record->life->incarnation && !record->live()) {
+      const wire::Update pinned{wire::UpdateKind::kAlive, from, {}, {}, 0, record->life->about};
+      forget(from);
+      add({pinned}, shared_.now);
+    }
     return;
   }
   Store& store = stores_.at(from);
@@ -122,10 +148,22 @@ void StoreLinks::on_ack(const NodeId& from, Incarnation life, const wire::LeafAc
 
 // --- What the cluster reports.
 
+// Another cluster with the same name may have taken over the address of an absent store.
+bool StoreLinks::is_of_own_cluster(const wire::LeafView& view) const {
+  const auto is_known = [this](const NodeId& id) { return stores_.contains(id); };
+  return std::ranges::any_of(view.retired, is_known) ||
+         std::ranges::any_of(view.stores, is_known, [](const auto& one) { return one.self.id; });
+}
+
 void StoreLinks::on_view(const NodeId& from, Incarnation life, const wire::LeafView& view) {
   const auto spread = ready_ ? static_cast<std::int64_t>(view.spread_ms) : 0;
   const MonoTime dial_from = now_plus_up_to(shared_, Millis{spread});
-  for (const wire::ViewedStore& store : view.stores) learn(store, dial_from);
+  for (const wire::ViewedStore& store : view.stores) {
+    if (std::ranges::count(view.retired, store.self.id) == 0) learn(store, dial_from);
+  }
+  for (const NodeId& id : view.retired) {
+    if (const auto at = stores_.find(id); at != stores_.end()) at->second.is_retired = true;
+  }
   const MemberRecord* sender = shared_.table.find(from);
   if (sender != nullptr && sender->life->incarnation == life) stores_.at(from).view = view.version;
 }
@@ -190,6 +228,7 @@ void StoreLinks::follow(const MemberRecord& record, const wire::ViewedStore& tol
     set_state(record, record.live() ? MemberState::kSuspect : MemberState::kDead);
   }
   store.reported = state_of(told.state);
+  if (store.reported == MemberState::kAlive) store.is_retired = false;
   if (store.reported == MemberState::kLeft) set_state(record, MemberState::kLeft);
   if (was_dialled && (restarted || moved))
     shared_.now < store.dial_from ? hang_up(self.id) : dial(self.id);
@@ -199,6 +238,27 @@ void StoreLinks::forget(const NodeId& id) {
   const MemberState state = shared_.table.find(id)->state;
   shared_.outputs.emplace_back(MemberChanged{id, state, state, MemberChanged::What::kForgotten});
   shared_.table.remove(stores_.extract(id).key());
+}
+
+void StoreLinks::forget_unneeded() {
+  std::vector<NodeId> gone;
+  std::vector<std::pair<MonoTime, NodeId>> old;
+  for (const MemberRecord& record : shared_.table.all()) {
+    const auto absent = shared_.now - record.since;
+    if (record.live() || absent < shared_.profile.dead_kept_storeless) continue;
+    Store& store = stores_.at(record.id());
+    if (store.is_retired) gone.push_back(record.id());
+    if (absent < shared_.profile.dead_kept) continue;
+    old.emplace_back(record.since, record.id());
+    if (shared_.now - store.heard_at < shared_.profile.dead_kept) continue;
+    // The rest of the node abandons the store's jobs and links, and review() dials again.
+    store.heard_at = shared_.now;
+    store.token = 0;
+    shared_.outputs.emplace_back(
+        MemberChanged{record.id(), record.state, record.state, MemberChanged::What::kForgotten});
+  }
+  if (gone.empty() && old.size() > limits::kRememberedStores) forget(std::ranges::min(old).second);
+  for (const NodeId& id : gone) forget(id);
 }
 
 void StoreLinks::set_state(const MemberRecord& record, MemberState state) {
@@ -214,15 +274,20 @@ void StoreLinks::set_state(const MemberRecord& record, MemberState state) {
 
 // A store that is reported dead is tried now and then. It may return where no other store notices
 // it, or a false report may have ended with its author before the store could refute it.
-// A store that has left is dialled only while no other store could announce its return.
+// A store that has left or has been away for a day is tried rarely, while other stores could
+// announce its return.
 bool StoreLinks::should_dial(const MemberRecord& record) const {
   const Store& store = stores_.at(record.id());
   if (is_known_to_lack(store.level, Feature::kLeaves) || shared_.now < store.dial_from)
     return false;
-  if (record.live() || store.reported <= MemberState::kSuspect) return true;
+  if (record.live() || store.is_retired) return record.live();
+  if (store.reported <= MemberState::kSuspect) return true;
+  if (ticks_ / kTicksOfLongProbe % shared_.table.all().size() == shared_.table.place(record))
+    return true;
   const bool is_alone = shared_.table.live() == 1;
   if (store.reported == MemberState::kLeft) return store.was_connected && is_alone;
-  return is_alone || ticks_ % kTicksPerProbe < kTicksOfProbe;
+  const bool is_recent = shared_.now - record.since < shared_.profile.dead_kept;
+  return is_alone || (is_recent && ticks_ % kTicksPerProbe < kTicksOfProbe);
 }
 
 void StoreLinks::review() {
@@ -243,6 +308,7 @@ void StoreLinks::dial(const NodeId& id) {
   Store& store = stores_.at(id);
   store.token = ++last_token_;
   store.redial_at = shared_.now + shared_.jittered(kRedialStoreAfter);
+  if (is_only_pinned(*shared_.table.find(id))) return ping(id, wire::Lane::kControl);
   shared_.outputs.emplace_back(DialStore{id});
   greet(id);
   ping(id, wire::Lane::kData);  // Opens the second connection at the same time as the first.
@@ -266,7 +332,12 @@ void StoreLinks::ping(const NodeId& id, wire::Lane lane) {
       store.token, static_cast<std::uint64_t>(Nanos(shared_.now.time_since_epoch()).count()),
       store.view, static_cast<std::uint64_t>(std::chrono::ceil<Micros>(store.round_trip).count()),
       shared_.wall_time().value_or(WallTime{})};
-  shared_.outputs.emplace_back(SendOverLink{id, lane, wire::encode_leaf(message)});
+  if (const MemberRecord& record = *shared_.table.find(id); !is_only_pinned(record)) {
+    shared_.outputs.emplace_back(SendOverLink{id, lane, wire::encode_leaf(message)});
+  } else if (lane == wire::Lane::kControl) {
+    shared_.outputs.emplace_back(
+        SendMember{{}, record.about().control_endpoint, wire::encode_leaf(message)});
+  }
 }
 
 void StoreLinks::set_advert(Bytes advert) {
@@ -293,21 +364,17 @@ void StoreLinks::tick(MonoTime now) {
   if (now < ping_at_) return now < review_at_ ? void() : review();
   ping_at_ = next_ping(shared_);
   const bool data_too = ++ticks_ % kTicksPerDataPing == 0;
-  std::vector<NodeId> old;
   for (const auto& [id, store] : stores_) {
     const MemberRecord& record = *shared_.table.find(id);
     judge(record);
-    if (!record.live() && now - record.since >= shared_.profile.dead_kept &&
-        (store.reported > MemberState::kSuspect || store.was_connected)) {
-      old.push_back(id);
-    } else if (store.token != 0 && !record.live() && now >= store.redial_at) {
+    if (store.token != 0 && !record.live() && now >= store.redial_at) {
       hang_up(id);  // review() dials again.
     } else if (store.token != 0) {
       ping(id, wire::Lane::kControl);
       if (data_too) ping(id, wire::Lane::kData);
     }
   }
-  for (const NodeId& id : old) forget(id);
+  forget_unneeded();
   seeds_.tick();
   review();
 }

@@ -3,6 +3,7 @@
 // A leaf asks its seeds where the stores are, dials each store and greets it. The member table then
 // holds only the leaf and the stores. A store is alive there while it answers and has admitted the
 // leaf. What other nodes report about a store decides only whether the leaf dials that store.
+// The leaf keeps trying each store until the cluster reports that the store has retired.
 //
 // Part of a Membership, and called by its thread. One timer serves all seeds and stores, so an idle
 // leaf wakes once in each Profile::leaf_ping_interval.
@@ -22,7 +23,7 @@ namespace headrace {
 
 class StoreLinks final {
  public:
-  // `key` is the leaf's own public key.
+  // `key` is the leaf's own public key. A pinned address among `seeds` names a known store.
   StoreLinks(Shared& shared, const std::vector<std::string>& seeds, Bytes key);
 
   void start(MonoTime now);
@@ -53,6 +54,7 @@ class StoreLinks final {
     MonoTime heard_at{};     // The last sign that the store is alive and has admitted the leaf.
     bool was_connected = false;
     bool has_answered = false;
+    bool is_retired = false;
     std::string warning{};  // As last logged.
 
     // The present connections. The token is 0 while the store is not dialled.
@@ -62,12 +64,14 @@ class StoreLinks final {
     Nanos round_trip{};
   };
 
+  bool is_of_own_cluster(const wire::LeafView& view) const;
   void on_view(const NodeId& from, Incarnation life, const wire::LeafView& view);
   void on_ack(const NodeId& from, Incarnation life, const wire::LeafAck& ack);
   void learn(const wire::ViewedStore& told, MonoTime dial_from);
   const MemberRecord& add(const wire::ViewedStore& told, MonoTime dial_from);
   void follow(const MemberRecord& record, const wire::ViewedStore& told, MonoTime dial_from);
   void forget(const NodeId& id);
+  void forget_unneeded();
   void set_state(const MemberRecord& record, MemberState state);
   void confirm(const MemberRecord& record);
   void judge(const MemberRecord& record);
@@ -85,6 +89,8 @@ class StoreLinks final {
   LeafSeeds seeds_;
   Generations generations_;
   std::map<NodeId, Store> stores_;  // One for each member except the leaf itself.
+  // The last list that named no known store, and its sender. It counts if a seed has sent it.
+  std::pair<NodeId, wire::LeafView> unproven_;
   Bytes advert_;
   std::uint64_t last_token_;
   std::uint64_t ticks_ = 0;

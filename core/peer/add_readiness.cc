@@ -17,6 +17,11 @@ std::string refusal_of_store(const StoreParts& store) {
       store.generation.is_asking() || store.settings.catches_up(store.node.turn.mono);
   if (catches_up && !config.is_replica_set)
     return "the node holds its jobs back, because it is catching up with the cluster";
+  if (store.settings.freshness().is_blocked() && !config.is_replica_set) {
+    return fit_text("schedules, cluster queues and durable events wait, because " +
+                        store.settings.freshness().why(),
+                    limits::kErrorBytes);
+  }
   return {};
 }
 

@@ -176,6 +176,10 @@ void LeafService::renew_view() {
         view.stores.push_back(std::move(store));
     }
   }
+  for (const NodeId& store : membership.retired()) {
+    if (!node_.is_live(store) && view.retired.size() < limits::kLeafViewStores)
+      view.retired.push_back(store);
+  }
   // The hash leaves out the versions of the adverts, which change with every registration.
   view.version = view_version_ = wire::cluster_hash(wire::encode_leaf(view)) | 1;
   for (wire::ViewedStore& store : view.stores)

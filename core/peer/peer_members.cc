@@ -73,7 +73,7 @@ void Peer::follow(SendMember& mail) {
   if (member != nullptr && member->live() && member->about().control_endpoint == mail.endpoint) {
     turn_.act(Send{mail.to, wire::Lane::kControl, std::move(mail.message)});
   } else {
-    turn_.act(SendEndpoint{std::move(mail.endpoint), std::move(mail.message)});
+    turn_.act(SendEndpoint{std::move(mail.endpoint), std::move(mail.message), mail.to});
   }
 }
 

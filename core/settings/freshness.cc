@@ -66,7 +66,8 @@ void Freshness::review(MonoTime now, const Stores& stores) {
   review_at_ = kNever;
   if (!std::exchange(counting_, discovery_.begun)) began_ = now;
   if (up_to_date_ || !counting_) return;
-  const bool alone = !discovery_.members_known && stores.live.empty() && stores.absent.empty();
+  const bool alone = !discovery_.members_known && stores.live.empty() && stores.absent.empty() &&
+                     !stores.any_retired;
   if (std::exchange(never_joined_, alone) && !alone) {
     began_ = now;  // the cluster has only just been found
     overdue_ = false;

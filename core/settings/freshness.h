@@ -33,6 +33,7 @@ class Freshness final {
   // The other stores that members and records name, without those that are written off.
   struct Stores {
     std::vector<NodeId> live{}, absent{};
+    bool any_retired = false;  // The records name such a store, so this node has once joined.
   };
 
   Freshness(const NodeId& self, NameOfNode name_of) : self_(self), name_of_(std::move(name_of)) {}
@@ -56,6 +57,8 @@ class Freshness final {
   bool overdue() const { return overdue_; }
   // The wait is overdue and has no time limit: no seed has answered, or the node is written off.
   bool cut_off() const { return overdue_ && (written_off_ || never_joined_); }
+  // The wait is not part of an ordinary start.
+  bool is_blocked() const { return !up_to_date_ && (overdue_ || never_joined_); }
   bool awaits_live_store() const { return !awaited_.live.empty(); }
   // What the node waits for, and the remedy if there is one. Empty when it is up to date.
   std::string why() const;

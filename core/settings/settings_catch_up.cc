@@ -19,7 +19,7 @@ void SharedSettings::review(MonoTime now) {
   freshness_.set_written_off(now, !refusers_.empty() || is_written_off(self_));
   if (std::exchange(missed_records_, false)) freshness_.restart(now);
   if (!freshness_.up_to_date()) {
-    Freshness::Stores stores;
+    Freshness::Stores stores{.any_retired = !retired_.empty()};
     for (const auto& [id, other] : others_) {
       if (other.keeper == Keeper::kRetired) continue;
       if (other.live) stores.live.push_back(id);

@@ -102,6 +102,7 @@ class SharedSettings final {
   bool share_with(MonoTime now, const NodeId& node, std::uint64_t counter);
   void compare_soon(MonoTime now, const NodeId& with);
   bool is_retired(const NodeId& node) const { return retired_.contains(node); }
+  const std::map<NodeId, bool>& retired() const { return retired_; }
   bool has_retired_itself(const NodeId& node) const { return is_retired(node) && retired_.at(node); }
   // Whether another knows that this one has; if not, they are told.
   bool tell_retirement(MonoTime now);

@@ -65,6 +65,7 @@ struct Send {
 struct SendEndpoint {
   std::string endpoint;
   Bytes message;
+  NodeId to{};  // Unless this is zero, any other node at the endpoint ignores the message.
 };
 // To a client, by the routing id that its frames came with. On the control lane.
 struct SendClient {

@@ -64,6 +64,7 @@ struct LeafView {
   // A leaf that is already working dials a new store after a random part of this time. A thousand
   // handshakes at once would exceed the store's limit and displace each other.
   std::uint64_t spread_ms = 0;
+  std::vector<NodeId> retired{};  // Stores that have retired or were forgotten, and are not live.
 
   bool operator==(const LeafView&) const = default;
 };

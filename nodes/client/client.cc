@@ -1,6 +1,7 @@
 #include "headrace/client.h"
 
 #include <cstdio>
+#include <cstdlib>
 #include <utility>
 
 #include "core/base/answer_time.h"
@@ -24,7 +25,9 @@ using client::malformed_answer;
 
 Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions& options, bool on_demand,
                                                             bool is_default = false) {
-  auto nodes = client::endpoints_of(options);
+  std::vector<NodeId> pins;
+  auto nodes = client::endpoints_of(
+      client::with_stores_of_worker(options, std::getenv("HEADRACE_STORES")), &pins);
   if (!nodes) return fail(nodes.error());
   if (auto good = client::check_owner(options.owner); !good) return fail(good.error());
   auto protection = runtime::protect_client(options);
@@ -33,7 +36,7 @@ Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions&
     std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
   return client::Connection::open(
       {std::move(*nodes), options.cluster, time_to_answer(options.timeout), on_demand, is_default,
-       options.owner, std::move(protection->revocations)},
+       options.owner, std::move(protection->revocations), std::move(pins)},
       std::move(protection->security));
 }
 

@@ -47,6 +47,7 @@ struct Dialing {
   std::string owner{};      // As ClientOptions::owner.
   // Null without a credential. The client adds what it learns from its nodes.
   std::shared_ptr<trust::Revocations> revocations{};
+  std::vector<NodeId> pins{};  // As SearchPlan::pins.
 };
 
 class Connection final : public CallTarget, public std::enable_shared_from_this<Connection> {

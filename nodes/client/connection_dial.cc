@@ -89,6 +89,8 @@ Result<void> Connection::connect(const std::function<bool()>& give_up) {
 }
 
 Result<void> Connection::check_cluster(const Greeting& node) const {
+  if (at_ < dialing_.pins.size() && !dialing_.pins[at_].is_zero() && dialing_.pins[at_] != node.id)
+    return fail(Code::kUnreachable, "another node has the address " + this->node().text() + " now");
   if (dialing_.cluster.empty() || dialing_.cluster == node.cluster) return {};
   return fail(Code::kForbidden, "the node at " + this->node().text() + " belongs to cluster '" +
                                     node.cluster + "', not '" + dialing_.cluster +

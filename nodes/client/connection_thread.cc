@@ -101,6 +101,7 @@ void Connection::begin_search(SearchPlan plan) {
   // A greeting only claims its cluster, but a certificate that is bound to one proves it.
   auto security = security_;
   if (security.cluster.empty()) security.cluster = plan.cluster;
+  plan.pins = dialing_.pins;
   search_ = std::make_unique<SearchThreads>(std::move(plan), dialing_.nodes, std::move(security),
                                             [this] { channel_.wake(); });
 }

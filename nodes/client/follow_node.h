@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -35,6 +36,12 @@ struct FollowedNode {
 // Fills in the options that `worker` leaves open. kInvalid: the node could not connect to a worker
 // with these options. kProtocol: the worker is a leaf, and the node's release serves no leaves.
 Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker);
+
+// These two are in options_to_join.cc. The first is options_to_join(), but lets `adjust` read and
+// change the facts before follow_node() gets them. The second omits the domain.
+Result<NodeOptions> ask_how_to_join(std::string endpoint, NodeOptions options,
+                                    const std::function<void(FollowedNode&)>& adjust);
+std::string short_machine_name();
 
 // The advice for a worker that is one of these members, if they are so many that it should be a
 // leaf instead.

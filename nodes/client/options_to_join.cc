@@ -8,6 +8,7 @@
 #include <climits>
 #include <utility>
 
+#include "core/base/pinned_address.h"
 #include "core/trust/mode.h"
 #include "headrace/client.h"
 #include "nodes/client/connection.h"
@@ -49,14 +50,6 @@ Result<std::string> own_address_towards(const transport::Endpoint& to) {
                                       "; choose the worker's address with --listen or --lan");
 }
 
-// The name of this machine, without its domain.
-std::string short_machine_name() {
-  std::array<char, HOST_NAME_MAX + 1> text{};
-  ::gethostname(text.data(), text.size() - 1);
-  const std::string name = text.data();
-  return name.substr(0, name.find_first_of(". "));
-}
-
 // What the node tells the other members about itself.
 Result<Member> own_member_row(Client& client, Millis timeout) {
   const auto members = client.members(timeout);
@@ -79,7 +72,7 @@ Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& 
                             .on_this_machine = is_own_address(announced->host),
                             .own_user = ::geteuid(),
                             .level = client::connection_of(client)->greeting().level()};
-  node.host = node.on_this_machine ? member->host : short_machine_name();
+  node.host = node.on_this_machine ? member->host : client::short_machine_name();
   if (node.on_this_machine) node.tags = member->tags;
   std::string& host = node.listening.host;
   // An older release may listen on more addresses, but only the announced one is certain.
@@ -113,7 +106,19 @@ Result<bool> role_implies_leaf(Client& client, const ClientOptions& via) {
 
 }  // namespace
 
+std::string client::short_machine_name() {
+  std::array<char, HOST_NAME_MAX + 1> text{};
+  ::gethostname(text.data(), text.size() - 1);
+  const std::string name = text.data();
+  return name.substr(0, name.find_first_of(". "));
+}
+
 Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
+  return client::ask_how_to_join(std::move(endpoint), std::move(options), [](const auto&) {});
+}
+
+Result<NodeOptions> client::ask_how_to_join(std::string endpoint, NodeOptions options,
+                                            const std::function<void(FollowedNode&)>& adjust) {
   const ClientOptions via{.endpoint = std::move(endpoint),
                           .credential = options.credential,
                           .migrate = options.migrate,
@@ -125,6 +130,7 @@ Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
   options.leaf = options.leaf || *implied;
   auto node = describe_node(*client, via, !options.leaf && !options.lan && options.listen.empty());
   if (!node) return fail(node.error());
+  adjust(*node);
 
   node->credential_named = runtime::names_credential(options.credential);
   if (!node->credential_named) {
@@ -136,13 +142,15 @@ Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
   if (!migrate) return fail(migrate.error());
   options.migrate = *migrate;
   // The node that has answered comes first.
-  auto nodes = client::endpoints_of(via);
+  std::vector<NodeId> pins;
+  const auto nodes = client::endpoints_of(via, &pins);
   if (!nodes) return fail(nodes.error());
-  std::ranges::stable_partition(*nodes, [&](const transport::Endpoint& one) {
-    return one == client::connection_of(*client)->node();
-  });
   std::vector<std::string> seeds;
-  for (const auto& one : *nodes) seeds.push_back(one.text());
+  for (std::size_t i = 0; i < nodes->size(); ++i) {
+    const bool has_answered = (*nodes)[i] == client::connection_of(*client)->node();
+    seeds.insert(has_answered ? seeds.begin() : seeds.end(),
+                 PinnedAddress{pins[i], (*nodes)[i].text()}.text());
+  }
   options.join.insert(options.join.begin(), seeds.begin(), seeds.end());
   options.listen = transport::complete_address(options.listen);
   options.cluster = client->cluster();

@@ -188,10 +188,11 @@ void Links::append(const NodeId& to, wire::Lane lane, BytesView message) {
   if (link.bytes() > limits::kLinkBytes || waiting_bytes_ > limits::kLinksBytes) make_room(link);
 }
 
-void Links::append_endpoint(const std::string& endpoint, BytesView message, MonoTime now) {
+void Links::append_endpoint(const std::string& endpoint, BytesView message, MonoTime now,
+                            const NodeId& to) {
   if (!fits(message)) return;
   const auto where = transport::Endpoint::parse(endpoint);
-  if (!where || where->is_numeric()) return append_dial(endpoint, where, message, now);
+  if (!where || where->is_numeric()) return append_dial(endpoint, where, message, now, to);
   const auto hosts = names_.addresses(where->host);
   if (!hosts) {
     if (nameless_.size() < limits::kSeeds) nameless_[endpoint] = message;
@@ -204,7 +205,7 @@ void Links::append_endpoint(const std::string& endpoint, BytesView message, Mono
   // To each of its addresses: somebody else may listen at another.
   for (const auto& host : *hosts) {
     const transport::Endpoint at{host, where->port};
-    append_dial(at.text(), at, message, now);
+    append_dial(at.text(), at, message, now, to);
   }
 }
 
@@ -218,7 +219,7 @@ void Links::look_again() {
 }
 
 void Links::append_dial(const std::string& key, const Result<transport::Endpoint>& where,
-                        BytesView message, MonoTime now) {
+                        BytesView message, MonoTime now, const NodeId& to) {
   auto found = dials_.find(key);
   if (found == dials_.end()) {
     const auto id = where ? transport_.open_link(*where) : fail(where.error());
@@ -234,6 +235,7 @@ void Links::append_dial(const std::string& key, const Result<transport::Endpoint
     found->second.look_at = now + kIdleKept;
   }
   found->second.used = now;
+  found->second.frames.set_head(head(to, 0));
   found->second.frames.append(message);
 }
 

@@ -61,7 +61,8 @@ class Links final {
   std::optional<transport::Endpoint> endpoint_of(const NodeId& node) const;
 
   void append(const NodeId& to, wire::Lane lane, BytesView message);
-  void append_endpoint(const std::string& endpoint, BytesView message, MonoTime now);
+  void append_endpoint(const std::string& endpoint, BytesView message, MonoTime now,
+                       const NodeId& to = {});
   void append_client(BytesView routing_id, BytesView message);
   // A whole frame for the data lane. False, the frame untouched, if the lane is full; a node that
   // is not reached swallows it.
@@ -118,7 +119,7 @@ class Links final {
   std::optional<transport::Endpoint> way_to(const Reach& reach, transport::Endpoint told);
   void look_again();
   void append_dial(const std::string& key, const Result<transport::Endpoint>& where,
-                   BytesView message, MonoTime now);
+                   BytesView message, MonoTime now, const NodeId& to);
   void flush(Link& link, wire::Lane lane);
   void flush_dial(Dial& dial);
   void drop_all(Link& link);

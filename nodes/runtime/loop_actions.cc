@@ -76,7 +76,7 @@ void Loop::act(Send& action) {
 }
 
 void Loop::act(SendEndpoint& action) {
-  links_->append_endpoint(action.endpoint, action.message, now_.mono);
+  links_->append_endpoint(action.endpoint, action.message, now_.mono, action.to);
 }
 
 void Loop::act(SendClient& action) { links_->append_client(action.routing_id, action.message); }

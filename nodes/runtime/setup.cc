@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "core/base/pinned_address.h"
 #include "core/base/utf8.h"
 #include "core/context/owner_name.h"
 #include "core/rows/hosts.h"
@@ -95,7 +96,8 @@ Result<void> check_peers(const NodeOptions& options) {
                                std::to_string(limits::kSeeds) + " are allowed");
   }
   for (const auto& endpoint : options.join) {
-    if (auto good = check_dialled("join", endpoint); !good) return good;
+    const auto address = options.leaf ? PinnedAddress::split(endpoint).address : endpoint;
+    if (auto good = check_dialled("join", address); !good) return good;
   }
   if (options.owner.empty()) return {};
   return is_node_name(options.owner) ? check_word("the owner", options.owner)

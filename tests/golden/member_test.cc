@@ -50,6 +50,7 @@ TEST_CASE("The messages of leaves have the bytes of the specification") {
       {"leaf_ack", LeafAck{7, 8, 5, true, 1000, clock, "no"}},
       {"leaf_hello", LeafHello{7, Bytes(32, 'k'), alive(), "a"}},
       {"leaf_view", LeafView{9, {{alive(), UpdateKind::kDead, 4, "a"}}, 6}},
+      {"leaf_view_retired", LeafView{9, {}, 6, {alive().id}}},
       {"leave", Leave{{1000, 2}}}};
   for (const auto& [name, message] : vectors) {
     INFO(name);

@@ -23,6 +23,7 @@ pytest.register_assert_rewrite("frozen_work")
 isolate_environment()
 # A command that writes a credential needs a real folder.
 os.environ["XDG_CONFIG_HOME"] = tempfile.mkdtemp(prefix="headrace_config_")
+os.environ["STATE_DIRECTORY"] = os.environ["XDG_CONFIG_HOME"]  # For the stores of leaf workers.
 atexit.register(shutil.rmtree, os.environ["XDG_CONFIG_HOME"], ignore_errors=True)
 
 

@@ -9,6 +9,7 @@ from ._types import Seconds
 
 __all__ = [
     "_Service",
+    "_StoreList",
     "_check_may_consume",
     "_complete_address",
     "_dropped_lines",
@@ -16,21 +17,25 @@ __all__ = [
     "_open_supervised",
     "_start_heartbeat",
     "_write_or_drop",
-    "_options_to_join",
     "_owners_with_hidden_jobs",
     "_parse_size",
+    "_pinned_stores",
     "_recommend_leaf",
 ]
 
 def _complete_address(address: str, /) -> str: ...
 def _parse_size(size: str, /) -> int: ...
 def _owners_with_hidden_jobs(replicas: Replicas, offline: list[OwnerInfo], /) -> list[str]: ...
-def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str, Any]:
-    """Completes the keywords of a `Node` that joins the node at `endpoint` as a worker.
+def _pinned_stores(node: Node, seeds: str, /) -> list[str]: ...
 
-    It asks that node, and so blocks and fails like the first call of a client. `endpoint` has the
-    forms and the default of `connect()`.
-    """
+# See nodes/client/store_list.h. `endpoint` has the forms and the default of `connect()`.
+class _StoreList:
+    def __init__(self, endpoint: str | None, cluster: str | None, /) -> None: ...
+    @property
+    def seeds(self) -> str: ...
+    def save(self, leaf: Node, /) -> None: ...
+    def options_to_join(self, **node_keywords: Any) -> dict[str, Any]:
+        """Completes a worker's keywords. It blocks and fails like the first call of a client."""
 
 def _recommend_leaf(node: Node, /) -> str | None:
     """Returns the advice to use leaves if the node sees too many members."""

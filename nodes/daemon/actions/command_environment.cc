@@ -50,6 +50,7 @@ std::vector<std::string> command_environment(const ClientEvent& event, const Nod
     if (is_inherited(*inherited)) all.emplace_back(*inherited);
   }
   all.push_back("HEADRACE_NODE=" + node.endpoint);
+  if (node.stores) all.push_back("HEADRACE_STORES=" + node.stores());
   if (!node.credential.empty()) all.push_back("HEADRACE_CREDENTIAL=" + node.credential);
   if (node.migrate) all.emplace_back("HEADRACE_MIGRATE=1");
   all.push_back("HEADRACE_TOPIC=" + event.topic);

@@ -7,6 +7,7 @@
 //   TRACEPARENT, TRACESTATE                         these two headers, if they are valid
 //   HEADRACE_SCHEDULE  _DUE                         the parameters `$schedule` and `$due`
 //   HEADRACE_NODE                                   where `headrace` reaches the daemon
+//   HEADRACE_STORES                                 at a leaf, see with_stores_of_worker()
 //   HEADRACE_CREDENTIAL                             the path of the node's credential. Only a
 //                                                   credential of the role worker may be a text.
 //   HEADRACE_MIGRATE                                1 while the node migrates
@@ -21,6 +22,7 @@
 // Pure; any thread.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -35,6 +37,7 @@ struct NodeAccess {
   // An absolute path, or the text of a credential with the role worker. Otherwise empty.
   std::string credential{};
   bool migrate = false;
+  std::function<std::string()> stores{};  // Returns the present HEADRACE_STORES. May be empty.
 };
 NodeAccess access_to(const Node& node);
 

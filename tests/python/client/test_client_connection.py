@@ -8,7 +8,7 @@ import headrace
 import pytest
 from client_site import hub, site  # noqa: F401
 from credentials import config_folder, environment, keygen
-from headrace._headrace import _options_to_join
+from headrace._headrace import _StoreList
 from processes import Daemon, closed_port, run_script
 from waiting import wait_for
 
@@ -144,14 +144,15 @@ def test_a_secure_daemon_serves_a_client_credential(tmp_path, monkeypatch):
             headrace.connect(daemon.endpoint, credential=tmp_path / "missing").members()
 
         monkeypatch.setenv("XDG_CONFIG_HOME", str(config_folder(tmp_path).parent))
-        assert Path(_options_to_join(daemon.endpoint)["credential"]).parent == config_folder(
-            tmp_path
-        )
+        keywords = _StoreList(daemon.endpoint, None).options_to_join()
+        assert Path(keywords["credential"]).parent == config_folder(tmp_path)
 
 
 def test_a_worker_gets_the_options_to_join_a_node(tmp_path):
     with headrace.Node(data=tmp_path, cluster="shop", private=True) as owner:
-        keywords = _options_to_join(owner.endpoint.removeprefix("tcp://"), name="worker")
+        keywords = _StoreList(owner.endpoint.removeprefix("tcp://"), None).options_to_join(
+            name="worker"
+        )
         assert (keywords["cluster"], keywords["join"]) == ("shop", [owner.endpoint])
         assert keywords["private"]
         with headrace.Node(**keywords):

@@ -96,7 +96,7 @@ def test_ctrl_c_interrupts_every_wait(site):
         # The calls import these modules at their first use. If the interrupt hit an eval() in such
         # an import, Python would end with SIGINT even though the exception was caught.
         import concurrent.futures, headrace._reports
-        from headrace._headrace import _options_to_join
+        from headrace._headrace import _StoreList
 
         def interrupt(call):
             try:
@@ -121,7 +121,7 @@ def test_ctrl_c_interrupts_every_wait(site):
             lambda: client.request("a", timeout=never),
             lambda: client.queues["default"].drain(),
             lambda: headrace.connect(sys.argv[1], timeout=never).members(never),
-            lambda: _options_to_join(sys.argv[1]),
+            lambda: _StoreList(sys.argv[1], None).options_to_join(),
             lambda: (client.jobs._add_later("a", timeout=never), client.close(never)),
         ):
             interrupt(call)

@@ -143,6 +143,7 @@ EXPECTED = {
     "leaf_ack": [[25, 7, 8, 5, True, 1000, TIME, "no"]],
     "leaf_hello": [[26, 7, b"k" * 32, ALIVE, b"a"]],
     "leaf_view": [[27, 9, [[ALIVE, 2, 4, b"a"]], 6]],
+    "leaf_view_retired": [[27, 9, [], 6, [ONE]]],
     "advert_get": [[13, TWO, 2000, 4, 0, "c:1"]],
     "advert": [[14, TWO, 2000, 5, 0, 1, b"\x01\x02\x03"]],
     "advert_edits": [[15, TWO, 2000, 6, 0x0123456789ABCDEF, [[5, b"\x93\x01\x00\xc4\x01x"]]]],

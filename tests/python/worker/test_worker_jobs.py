@@ -97,7 +97,7 @@ def test_a_worker_with_a_store_and_its_processes_are_private(site, users):
     _, client = site.back_end(*(f"--allow-user={user}" for user in users), leaf=())
     wait_for(lambda: len(client.members()) == 2)
     for member in client.members():
-        followed = headrace._headrace._options_to_join(member.endpoint)
+        followed = headrace._headrace._StoreList(member.endpoint, None).options_to_join()
         assert (followed["private"], list(followed["allow_users"])) == (True, users)
 
 

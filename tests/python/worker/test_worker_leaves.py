@@ -11,7 +11,7 @@ import credentials
 import headrace
 import pytest
 from headrace import outbox
-from processes import PROGRAM, Daemon, Program, run, run_command
+from processes import PROGRAM, Daemon, Program, closed_port, run, run_command
 from waiting import wait_for
 from worker_site import COMMAND, DEADLINE, site  # noqa: F401 - fixture
 
@@ -55,6 +55,76 @@ def test_a_new_process_finds_a_store_after_the_named_node_has_gone(site):
         os.kill(site.started("hook.entered"), signal.SIGKILL)
         replacement = site.started("hook.entered", 2)
         assert hub.jobs.add("site.pid").result(DEADLINE) == replacement
+
+
+CALLING_APP = """
+import os, headrace
+from worker_app import app
+
+@app.task(name="site.stores")
+def stores() -> str:
+    return os.environ["HEADRACE_STORES"]
+
+@app.task(name="site.call", max_attempts=1)
+def call() -> None:
+    with headrace.connect() as client:
+        client.jobs.add("inner")
+"""
+CALLING_SCRIPT = (
+    'echo "$HEADRACE_STORES"; [ "$HEADRACE_TOPIC" = site.stores ] || "$0" job add inner'
+)
+
+
+@pytest.mark.parametrize("kind", ["--threads=1", "--foreground", "shell"])
+def test_a_worker_passes_its_stores_on_and_remembers_them(site, kind, monkeypatch):
+    monkeypatch.setenv("STATE_DIRECTORY", str(site.folder))
+    (site.folder / "shop.py").write_text(CALLING_APP)
+
+    def launch(endpoint):
+        options = "--leaf", "--node", endpoint
+        if kind != "shell":
+            return site.launch(*options, kind, app="shop:app")
+        command = "sh", "-c", CALLING_SCRIPT, PROGRAM
+        return Program("job", "run", "site.*", "--wait=0", *options, "--", *command)
+
+    def is_saved(store):
+        files = site.folder.glob("headrace-stores/*")
+        return any(store.id.encode() in file.read_bytes() for file in files if file.name.isdigit())
+
+    with contextlib.ExitStack() as stack:
+        seed = headrace.Node(name="anvil", data=site.folder / "seed", tags={"gpu": "yes"})
+        named = stack.enter_context(seed).endpoint
+        with launch(named):
+            seed.jobs.add("site.stores").result(DEADLINE)
+            later = stack.enter_context(headrace.Node(data=site.folder / "later", join=named))
+            wait_for(lambda: later.id in later.jobs.add("site.stores").result(DEADLINE), DEADLINE)
+            wait_for(lambda: is_saved(later), DEADLINE)
+            seed.close()
+            later.jobs.add("site.call").result(DEADLINE)
+        wait_for(lambda: not leaves_of(later), DEADLINE)
+        with launch(named):
+            later.jobs.add("site.call").result(DEADLINE)
+            wait_for(lambda: leaves_of(later))
+            assert {(one.host, one.tags["gpu"]) for one in leaves_of(later)} == {("anvil", "yes")}
+        assert later.jobs.count(topic="inner") == 2
+        with launch(f"127.0.0.1:{closed_port()}") as with_other_seeds:
+            assert with_other_seeds.wait() == 1
+
+        address, pinned = later.endpoint, f"{later.id}@{later.endpoint}"
+        later.close()
+        stack.enter_context(headrace.Node(data=site.folder / "stranger", listen=address))
+        with launch(named) as beside_stranger:
+            assert beside_stranger.wait() == 1
+        monkeypatch.setenv("HEADRACE_STORES", f"{named},{pinned}")
+        for endpoint in named, pinned:
+            with pytest.raises(headrace.Unreachable, match="another node has"):
+                stack.enter_context(headrace.connect(endpoint)).members()
+
+
+def test_a_worker_needs_no_state_folder(site, node):
+    with headrace.Node(join=node.endpoint) as seed:
+        site.start("--leaf", "--node", seed.endpoint, env={"STATE_DIRECTORY": os.devnull})
+    node.jobs.add("site.pid").result(DEADLINE)
 
 
 def test_a_leaf_knows_whether_another_leaf_still_runs(node):
@@ -170,3 +240,18 @@ def test_a_leaf_relays_an_outbox_defines_schedules_and_follows_a_drain(site, nod
     wait_for(lambda: "drain" in (job.info().why or ""))
     run("host", "resume", node.name, "--node", node.endpoint)
     job.result(DEADLINE)
+
+
+def test_a_worker_with_the_role_worker_restarts_without_its_seed(site, tmp_path):
+    admin = credentials.keygen(tmp_path / "home", "admin")
+    limited = credentials.keygen(tmp_path / "home", "farm", "worker", ["farm"])
+    how = {"app": "leaf_app:app", "env": {"STATE_DIRECTORY": tmp_path}}
+    with headrace.Node(data=tmp_path / "hub", credential=admin) as hub:
+        with headrace.Node(join=hub.endpoint, credential=admin) as seed:
+            seed.wait_ready(DEADLINE)
+            options = "--node", seed.endpoint, "--credential", limited
+            first = site.start(*options, **how)
+            wait_for(lambda: list(tmp_path.glob("headrace-stores/*")), DEADLINE)
+            first.stop()
+        site.start(*options, **how)
+        assert hub.jobs.add("farm.nothing").result(DEADLINE) == "done"

@@ -130,6 +130,25 @@ TEST_CASE("A search gives the other nodes a short time to do better than a singl
   CHECK(search.result().value().endpoint == (host_answers ? 0 : 1));
 }
 
+TEST_CASE("A search prefers a named node, and accepts only the pinned node at another endpoint") {
+  SearchPlan plan = search_of_three().plan();
+  plan.pins = {set_host(1).id, {}, set_host(3).id};
+  NodeSearch search(kStart, plan);
+  const bool is_pinned_node = GENERATE(true, false);
+  search.record(kStart, 1, is_pinned_node ? set_host(3) : set_host(4));
+  REQUIRE_FALSE(search.is_over());
+  SECTION("The named node answers") {
+    search.record(kStart, 0, single_disk(2));
+    CHECK(search.is_over());
+    CHECK(search.result().value().endpoint == 1);
+  }
+  SECTION("The named node is gone") {
+    search.record(kStart, 0, fail(Code::kUnreachable, ""));
+    CHECK(search.is_over() == is_pinned_node);
+    CHECK(search.result().has_value() == is_pinned_node);
+  }
+}
+
 TEST_CASE("A failed search gives the reason for each endpoint") {
   NodeSearch search = search_of_three("other");
   search.record(kStart, 0, single_disk(2));

@@ -164,6 +164,7 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
     }
   } else if (auto* mail = std::get_if<SendEndpoint>(&action)) {
     auto* to = at_endpoint(mail->endpoint);
+    from.receiver = mail->to;
     if (connects(one, to, wire::Lane::kControl)) {
       wire_.push_back({to, framed(from, {mail->message}), wire::Lane::kControl,
                        Bytes(config.is_leaf() ? config.id.raw() : BytesView{}), one.identity});

@@ -13,7 +13,7 @@ struct TravelWorld : JobWorld {
 
   CallNumber begin(TestPeer& at, call::Any question) {
     const auto number = next_call();
-    at.peer->ask(now, number, std::move(question), kNever);
+    at.peer->ask({now.mono - at.slept, now.wall}, number, std::move(question), kNever);
     return number;
   }
   template <typename Call>

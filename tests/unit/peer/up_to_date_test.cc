@@ -230,6 +230,28 @@ TEST_CASE("Events stay unrouted while an advert names a record that has not arri
   CHECK(w.publish(w.hub).routed);
 }
 
+TEST_CASE("A registration that a store has stopped waiting for works when its node returns") {
+  StartWorld w;
+  TestPeer& consumer = w.add(2, true);
+  w.meet();
+  w.silence_records(true);
+  w.declare(consumer);
+  w.advance(3s);
+  const std::string fault = GENERATE("pause", "suspend", "partition");
+  consumer.cut = true;
+  consumer.frozen = fault != "partition";
+  if (GENERATE(false, true)) REQUIRE(w.restart(w.hub));
+  w.advance(40s);
+  CHECK_THAT(w.log(w.hub), Contains("That node is gone") || Contains("stopped waiting"));
+  w.silence_records(false);
+  consumer.cut = consumer.frozen = false;
+  if (fault == "suspend") consumer.slept = 40s;
+  if (fault == "pause") consumer.peer->held_up(w.now, 40s);
+  w.advance(10s);
+  w.publish(w.hub);
+  CHECK(w.until([&] { return w.received(consumer) == 1; }));
+}
+
 TEST_CASE("An owner waits for a registration that only its publisher has heard of") {
   StartWorld w;
   TestPeer &consumer = w.add(2, true), &publisher = w.add(3, false);

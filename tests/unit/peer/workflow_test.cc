@@ -122,6 +122,29 @@ TEST_CASE("Outcomes whose parent no owner has are erased after a day") {
   CHECK(w.until([&] { return outcome_keys(owner).empty(); }));
 }
 
+TEST_CASE("Unclaimed outcomes outlast an absence of another owner of more than a day") {
+  WorkflowWorld w;
+  auto& owner = w.add(1, true);
+  auto& other = w.add(2, true);
+  w.meet();
+  w.put_outcome(other, owner, JobId::from_halves(3, 4));
+  w.advance(4 * WaitAuditor::kRoundEvery);
+  const std::string fault = GENERATE("pause", "suspend", "partition");
+  const MonoTime began = w.now.mono;
+  other.cut = true;
+  other.frozen = fault != "partition";
+  w.advance(WaitAuditor::kDeniedFor);
+  w.now = {w.now.mono + WaitAuditor::kUnclaimedKeptFor,
+           w.now.wall + WaitAuditor::kUnclaimedKeptFor};
+  w.advance(2 * WaitAuditor::kDeniedFor);
+  other.cut = other.frozen = false;
+  if (fault == "suspend") other.slept = w.now.mono - began;
+  if (fault == "pause") other.peer->held_up(w.now, w.now.mono - began);
+  w.advance(WaitAuditor::kDeniedFor);
+  CHECK(outcome_keys(owner).size() == 1);
+  CHECK(w.until([&] { return outcome_keys(owner).empty(); }));
+}
+
 TEST_CASE("A sender keeps its outcomes if the same key gets outcomes before the answer") {
   WorkflowWorld w;
   auto& home = w.add(1, true);

@@ -9,6 +9,7 @@
 #include "headrace/limits/jobs.h"
 #include "nodes/client/endpoint_list.h"
 #include "nodes/client/follow_node.h"
+#include "nodes/client/store_list.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/service_manager.h"
 #include "nodes/runtime/setup.h"
@@ -141,13 +142,14 @@ Result<Node> open_beside_daemon(NodeOptions chosen, const runtime::InternalOptio
 
 // Asks the daemon how to join it, until it answers. kClosed: a signal has ended the wait.
 Result<NodeOptions> wait_for_daemon(const Options& options, const NodeOptions& given,
-                                    DaemonSignals& signals, const Log& log) {
+                                    client::StoreList& stores, DaemonSignals& signals,
+                                    const Log& log) {
   const auto wait = options.duration("wait");
   if (!wait) return fail(wait.error());
   const auto deadline = std::chrono::steady_clock::now() + *wait;
-  const auto endpoint = node_to_reach(options);
+  const std::string& endpoint = stores.seeds();
   for (bool told = false;; told = true) {
-    auto chosen = options_to_join(endpoint, given);
+    auto chosen = stores.join(given);
     if (chosen || std::chrono::steady_clock::now() >= deadline) return chosen;
     const Code code = chosen.error().code;
     if (code != Code::kUnreachable && code != Code::kTimeout) return chosen;
@@ -164,8 +166,8 @@ Result<NodeOptions> wait_for_daemon(const Options& options, const NodeOptions& g
 }
 
 // Completes `given`, so that it holds the options of the returned node.
-Result<Node> join_as_worker(const Options& options, NodeOptions& given, DaemonSignals& signals,
-                            const LogWriter& writer) {
+Result<Node> join_as_worker(const Options& options, NodeOptions& given, client::StoreList& stores,
+                            DaemonSignals& signals, const LogWriter& writer) {
   given.leaf = options.has("leaf");
   given.name = options.text_or_empty("name");
   given.listen = transport::complete_address(options.text_or_empty("listen"));
@@ -174,7 +176,7 @@ Result<Node> join_as_worker(const Options& options, NodeOptions& given, DaemonSi
   given.owner = client->owner;
   given.lan = options.has("lan");
   if (const auto read = read_security(options, given); !read) return fail(read.error());
-  const auto chosen = wait_for_daemon(options, given, signals, writer.log());
+  const auto chosen = wait_for_daemon(options, given, stores, signals, writer.log());
   if (!chosen) return fail(chosen.error());
   const bool follows = chosen->listen != given.listen;
   given = *chosen;
@@ -198,11 +200,17 @@ Result<Node> join_as_worker(const Options& options, NodeOptions& given, DaemonSi
           "; check the firewall, or choose another address with --listen or --lan, or pass --leaf");
 }
 
-// A leaf listens nowhere, so its commands call the nodes that the leaf has joined through.
-std::optional<daemon::NodeAccess> access_for_commands(const Node& node, const NodeOptions& chosen) {
+// A leaf listens nowhere, so its commands call the leaf's seeds, or else its other stores.
+std::optional<daemon::NodeAccess> access_for_commands(const Node& node, const NodeOptions& chosen,
+                                                      const std::string& seeds) {
   if (!chosen.leaf) return std::nullopt;
   auto access = daemon::access_to(node);
-  access.endpoint = client::join_endpoints(chosen.join);
+  access.endpoint = seeds;
+  access.stores = [&node, seeds] {
+    auto list = client::pinned_stores(node.members(), seeds);
+    list.insert(list.begin(), seeds);
+    return client::join_endpoints(list);
+  };
   const char* text = std::getenv("HEADRACE_CREDENTIAL");
   if (!access.credential.empty() || text == nullptr) return access;
   const auto found = runtime::find_credential(text);
@@ -212,10 +220,12 @@ std::optional<daemon::NodeAccess> access_for_commands(const Node& node, const No
 }
 
 // Returns at a signal, or when the node's credential has been revoked.
-void wait_for_end(const Node& node, bool is_leaf, DaemonSignals& signals, const Log& log) {
+void wait_for_end(const Node& node, bool is_leaf, client::StoreList& stores, DaemonSignals& signals,
+                  const Log& log) {
   bool may_advise = !is_leaf;
   while (signals.next(Millis{1'000}) != DaemonSignals::Wish::kEnd &&
          runtime::check_credential(node)) {
+    if (is_leaf) stores.save(node);
     if (const auto advice = may_advise ? client::recommend_leaf(node.members()) : std::nullopt) {
       log(advice->code, advice->text);
       may_advise = false;
@@ -255,14 +265,15 @@ int run_job_run(const Arguments& arguments) {
 
   DaemonSignals signals;
   daemon::ServiceManager manager;
-  auto node = join_as_worker(options, chosen, signals, writer);
+  client::StoreList stores(node_to_reach(options), {});
+  auto node = join_as_worker(options, chosen, stores, signals, writer);
   if (!node) return node.error().code == Code::kClosed ? kDone : ended(options, node.error());
   writer.set_node(node->name());
   auto command = options.all("command");
   auto program = daemon::find_program(command.front());
   if (!program) return ended(options, program.error());
   command.front() = std::move(*program);
-  daemon::JobConsumers consumers(*node, access_for_commands(*node, chosen));
+  daemon::JobConsumers consumers(*node, access_for_commands(*node, chosen, stores.seeds()));
   const auto handler = [run = consumers.command(std::move(command), *retry_on),
                         lines = run_lines_of(options)](RunningJob& job) {
     return run_and_tell(run, job, lines);
@@ -275,7 +286,7 @@ int run_job_run(const Arguments& arguments) {
   std::cerr << "headrace: " + node->name() + " runs the jobs at " + options.text("topic") + '\n';
   auto watcher = manager.watch(*node);
   manager.ready(node->name() + " runs the jobs at " + options.text("topic"));
-  wait_for_end(*node, chosen.leaf, signals, writer.log());
+  wait_for_end(*node, chosen.leaf, stores, signals, writer.log());
   manager.stopping("Waiting for running jobs");
   signals.end_at_the_next([] {});
   consumers.drain(*drain);

@@ -111,7 +111,7 @@ void Machine::act(Send& action) {
 
 void Machine::act(SendEndpoint& action) {
   wire::FrameBuilder frame(
-      {wire::kProtocolVersion, wire::cluster_hash("default"), id_, incarnation_, {}, 0});
+      {wire::kProtocolVersion, wire::cluster_hash("default"), id_, incarnation_, action.to, 0});
   frame.append(action.message);
   const MachineNumber to = machine_at(action.endpoint);
   if (!plan_.is_leaf()) return world_.network.send(address_, to, wire::Lane::kControl, frame.take());

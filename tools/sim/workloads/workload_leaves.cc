@@ -1,6 +1,4 @@
 // Which workers of a simulated world are leaves, and the scenario `farm`.
-#include <algorithm>
-
 #include "core/base/random_id.h"
 #include "tools/sim/checks/leaf_views.h"
 #include "tools/sim/world.h"
@@ -22,9 +20,6 @@ std::vector<bool> World::choose_leaves(const Scenario& scenario, std::uint64_t s
   for (MachineNumber i = scenario.owners; i < scenario.nodes; ++i)
     leaves[i] = scenario.is_farm || random.chance(0.75);
   leaves[scenario.owners + random.below(scenario.nodes - scenario.owners)] = true;
-  // A store that starts after its seeds have retired waits until it meets a member.
-  if (scenario.moves > 0 && std::count(leaves.begin() + scenario.owners, leaves.end(), false) == 0)
-    leaves[scenario.owners] = false;
   return leaves;
 }
 

@@ -44,6 +44,7 @@ class Assignment:
     path: list[str]
     argv: list[str]
     environment: dict[str, str]
+    seeds: str | None  # The endpoints that the user has named, if the parent is a leaf.
     node_keywords: dict[str, Any]
     threads: int
     async_jobs: int

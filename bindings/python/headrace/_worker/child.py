@@ -19,7 +19,7 @@ from .consumers import LOOK_EVERY, Consumers
 from .exit_limit import limit_exit
 from .file_limit import set_file_limit
 from .handlers import Budget, JobBudget, MemoryBudget
-from .leaves import LeafNode
+from .leaves import LeafNode, show_stores_to_tasks
 from .lifeline import die_with_parent, kill_process_group
 from .loading import load_app
 from .ports import open_on_admitted_ports
@@ -68,7 +68,7 @@ class Child:
             log = logs.configure(given.log_level)
             self._consumers.start(given, log, self._budgets())
             self._tell(f"{channel.READY} {node.id}")
-            finished = self._serve()
+            finished = self._serve(node)
             self._tell(channel.STOPPING)  # The parent now limits the time for the hooks.
             self._consumers.close(finished, self.has_hung_thread)
         self._tell(f"{channel.ALIVE} {_dropped_lines()}")
@@ -96,12 +96,13 @@ class Child:
         self._takes_jobs = False
         self._consumers.stop()
 
-    def _serve(self) -> bool:
+    def _serve(self, node: Node) -> bool:
         """Returns `True` when the last job has finished, or `False` if jobs ignore an interrupt."""
         while not self._consumers.is_overdue(lambda: self._parent.send(channel.SENDING)):
             self._consumers.check()
             self._check_threads()
             self._take_orders()
+            show_stores_to_tasks(self._assignment, node)
             if not self._takes_jobs and self._has_finished():
                 if self._why_replaced is not None:
                     message = "this process %s, so a new process replaces it"

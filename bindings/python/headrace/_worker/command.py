@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import json
 import os
 import signal
@@ -25,7 +24,7 @@ from .exit_limit import limit_exit
 from .file_limit import raise_file_limit
 from .foreground import Foreground
 from .launcher import Launcher
-from .leaves import LeafAdvice, with_current_seeds
+from .leaves import LeafAdvice, show_stores_to_tasks, with_current_stores
 from .loading import load_app
 from .nodes import open_node
 from .options import Options, parse
@@ -127,14 +126,17 @@ def _run(
     launcher: Launcher,
     first_file_limit: int,
 ) -> None:
-    node, child_keywords = open_node(options, app)
-    endpoint = node.endpoint if options.data is not None else child_keywords["join"][0]
+    node, child_keywords, stores = open_node(options, app)
+    endpoint = (
+        node.endpoint if options.data is not None else child_keywords["join"][0].split("@")[-1]
+    )
     assignment = Assignment(
         app=options.app,
         folder=launcher.folder,
         path=[str(folder) for folder in sys.path],
         argv=sys.argv,
         environment=_client_environment(options, app, endpoint, child_keywords["migrate"]),
+        seeds=stores.seeds if stores else None,
         node_keywords=child_keywords,
         threads=options.threads,
         async_jobs=options.async_jobs,
@@ -149,8 +151,7 @@ def _run(
     advice = LeafAdvice(node, uses_leaves=child_keywords["leaf"])
 
     def assign() -> Assignment:
-        keywords = with_current_seeds(child_keywords, node)
-        return dataclasses.replace(assignment, node_keywords=keywords)
+        return with_current_stores(assignment, node)
 
     def check() -> None:
         # In the foreground, a task that holds the GIL also holds up this thread.
@@ -158,6 +159,10 @@ def _run(
         dropped.report(runner.dropped_lines)
         node._check_credential()
         advice.check()
+        if stores is not None:
+            stores.save(node)
+        if options.foreground:
+            show_stores_to_tasks(assignment, node)
 
     at_end = contextlib.ExitStack()
     at_end.callback(abandon_blocked_streams)
@@ -175,7 +180,7 @@ def _run(
         outcomes = Outcomes(node, app, options.drain)
         runner: Foreground | Supervisor
         if options.foreground:
-            runner = Foreground(assignment, app, node, signals)
+            runner = Foreground(assign(), app, node, signals)
         else:
             # Generated names coincide by chance, and the processes of two workers must differ.
             name = options.name or f"{node.name}-{node.id[:4]}"

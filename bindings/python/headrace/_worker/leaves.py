@@ -2,31 +2,40 @@
 
 from __future__ import annotations
 
+import dataclasses
 import math
+import os
 import time
 from typing import Any
 
 from .. import _log
 from .._connect import connect
-from .._headrace import Client, Member, Node, _recommend_leaf
+from .._headrace import Client, Member, Node, _pinned_stores, _recommend_leaf
+from .channel import Assignment
 
+_STORES = "HEADRACE_STORES"  # See with_stores_of_worker() in nodes/client/endpoint_list.h.
 _MOST_ENDPOINTS = 16  # The limit of a client.
 _LINK_KEYWORDS = "cluster", "credential", "migrate", "insecure"
 _DURABLE_ARGUMENT = 7  # The position of `durable` in Node.publish().
 _COUNT_MEMBERS_EVERY = 5.0
 
 
-def live_stores(node: Node) -> list[str]:
-    """Returns the endpoints of the live stores, as many as a client takes."""
-    stores = (one for one in Node.members(node) if one.has_store and one.state == "alive")
-    return [store.endpoint for store in stores][:_MOST_ENDPOINTS]
+def with_current_stores(given: Assignment, leaf: Node) -> Assignment:
+    """Lets a new leaf and its clients find the cluster even if the seeds have gone."""
+    if given.seeds is None:
+        return given
+    stores = _pinned_stores(leaf, given.seeds)
+    join = [seed for seed in given.node_keywords["join"] if "@" not in seed]
+    return dataclasses.replace(
+        given,
+        node_keywords=given.node_keywords | {"join": [*join, *stores]},
+        environment=given.environment | {_STORES: ",".join([given.seeds, *stores])},
+    )
 
 
-def with_current_seeds(keywords: dict[str, Any], parent: Node) -> dict[str, Any]:
-    """Lets a new leaf find the cluster even if the first seeds have gone."""
-    if not keywords["leaf"]:
-        return keywords
-    return keywords | {"join": list(dict.fromkeys([*keywords["join"], *live_stores(parent)]))}
+def show_stores_to_tasks(given: Assignment, leaf: Node) -> None:
+    if given.seeds is not None and _pinned_stores(leaf, ""):
+        os.environ[_STORES] = with_current_stores(given, leaf).environment[_STORES]
 
 
 class LeafNode(Node):
@@ -71,11 +80,11 @@ class LeafNode(Node):
 
         This needs no lock, because a client opens nothing until its first use.
         """
-        stores = live_stores(self)
+        live = {f"{one.id}@{one.endpoint}" for one in super().members() if one.state == "alive"}
+        stores = _pinned_stores(self, "")[:_MOST_ENDPOINTS] or self._seeds
         for endpoints, client in self._clients.copy().items():
-            if not stores or not endpoints.isdisjoint(stores):
+            if not endpoints.isdisjoint(live):
                 return client
-        stores = stores or self._seeds
         return self._clients.setdefault(frozenset(stores), connect(stores, **self._link))
 
 

@@ -9,7 +9,7 @@ import time
 from typing import Any
 
 from .._connect import connect
-from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _options_to_join
+from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _StoreList
 from .._tasks.app import App
 from .errors import UsageError, WorkerError
 from .leaves import LeafNode
@@ -22,23 +22,25 @@ _QUEUES_TAG = "headrace.queues"  # kQueuesTag in core/queue/queue_spec.h
 _JOIN_WITHIN = 30.0
 
 
-def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
-    """Returns the parent's node, and the keywords for the node of each child."""
+def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any], _StoreList | None]:
+    """Returns the parent's node, the keywords for each child's node, and a leaf's stores."""
     named = options.node or app.endpoint or os.environ.get("HEADRACE_NODE")
     cluster = options.cluster or app.connect_options.get("cluster")
     options = dataclasses.replace(options, owner=options.owner or app.connect_options.get("owner"))
     if options.data is None:
-        return _join(options, named, cluster)
+        stores = _StoreList(named, cluster)
+        node, keywords = _join(options, stores, cluster)
+        return node, keywords, stores if keywords["leaf"] else None
     first = (named or _DEFAULT_ENDPOINT).partition(",")[0]
-    return _open_store(options, _complete_address(first), cluster)
+    return *_open_store(options, _complete_address(first), cluster), None
 
 
-def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Node, dict[str, Any]]:
-    endpoint = named or _DEFAULT_ENDPOINT
+def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[Node, dict[str, Any]]:
+    endpoint = stores.seeds
     started = time.monotonic()
     try:
-        keywords = _options_to_join(
-            named, leaf=options.leaf, **_shared_keywords(options), **_own_keywords(options)
+        keywords = stores.options_to_join(
+            leaf=options.leaf, **_shared_keywords(options), **_own_keywords(options)
         )
     except (Unreachable, Timeout) as error:
         raise WorkerError(
@@ -112,7 +114,7 @@ def _open_store(
             f"{error}; to add a worker to a running daemon or worker, leave out --data"
         ) from None
     try:
-        return node, _options_to_join(node.endpoint, leaf=options.leaf, **shared)
+        return node, _StoreList(node.endpoint, None).options_to_join(leaf=options.leaf, **shared)
     except BaseException:
         node.close()
         raise

@@ -32,5 +32,8 @@ inline constexpr std::size_t kLeafAdvertBytes = 1 << 20;
 // The list of stores that a leaf gets, which is one message too. Live stores come first.
 inline constexpr std::size_t kLeafViewStores = 1'024;
 inline constexpr std::size_t kLeafViewBytes = 1 << 20;
+// The stores that a node keeps trying after a day's absence, and that a worker passes on. Programs
+// with temporary data directories end without retiring, so the oldest entries must give way.
+inline constexpr std::size_t kRememberedStores = 64;
 
 }  // namespace headrace::limits

@@ -1,0 +1,41 @@
+// StoreList: the stores that a leaf worker knows besides its seeds. A file keeps the list for the
+// next start. docs/operations/network.md has the rules.
+//
+// One thread at a time. join() and save() block on the disk.
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "nodes/client/follow_node.h"
+
+namespace headrace::client {
+
+// The pinned addresses of the stores among `members`, live stores first. Leaves out the stores at
+// `seeds`, which is a comma-separated list of endpoints.
+std::vector<std::string> pinned_stores(std::vector<Member> members, const std::string& seeds);
+
+class StoreList final {
+ public:
+  // `cluster` is the name that the worker's options demand, or empty.
+  StoreList(std::string seeds, std::string cluster)
+      : seeds_(std::move(seeds)), cluster_(std::move(cluster)) {}
+
+  const std::string& seeds() const { return seeds_; }
+  // Like options_to_join(). If no seed answers, a leaf asks the stores in the file.
+  Result<NodeOptions> join(const NodeOptions& options);
+  // Call this after join(). Writes only a changed list, and ignores a folder that is not writable.
+  void save(const Node& leaf);
+
+ private:
+  std::filesystem::path file(bool for_this_machine) const;
+  std::vector<std::string> load();
+
+  const std::string seeds_;
+  const std::string cluster_;
+  FollowedNode seed_;  // The file keeps its host and tags, which the worker takes.
+  Bytes saved_;
+};
+
+}  // namespace headrace::client
