@@ -128,12 +128,18 @@ logging.getLogger("headrace").addFilter(
 
 
 @pytest.mark.ci
-def test_the_health_of_a_worker_expires_while_its_supervisor_is_stuck(site):
+def test_the_health_of_a_worker_expires_while_its_supervisor_is_stuck(site, manager):
     (site.folder / "shop.py").write_text(STUCK_HANDLER)
-    worker, _ = site.back_end(ANY_HTTP_PORT, app="shop")
+    env = manager.env | {"WATCHDOG_USEC": "1000000"}
+    worker, _ = site.back_end(ANY_HTTP_PORT, app="shop", env=env)
     os.kill(site.started("hook.entered"), signal.SIGKILL)
     site.started("handler")
     stuck = (503, "the main thread of the worker is stuck\n")
     wait_for(lambda: get(worker, "/healthz") == get(worker, "/readyz") == stuck, DEADLINE)
+    manager.socket.settimeout(1)
+    with pytest.raises(TimeoutError):
+        wait_for(lambda: not manager.next("WATCHDOG"), DEADLINE)
+    manager.socket.settimeout(DEADLINE)
     site.release("handler")
+    manager.next("WATCHDOG")
     wait_for(lambda: get(worker, "/healthz") == (200, "ok\n"), DEADLINE)

@@ -3,6 +3,7 @@
 # ruff: noqa: F811 - the fixture `site` is an argument
 
 import contextlib
+import ctypes
 import json
 import os
 import re
@@ -11,6 +12,7 @@ import signal
 import socket
 import time
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import headrace
@@ -190,3 +192,20 @@ def test_a_stopping_worker_sends_its_last_result_over_a_slow_link(
     worker.wait_for_log("at scan started")
     assert worker.stop() == 0
     assert json.loads(near.run("job", "show", job, "--json").stdout)["state"] == "SUCCEEDED"
+
+
+@pytest.mark.long
+def test_a_process_whose_event_loop_is_stuck_is_replaced(site: Site, node: headrace.Node) -> None:
+    worker = site.start("--node", node.endpoint)
+    child = site.started("hook.entered")
+    names = Path(f"/proc/{child}/task").glob("*/comm")
+    (loop,) = (int(name.parent.name) for name in names if name.read_text() == "hr-loop\n")
+    seize, interrupt = 0x4206, 0x4207  # These requests of ptrace(2) stop a single thread.
+    if any(ctypes.CDLL(None).ptrace(request, loop, None, None) for request in (seize, interrupt)):
+        pytest.skip("this test cannot trace a process")
+    # Until its tracer collects the thread, the killed process lingers as if stuck in the kernel.
+    replacement = site.started("hook.entered", 2)
+    os.waitpid(loop, 0)
+    assert f"process {child} has sent no heartbeat for 30s" in worker.log()
+    assert node.jobs.add("site.pid").result(DEADLINE) == replacement
+    assert worker.stop() == 0
