@@ -12,7 +12,7 @@ namespace headrace {
 namespace {
 
 constexpr Millis kAskForHeadway = call::HandOverSteps::kAskEvery, kHeadwayAnswers{30'000};
-constexpr Millis kHearsOfQueue{3000};
+constexpr Millis kHearsOfQueue{3000}, kLookAtLinkEvery{500};
 
 Result<Headway> read_headway(const Bytes& body) {
   if (Headway headway; call::from_bytes(body, headway)) return headway;
@@ -72,6 +72,8 @@ Result<void> Queues::move(const std::string& name, const std::string& to, bool f
   for (call::MoveQueue call{*next, name, *next, force};;) {
     const auto headway = ask(call).and_then(read_headway);
     if (!headway && headway.error().code == Code::kNotFound && may_wait_on(heard_by)) continue;
+    const bool is_late = !headway && headway.error().code == Code::kOutcomeUnknown;
+    if (is_late && call.step == Step::kFollow && may_wait_on(deadline)) continue;
     if (!headway && headway.error().code == Code::kUnreachable && call.at != *next)
       return fail(home_cannot_be_asked(name, headway.error()));
     if (!headway) return fail(headway.error());
@@ -131,12 +133,16 @@ Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
   if (options.retire) {
     if (auto free = check_hosts_no_set(ask); !free) return fail(free.error());
   }
-  for (;;) {
+  for (auto look_at = after_or_never(kLookAtLinkEvery);;) {
     const auto step = steps.next(runtime::mono_now());
     const auto headway =
         ask(call::HandOver{step, options.to, options.retire}).and_then(read_headway);
     if (!headway) return stay(headway.error());
     if (headway->awaited.empty()) return headway->jobs;
+    if (const auto now = runtime::mono_now(); now >= look_at) {
+      look_at = now + kLookAtLinkEvery;
+      if (runtime_->is_sending_to(headway->node)) steps.on_progress(now);
+    }
     if (steps.has_timed_out(runtime::mono_now(), *headway) || !may_wait_on(kNever))
       return stay({Code::kTimeout, headway->awaited});
   }

@@ -21,9 +21,10 @@ class HandOverSteps final {
   HandOver::Step next(MonoTime now) const {
     return now < drained_ ? HandOver::Step::kGo : HandOver::Step::kPress;
   }
+  void on_progress(MonoTime now) { since_ = std::max(drained_, now); }
   // Call with each answer that still awaits something.
   bool has_timed_out(MonoTime now, const Headway& headway) {
-    if (std::exchange(jobs_, headway.jobs) != headway.jobs) since_ = std::max(drained_, now);
+    if (std::exchange(jobs_, headway.jobs) != headway.jobs) on_progress(now);
     return now >= since_ && std::chrono::floor<Millis>(now - since_) >= timeout_;
   }
 

@@ -21,7 +21,7 @@ bool AddBatch::is_joinable(const Request& request) {
 }
 
 bool AddBatch::accepts(const Request& request) const {
-  return request.deadline >= first_deadline_ &&
+  return request.deadline >= first_deadline_ && request.after_progress == after_progress_ &&
          request.deadline - first_deadline_ <= kDeadlineSpread &&
          jobs_.takes(std::get<call::AddJobs>(request.call).jobs.front());
 }
@@ -29,6 +29,7 @@ bool AddBatch::accepts(const Request& request) const {
 void AddBatch::push(MonoTime now, Request&& request, std::size_t bytes, std::size_t unanswered) {
   if (empty()) {
     first_deadline_ = last_deadline_ = request.deadline;
+    after_progress_ = request.after_progress;
     send_at_ = unanswered >= kBusyAdds ? now + kFillTime : MonoTime{};
   }
   last_deadline_ = std::max(last_deadline_, request.deadline);
@@ -39,6 +40,7 @@ void AddBatch::push(MonoTime now, Request&& request, std::size_t bytes, std::siz
 
 OpenCall AddBatch::take() {
   OpenCall call{{jobs_.take(), last_deadline_}, std::exchange(bytes_, 0)};
+  call.request.after_progress = after_progress_;
   if (call::joined_add(call.request.call) != nullptr) {
     call.adders = std::move(adders_);
   } else {

@@ -36,6 +36,7 @@ class AddBatch final {
   std::vector<Request::Done> adders_;
   std::size_t bytes_ = 0;
   MonoTime first_deadline_{}, last_deadline_{}, send_at_{};
+  Millis after_progress_{0};
 };
 
 }  // namespace headrace::client

@@ -12,6 +12,7 @@ namespace headrace::client {
 namespace {
 
 constexpr unsigned kMostSkippedRepeats = 30;
+constexpr Millis kGreetingFollowsWithin{100};  // On a fast link. See TransferWatch.
 
 std::string why_held(const CurrentNode& node) {
   if (node.is_refused()) return node.rule.why_refused(node.greeting);
@@ -109,6 +110,7 @@ void CallSender::split_joined_adds(MonoTime now) {
       const auto bytes = call::bytes_of(add.jobs[i]);
       Request request{
           call::single_add(add, i), joined.request.deadline, {}, std::move(joined.adders[i])};
+      request.after_progress = joined.request.after_progress;
       calls_.open(now, number + 1 + i,
                   {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked,
                    joined.left_at_other_node});
@@ -126,6 +128,7 @@ void CallSender::send(std::uint64_t number, OpenCall& call) {
   const bool may_come_late =
       node().has_fallbacks() && greeting.owner != greeting.id && call::adds(call.request.call);
   call.lane = frames_.write(number, call.request.call, sent_before || may_come_late);
+  call.copy = ++copies_;
 }
 
 void CallSender::send_adds(MonoTime now) {
@@ -168,6 +171,7 @@ void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Byt
   OpenCall* call = calls_.find(reply.call);
   if (call == nullptr) return;
   failover_.on_answered(*call);
+  if (may_be_queued(*call)) answered_copy_ = call->copy;
   std::optional<Result<Answer>> answer;
   if (reply.code != 0) answer = fail(error_of(reply));
   if (call->request.in_rounds) {
@@ -183,20 +187,31 @@ void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Byt
 
 bool CallSender::tick(MonoTime now, Completions& out) {
   bool is_overdue = false;
+  const bool receives = transfers_.is_receiving(now);
   while (const auto number = calls_.pop_due(now)) {
     OpenCall& call = *calls_.find(number);
+    if (const auto progress = last_progress(call); progress != MonoTime{})
+      call.request.deadline =
+          std::max(call.request.deadline, progress + call.request.after_progress);
     if (now >= call.request.deadline) {
       auto error = timeout_of(call);
       failover_.on_unanswered(now, call);
       out.push_back({calls_.take(number), fail(std::move(error))});
       continue;
     }
+    if (receives && !call.pauses) {
+      calls_.set_due(number, call, now + kGreetingFollowsWithin);
+      continue;
+    }
     is_overdue = repeat(now, number, call) || is_overdue;
     calls_.set_due(number, call, now + kRepeatEvery + call.request.patience);
   }
   if (call::AddOrder& adds = calls_.adds(); adds.repeat_at() <= now) {
-    // A lane that holds frames back needs no more of them.
-    frames_.lane(wire::Lane::kData).empty() ? adds.time_out() : adds.keep_waiting(now);
+    if (receives) {
+      adds.keep_waiting(now + kGreetingFollowsWithin - kRepeatEvery);
+    } else {
+      is_leaving(now, *calls_.find(adds.oldest())) ? adds.keep_waiting(now) : adds.time_out();
+    }
   }
   if (batch_.is_due(now, calls_.joined_jobs())) close_batch(now);
   send_adds(now);
@@ -213,10 +228,20 @@ bool CallSender::repeat(MonoTime now, std::uint64_t number, OpenCall& call) {
   const bool may_arrive =
       now - piece_at_ < kRepeatEvery && call.skipped_repeats++ < kMostSkippedRepeats;
   if (!node().online || !call.request.repeatable() || may_arrive) return false;
-  failover_.on_unanswered(now, call);
+  if (now - last_progress(call) >= kRepeatEvery) failover_.on_unanswered(now, call);
   // Adds are repeated together, by the timer of their AddOrder.
-  if (!calls_.adds().has(number) && frames_.lane(call.lane).empty()) send(number, call);
+  if (!calls_.adds().has(number) && !is_leaving(now, call)) send(number, call);
   return true;
+}
+
+// Whether the last copy of the call may still wait on this machine.
+bool CallSender::is_leaving(MonoTime now, const OpenCall& call) const {
+  return !frames_.lane(call.lane).empty() || (may_be_queued(call) && transfers_.is_sending(now));
+}
+
+MonoTime CallSender::last_progress(const OpenCall& call) const {
+  const bool awaits_lane = !call.sent || may_be_queued(call);
+  return std::max(transfers_.received_at(), awaits_lane ? transfers_.sent_at() : MonoTime{});
 }
 
 Error CallSender::timeout_of(const OpenCall& call) const {

@@ -1,6 +1,7 @@
 // CallSender: sends a client's calls, and repeats each unanswered call every second until its
 // deadline. Adds are joined (AddBatch), and are sent and repeated in their order
-// (core/call/add_order.h). Nothing is sent while the client is offline.
+// (core/call/add_order.h). Nothing is sent while the client is offline, and nothing is repeated
+// while it is in transit (TransferWatch).
 #pragma once
 
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include "core/client/call_table.h"
 #include "core/client/failover.h"
 #include "core/client/frame_writer.h"
+#include "core/client/transfer_watch.h"
 #include "core/wire/call.h"
 
 namespace headrace::client {
@@ -36,6 +38,7 @@ class CallSender final {
   // `body` is the whole body of `reply`.
   void on_answer(const Now& now, const wire::AnswerMessage& reply, Bytes body, Completions& out);
   void on_piece(MonoTime now) { piece_at_ = now; }
+  TransferWatch& transfers() { return transfers_; }
   // Returns whether an answer is overdue, so that the node may have restarted.
   bool tick(MonoTime now, Completions& out);
   MonoTime next_timer() const;
@@ -53,6 +56,11 @@ class CallSender final {
   Begun join(MonoTime now, Request&& request, std::size_t bytes);
   void send(std::uint64_t number, OpenCall& call);
   bool repeat(MonoTime now, std::uint64_t number, OpenCall& call);
+  bool may_be_queued(const OpenCall& call) const {
+    return call.lane == wire::Lane::kData && call.copy > answered_copy_;
+  }
+  bool is_leaving(MonoTime now, const OpenCall& call) const;
+  MonoTime last_progress(const OpenCall& call) const;
   Error timeout_of(const OpenCall& call) const;
 
   CallTable& calls_;
@@ -61,6 +69,9 @@ class CallSender final {
   AddBatch batch_;
   JobId last_id_;
   MonoTime piece_at_{};  // When the last piece of a large answer arrived.
+  TransferWatch transfers_;
+  std::uint64_t copies_ = 0;
+  std::uint64_t answered_copy_ = 0;  // The data lane has delivered all copies up to this one.
 };
 
 }  // namespace headrace::client

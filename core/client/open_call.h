@@ -24,6 +24,9 @@ struct Request {
   Done done{};
   bool in_rounds = false;  // The call is a WaitJob that is repeated until the job has finished.
   bool joins = false;      // An add may share its call with others, because nobody will cancel it.
+  // While the call or its answer is in transit, the deadline is at least this long after the last
+  // progress. It is 0 for a timeout that the user has chosen.
+  Millis after_progress{0};
 
   // Whether a second copy of the call does no harm.
   bool repeatable() const { return !std::holds_alternative<call::Publish>(call); }
@@ -43,6 +46,7 @@ struct OpenCall {
   std::string wait_cause{};             // The last known reason why there is no answer yet.
   MonoTime due{};                       // When the call is repeated or times out.
   std::vector<Request::Done> adders{};  // A joined add has these callbacks, one for each job.
+  std::uint64_t copy = 0;               // The position of its last copy among all sent calls.
 
   // The error for giving up now. Its code is kOutcomeUnknown if the call may have had an effect.
   Error error(bool online, const std::string& why) const;

@@ -14,6 +14,7 @@ namespace {
 // After this long without a sign of life, the node may have dropped the subscriptions.
 constexpr Millis kSubscriptionsExpire{3000};
 constexpr Millis kAskForRevocations{10'000};
+constexpr std::size_t kMostOpenHellos = 16;
 constexpr std::size_t kMostBlobs = 64;
 constexpr std::size_t kMostBlobBytes = limits::kEventPayloadBytes + 4 * limits::kJobPayloadBytes;
 
@@ -58,6 +59,14 @@ void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
   }
 }
 
+void Session::on_counts(MonoTime now, const TransferWatch::Counts& counts) {
+  if (!node().online) return;
+  TransferWatch& transfers = sender_.transfers();
+  transfers.sample(now, counts);
+  if (std::max(transfers.sent_at(), transfers.received_at()) == now) failover_.on_frame();
+  if (transfers.is_receiving(now)) hellos_.empty() ? say_hello(now) : say_hello_if_due(now);
+}
+
 std::optional<Bytes> Session::whole(const wire::PayloadRef& ref) {
   if (ref.blob == 0) return Bytes(ref.inlined);
   return blobs_.take(ref.blob);
@@ -67,7 +76,9 @@ void Session::on_answer(const Now& now, const wire::AnswerMessage& reply, bool f
                         Actions& out) {
   auto body = whole(reply.body);
   if (!body) return;  // A piece was lost, so the call counts as unanswered.
-  if (reply.call == hello_call_) {
+  if (const auto hello = std::ranges::find(hellos_, reply.call); hello != hellos_.end()) {
+    hellos_.erase(hellos_.begin(), hello + 1);
+    if (hellos_.empty()) sender_.transfers().on_greeted();
     if (Greeting greeting; reply.code == 0 && call::from_body(*body, {}, greeting))
       on_greeting(now.mono, std::move(greeting), out);
   } else if (from_node) {
@@ -76,7 +87,6 @@ void Session::on_answer(const Now& now, const wire::AnswerMessage& reply, bool f
 }
 
 void Session::on_greeting(MonoTime now, Greeting greeting, Actions& out) {
-  hello_call_ = 0;
   take_revocations(greeting, out);
   const Greeting& known = node().greeting;
   if (!node().online || greeting.id != known.id || greeting.incarnation != known.incarnation) {
@@ -109,6 +119,7 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   greeting_deadline_ = kNever;
   frames_.clear();
   frames_.address_to(greeting);
+  sender_.transfers() = {};
   alive_at_ = now;
   renew_subscriptions();
   sender_.send_all_again(now);
@@ -220,10 +231,11 @@ void Session::say_hello_if_due(MonoTime now) {
 
 void Session::say_hello(MonoTime now) {
   hello_at_ = now;
-  hello_call_ = calls_.new_number();
+  if (hellos_.size() == kMostOpenHellos) hellos_.erase(hellos_.begin());
+  hellos_.push_back(calls_.new_number());
   failover_.on_hello_sent(now);
   const auto revocations = heard_revocations_ != 0 ? heard_revocations_ : own_revocations_;
-  frames_.write_hello(hello_call_, {options_.user, node().rule.set(), revocations});
+  frames_.write_hello(hellos_.back(), {options_.user, node().rule.set(), revocations});
 }
 
 void Session::say_alive(MonoTime now) {
@@ -283,7 +295,7 @@ void Session::move_to(MonoTime now, const FoundNode& found, Actions& out) {
   failover_.move_to(found.endpoint);
   blobs_.clear();
   hello_at_ = now;
-  hello_call_ = 0;
+  hellos_.clear();
   out.move_to = found.endpoint;
   heard_revocations_ = 0;
   take_revocations(out.greeting.emplace(found.greeting), out);

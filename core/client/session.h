@@ -71,6 +71,9 @@ class Session final {
   // The frames that wait for the connection.
   wire::FrameBuilder& lane(wire::Lane which) { return frames_.lane(which); }
   void on_frame(const Now& now, BytesView frame, Actions& out);
+  // While calls are open, the driver passes the counts every TransferWatch::kSampleEvery.
+  void on_counts(MonoTime now, const TransferWatch::Counts& counts);
+  MonoTime sent_at() { return sender_.transfers().sent_at(); }
   void go_online(MonoTime now, const Greeting& greeting, Actions& out);
   void on_broken(MonoTime now, Actions& out);
   // The node does not admit the client, so waiting would not help.
@@ -123,7 +126,7 @@ class Session final {
   CallSender sender_;
   wire::BlobAssembler blobs_;
   std::map<std::uint64_t, Wanted> subscriptions_;
-  std::uint64_t hello_call_ = 0;  // The number of the unanswered hello, or 0.
+  std::vector<std::uint64_t> hellos_;  // The numbers of the unanswered hellos, the oldest first.
   MonoTime hello_at_{}, alive_at_{};
   std::uint64_t own_revocations_ = 0;
   // The digest that the current node has sent, or 0. It is not named to another node, because a

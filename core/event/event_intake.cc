@@ -258,6 +258,7 @@ void EventIntake::on_frame(const NodeId& from, Incarnation life, const wire::Eve
   Source& source = this->source(from, life);
   source.clock = now.wall.time_since_epoch() - now.mono.time_since_epoch();
   watch(source);
+  source.frame_at = now.mono;
   auto head = frame.lane;
   for (const auto& reference : frame.references)
     head.size += std::min<std::uint64_t>(reference.block.size, limits::kSharedWindowBytes);
@@ -279,10 +280,12 @@ void EventIntake::on_mark(const NodeId& from, Incarnation life, const wire::Lane
   watch(source);
 }
 
-void EventIntake::on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query,
+void EventIntake::on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query, MonoTime now,
                            const std::optional<wire::PoolOffer>& offer) {
   Source& source = this->source(from, life);
   source.window.on_query(life, query);
+  // The sender still waits for a frame to arrive, which may hold the next piece.
+  if (now >= source.frame_at + kLaneStall) source.piece_at = now;
   if (offer && life == source.life && !source.pool) {
     if (source.offer != offer) source.offer_failed = false;
     source.offer = offer;

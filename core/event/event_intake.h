@@ -134,7 +134,7 @@ class EventIntake final {
     held_up_at_ = now;
   }
   void on_mark(const NodeId& from, Incarnation life, const wire::LaneMark& mark);
-  void on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query,
+  void on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query, MonoTime now,
                 const std::optional<wire::PoolOffer>& offer = {});
   // `memory` must outlive its use. Null: none, and the pools of other nodes are closed.
   void use_shared_memory(SharedMemory* memory);
@@ -246,6 +246,7 @@ class EventIntake final {
     ByteWindowReceiver window;
     wire::BlobAssembler blobs;
     MonoTime piece_at{};  // when the last piece came
+    MonoTime frame_at{};
     std::shared_ptr<const Whole> whole;  // of the event at the front, if it came in pieces
     std::deque<Pending> pending;         // held back, but for the frame under way
     std::unordered_set<std::string> told_gone;

@@ -59,7 +59,7 @@ void EventLane::look(MonoTime now) {
   if (refused_since_) at = std::min(at, *refused_since_ + kLaneStall);
   looks_ = at == std::exchange(stall_at_, at) && at != kNever ? looks_ + 1 : 0;
   stalled_ = now >= at && looks_ >= kLooks;
-  silent_ = stalled_ && now >= at + kSilence;
+  silent_ = stalled_ && now >= std::max(at, sending_at) + kSilence;
 }
 
 bool EventLane::passes(std::string_view topic, std::size_t cost) const {

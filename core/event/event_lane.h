@@ -106,6 +106,7 @@ class EventLane final {
   std::size_t reserved() const { return backlog_.empty() ? 0 : reserved_; }
   // Something waits for room.
   bool waits() const { return !waiting.empty() || !backlog_.empty(); }
+  bool is_unconfirmed() const { return open && (waits() || !window.arrived()); }
 
   // Behind all frames.
   void add_mark(const wire::LaneMark& mark);
@@ -139,6 +140,7 @@ class EventLane final {
   // Events for that node that were dropped, and how many of them it was told of.
   std::uint64_t dropped = 0, told = 0;
   bool tell = false;
+  MonoTime sending_at{};  // When the connection was last seen to advance.
   bool takes_next_events = false;  // The node reads the short form of an event.
   bool offers_pool = false;  // The lane's queries carry the offer, until the node accepts it.
   bool shares = false;       // The node has mapped the pool.

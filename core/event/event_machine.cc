@@ -357,7 +357,7 @@ void EventMachine::receive(const NodeId& from, Incarnation life, BytesView messa
     decode(in, query);
     std::optional<wire::PoolOffer> pool;
     if (fields > 2 && !in.try_nil()) decode(in, pool.emplace());
-    if (in.ok()) intake_.on_query(from, life, query, pool);
+    if (in.ok()) intake_.on_query(from, life, query, now.mono, pool);
   } else if (kind == number(wire::Kind::kEventGone)) {
     wire::EventGone gone;
     if (decode(in, gone)) sender_.router().gone(from, gone.topic, gone.depth, gone.version);

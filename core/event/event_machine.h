@@ -175,6 +175,9 @@ class EventMachine final {
   void put_back(EventFrameOut frame, MonoTime now) { sender_.put_back(std::move(frame), now); }
   void on_room(const NodeId& node) { sender_.on_room(node); }
   bool all_arrived(MonoTime now) { return sender_.all_arrived(now); }  // See EventSender.
+  void on_sending(const std::vector<NodeId>& nodes, MonoTime now) {
+    sender_.on_sending(nodes, now);
+  }
   void add_spare(std::vector<Bytes> buffers) { sender_.add_spare(std::move(buffers)); }
   void tick(MonoTime now);
   MonoTime next_timer() const;

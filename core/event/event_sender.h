@@ -142,6 +142,11 @@ class EventSender final {
   MonoTime next_timer() const;
   // For the end: whether all that was published has arrived at the nodes that move. Has them asked.
   bool all_arrived(MonoTime now);
+  std::size_t unconfirmed_nodes() const;  // Includes the nodes that do not move.
+  // A window also stalls while its link is slow, or carries jobs. If this function returns true, report
+  // the nodes whose connections advance. The events for those nodes are kept.
+  bool wants_link_news(MonoTime now) const;
+  void on_sending(const std::vector<NodeId>& nodes, MonoTime now);
 
   std::uint64_t offered() const { return seq_; }      // events
   std::uint64_t dropped() const { return dropped_; }  // copies
@@ -226,6 +231,7 @@ class EventSender final {
   std::vector<EventLane*> due_;      // with mail, perhaps
   std::vector<EventLane*> waiting_;  // with events that wait
   MonoTime asked_at_{};              // whether all has arrived
+  MonoTime link_news_at_{};
   std::vector<std::shared_ptr<EventParcel>> over_;
   RetainedEvents retained_;
   std::vector<std::pair<NodeId, Interest>> asked_latest_;

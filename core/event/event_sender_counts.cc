@@ -18,6 +18,11 @@ void EventSender::count_links(call::LinkTotals& links) const {
   }
 }
 
+std::size_t EventSender::unconfirmed_nodes() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      lanes_, [](const auto& lane) { return lane.second->is_unconfirmed(); }));
+}
+
 bool EventSender::is_ahead_of_fast_lane(std::size_t bytes, MonoTime now) const {
   return std::any_of(waiting_.begin(), waiting_.end(), [&](const EventLane* lane) {
     return lane->held > bytes && lane->is_fast(now);

@@ -92,6 +92,7 @@ class ByteWindowSender final {
   Incarnation self_;
   wire::Session session_;
   std::uint64_t limit_ = 0, used_ = 0;
+  std::uint64_t inherited_ = 0;  // An earlier sender of this node may have used the session up to here.
   std::uint64_t passed_ = 0, released_ = 0, progress_ = 0;  // as the receiver stated
   bool blocked_ = false;                                    // something waits for room
   bool asked_ = false;      // ... and the receiver was told since the last frame

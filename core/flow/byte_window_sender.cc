@@ -44,8 +44,10 @@ bool ByteWindowSender::on_state(const wire::LaneState& state, MonoTime now) {
   const bool fresh = state.session > session_;
   const bool first = !session_.exists();
   if (fresh) adopt(state.session);
-  // The receiver may remember a lane that this node has forgotten. Its numbers then go on.
-  if (fresh && first) used_ = state.passed;
+  // The receiver may remember a lane that this node has forgotten. Its numbers then go on. The frames
+  // of that lane may still arrive later, up to the limit that the receiver had granted.
+  if (fresh) inherited_ = first ? std::max(state.passed, state.limit) : 0;
+  if (state.passed <= inherited_) used_ = std::max(used_, state.passed);
   if (state.passed > used_) return false;  // no honest receiver counts more
   const bool room = fresh || state.released > released_ || state.limit > limit_;
   const bool moved = room || state.passed > passed_ || state.progress > progress_;

@@ -88,11 +88,11 @@ Result<void> Client::add_async(JobSpec spec, std::function<void(Result<JobId>)> 
   if (!done) return fail(Code::kInvalid, "`done` is empty; give a function");
   auto job = to_new_job(std::move(spec));
   if (!job) return fail(job.error());
-  return connection_->call({control::add_of_one(std::move(*job)), answered_by(timeout), {},
+  return connection_->call(connection_->request_for(control::add_of_one(std::move(*job)), timeout,
                             [done = std::move(done)](const Result<Answer>& answer) {
                               if (!answer) return done(fail(answer.error()));
                               done(std::get<Added>(*answer).ids.front());
-                            }});
+                            }));
 }
 
 Result<JobId> Client::add(JobSpec spec, Millis timeout) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 #include <cstdlib>
 #include <future>
 
@@ -75,6 +76,11 @@ void Connection::drain(MonoTime deadline) {
   std::unique_lock lock(mutex_);
   session_.close_batch(runtime::mono_now());  // The client's thread is about to send these adds anyway.
   runtime::wait_until(calls_changed_, lock, deadline, [&] { return !session_.calls().any_of(is_awaited); });
+  const bool abandons = runtime::mono_now() < session_.sent_at() + kRepeatEvery && session_.calls().any_of(is_awaited);
+  lock.unlock();
+  if (!abandons) return;
+  std::fputs("headrace: warning: the client closes while it is still sending jobs or events, which may be "
+             "lost; wait for their futures, or give close() a longer drain time\n", stderr);
 }
 
 void Connection::close(MonoTime callbacks_deadline) {
@@ -99,6 +105,12 @@ Error Connection::no_room() const {
                            " has answered none of the calls in progress in the time given: try again later"};
 }
 
+Request Connection::request_for(call::Any call, Millis timeout, Request::Done done) const {
+  Request request{std::move(call), answered_by(timeout), {}, std::move(done)};
+  if (follows_progress_) request.after_progress = std::min(time_to_answer(timeout), kLongestTimeout);
+  return request;
+}
+
 Result<void> Connection::call(Request request) {
   const auto deadline = request.deadline;
   request.joins = true;
@@ -117,11 +129,15 @@ Result<std::optional<Begun>> Connection::begin(Request request, MonoTime room_de
   const auto bytes = call::bytes_of(request.call);
   std::unique_lock lock(mutex_);
   const auto free = [&] { return closing_ || session_.has_room(bytes); };
-  if (!free()) {
+  const bool waits_until_deadline = room_deadline == request.deadline;
+  while (!free()) {
+    if (waits_until_deadline && session_.sent_at() != MonoTime{})
+      room_deadline = std::max(room_deadline, session_.sent_at() + request.after_progress);
     // wait_until(max) would overflow inside.
     const auto until = std::min(room_deadline, end_of(kLongestTimeout));
-    if (until <= runtime::mono_now() || !runtime::wait_until(calls_changed_, lock, until, free))
-      return std::nullopt;
+    if (until <= runtime::mono_now()) return std::nullopt;
+    if (!runtime::wait_until(calls_changed_, lock, until, free) && runtime::mono_now() < until)
+      return std::nullopt;  // The wait was interrupted.
   }
   if (closing_) return fail(Code::kClosed, "the client is closed");
   const auto begun = session_.begin(runtime::mono_now(), std::move(request), bytes);
@@ -165,13 +181,13 @@ void Connection::forget(std::uint64_t number) {
 Result<void> Connection::begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
                                    Then<Answer> done) {
   const auto begun =
-      begin({std::move(call), answered_by(timeout), {}, std::move(done)}, room_deadline);
+      begin(request_for(std::move(call), timeout, std::move(done)), room_deadline);
   if (!begun) return fail(begun.error());
   return *begun ? Result<void>() : fail(no_room());
 }
 
 Result<bool> Connection::try_ask(call::Any call, Millis timeout, Then<Answer> done) {
-  return start({std::move(call), answered_by(timeout)}, std::move(done), {}, {});
+  return start(request_for(std::move(call), timeout), std::move(done), {}, {});
 }
 
 Result<Answer> Connection::ask(Request request) {
@@ -190,7 +206,7 @@ Result<Answer> Connection::ask(Request request) {
 }
 
 Result<Answer> Connection::ask(call::Any call, Millis timeout) {
-  return ask(Request{std::move(call), answered_by(timeout)});
+  return ask(request_for(std::move(call), timeout));
 }
 
 Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,

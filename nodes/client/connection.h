@@ -64,6 +64,12 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   // The endpoint that is in use, or that was used last.
   const transport::Endpoint& node() const { return dialing_.nodes[at_]; }
 
+  // For a command whose user has chosen no timeout. Call it before the first call. It does not affect
+  // the timeouts of wait() and request().
+  void follow_progress() { follows_progress_ = true; }
+  bool follows_progress() const override { return follows_progress_; }
+  Request request_for(call::Any call, Millis timeout, Request::Done done = {}) const;
+
   // Waits for a place, up to the deadline. After an error `done` is not called; else it will be,
   // once.
   Result<void> call(Request request);
@@ -91,7 +97,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::uint64_t new_subscription() { return ++last_subscription_; }
 
   // Waits until the node has answered the calls that add, change or publish something, but not for
-  // a node that has gone away.
+  // a node that has gone away. Warns on standard error if the deadline ends a transfer.
   void drain(MonoTime deadline);
   // Ends the calls under way and the thread. Not on the client's own thread. The first call also
   // waits for the callbacks, until `callbacks_deadline`.
@@ -146,6 +152,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   bool flush();
   void take(const transport::Frame& frame);
   void tick();
+  void sample_transfers();
   void choose_node();
   void begin_search(SearchPlan plan);
   void on_broken();
@@ -161,12 +168,14 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::atomic<std::size_t> at_{0};  // The index of node().
   std::atomic<std::uint64_t> last_subscription_{0};
   Greeting first_;
+  bool follows_progress_ = false;
   const unsigned forks_ = transport::forks();
   const runtime::SignalMask signals_;  // of who connected: for the program's callbacks
   const std::shared_ptr<CallbackThread> callbacks_ = std::make_shared<CallbackThread>();
 
   // Only the client's thread uses these members.
   Actions actions_;
+  MonoTime sample_at_ = kNever;
   transport::Security security_;
   MonoTime dialled_at_{};
   unsigned cut_offs_ = 0;  // How often the node has closed the connection during this dial.

@@ -30,9 +30,12 @@ Result<Request> event_request(const OutgoingEvent& event, Answers answers) {
   auto headers = encode_headers(event.options.headers);
   if (!headers) return fail(headers.error());
   const auto timeout = std::min(event.timeout, kLongestTimeout);
-  return Request{call::Publish{std::string(event.topic), std::move(*params), Bytes(event.payload),
-                               timeout, std::move(*headers), answers, event.options.retain},
-                 end_of(timeout) + kAnswerTime, timeout};
+  Request request{call::Publish{std::string(event.topic), std::move(*params), Bytes(event.payload),
+                                timeout, std::move(*headers), answers, event.options.retain},
+                  end_of(timeout) + kAnswerTime, timeout};
+  // The timeout of a publish limits the wait for subscribers, which begins at the node.
+  if (answers == Answers::kNone) request.after_progress = timeout + kAnswerTime;
+  return request;
 }
 
 // Decodes the answer of the node's event plane.

@@ -22,7 +22,9 @@ constexpr std::size_t kMostWaits = limits::kClientCalls / 4 * 3;
 
 Result<void> Connection::add_async(NewJob job, Then<JobHandle> done) {
   const auto deadline = end_of(kAddTimeout);
-  const auto begun = start({control::add_of_one(std::move(job)), deadline},
+  const auto begun = start({.call = control::add_of_one(std::move(job)),
+                            .deadline = deadline,
+                            .after_progress = kAddTimeout},
                            control::with_handle(weak_from_this(), std::move(done)), deadline, {});
   if (!begun) return fail(begun.error());
   return *begun ? Result<void>() : fail(no_room());

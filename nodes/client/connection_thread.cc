@@ -29,9 +29,14 @@ void Connection::run() {
       const std::lock_guard lock(mutex_);
       if (closing_) break;
       awaits_greeting = session_.greeting_deadline() != kNever;
+      if (session_.calls().empty() || !session_.node().online) {
+        sample_at_ = kNever;
+      } else if (sample_at_ == kNever) {
+        sample_at_ = runtime::mono_now() + TransferWatch::kSampleEvery;
+      }
       if (all || !(session_.node().online || awaits_greeting)) {
         const auto now = runtime::mono_now();
-        const auto next = std::clamp<MonoTime>(session_.next_timer(now), now, now + kLongest);
+        const auto next = std::clamp<MonoTime>(std::min(session_.next_timer(now), sample_at_), now, now + kLongest);
         wait = std::chrono::ceil<Millis>(next - now);
       }
     }
@@ -45,6 +50,7 @@ void Connection::run() {
     if (const auto* why = has_fallbacks() ? nullptr : channel_->refusal())
       step([&](MonoTime) { session_.on_refused(*why, actions_); });
     if (awaits_greeting && runtime::mono_now() >= greeting_deadline()) end_unsent(silent_node());
+    if (runtime::mono_now() >= sample_at_) sample_transfers();
     tick();
   }
   on_end();
@@ -82,6 +88,18 @@ void Connection::take(const transport::Frame& frame) {
 
 void Connection::tick() {
   step([this](MonoTime now) { session_.tick(now, actions_); });
+}
+
+void Connection::sample_transfers() {
+  constexpr std::size_t kFewBytes = 4096;  // Such calls are not worth the search for a backlog.
+  sample_at_ = kNever;
+  if (!channel_) return;
+  std::unique_lock lock(mutex_);
+  const bool sends = session_.calls().bytes() > kFewBytes;
+  lock.unlock();
+  const TransferWatch::Counts counts{sends ? channel_->bytes_acknowledged() : std::nullopt,
+                                     channel_->bytes_received()};
+  step([&](MonoTime now) { session_.on_counts(now, counts); });
 }
 
 void Connection::choose_node() {

@@ -62,6 +62,8 @@ class CallTarget {
 
   // Whether the target is a node in this program.
   virtual bool is_node() const { return false; }
+  // Whether timeouts count from the last progress of a call or its answer.
+  virtual bool follows_progress() const { return false; }
   // Returns the event's own ID, or a new ID. New IDs count up, so that a node can store them
   // compactly.
   EventId id_of(const DurableEvent& event) {

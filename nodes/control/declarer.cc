@@ -9,6 +9,7 @@
 
 #include "core/schedule/firing.h"
 #include "headrace/limits/messages.h"
+#include "transport/system/programs.h"
 
 namespace headrace::control {
 namespace {
@@ -25,7 +26,7 @@ ThisProgram read_this_program() {
   std::ifstream line("/proc/self/cmdline");
   for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
   std::error_code unknown;
-  const auto binary = std::filesystem::read_symlink("/proc/self/exe", unknown);
+  const auto binary = transport::own_program();
   std::string name = binary;
   std::size_t next = 1;
   for (bool found = !binary.filename().string().starts_with("python");

@@ -67,9 +67,13 @@ void FanOut::ask_any(const NodeId& node, call::Any call, Then<Answer> use, bool 
 
 void FanOut::wait() {
   const Millis grace{kind_ == Timeout::kStrict ? 0 : 500};
+  bool target_decides = false;
+  if (const auto target = line_.target.lock())
+    target_decides = kind_ == Timeout::kLikeCall && target->follows_progress();
   while (const auto round = std::exchange(round_, nullptr)) {
-    const MonoTime until =
-        round->deadline == kNever ? kNever : runtime::deadline_after(round->deadline, grace);
+    const MonoTime until = round->deadline == kNever || target_decides
+                               ? kNever
+                               : runtime::deadline_after(round->deadline, grace);
     std::unique_lock lock(round->mutex);
     round->awaited = round->asked.size();
     runtime::wait_until(round->complete, lock, until,

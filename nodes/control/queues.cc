@@ -186,10 +186,12 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
     control::FanOut nodes(target_, ask.timeout);
     auto report = gather(nodes, name);
     if (!report && report.error().code == Code::kNotFound) return fail(report.error());
+    const bool waits_on = runtime::mono_now() < deadline && !runtime::interrupted();
+    if (!report && report.error().code == Code::kTimeout && waits_on) continue;
     if (!report) return fail(report.error().code, report.error().message + continues);
     const auto left = report->figures.queued + report->figures.delayed + report->figures.active;
     if (left == 0) return std::move(report->away);
-    if (runtime::mono_now() < deadline && !runtime::interrupted()) continue;
+    if (waits_on) continue;
     const auto& why = report->queues.front().why;
     auto message = "queue " + name + " still has " + std::to_string(left) +
                    (left == 1 ? " unfinished job" : " unfinished jobs");

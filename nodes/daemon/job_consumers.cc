@@ -319,13 +319,14 @@ void JobConsumers::Entry::stop() {
   stopped = true;
 }
 
-void JobConsumers::drain(Millis patience) {
+Millis JobConsumers::drain(Millis patience) {
   for (Entry& entry : entries_) entry.stop();
   const auto until = std::chrono::steady_clock::now() + patience;
   const auto is_busy = [](const Entry& entry) { return *entry.running > 0; };
   while (std::ranges::any_of(entries_, is_busy) && std::chrono::steady_clock::now() < until)
     std::this_thread::sleep_for(Millis{10});
   stop_.request_stop();
+  return std::chrono::floor<Millis>(until - std::chrono::steady_clock::now());
 }
 
 }  // namespace headrace::daemon

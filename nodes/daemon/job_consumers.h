@@ -46,8 +46,8 @@ class JobConsumers final {
   Result<void> replace(const std::vector<Declared>& declared, const DaemonOptions& options);
 
   // Stops accepting jobs, and waits for the running jobs, with `patience` as the timeout. Closing
-  // the node then requeues the unfinished jobs.
-  void drain(Millis patience);
+  // the node then requeues the unfinished jobs. Returns the rest of `patience`.
+  Millis drain(Millis patience);
 
  private:
   struct Entry {

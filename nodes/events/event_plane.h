@@ -71,6 +71,7 @@ struct EventPlaneHooks {
   // The loop's thread, out of receive(), set_member(), flush() and tick().
   std::function<void(const NodeId&, Bytes)> send_control;  // Peer::send_event_control
   std::function<void(Bytes)> registrations_changed;        // Peer::set_registrations
+  std::function<std::vector<NodeId>()> sending_to{};       // Links::sending_to; optional
 };
 
 // What few events have.
@@ -195,6 +196,7 @@ class EventPlane final : public EventPort {
   void tick(MonoTime now);  // when next_timer() has come
   MonoTime next_timer() const;
   bool all_arrived();     // what was published, at nodes that move
+  std::size_t unconfirmed_nodes() const;  // See EventSender.
 
   // Any thread, in place of the loop while that waits: hands over a few frames. False if the loop has
   // to see to the rest, or to frames that were refused, or had better gather what comes: where

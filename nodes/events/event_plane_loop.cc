@@ -142,6 +142,12 @@ void EventPlane::on_room(const NodeId& node) {
 
 void EventPlane::tick(MonoTime now) {
   Lock lock(mutex_);
+  if (hooks_.sending_to && machine_.sender().wants_link_news(now)) {
+    lock.unlock();
+    const auto nodes = hooks_.sending_to();
+    lock.lock();
+    machine_.on_sending(nodes, now);
+  }
   machine_.tick(now);
   leave(lock);
 }
@@ -154,6 +160,11 @@ MonoTime EventPlane::next_timer() const {
 bool EventPlane::all_arrived() {
   const Lock lock(mutex_);
   return machine_.all_arrived(hooks_.mono());
+}
+
+std::size_t EventPlane::unconfirmed_nodes() const {
+  const Lock lock(mutex_);
+  return machine_.sender().unconfirmed_nodes();
 }
 
 bool EventPlane::before_sleep() {

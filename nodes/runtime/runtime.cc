@@ -12,6 +12,7 @@
 #include "core/base/name.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "core/trust/authority.h"
 #include "headrace/limits/events.h"
@@ -36,6 +37,7 @@ constexpr Millis kReturnWithin{300};   // of callbacks whose calls end with the 
 constexpr Millis kInboxesWithin{1'000};  // what is left in them is kept
 constexpr Millis kResignWithin{2'000};  // of the primary of a replica set
 constexpr Millis kFlushWithin{5'000};  // of a disk, or of subscribers, that answer at all
+constexpr Millis kConfirmedWithin{1'000};  // after the last bytes have left
 
 }  // namespace
 
@@ -185,6 +187,7 @@ void Runtime::make_plane(Incarnation incarnation) {
   hooks.send_control = [this](const NodeId& to, Bytes message) {
     loop_->events().send_control(to, std::move(message));
   };
+  hooks.sending_to = [this] { return loop_->sending_to(); };
   hooks.registrations_changed = [this](Bytes registrations) {
     loop_->events().set_registrations(std::move(registrations));
   };
@@ -241,11 +244,12 @@ Result<void> Runtime::close(Millis drain) {
   }
   const std::lock_guard lock(close_mutex_);
   auto drained_by = deadline_after(mono_now(), drain);
+  const auto sent_by = drained_by;
   if (own_loop_.taken()) {  // nobody else runs what is due
     while (mono_now() < drained_by && own_loop_.run()) continue;
     drained_by = mono_now();
   }
-  if (!std::exchange(closed_, true)) shut_down(drained_by);
+  if (!std::exchange(closed_, true)) shut_down(drained_by, sent_by);
   if (end_callbacks(std::max(drained_by, mono_now() + kReturnWithin))) return {};
   std::string left;
   for (const auto& text : running()) left += (left.empty() ? "" : ", ") + text;
@@ -262,9 +266,9 @@ void Runtime::end() {
   }
 }
 
-void Runtime::shut_down(MonoTime drained_by) {
+void Runtime::shut_down(MonoTime drained_by, MonoTime sent_by) {
   const bool open = loop_ != nullptr && loop_->started();
-  if (open) wind_down(drained_by);
+  if (open) wind_down(drained_by, sent_by);
   stop();
   board_.set_closed();
   places_.close();
@@ -314,7 +318,7 @@ std::vector<std::string> Runtime::running() {
 }
 
 // In this order: what began may end, then nothing begins, then what was done is written and said.
-void Runtime::wind_down(MonoTime drained_by) {
+void Runtime::wind_down(MonoTime drained_by, MonoTime sent_by) {
   loop_->post([](Loop& loop) {
     loop.jobs().stop_consuming();
     loop.jobs().runs().stop_all(StopReason::kClosing);
@@ -331,13 +335,45 @@ void Runtime::wind_down(MonoTime drained_by) {
       [this](Loop& loop) { return loop.adds_idle() && plane_->idle() && done_.idle(); },
       drained_by);
   plane_->close();
-  loop_->wait_until([](Loop& loop) { return loop.ends_told(); }, mono_now() + kLinger);
-  loop_->wait_until([this](Loop& loop) { return plane_->all_arrived() && loop.relayed(); }, mono_now() + kFlushWithin);
+  const auto flushed_by = mono_now() + kFlushWithin;
+  send_the_rest(std::max(sent_by, flushed_by));
+  loop_->wait_until([](Loop& loop) { return loop.relayed(); }, flushed_by);
   loop_->wait_until([](Loop& loop) { return loop.commits_idle(); }, mono_now() + kFlushWithin);
   loop_->post([](Loop& loop) { loop.resign(); });
   loop_->wait_until([](Loop& loop) { return loop.has_resigned(); }, mono_now() + kResignWithin);
   loop_->post([](Loop& loop) { loop.leave(); });
   loop_->wait_until([](Loop& loop) { return loop.links_idle(); }, mono_now() + kLinger);
+}
+
+// Results and best-effort events exist only in memory, so they get time while they advance.
+void Runtime::send_the_rest(MonoTime until) {
+  const auto is_done = [this](Loop& loop) {
+    return plane_->all_arrived() && plane_->unconfirmed_nodes() == 0 && loop.ends_told();
+  };
+  const auto sends = [](Loop& loop) { return !loop.sending_to().empty(); };
+  const auto lanes_move = [this](Loop&) { return !plane_->all_arrived(); };
+  const auto loop_runs = [this] { return loop_->post([](Loop&) {}); };  // A fenced loop has ended.
+  auto quiet_until = mono_now() + kConfirmedWithin;
+  do {
+    if (loop_->wait_until(is_done, std::min(until, mono_now() + kLinger))) return;
+    if (loop_->wait_until(sends, {})) quiet_until = mono_now() + kConfirmedWithin;
+  } while (mono_now() < until && !interrupted() && loop_runs() &&
+           (mono_now() < quiet_until || loop_->wait_until(lanes_move, {})));
+
+  const std::string why = mono_now() >= until ? "; allow more time with close(drain) or --drain"
+                                              : "; the transfer has stalled";
+  if (const auto nodes = plane_->unconfirmed_nodes()) {
+    log()(LogCode::warning("node.events_abandoned"),
+          "closing although events for " + count_of(nodes, "node") + " are unconfirmed, so they may be lost" + why);
+  }
+  if (loop_->wait_until([](Loop& loop) { return !loop.ends_told(); }, {})) {
+    log()(LogCode::warning("node.results_abandoned"),
+          "closing although the results of some jobs are unconfirmed, so those jobs may run again" + why);
+  }
+}
+
+bool Runtime::is_sending_to(const NodeId& node) {
+  return loop_->wait_until([node](Loop& loop) { return std::ranges::count(loop.sending_to(), node) > 0; }, {});
 }
 
 void Runtime::stop() {

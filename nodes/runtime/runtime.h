@@ -70,6 +70,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   const Setup& setup() const { return setup_; }
   Board& board() { return board_; }
   EventPlane& plane() { return *plane_; }
+  bool is_sending_to(const NodeId& node);  // See Links::sending_to(). Waits for the loop.
 
   Result<Answer> ask(call::Any call, Millis timeout) override;
   Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
@@ -112,8 +113,9 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   // A program's callback, whatever it holds: ends on a worker, where it may call the node.
   void part_with(std::shared_ptr<const void> held);
   Log log();  // for the parts, which must not outlive this runtime
-  void wind_down(MonoTime drained_by);
-  void shut_down(MonoTime drained_by);
+  void wind_down(MonoTime drained_by, MonoTime sent_by);
+  void send_the_rest(MonoTime until);
+  void shut_down(MonoTime drained_by, MonoTime sent_by);
   bool end_callbacks(MonoTime until);
   std::vector<std::string> running();
   std::vector<std::shared_ptr<Slots>> all_slots();

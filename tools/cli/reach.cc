@@ -4,6 +4,7 @@
 
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
+#include "nodes/client/connection.h"
 #include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
 #include "tools/cli/security_options.h"
@@ -50,7 +51,11 @@ std::string node_to_reach(const Options& options) {
   return endpoint;
 }
 
-Result<Client> reach(const Options& options) { return reach_at(options, node_to_reach(options)); }
+Result<Client> reach(const Options& options) {
+  auto reached = reach_at(options, node_to_reach(options));
+  if (reached && !options.has("timeout")) client::connection_of(*reached)->follow_progress();
+  return reached;
+}
 
 Result<ClientOptions> client_options(const Options& options, std::string endpoint, Millis timeout) {
   auto credential = credential_path(options);

@@ -7,7 +7,7 @@
 //   needs an answer from the node allows at least 1 s for it.
 // - Retries: an unanswered call is sent again every second, even across a restart of the node.
 //   Subscriptions are renewed too. The client gives each job an ID, so a retry cannot create a
-//   second job. A best-effort event or a request is never sent again.
+//   second job. A best-effort event or a request is never sent again, nor is a call in transit.
 // - Failover: with several endpoints, the client uses the first node that leads to a replica set,
 //   or else the first node that answers. It moves to another node when the connection breaks, when
 //   the node is silent for 2 to 3 s, or when calls stay unanswered. An unanswered add or other

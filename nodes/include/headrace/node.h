@@ -159,7 +159,7 @@ struct HandOverOptions {
   bool retire = false;
   // How long running jobs may continue. They are then requeued, which does not count as an attempt.
   Millis drain{5000};
-  Millis timeout{40000};  // After `drain`, fail if no job is transferred for this long.
+  Millis timeout{40000};  // After `drain`, fail if the transfer stalls for this long.
 };
 
 class Node {
@@ -181,7 +181,8 @@ class Node {
 
   // Shuts the node down and blocks until that is done. Asks job handlers to stop, gives callbacks
   // `drain` to return, and requeues the jobs that are still running. Then flushes the store and
-  // leaves the cluster. Sending a large backlog of events may take a few seconds more.
+  // leaves the cluster. Events and results are sent while their link advances, until the end of
+  // `drain` or for 5 s, whichever is later. A warning in the log reports the rest.
   // kTimeout: the node is closed, but the callbacks that the error names are still running, and
   // their results are lost. Call close() again to wait for them. A callback of this node cannot
   // call close() (kInvalid). It can call stop().

@@ -11,6 +11,8 @@ namespace {
 struct Driver {
   Session session;
   Actions out;
+  MonoTime time = kStart;
+  TransferWatch::Counts counts;
 
   explicit Driver(std::vector<std::string> endpoints = {"a", "b"})
       : session({std::move(endpoints), "", "", "", Millis{5000}, JobId::from_halves(9, 0)}) {}
@@ -32,6 +34,19 @@ struct Driver {
     session.on_frame({at_ms(millis)}, answer_frame(node.id, hello->number, node), out);
     connect();
   }
+  // Lets time pass while 2 Mbit/s leave, arrive, or neither.
+  enum class Link : std::uint8_t { kIdle, kSends, kBlocked, kReceives };
+  void pass(Millis::rep millis, Link link) {
+    for (const auto end = time + Millis{millis}; time < end;) {
+      time += TransferWatch::kSampleEvery;
+      if (link == Link::kReceives) counts.received += 62'500;
+      counts.acknowledged = counts.acknowledged.value_or(0) + (link == Link::kSends ? 62'500 : 0);
+      if (link != Link::kSends && link != Link::kBlocked) counts.acknowledged.reset();
+      session.on_counts(time, counts);
+      session.tick(time, out);
+      session.choose_node(time, {}, out);
+    }
+  }
   std::uint64_t begin(Request request) {
     return session.begin(kStart, std::move(request), 1).value().number;
   }
@@ -51,6 +66,76 @@ TEST_CASE("A session completes a call once, and only with an answer from its own
   CHECK(answer_from(2) == 0);
   CHECK(answer_from(1) == 1);
   CHECK(answer_from(1) == 1);
+}
+
+TEST_CASE("An add is repeated only after its copy has left, and a blocked lane starts a search") {
+  Driver client;
+  client.move_to(0, set_host(1));
+  client.begin(add_request());
+  CHECK(client.adds().size() == 1);
+  client.pass(60'000, Driver::Link::kSends);
+  CHECK_FALSE(client.out.search);
+  client.pass(5000, Driver::Link::kBlocked);
+  CHECK(client.out.search);
+  CHECK(client.adds().empty());
+  client.pass(2000, Driver::Link::kIdle);
+  CHECK(client.adds().size() == 1);
+}
+
+TEST_CASE("An add is repeated despite a backlog if a later call has been answered") {
+  Driver client;
+  client.move_to(0, single_disk(1));
+  client.begin(add_request());
+  const auto event = client.begin({call::Publish{"topic"}});
+  client.adds();
+  client.session.on_frame({kStart}, answer_frame(id_of(1), event, Bytes{}), client.out);
+  client.pass(1000, Driver::Link::kSends);
+  CHECK(client.adds().size() == 1);
+}
+
+TEST_CASE("While bytes arrive, a call is repeated only after a greeting has overtaken its answer") {
+  Driver client;
+  client.move_to(0, set_host(1));
+  const auto number = client.begin({call::GetJob{}});
+  std::vector<SentCall> sent = client.others();
+  for (int second = 0; second < 60; ++second) {
+    client.pass(1000, Driver::Link::kReceives);
+    sent = client.others();
+    REQUIRE(std::ranges::count(sent, number, &SentCall::number) == 0);
+  }
+  CHECK_FALSE(client.out.search);
+  client.session.on_frame({client.time}, answer_frame(id_of(1), sent.at(0).number, set_host(1)),
+                          client.out);
+  client.session.tick(client.time + Millis{100}, client.out);
+  CHECK(client.others().at(0).number == number);
+}
+
+TEST_CASE("An internal deadline counts from the last progress, and the user's timeout does not") {
+  Driver client;
+  client.move_to(0, single_disk(1));
+  Request request = add_request(at_ms(5000), GENERATE(false, true));
+  const auto link = GENERATE(Driver::Link::kSends, Driver::Link::kReceives);
+  client.begin(request);
+  request.after_progress = Millis{5000};
+  client.begin(request);
+  client.pass(5000, link);
+  CHECK(client.out.completions.size() == 1);
+  client.pass(60'000, link);
+  client.pass(4750, Driver::Link::kBlocked);
+  CHECK(client.out.completions.size() == 1);
+  client.pass(250, Driver::Link::kBlocked);
+  CHECK(client.out.completions.size() == 2);
+}
+
+TEST_CASE("A greeting counts although the client has said hello again meanwhile") {
+  Driver client({"a"});
+  client.session.on_dialled(kStart);
+  client.session.tick(at_ms(1000), client.out);
+  const auto hellos = client.others();
+  REQUIRE(hellos.size() == 2);
+  client.session.on_frame({at_ms(1300)}, answer_frame(id_of(1), hellos[0].number, single_disk(1)),
+                          client.out);
+  CHECK(client.out.greeting);
 }
 
 TEST_CASE("An idle session with one endpoint has no timer") {

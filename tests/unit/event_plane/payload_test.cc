@@ -178,6 +178,30 @@ TEST_CASE("a payload outlasts a link that is slow, or refuses frames for a while
   CHECK((seen[0] == kLargest.substr(0, 20 * kPiece)));
 }
 
+TEST_CASE("both ends keep half a payload for as long as the connection advances") {
+  World world(2);
+  Seen seen;
+  REQUIRE(world[1].add_registration({"a"}, into(seen)));
+  world.settle();
+  auto& sender = *world.stations[0];
+  int frames = 0;
+  world.lose = [&](auto, auto&) {
+    if (++frames == 5) sender.accepts = false;
+    return false;
+  };
+  const bool advances = GENERATE(false, true);
+  if (advances) sender.sending_to = {world.stations[1]->id};
+  REQUIRE(world[0].publish("a", {}, kLargest.substr(0, 40 * kPiece), kNone));
+  world.live(Millis{25'000});
+  CHECK(world[0].unconfirmed_nodes() == 1);
+  sender.accepts = true;
+  world[0].on_room(world.stations[1]->id);
+  world.live(Millis{21'000});
+  CHECK(world[0].unconfirmed_nodes() == 0);
+  CHECK(seen.size() == (advances ? 1 : 0));
+  CHECK(test::metric(world[1], "event_payloads_lost_total") == (advances ? 0 : 1));
+}
+
 TEST_CASE("a lost piece loses its event and no other, and is counted") {
   World world(2);
   Seen seen;

@@ -31,6 +31,7 @@ class World {
     Bytes advert;
     bool advertised = true;
     bool accepts = true;  // its sockets take frames
+    std::vector<NodeId> sending_to;  // The connections to these nodes advance.
     unsigned wakes = 0;   // that the loop was to be woken
   };
 
@@ -123,6 +124,7 @@ class World {
     hooks.send_control = [&station](const NodeId& to, Bytes message) {
       station.control.emplace_back(to, std::move(message));
     };
+    hooks.sending_to = [&station] { return station.sending_to; };
     hooks.registrations_changed = [&station](Bytes advert) {
       station.advert = std::move(advert);
       station.advertised = false;

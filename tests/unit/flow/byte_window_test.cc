@@ -230,6 +230,18 @@ TEST_CASE("a new life of either end begins a session") {
   CHECK(reborn.room() == 100);
 }
 
+TEST_CASE("a sender that has forgotten its lane recovers although the old frames arrive late") {
+  Lane lane;
+  const auto late = lane.sender.use(100);
+  lane.sender = ByteWindowSender(3);
+  CHECK(lane.sender.admit(60, at(1)) == Admission::kWait);
+  lane.settle(at(1));
+  REQUIRE(lane.receiver.on_frame(3, late));
+  lane.receiver.release(100);
+  lane.settle(at(2));
+  CHECK(lane.send(60, at(3)));
+}
+
 TEST_CASE("what a dishonest sender sends over the window is not taken in") {
   Lane lane;
   CHECK(lane.send(100, at(1)));

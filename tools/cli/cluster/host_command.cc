@@ -44,6 +44,8 @@ Result<HostLoad> wait_until_host_is_idle(Client& client, const std::string& host
   HostLoad earlier;
   for (bool was_idle = false;; std::this_thread::sleep_for(kLookEvery)) {
     auto load = load_of_host(client, host, earlier);
+    if (!load && load.error().code == Code::kTimeout && std::chrono::steady_clock::now() < deadline)
+      continue;
     if (!load || (load->idle() && was_idle)) return load;
     was_idle = load->idle();
     earlier = *load;

@@ -228,6 +228,7 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
     return fail(begun.error());
   for (;; std::this_thread::sleep_for(kAskEvery)) {
     const auto view = view_daemon(daemon);
+    if (!view && view.error().code == Code::kTimeout) continue;  // The daemon is still connected.
     if (!view || view->retirement == DaemonView::Retirement::kNone) {
       return fail(Code::kOutcomeUnknown, "daemon " + name +
                                              " stopped or restarted while it was retiring; its "

@@ -146,7 +146,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   monitor.set_stopping();
   signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
   const bool relayed = plan.relays.stop(kDrain);
-  consumers.drain(reloader.drain());
+  const auto rest = consumers.drain(reloader.drain());
   // A second hand-over would compete with a retirement that is under way.
   const auto credential = runtime::check_credential(*node);
   const bool hands_over = options.has("hand-over") && credential;
@@ -154,7 +154,8 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   const bool stopped = stop_in_time(*daemon);  // its actions use the node
   const int handed = hands_over && !retired ? hand_over(*node, options, reloader.drain()) : kDone;
   watcher = {};
-  const auto closed = node->close(kDrain);
+  const auto closed =
+      node->close(stopped && relayed && !hands_over ? std::max(rest, kDrain) : kDrain);
   host.stop();
   const int code = !credential ? failure(credential.error())
                    : closed    ? handed

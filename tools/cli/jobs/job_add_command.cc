@@ -131,13 +131,9 @@ class SaysWhenEnded final {
 Result<JobInfo> wait_for(Client& client, const JobId& id, const std::optional<Millis>& time,
                          std::uint64_t jobs) {
   const SaysWhenEnded interrupted(SIGINT), terminated(SIGTERM);
-  const WorkflowProgress progress(client, id, jobs);
-  constexpr Millis kQuiet{2000};  // then it is told why nothing happens
-  if (time && *time <= 2 * kQuiet) return client.wait(id, time);
-  if (auto soon = client.wait(id, kQuiet)) return soon;
-  if (const auto job = client.get(id); job && !job->why.empty() && !job->parts)
-    std::cerr << "headrace: waiting: " << printable(job->why) << '\n';
-  return client.wait(id, time ? std::optional(*time - kQuiet) : time);
+  constexpr Millis kShortWait{4000};  // Its timeout says soon enough why nothing happens.
+  const WorkflowProgress progress(client, id, jobs, !time || *time > kShortWait);
+  return client.wait(id, time);
 }
 
 int wait_for(Client& client, const Options& options, const JobId& id,

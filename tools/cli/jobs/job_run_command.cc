@@ -289,10 +289,11 @@ int run_job_run(const Arguments& arguments) {
   wait_for_end(*node, chosen.leaf, stores, signals, writer.log());
   manager.stopping("Waiting for running jobs");
   signals.end_at_the_next([] {});
-  consumers.drain(*drain);
+  const auto rest = consumers.drain(*drain);
   watcher = {};
   const auto credential = runtime::check_credential(*node);
-  const auto closed = node->close();
+  constexpr Millis kShortestClose{5000};
+  const auto closed = node->close(std::max(rest, kShortestClose));
   if (!credential) return failure(credential.error());
   return closed ? kDone : failure(closed.error());
 }

@@ -160,6 +160,10 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
     auto nodes = job_fan_out(client, timeout);
     const auto counts = counter.count(nodes);
     const Code code = counts ? Code::kTimeout : counts.error().code;
+    if (!counts && !last && code == Code::kTimeout && TagClock::now() < deadline) {
+      display.note(counts.error().message);
+      continue;
+    }
     if (!counts && (!last || (code != Code::kUnreachable && code != Code::kTimeout))) {
       display.clear();
       return failure(counts.error());

@@ -28,8 +28,8 @@ void recount_unfinished(control::FanOut& nodes, const std::string& tag, TagCount
 
 class WorkflowWatcher final {
  public:
-  WorkflowWatcher(Client& client, const JobId& id, std::uint64_t jobs)
-      : client_(client), id_(id), jobs_(jobs) {}
+  WorkflowWatcher(Client& client, const JobId& id, std::uint64_t jobs, bool explains)
+      : client_(client), id_(id), jobs_(jobs), explains_(explains) {}
 
   void run(const std::stop_token& stop) {
     // A stop also ends the calls to nodes that this thread waits for.
@@ -53,6 +53,9 @@ class WorkflowWatcher final {
   Millis look() {
     const auto asked = Clock::now();
     const auto job = client_.get(id_);
+    if (job && !job->parts && asked - progressed_ >= kQuietWorkflow &&
+        std::exchange(explains_, false))
+      bar_.note(job->why);
     if (!job || !job->parts || !job->workflow || is_terminal(job->state)) return kQuietWorkflow;
     auto nodes = job_fan_out(client_, Millis{5000});
     const auto tag = workflow_tag(*job->workflow);
@@ -90,6 +93,7 @@ class WorkflowWatcher final {
   Client& client_;
   const JobId id_;
   std::uint64_t jobs_;
+  bool explains_;
   ProgressBar bar_{"workflow"};
   bool shown_ = false;
   std::uint64_t finished_ = 0;
@@ -98,9 +102,10 @@ class WorkflowWatcher final {
 
 }  // namespace
 
-WorkflowProgress::WorkflowProgress(Client& client, const JobId& id, std::uint64_t jobs)
-    : thread_([&client, id, jobs](const std::stop_token& stop) {
-        WorkflowWatcher(client, id, jobs).run(stop);
+WorkflowProgress::WorkflowProgress(Client& client, const JobId& id, std::uint64_t jobs,
+                                   bool explains)
+    : thread_([&client, id, jobs, explains](const std::stop_token& stop) {
+        WorkflowWatcher(client, id, jobs, explains).run(stop);
       }) {}
 
 }  // namespace headrace::cli
