@@ -208,7 +208,7 @@ bool CallSender::tick(MonoTime now, Completions& out) {
   }
   if (call::AddOrder& adds = calls_.adds(); adds.repeat_at() <= now) {
     if (receives) {
-      adds.keep_waiting(now + kGreetingFollowsWithin - kRepeatEvery);
+      adds.keep_waiting(now, kGreetingFollowsWithin);
     } else {
       is_leaving(now, *calls_.find(adds.oldest())) ? adds.keep_waiting(now) : adds.time_out();
     }

@@ -553,17 +553,6 @@ void EventSender::tick(MonoTime now) {
   }
 }
 
-bool EventSender::wants_link_news(MonoTime now) const {
-  return now >= link_news_at_ + kLaneStall && std::ranges::any_of(waiting_, &EventLane::stalled);
-}
-
-void EventSender::on_sending(const std::vector<NodeId>& nodes, MonoTime now) {
-  link_news_at_ = now;
-  for (const NodeId& node : nodes) {
-    if (EventLane* lane = find(node)) lane->sending_at = now;
-  }
-}
-
 bool EventSender::all_arrived(MonoTime now) {
   const bool ask = now - asked_at_ >= kAskEvery;
   if (ask) asked_at_ = now;

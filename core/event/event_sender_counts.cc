@@ -23,6 +23,17 @@ std::size_t EventSender::unconfirmed_nodes() const {
       lanes_, [](const auto& lane) { return lane.second->is_unconfirmed(); }));
 }
 
+bool EventSender::wants_link_news(MonoTime now) const {
+  return now >= link_news_at_ + kLaneStall && std::ranges::any_of(waiting_, &EventLane::stalled);
+}
+
+void EventSender::on_sending(const std::vector<NodeId>& nodes, MonoTime now) {
+  link_news_at_ = now;
+  for (const NodeId& node : nodes) {
+    if (EventLane* lane = find(node)) lane->sending_at = now;
+  }
+}
+
 bool EventSender::is_ahead_of_fast_lane(std::size_t bytes, MonoTime now) const {
   return std::any_of(waiting_.begin(), waiting_.end(), [&](const EventLane* lane) {
     return lane->held > bytes && lane->is_fast(now);
