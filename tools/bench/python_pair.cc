@@ -13,6 +13,7 @@
 
 #include "core/base/check.h"
 #include "tools/bench/meeting.h"
+#include "transport/system/programs.h"
 
 namespace headrace::bench {
 namespace {
@@ -77,7 +78,7 @@ Result<void> become(const PythonPair& pair, const char* role, int input, int out
 
 std::string usual_interpreter() {
   std::error_code none;
-  const auto build = std::filesystem::read_symlink("/proc/self/exe", none) / "../../../venv";
+  const auto build = transport::own_program() / "../../../venv";
   const auto python = build.lexically_normal() / "bin/python";
   return std::filesystem::exists(python, none) ? python.string() : "python3";
 }

@@ -342,10 +342,10 @@ def leaves():
     def check(folder):
         report = measure("leaves", "--only", "idle", "--only", "failover", "--only", "rate", "--leaves", "6",
                          "--few", "2", "--per-process", "3", "--seconds", "1.2", "--count", "500", "--rounds", "1",
-                         "--dir", folder)
+                         "--only", "restart", "--only", "nat", "--dir", folder)
         expect(report, {"leaves": 6, "few": 2, "per_process": 3, "seconds": 1.2, "count": 500, "rounds": 1},
                ["store_cpu_percent", "store_rss_mb", "leaf_cpu_percent", "leaf_cpu_percent_few", "leaf_descriptors",
-                "failover_s", "jobs_per_s", "jobs_per_s_members", "jobs_per_s_ratio"])
+                "failover_s", "restart_s", "nat_s", "jobs_per_s", "jobs_per_s_members", "jobs_per_s_ratio"])
         # A leaf closes the connection to its seed, with two descriptors, some seconds after its start.
         assert report["leaf_descriptors"] <= report["leaf_descriptors_few"] + 2, report
         assert report["store_descriptors"] > report["store_descriptors_few"], report

@@ -54,6 +54,7 @@ Result<void> LeafFarm::be_leaves(std::uint64_t first, std::uint64_t end) const {
     must(node.wait_ready(kFarmWait));
     ++board_->ready;
   }
+  if (rig_.nat() != nullptr) rig_.nat()->serve(ForgetfulNat::End::kLeaf);
   live_until_killed();
 }
 

@@ -59,16 +59,27 @@ class LeafParts final {
   }
 
   void failover() {
-    const Shared<double> seconds;
-    ReplicaRig rig({.secure = true, .hosts_apart = true});
-    run(rig, options_.leaves, "leaves for a failover", [&](Node& producer, const LeafFarm& farm) {
-      auto& host = rig.board().hosts.at(await_healthy_primary(producer));
-      host.wanted = false;
-      must_reach("the host to be killed", [&] { return host.killed_ns != 0; });
-      *seconds = static_cast<double>(farm.run_job_on_each(producer) - host.killed_ns) / 1e9;
+    recovery("failover", {}, [](ReplicaBoard& board, Node& producer) {
+      return kill_host(board.hosts.at(await_healthy_primary(producer)));
     });
-    report_["failover_s"] = *seconds;
-    report_["failover_secure"] = true;
+  }
+
+  void restart() {
+    recovery("restart", {.hosts = 1, .replicas = 0}, [](ReplicaBoard& board, Node&) {
+      const auto killed_ns = kill_host(board.hosts[0]);
+      board.hosts[0].wanted = true;
+      must(board.hosts[0].point.wait());
+      return killed_ns;
+    });
+  }
+
+  void nat() {
+    const Shared<ForgetfulNat> table;
+    recovery("nat", {.hosts = 1, .replicas = 0, .nat = &*table}, [&](ReplicaBoard&, Node&) {
+      const auto began_ns = now_ns();
+      table->forget(options_.leaves);
+      return began_ns;
+    });
   }
 
   void rate() {
@@ -102,6 +113,26 @@ class LeafParts final {
 
  private:
   using FarmLead = std::function<void(Node& producer, const LeafFarm& farm)>;
+
+  static std::int64_t kill_host(ReplicaBoard::Host& host) {
+    host.wanted = false;
+    must_reach("the host to be killed", [&] { return host.killed_ns != 0; });
+    return host.killed_ns;
+  }
+
+  // `fault` returns the time at which the fault began.
+  void recovery(const std::string& part, ReplicaRig::Shape shape,
+                const std::function<std::int64_t(ReplicaBoard&, Node& producer)>& fault) {
+    const Shared<double> seconds;
+    shape.secure = shape.hosts_apart = true;
+    ReplicaRig rig(shape);
+    run(rig, options_.leaves, "leaves for " + part, [&](Node& producer, const LeafFarm& farm) {
+      const auto began_ns = fault(rig.board(), producer);
+      *seconds = static_cast<double>(farm.run_job_on_each(producer) - began_ns) / 1e9;
+    });
+    report_[part + "_s"] = *seconds;
+    report_[part + "_secure"] = true;
+  }
 
   void idle_with(std::uint64_t leaves, const std::string& suffix) {
     struct Figures {
@@ -165,7 +196,8 @@ class LeafParts final {
 Result<LeavesOptions> checked(LeavesOptions options) {
   for (const auto& part : options.parts) {
     if (LeavesOptions{}.parts.contains(part)) continue;
-    return fail(Code::kInvalid, "unknown part '" + part + "': give idle, failover, rate or ready");
+    return fail(Code::kInvalid,
+                "unknown part '" + part + "': give idle, failover, restart, nat, rate or ready");
   }
   if (options.idle_time < Millis{100} || options.idle_time > Millis{600'000})
     return fail(Code::kInvalid, "seconds: give 0.1 to 600");
@@ -189,6 +221,8 @@ Result<nlohmann::json> measure_leaves(const LeavesOptions& options, const Progre
     if (options.parts.contains("ready")) parts.ready();
     if (options.parts.contains("idle")) parts.idle();
     if (options.parts.contains("failover")) parts.failover();
+    if (options.parts.contains("restart")) parts.restart();
+    if (options.parts.contains("nat")) parts.nat();
     if (options.parts.contains("rate")) parts.rate();
   } catch (const std::runtime_error& error) {
     return fail(Code::kInternal, error.what());

@@ -1,4 +1,4 @@
-// What leaves cost a store and themselves, how soon they work again after a failover, and how they
+// What leaves cost a store and themselves, how soon they work again after a fault, and how they
 // compare with members. Each part starts its own processes.
 //
 // measure_leaves() blocks until all parts have ended, and fails if a leaf does not run its job or a
@@ -16,7 +16,7 @@
 namespace headrace::bench {
 
 struct LeavesOptions {
-  std::set<std::string> parts{"idle", "failover", "rate", "ready"};
+  std::set<std::string> parts{"idle", "failover", "restart", "nat", "rate", "ready"};
   std::uint64_t leaves = 1'000;
   std::uint64_t few = 10;  // The leaves of the part "idle" that `leaves` is compared with.
   std::uint64_t per_process = 50;
@@ -25,7 +25,7 @@ struct LeavesOptions {
   std::uint64_t rounds = 5;
   std::uint64_t processes = 192;  // Of the worker in the part "ready".
   std::string interpreter{};      // Empty: see usual_interpreter().
-  bool secure = false;            // For "idle" and "rate". A failover is always secure.
+  bool secure = false;            // For "idle" and "rate". Recoveries are always secure.
   std::filesystem::path directory{"/var/tmp"};
 };
 

@@ -112,10 +112,13 @@ Result<void> ReplicaRig::be_host(unsigned host) const {
   for (unsigned other = 0; other < (restarts ? shape_.hosts : host); ++other) {
     if (other != host) options.join.push_back(must(board_->hosts.at(other).point.wait()));
   }
+  // No other host could announce a new address.
+  if (restarts && shape_.hosts == 1) options.listen = own.point.endpoint.data();
   const Node node = must(own.point.open(std::move(options)));
   own.process = ::getpid();
   own.point.endpoint = {};
   own.point.tell(node.endpoint());
+  if (shape_.nat != nullptr) shape_.nat->serve(ForgetfulNat::End::kStore);
   live_until_killed();
 }
 

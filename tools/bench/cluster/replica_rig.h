@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/bench/cluster/forgetful_nat.h"
 #include "tools/bench/meeting.h"
 #include "tools/bench/process.h"
 #include "tools/bench/scratch.h"
@@ -51,6 +52,7 @@ class ReplicaRig final {
     bool secure = false;
     bool hosts_apart = false;  // Each host calls begin_session().
     Machines machines{};       // The hosts, then the producer, then the worker.
+    ForgetfulNat* nat = nullptr;  // Between the hosts and the leaves.
   };
   // Runs in the producer's process, once the worker has run a job. It may throw.
   using Lead = std::function<void(Node& producer)>;
@@ -61,6 +63,7 @@ class ReplicaRig final {
                    const std::function<void(double done)>& progress);
 
   ReplicaBoard& board() const { return *board_; }
+  ForgetfulNat* nat() const { return shape_.nat; }
   std::uint64_t capacity() const { return shape_.jobs; }
   // A job of 100 bytes for the worker. `number` must be below capacity().
   static JobSpec job(std::uint64_t number);

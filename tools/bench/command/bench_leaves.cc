@@ -16,7 +16,7 @@ struct LeavesNumber {
 };
 
 constexpr std::array<LeavesNumber, 6> kLeavesNumbers{{
-    {"leaves", &LeavesOptions::leaves, "Leaves in the parts idle and failover."},
+    {"leaves", &LeavesOptions::leaves, "Leaves in the parts idle, failover, restart and nat."},
     {"few", &LeavesOptions::few, "A second number of leaves for the part idle."},
     {"per-process", &LeavesOptions::per_process, "Leaves that share one process."},
     {"count", &LeavesOptions::count, "Jobs in each round of the part rate."},
@@ -27,7 +27,8 @@ constexpr std::array<LeavesNumber, 6> kLeavesNumbers{{
 constexpr const char* kHowToReadLeaves =
     "A figure that ends in _few is for the smaller number of leaves. A figure that ends in "
     "_members is for workers that are members, and a ratio divides the leaves' figure by it. "
-    "failover is the time from SIGKILL until every leaf has started a new job. All processes share "
+    "failover, restart and nat are the times from the fault until every leaf has started a new "
+    "job. All processes share "
     "this machine's processors and one disk.";
 
 }  // namespace
@@ -39,6 +40,8 @@ int run_leaves_bench(const cli::Arguments& arguments) {
       "leaf does not run its job. These are the parts:\n\n"
       "  idle      the cost of idle leaves, at their store and at one leaf\n"
       "  failover  the time until secure leaves work after a primary is killed\n"
+      "  restart   the time until secure leaves work after their store restarts\n"
+      "  nat       the time until secure leaves work after a NAT forgets them\n"
       "  rate      jobs per second through leaves, and through members over TCP\n"
       "  ready     the start of `headrace worker`, with and without --leaf");
   LeavesOptions given;
