@@ -31,7 +31,8 @@ using wire::Lane;
 
 constexpr int kWatchedForData = ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
                                 ZMQ_EVENT_HANDSHAKE_FAILED_AUTH | ZMQ_EVENT_DISCONNECTED;
-constexpr int kWatched = kWatchedForData | ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_CONNECT_RETRIED;
+constexpr int kWatched = kWatchedForData | ZMQ_EVENT_CONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |
+                         ZMQ_EVENT_CONNECT_RETRIED;
 
 // A call's last words, "bye" or a cancel, get this long to leave.
 constexpr Millis kLinger{200};
@@ -77,7 +78,8 @@ class ClientChannel::Impl {
   bool is_ours() const { return pid_ == getpid(); }
 
   Result<void> open();
-  Result<void> connect(Millis timeout, const std::function<bool()>& give_up);
+  Result<void> connect(Millis timeout, const std::function<bool()>& give_up, bool extends);
+  Nanos extra_time() const;
   void redial();
   void stop_dialling();
   void resume_dialling();
@@ -109,6 +111,7 @@ class ClientChannel::Impl {
   void close_control();
   void continue_exchange();
   std::optional<Error> look_for_certificate_server();
+  Error timeout_error(Millis waited) const;
   int wait(long most_ms, bool for_frames);
   Result<void> open_data();
   void close_data(Millis linger);
@@ -141,6 +144,9 @@ class ClientChannel::Impl {
   zmq::socket_t monitor_;
   std::uint64_t monitors_made_ = 0;
   State state_ = State::kDialing;
+  std::optional<Nanos> round_trip_;  // Set once the control port has accepted the connection.
+  MonoTime exchange_began_{};
+  Nanos exchange_took_{};
   // Since then the control connection has ended, and libzmq has announced no redial.
   std::optional<SteadyClock::time_point> ended_at_;
   bool has_failed_ = false;  // since the control socket was opened, so libzmq may be backing off
@@ -166,7 +172,8 @@ Result<void> ClientChannel::Impl::open_control() {
   listener_.reset();
   if (!at_) return {};
   const auto is_revoked = [this](const trust::Key& key) { return security_.revoked.contains(key); };
-  exchange_.emplace(*at_, security_, is_revoked, steady_now());
+  exchange_began_ = steady_now();
+  exchange_.emplace(*at_, security_, is_revoked, exchange_began_);
   return {};
 }
 
@@ -177,6 +184,7 @@ void ClientChannel::Impl::close_control() {
   state_ = State::kDialing;
   has_failed_ = false;
   ended_at_.reset();
+  round_trip_.reset();
 }
 
 // Replaces the control DEALER and its monitor.
@@ -200,6 +208,7 @@ Result<void> ClientChannel::Impl::dial_control(const std::optional<Endpoint>& to
 void ClientChannel::Impl::continue_exchange() {
   const auto outcome = exchange_->step(steady_now());
   if (!outcome) return;
+  exchange_took_ = steady_now() - exchange_began_;
   was_cut_off_ |= !*outcome && exchange_->has_met_server();
   exchange_.reset();
   const bool refused = !*outcome && outcome->error().code == Code::kForbidden;
@@ -211,12 +220,11 @@ void ClientChannel::Impl::continue_exchange() {
   ended_at_ = SteadyClock::now();
 }
 
-// To libzmq, a certificate server looks like a connection that breaks. This check blocks for up to
-// kLookForCertificateServer.
+// To libzmq, a certificate server looks like a connection that breaks. This check blocks briefly.
 std::optional<Error> ClientChannel::Impl::look_for_certificate_server() {
   if (security_.credential || !at_) return std::nullopt;
   CertificateClient look(*at_, security_, {}, steady_now());
-  const auto end = end_of(kLookForCertificateServer);
+  const auto end = end_of(kLookForCertificateServer) + 3 * round_trip_.value_or(Nanos{0});
   auto outcome = look.step(steady_now());
   for (; !outcome && left_ms(end) > 0; outcome = look.step(steady_now())) {
     pollfd item{look.fd(), POLLIN, 0};
@@ -251,7 +259,7 @@ Result<void> ClientChannel::Impl::open_data() {
   auto dealer = make_dealer(context_, Lane::kData, self_, Threads::kShared);
   if (!dealer) return fail(dealer.error());
   if (listener_) prepare_after_exchange(*dealer, *security_.credential, listener_->key);
-  auto watch = RedialWatch::dial(context_, *dealer, Lane::kData, *data_at_);
+  auto watch = RedialWatch::dial(context_, *dealer, Lane::kData, *data_at_, extra_time());
   if (!watch) return fail(watch.error());
   close_data(kLinger);
   // Without descriptors for a monitor, the DEALER works all the same.
@@ -324,7 +332,7 @@ std::optional<std::size_t> ClientChannel::Impl::seek(Millis pause) {
   if (!hosts || hosts->empty()) return hosts ? std::optional<std::size_t>(0) : std::nullopt;
   const auto waited = SteadyClock::now() - dialled_;
   const bool failed = state_ == State::kFailed && waited >= pause;
-  if (at_ && !failed && waited < kSilent) return hosts->size();
+  if (at_ && !failed && waited < kSilent + extra_time()) return hosts->size();
   dialled_ = SteadyClock::now();
   state_ = State::kDialing;
   const Endpoint next{(*hosts)[turn_++ % hosts->size()], node_.port};
@@ -342,6 +350,10 @@ void ClientChannel::Impl::watch() {
   if (exchange_) continue_exchange();
   while (const auto event = take_event(monitor_)) {
     const auto number = event->number;
+    if (number == ZMQ_EVENT_CONNECTED) {
+      round_trip_ = tcp_counts(event->value).round_trip;
+      continue;
+    }
     const bool stood = state_ == State::kConnected;
     state_ = number == ZMQ_EVENT_HANDSHAKE_SUCCEEDED ? State::kConnected : State::kFailed;
     has_failed_ = state_ == State::kFailed;
@@ -393,7 +405,31 @@ void ClientChannel::Impl::redial() {
   if (has_failed_ && state_ != State::kConnected && open_control()) broke_ = false;
 }
 
-Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bool()>& give_up) {
+Nanos ClientChannel::Impl::extra_time() const {
+  if (exchange_ && exchange_->has_met_server()) return kHandshakeTime;
+  const auto round_trip =
+      exchange_ ? tcp_counts(exchange_->fd()).round_trip : round_trip_.value_or(Nanos{0});
+  const auto measured = listener_ ? exchange_took_ + listener_->extra_time : Nanos{0};
+  return std::min<Nanos>(std::max(measured, kRoundTripsToConnect * round_trip), kHandshakeTime);
+}
+
+Error ClientChannel::Impl::timeout_error(Millis waited) const {
+  const auto within = " within " + std::to_string(waited.count()) + " ms";
+  const auto answers = "the node at " + node_.text() + " answers, but ";
+  const bool was_admitted = listener_ && listener_->key;
+  if (was_admitted && !round_trip_ && waited > exchange_took_ + listener_->extra_time) {
+    return {Code::kProtocol, answers + "its port " + std::to_string(listener_->control.port) +
+                                 " does not; a secure node needs three open TCP ports"};
+  }
+  if (was_admitted || extra_time() > waited) {
+    return {Code::kProtocol, answers + "connecting has not finished" + within +
+                                 ": the link is slow or the node is busy; allow a longer timeout"};
+  }
+  return {Code::kTimeout, "no answer from " + node_.text() + within + ": is the node running?"};
+}
+
+Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bool()>& give_up,
+                                          bool extends) {
   const auto began = SteadyClock::now();
   const auto end = end_of(timeout);
   if (state_ == State::kFailed) state_ = State::kDialing;
@@ -411,24 +447,17 @@ Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bo
     }
     if (places && failed >= *places) {
       // A refusal comes at once. A frozen node accepts the connection, and the handshake times out.
-      const bool silent = SteadyClock::now() - began >= kHandshakeTime * 9 / 10;
+      const bool silent = SteadyClock::now() - began >= kReplyTime * 9 / 10;
       if (auto secure = look_for_certificate_server()) return fail(std::move(*secure));
       if (silent) return fail(Code::kTimeout, "no answer to the handshake from " + node_.text());
       return fail(Code::kUnreachable, "no node answers at " + node_.text() +
                                           ": start one there (headrace node), or name another");
     }
     if (give_up && give_up()) return fail(Code::kTimeout, "the wait was interrupted");
-    const auto left = left_ms(end);
-    if (wait(std::min<long>(left, kRedialAfterError.count()), false) == 0 && left == 0) {
-      if (listener_ && listener_->key && !exchange_) {
-        return fail(Code::kProtocol, "the node at " + node_.text() + " answers, but its port " +
-                                         std::to_string(listener_->control.port) +
-                                         " does not; a secure node needs three open TCP ports");
-      }
-      return fail(Code::kTimeout, "no answer from " + node_.text() + " within " +
-                                      std::to_string(timeout.count()) +
-                                      " ms: check the address and that the node is running");
-    }
+    const auto extra = std::chrono::floor<Millis>(extends ? extra_time() : Nanos{0});
+    const auto left = left_ms(end + extra);
+    if (wait(std::min<long>(left, kRedialAfterError.count()), false) == 0 && left == 0)
+      return fail(timeout_error(timeout + extra));
     waker_.clear();
   }
   return {};
@@ -534,9 +563,11 @@ ClientChannel::~ClientChannel() {
 }
 
 const RoutingId& ClientChannel::routing_id() const { return impl_->self_; }
-Result<void> ClientChannel::connect(Millis timeout, const std::function<bool()>& give_up) {
-  return impl_->connect(timeout, give_up);
+Result<void> ClientChannel::connect(Millis timeout, const std::function<bool()>& give_up,
+                                    bool extends) {
+  return impl_->connect(timeout, give_up, extends);
 }
+Nanos ClientChannel::extra_time() const { return impl_->extra_time(); }
 void ClientChannel::redial() { impl_->redial(); }
 void ClientChannel::stop_dialling() { impl_->stop_dialling(); }
 void ClientChannel::resume_dialling() { impl_->resume_dialling(); }

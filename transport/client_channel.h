@@ -50,8 +50,13 @@ class ClientChannel final {
   // address and the way out (libzmq dials on: calling again waits for the next try); kNotFound if
   // the node's name has no address; kTimeout if nothing answers; kForbidden, as refusal().
   // `give_up` runs after each wake() and at least twice a second. If it returns true, the wait ends
-  // with kTimeout.
-  Result<void> connect(Millis timeout, const std::function<bool()>& give_up = {});
+  // with kTimeout. With `extends`, the timeout grows by extra_time(). kProtocol: the node answers,
+  // but the connection was not complete in time, and the message says why.
+  Result<void> connect(Millis timeout, const std::function<bool()>& give_up = {},
+                       bool extends = false);
+  // What the latest attempt to connect needs beyond the usual, because the link is slow or the node
+  // has made it wait. It is about zero for a nearby host that is silent.
+  Nanos extra_time() const;
   // After a failed dial or a broken connection, dials again now instead of after the backoff. Call
   // set_data_endpoint() again afterwards.
   void redial();

@@ -1,5 +1,6 @@
 #include "transport/sockets.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -126,6 +127,10 @@ int send_copy(void* socket, BytesView bytes, int flags) {
 
 }  // namespace
 
+Nanos time_to_reply(Nanos round_trip) {
+  return std::clamp<Nanos>(8 * round_trip, kReplyTime, kHandshakeTime / 2);
+}
+
 int queue_limit(wire::Lane lane) {
   return lane == wire::Lane::kControl ? limits::kControlFrames : limits::kDataFrames;
 }
@@ -180,13 +185,14 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
 
 // The kernel answers these probes also for a process that is busy or paused, so an overloaded store
 // does not lose its leaves' connections. The probes also keep the entries of a NAT.
-void prepare_for_leaf(zmq::socket_t& dealer) {
+void prepare_for_leaf(zmq::socket_t& dealer, Nanos round_trip) {
   constexpr int kProbeAfterSeconds = 2;
   constexpr int kGiveUpAfterMs = 4'000;
+  // The kernel checks once a second, so a fraction would cost a whole second.
+  const Millis for_distance = std::chrono::floor<std::chrono::seconds>(4 * round_trip);
   dealer.set(zmq::sockopt::tcp_keepalive_idle, kProbeAfterSeconds);
   dealer.set(zmq::sockopt::tcp_keepalive_intvl, 1);
-  dealer.set(zmq::sockopt::tcp_maxrt, kGiveUpAfterMs);
-  dealer.set(zmq::sockopt::connect_timeout, kGiveUpAfterMs);
+  dealer.set(zmq::sockopt::tcp_maxrt, kGiveUpAfterMs + static_cast<int>(for_distance.count()));
   dealer.set(zmq::sockopt::reconnect_ivl_max, static_cast<int>(kLongestLeafRedial.count()));
 }
 

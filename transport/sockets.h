@@ -23,10 +23,18 @@ namespace headrace::transport {
 // The I/O thread that carries a lane: a node has one for each, a client one for both.
 enum class Threads : unsigned char { kOneForEachLane, kShared };
 
-inline constexpr Millis kHandshakeTime{3'000};
+// The longest handshake. A listener closes one that stalls much sooner: see time_to_reply().
+inline constexpr Millis kHandshakeTime{30'000};
+inline constexpr Millis kReplyTime{3'000};
+inline constexpr Millis kTcpConnectTime{4'000};
+inline constexpr int kRoundTripsToConnect = 12;  // With a credential it takes nine, without a loss.
 inline constexpr Millis kFirstRedial{200};
 inline constexpr Millis kLongestRedial{5'000};
 inline constexpr Millis kLongestLeafRedial{1'000};
+inline constexpr Millis kLongestBusyRedial{10'000};  // To a node that has had no room.
+
+// How long a listener waits for a dialler's next step.
+Nanos time_to_reply(Nanos round_trip);
 
 // The ROUTER that receives the ZAP requests of all other sockets of the context.
 Result<zmq::socket_t> bind_zap(zmq::context_t& context);
@@ -40,8 +48,8 @@ Result<void> bind_router(zmq::socket_t& router, Endpoint& at);
 Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, const RoutingId& self,
                                   Threads threads);
 // Only a leaf can restore its connections, so its DEALERs notice a dead connection within seconds,
-// and redial at least once a second.
-void prepare_for_leaf(zmq::socket_t& dealer);
+// and redial at least once a second. `round_trip` is zero if it is unknown.
+void prepare_for_leaf(zmq::socket_t& dealer, Nanos round_trip);
 // Turns libzmq's redial off. With the listener's key, also makes the DEALER a CURVE client. That key
 // must be certified, because a listener whose key a DEALER accepts can make libzmq abort.
 void prepare_after_exchange(zmq::socket_t& dealer, const trust::Credential& credential,

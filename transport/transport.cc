@@ -348,6 +348,7 @@ Endpoint Transport::dialled(const Endpoint& told) const { return impl_->dealers(
 void Transport::close_link(LinkId link) {
   LeafRoutes::has(link) ? impl_->leaves().close(link) : impl_->dealers().close_link(link);
 }
+bool Transport::is_connecting(LinkId link) { return impl_->dealers().is_connecting(link); }
 void Transport::close_idle(Nanos idle) { impl_->close_idle(idle); }
 void Transport::lost_addresses(const std::vector<std::string>& hosts) {
   impl_->dealers().lost_addresses(hosts);

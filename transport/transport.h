@@ -154,6 +154,8 @@ class Transport final {
   Endpoint dialled(const Endpoint& told) const;
   // What is queued is lost. A link that is not there is fine.
   void close_link(LinkId link);
+  // Whether a secure node has answered on this link, and a lane still waits for its handshake.
+  bool is_connecting(LinkId link);
   // Closes the DEALERs that nothing was sent over for `idle` and that hold nothing back, and those
   // of control beyond what is kept; their links stay. Also closes incoming connections that have
   // stalled, so call it every few seconds.

@@ -77,7 +77,10 @@ void NodeSearch::record(MonoTime now, std::size_t attempt, Result<Greeting> outc
                                                 "', not '" + plan_.cluster + "'"};
   } else if (!found_ || rank(at, *outcome) > rank(found_->endpoint, found_->greeting)) {
     const bool set_exists = outcome->outside_set || fit(*outcome) == OwnerRule::Fit::kRefused;
-    settle_at_ = std::min(deadline(), now + (set_exists ? kWaitForSet : kLookForSet));
+    // If this node needed seconds to answer, a better one may be just as far away.
+    const bool waits_long = set_exists || now - began_ > kWaitForSet;
+    settle_at_ = now + (waits_long ? kWaitForSet : kLookForSet);
+    if (now <= deadline()) settle_at_ = std::min(deadline(), settle_at_);
     found_ = FoundNode{plan_.order[attempt], std::move(*outcome)};
   }
   over_ = ++ended_ == plan_.order.size();

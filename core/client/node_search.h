@@ -41,7 +41,8 @@ class NodeSearch final {
   NodeSearch(MonoTime now, SearchPlan plan);
 
   const SearchPlan& plan() const { return plan_; }
-  // An attempt without an answer by then must be recorded as failed with kTimeout.
+  // An attempt without an answer by then must be recorded as failed with kTimeout, unless the
+  // driver knows that its link is slow.
   MonoTime deadline() const { return began_ + plan_.timeout; }
   // When the attempt begins. Each call of record() can make that time earlier.
   MonoTime start_of(std::size_t attempt) const;

@@ -36,7 +36,8 @@ Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions&
     std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
   return client::Connection::open(
       {std::move(*nodes), options.cluster, time_to_answer(options.timeout), on_demand, is_default,
-       options.owner, std::move(protection->revocations), std::move(pins)},
+       options.owner, std::move(protection->revocations), std::move(pins),
+       options.extend_timeout.value_or(options.timeout == ClientOptions{}.timeout)},
       std::move(protection->security));
 }
 

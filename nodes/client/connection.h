@@ -48,6 +48,7 @@ struct Dialing {
   // Null without a credential. The client adds what it learns from its nodes.
   std::shared_ptr<trust::Revocations> revocations{};
   std::vector<NodeId> pins{};  // As SearchPlan::pins.
+  bool extends_timeout = false;  // As ClientOptions::extend_timeout.
 };
 
 class Connection final : public CallTarget, public std::enable_shared_from_this<Connection> {

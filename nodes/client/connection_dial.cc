@@ -76,10 +76,11 @@ bool Connection::tries_again() {
 
 Result<void> Connection::connect(const std::function<bool()>& give_up) {
   const auto deadline = end_of(dialing_.timeout);
-  auto there = channel_->connect(dialing_.timeout, give_up);
+  auto there = channel_->connect(dialing_.timeout, give_up, dialing_.extends_timeout);
   while (!there && there.error().code == Code::kUnreachable && channel_->was_cut_off()) {
     if (runtime::mono_now() >= deadline || !tries_again()) return fail(crowded_node());
-    there = channel_->connect(std::chrono::ceil<Millis>(deadline - runtime::mono_now()), give_up);
+    there = channel_->connect(std::chrono::ceil<Millis>(deadline - runtime::mono_now()), give_up,
+                              dialing_.extends_timeout);
   }
   if (there || there.error().code == Code::kForbidden) return there;
   const auto code = there.error().code;
@@ -99,8 +100,9 @@ Result<void> Connection::check_cluster(const Greeting& node) const {
 
 // The first hello, before there is a thread.
 Result<void> Connection::greet() {
-  const auto deadline = end_of(dialing_.timeout);
+  auto deadline = end_of(dialing_.timeout);
   if (auto there = connect(runtime::interrupted); !there) return there;
+  if (dialing_.extends_timeout) deadline = end_of(dialing_.timeout) + channel_->extra_time();
   while (!is_online()) {
     const auto now = runtime::mono_now();
     if (now >= deadline || runtime::interrupted()) return fail(silent_node());

@@ -121,7 +121,7 @@ void Connection::begin_search(SearchPlan plan) {
   if (security.cluster.empty()) security.cluster = plan.cluster;
   plan.pins = dialing_.pins;
   search_ = std::make_unique<SearchThreads>(std::move(plan), dialing_.nodes, std::move(security),
-                                            [this] { channel_.wake(); });
+                                            dialing_.extends_timeout, [this] { channel_.wake(); });
 }
 
 // The connection is gone, and with it what was under way. The channel to a single endpoint dials

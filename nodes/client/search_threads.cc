@@ -19,9 +19,11 @@ Error failure_of(const transport::ClientChannel& channel, const Error& error) {
 }  // namespace
 
 SearchThreads::SearchThreads(SearchPlan plan, std::vector<transport::Endpoint> nodes,
-                             transport::Security security, std::function<void()> on_end)
+                             transport::Security security, bool extends_timeout,
+                             std::function<void()> on_end)
     : nodes_(std::move(nodes)),
       security_(std::move(security)),
+      extends_timeout_(extends_timeout),
       on_end_(std::move(on_end)),
       search_(runtime::mono_now(), std::move(plan)),
       channels_(nodes_.size()) {
@@ -78,14 +80,16 @@ Result<Greeting> SearchThreads::reach(std::size_t endpoint) {
     channel = std::make_unique<transport::ClientChannel>(std::move(*opened));
   }
   const auto left = std::chrono::ceil<Millis>(search_.deadline() - runtime::mono_now());
-  if (auto there = channel->connect(left, [this] { return is_over(); }); !there) {
+  if (auto there = channel->connect(
+          left, [this] { return is_over(); }, extends_timeout_);
+      !there) {
     return fail(failure_of(*channel, there.error()));
   }
   return greet(*channel);
 }
 
 Result<Greeting> SearchThreads::greet(transport::ClientChannel& channel) {
-  const auto deadline = search_.deadline();
+  const auto deadline = search_.deadline() + (extends_timeout_ ? channel.extra_time() : Nanos{0});
   auto ask_at = runtime::mono_now();
   for (auto now = ask_at; now < deadline && !is_over(); now = runtime::mono_now()) {
     if (now >= ask_at) {

@@ -21,7 +21,7 @@ class SearchThreads final {
   // `nodes` are the plan's endpoints. `on_end` runs on a thread of the search, when take() has a
   // result.
   SearchThreads(SearchPlan plan, std::vector<transport::Endpoint> nodes,
-                transport::Security security, std::function<void()> on_end);
+                transport::Security security, bool extends_timeout, std::function<void()> on_end);
   ~SearchThreads();
   SearchThreads(const SearchThreads&) = delete;
   SearchThreads& operator=(const SearchThreads&) = delete;
@@ -41,6 +41,7 @@ class SearchThreads final {
 
   const std::vector<transport::Endpoint> nodes_;
   const transport::Security security_;
+  const bool extends_timeout_;
   const std::function<void()> on_end_;
   std::vector<std::thread> threads_;
 

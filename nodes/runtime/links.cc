@@ -16,6 +16,7 @@ namespace {
 
 // A dial that is over soon keeps no old greetings for somebody who comes up later.
 constexpr std::chrono::seconds kDialKept{5};
+constexpr std::chrono::seconds kParkedKept{15};
 constexpr std::size_t kDialFrames = 8;  // the newest frames wait during the certificate exchange
 constexpr Millis kUnanswered{400};      // a dial that is used after this time has had no answer
 // Longer than it takes until each of a few hundred members was pinged: otherwise each ping is a
@@ -37,6 +38,7 @@ Result<std::optional<transport::Endpoint>> parse_optional(const std::string& tex
 Links::~Links() {
   for (const auto& [node, link] : links_) transport_.close_link(link.id);
   for (const auto& [endpoint, dial] : dials_) transport_.close_link(dial.id);
+  for (const auto& [node, link] : parked_) transport_.close_link(link.id);
 }
 
 wire::FrameHead Links::head(const NodeId& to, Incarnation incarnation) const {
@@ -74,6 +76,14 @@ Result<void> Links::reach(const Reach& reach) {
       return data ? transport_.set_data_endpoint(link.id, *data) : Result<void>{};
     }
     unreach(reach.node);
+  }
+  if (const auto entry = parked_.extract(reach.node)) {
+    const Parked& link = entry.mapped();
+    if (link.control == *control && link.incarnation == reach.incarnation) {
+      add_link(link.id, reach, *control);
+      return data ? transport_.set_data_endpoint(link.id, *data) : Result<void>{};
+    }
+    transport_.close_link(link.id);
   }
   const auto id = transport_.open_link(*control, data);
   if (!id) return fail(id.error());
@@ -113,7 +123,11 @@ void Links::unreach(const NodeId& node) {
     return;
   }
   drop_all(found->second);
-  transport_.close_link(found->second.id);
+  if (const Link& link = found->second; transport_.is_connecting(link.id)) {
+    parked_[node] = {link.id, link.reach.incarnation, link.control, mono_now()};
+  } else {
+    transport_.close_link(link.id);
+  }
   nodes_.erase(found->second.id);
   links_.erase(found);
 }
@@ -367,11 +381,15 @@ void Links::sweep(MonoTime now) {
   if (now < sweep_at_) return;
   sweep_at_ = now + kSweepEvery;
   if (!sought_.empty()) look_again();
-  std::erase_if(dials_, [&](const auto& entry) {
-    if (now - entry.second.used < kDialKept) return false;
-    transport_.close_link(entry.second.id);
-    return true;
-  });
+  const auto close_unused = [&](auto& links, Nanos kept) {
+    std::erase_if(links, [&](const auto& entry) {
+      if (now - entry.second.used < kept || transport_.is_connecting(entry.second.id)) return false;
+      transport_.close_link(entry.second.id);
+      return true;
+    });
+  };
+  close_unused(dials_, kDialKept);
+  close_unused(parked_, kParkedKept);
   transport_.close_idle(kIdleKept);
 }
 

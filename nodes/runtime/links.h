@@ -49,6 +49,8 @@ class Links final {
   // address at which a seed has answered. kInvalid if an endpoint can't be dialled; the node is then
   // not reached.
   Result<void> reach(const Reach& reach);
+  // A link that is still connecting goes on for a while, and reach() takes it up again. Otherwise
+  // a failure detector that is faster than the handshake would end every attempt.
   void unreach(const NodeId& node);
 
   // It says by beacon that it listens at `host` too.
@@ -80,7 +82,8 @@ class Links final {
   // Closes what has not been used for a while.
   void sweep(MonoTime now);
   MonoTime next_sweep() const {
-    return links_.empty() && dials_.empty() && sought_.empty() ? kNever : sweep_at_;
+    return links_.empty() && dials_.empty() && sought_.empty() && parked_.empty() ? kNever
+                                                                                  : sweep_at_;
   }
   // Nothing waits for a lane.
   bool idle() const;
@@ -110,6 +113,12 @@ class Links final {
     std::vector<Bytes> waiting{};  // Queued during the certificate exchange, the oldest first.
     std::string host{};
   };
+  struct Parked {  // See unreach().
+    transport::LinkId id{};
+    Incarnation incarnation = 0;
+    transport::Endpoint control;
+    MonoTime used{};
+  };
 
   wire::FrameHead head(const NodeId& to, Incarnation incarnation) const;
   Result<void> reach_leaf(const Reach& reach);
@@ -130,6 +139,7 @@ class Links final {
   const Self self_;
   std::unordered_map<NodeId, Link> links_;
   std::unordered_map<transport::LinkId, NodeId> nodes_;
+  std::unordered_map<NodeId, Parked> parked_;
   std::unordered_map<NodeId, std::string> heard_;             // hosts
   std::set<std::string> answered_;                            // hosts of seeds, at a leaf
   std::map<std::string, Dial> dials_;                         // by endpoint

@@ -23,3 +23,6 @@ headrace_network_checks(replicas.py replica_link replica_partition replica_ports
 
 # Leaves behind a NAT and a firewall.
 headrace_network_checks(leaves.py leaf_nat_plain leaf_nat_secure leaf_blocked_port)
+
+# A link with a long round trip.
+headrace_network_checks(far_away.py far_away_plain far_away_secure)

@@ -71,8 +71,8 @@ Result<ClientOptions> client_options(const Options& options, std::string endpoin
                        .owner = options.text_or_empty("owner")};
 }
 
-Result<Client> reach_at(const Options& options, std::string endpoint, Millis timeout) {
-  return client_options(options, std::move(endpoint), timeout).and_then(Client::connect);
+Result<Client> reach_at(const Options& options, std::string endpoint) {
+  return client_options(options, std::move(endpoint)).and_then(Client::connect);
 }
 
 int ended(const Options& options, const Error& error) {

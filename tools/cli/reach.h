@@ -21,8 +21,7 @@ Result<ClientOptions> client_options(const Options& options, std::string endpoin
                                      Millis timeout = ClientOptions{}.timeout);
 
 // Connects to `endpoint`, with the command's credential and flags.
-Result<Client> reach_at(const Options& options, std::string endpoint,
-                        Millis timeout = ClientOptions{}.timeout);
+Result<Client> reach_at(const Options& options, std::string endpoint);
 
 // The exit code for an error of the library: what breaks a rule is a fault of usage.
 int ended(const Options& options, const Error& error);

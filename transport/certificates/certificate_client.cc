@@ -17,12 +17,17 @@ CertificateClient::CertificateClient(Endpoint at, const Security& security, IsRe
       security_(&security),
       is_revoked_(std::move(is_revoked)),
       socket_(tcp_connect(at_)),
-      deadline_(socket_ ? now + kExchangeTime : now) {}
+      began_(now),
+      deadline_(socket_ ? now + kReplyTime : now) {
+  tcp_keep_alive(socket_);
+}
 
 std::optional<Result<Listener>> CertificateClient::step(MonoTime now) {
   const bool open = socket_ && tcp_receive(socket_, received_, kExchangeItemBytes);
   if (!offered_ && received_.starts_with(kZeroMqSignature)) return meet_plain();
   const auto item = read_exchange_item(received_);
+  if (!offered_ && now >= deadline_ && tcp_counts(fd()).is_established)
+    deadline_ = began_ + kOfferTime;
   if (item.state == ExchangeItem::State::kIncomplete && open && now < deadline_)
     return std::nullopt;
   if (awaits_revocation_) {  // A server of release 0.3 closes the connection instead.
@@ -32,6 +37,10 @@ std::optional<Result<Listener>> CertificateClient::step(MonoTime now) {
   if (item.state != ExchangeItem::State::kComplete) return fail(no_answer());
   if (offered_) return take_verdict(item.contents);
   if (auto met = meet_certificate_server(item.contents); !met) return fail(met.error());
+  offered_->round_trip = tcp_counts(fd()).round_trip;
+  // The offer takes two round trips. Unlike the kernel's figure, its time includes proxies and load.
+  offered_->extra_time = std::min<Nanos>((now - began_) * kRoundTripsToConnect / 2, kHandshakeTime);
+  deadline_ = now + kVerdictTime;
   if (!is_revoked_) return *offered_;
   if (!tcp_send(socket_, exchange_item(security_->credential->signed_certificate)))
     return fail(no_answer());
@@ -126,9 +135,9 @@ Error CertificateClient::refusal(const std::string& why) const {
   return {Code::kForbidden, "the node at " + at_.text() + " " + why};
 }
 
-void Backoff::failed(MonoTime now, Millis longest) {
+void Backoff::failed(MonoTime now, Millis longest, int percent) {
   pause_ = std::clamp(2 * pause_, kFirstRedial, longest);
-  retry_at_ = now + pause_;
+  retry_at_ = now + pause_ * percent / 100;
 }
 
 }  // namespace headrace::transport

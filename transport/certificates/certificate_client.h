@@ -17,7 +17,10 @@
 
 namespace headrace::transport {
 
-inline constexpr Millis kExchangeTime{3'000};
+// A host that has accepted the connection will answer when it has time, and dialling again would
+// only add to its load. So the dialler waits long for the offer, and longer for its turn.
+inline constexpr Millis kOfferTime{15'000};
+inline constexpr Millis kVerdictTime{60'000};
 
 // A listener that the dialler may connect to.
 struct Listener {
@@ -25,6 +28,8 @@ struct Listener {
   std::uint16_t data_port = 0;      // A plain listener does not announce this port.
   std::optional<trust::Key> key{};  // Empty if the listener is plain.
   std::string cluster{};            // To which the listener's credential is bound, if any.
+  Nanos round_trip{};
+  Nanos extra_time{};  // For a handshake, because the link or the listener is slow.
 };
 
 class CertificateClient final {
@@ -62,6 +67,7 @@ class CertificateClient final {
   const Security* security_;
   IsRevoked is_revoked_;
   Descriptor socket_;
+  MonoTime began_;
   MonoTime deadline_;
   Bytes received_;
   std::optional<Listener> offered_;
@@ -72,7 +78,8 @@ class CertificateClient final {
 // The delay after a failed exchange. It doubles from 200 ms to `longest`, like libzmq's redial interval.
 class Backoff final {
  public:
-  void failed(MonoTime now, Millis longest = kLongestRedial);
+  // Only `percent` of the delay applies, so that the caller can add jitter.
+  void failed(MonoTime now, Millis longest = kLongestRedial, int percent = 100);
   MonoTime retry_at() const { return retry_at_; }
 
  private:

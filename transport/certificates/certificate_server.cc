@@ -6,7 +6,7 @@
 
 #include "core/base/utf8.h"
 #include "headrace/limits/security.h"
-#include "transport/certificates/certificate_client.h"
+#include "transport/sockets.h"
 #include "transport/system/file_limit.h"
 #include "transport/system/interfaces.h"
 
@@ -40,15 +40,17 @@ std::vector<int> CertificateServer::fds() const {
 }
 
 MonoTime CertificateServer::next() const {
-  return std::min(resume_at_.value_or(kNever),
-                  visitors_.empty() ? kNever : visitors_.front().deadline);
+  auto next = std::min(resume_at_.value_or(kNever), queue_.next());
+  for (const auto& visitor : visitors_) next = std::min(next, visitor.deadline);
+  return next;
 }
 
-void CertificateServer::serve(MonoTime now) {
+void CertificateServer::serve(MonoTime now, bool is_behind) {
   for (auto& visitor : visitors_) {
     if (!attend(visitor) || now >= visitor.deadline) visitor.socket = Descriptor();
   }
   std::erase_if(visitors_, [](const Visitor& visitor) { return !visitor.socket; });
+  queue_.serve(now, is_behind);
   if (now >= resume_at_.value_or(now)) accept(now);
 }
 
@@ -67,7 +69,8 @@ void CertificateServer::accept(MonoTime now) {
     }
     if (!tcp_send(socket, offer_)) continue;
     while (visitors_.size() >= most) visitors_.pop_front();
-    visitors_.push_back({std::move(socket), now + kExchangeTime, visitor_host(address)});
+    const auto deadline = now + time_to_reply(tcp_counts(socket.get()).round_trip);
+    visitors_.push_back({std::move(socket), deadline, visitor_host(address)});
   }
 }
 
@@ -79,7 +82,9 @@ bool CertificateServer::attend(Visitor& visitor) {
   if (!visitor.revocation.empty()) {
     tcp_send(visitor.socket, exchange_item(visitor.revocation));
   } else if (item.state == ExchangeItem::State::kComplete) {
-    tcp_send(visitor.socket, exchange_item(encode_verdict(judge(visitor, item.contents))));
+    const auto verdict = judge(visitor, item.contents);
+    if (verdict == Verdict::kAdmitted) return false;
+    tcp_send(visitor.socket, exchange_item(encode_verdict(verdict)));
     visitor.received.clear();
     return !visitor.revocation.empty();
   } else if (visitor.received.front() == kZeroMqSignature) {
@@ -90,6 +95,7 @@ bool CertificateServer::attend(Visitor& visitor) {
   return false;
 }
 
+// The connection of an admitted dialler moves to the queue.
 Verdict CertificateServer::judge(Visitor& visitor, BytesView certificate) {
   const auto opened = security_.credential->open(certificate);
   if (!opened) {
@@ -101,7 +107,10 @@ Verdict CertificateServer::judge(Visitor& visitor, BytesView certificate) {
                         shown(opened->cluster));
     return Verdict::kOtherCluster;
   }
-  if (keys_.admit(*opened)) return Verdict::kAdmitted;
+  if (keys_.admit(*opened)) {
+    queue_.add(std::move(visitor.socket), opened->key, visitor.host);
+    return Verdict::kAdmitted;
+  }
   visitor.revocation = keys_.revocation_of(opened->key);
   refuse(visitor, "its credential " + shown(opened->name) + " has been revoked");
   return Verdict::kRevoked;

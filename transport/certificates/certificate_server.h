@@ -3,8 +3,9 @@
 // beforehand, and ZAP sees only the dialler's key. A copied certificate is useless without its
 // secret key, so the exchange needs no secrecy.
 //
-// Owned by the Acceptor and used by its thread. Nothing blocks. An exchange lasts at most
-// kExchangeTime. If more than limits::kDoorVisits are in progress, the server ends the oldest.
+// Owned by the Acceptor and used by its thread. Nothing blocks. A dialler has time_to_reply() to
+// show its certificate, and then waits in the AdmissionQueue. If more than limits::kDoorVisits
+// diallers have shown none, the server ends the oldest exchange.
 #pragma once
 
 #include <atomic>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "headrace/time.h"
+#include "transport/certificates/admission_queue.h"
 #include "transport/certificates/certificate_exchange.h"
 #include "transport/certificates/key_table.h"
 #include "transport/news.h"
@@ -30,7 +32,9 @@ class CertificateServer final {
   // Call serve() when one of these is readable, and at next() at the latest.
   std::vector<int> fds() const;
   MonoTime next() const;
-  void serve(MonoTime now);
+  // AdmissionQueue describes `is_behind`.
+  void serve(MonoTime now, bool is_behind = false);
+  void on_handshake(const trust::Key& key) { queue_.on_handshake(key); }
 
   // The number of refused diallers. Any thread.
   std::uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
@@ -56,6 +60,7 @@ class CertificateServer final {
   const Bytes offer_;
   KeyTable& keys_;
   News& news_;
+  AdmissionQueue queue_;
   std::deque<Visitor> visitors_;       // The oldest first.
   std::optional<MonoTime> resume_at_;  // Set while no descriptor is free to accept with.
   std::atomic<std::uint64_t> refused_{0};

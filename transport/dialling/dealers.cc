@@ -60,10 +60,20 @@ void Dealers::close_link(LinkId id) {
   std::erase_if(full_, [id](const LaneOf& lane) { return lane.link == id; });
 }
 
+bool Dealers::is_connecting(LinkId id) {
+  return std::ranges::any_of(kLanes, [&](Lane lane) {
+    const Dealer* dealer = dealer_of({id, lane});
+    if (dealer == nullptr) return false;
+    if (dealer->exchange) return dealer->exchange->has_met_server();
+    return dealer->key && dealer->watch.is_connecting(now_ - dealer->opened);
+  });
+}
+
 void Dealers::close_idle(Nanos idle) {
   for (auto& [id, link] : links_) {
     for (const auto lane : kLanes) {
       auto& dealer = link.dealers[index(lane)];
+      if (dealer && dealer->watch.is_sending()) dealer->used = now_;
       if (dealer && !dealer->full && now_ - dealer->used >= idle) {
         drop_dealer(dealer, lane, kEvictLinger);
       }
@@ -168,6 +178,7 @@ Dealers::Dealer* Dealers::open_dealer(Link& link, Lane lane) {
   keep_reserve(lane);
   Dealer dealer{address_for(link, lane), RedialWatch(lane), now_};
   dealer.leaf_id = link.leaf_id;
+  dealer.extra_time = link.extra_time[index(lane)];
   const bool tries_unix = lane == Lane::kData && uses_unix_sockets(options_);
   if (auto socket = tries_unix ? unix_connect(dealer.at) : Descriptor()) {
     dealer.sender = std::make_unique<UnixSender>(std::move(socket), *spare_);
@@ -188,10 +199,13 @@ Result<void> Dealers::connect(Dealer& dealer, Lane lane, const Endpoint& to) {
   const auto self = dealer.leaf_id.value_or(RoutingId::peer(options_.node, dealers_made_++));
   auto socket = make_dealer(context_, lane, self, Threads::kOneForEachLane);
   if (!socket) return fail(socket.error());
-  if (options_.leaf) prepare_for_leaf(*socket);
-  if (const auto& credential = options_.security.credential)
+  if (options_.leaf) prepare_for_leaf(*socket, dealer.round_trip);
+  if (const auto& credential = options_.security.credential) {
     prepare_after_exchange(*socket, *credential, dealer.key);
-  auto watch = RedialWatch::dial(context_, *socket, lane, to);
+  } else {
+    socket->set(zmq::sockopt::connect_timeout, static_cast<int>(kTcpConnectTime.count()));
+  }
+  auto watch = RedialWatch::dial(context_, *socket, lane, to, dealer.extra_time);
   if (!watch) return fail(watch.error());
   dealer.socket = std::move(*socket);
   dealer.connected_to = to;
@@ -211,9 +225,13 @@ void Dealers::continue_exchange(const LaneOf& lane, Dealer& dealer) {
   const auto outcome = dealer.exchange->step(now_);
   if (!outcome) return;
   if (!dealer.exchange->revocation().empty()) news_.revoked(dealer.exchange->revocation());
+  const bool is_busy =
+      dealer.exchange->has_met_server() && !*outcome && outcome->error().code == Code::kUnreachable;
   dealer.exchange.reset();
+  const auto usual = options_.leaf ? kLongestLeafRedial : kLongestRedial;
   // Of no effect once the DEALER has a socket.
-  dealer.backoff.failed(now_, options_.leaf ? kLongestLeafRedial : kLongestRedial);
+  dealer.backoff.failed(now_, is_busy ? kLongestBusyRedial : usual,
+                        std::uniform_int_distribution(50, 100)(jitter_));
   if (!*outcome) {
     if (outcome->error().code == Code::kForbidden)
       news_.note_once(LogCode::warning("security.dial_refused"), outcome->error().message);
@@ -227,6 +245,8 @@ void Dealers::continue_exchange(const LaneOf& lane, Dealer& dealer) {
     to.port = listener.key || !told ? listener.data_port : told->port;
   }
   dealer.key = listener.key;
+  dealer.round_trip = listener.round_trip;
+  dealer.extra_time = std::max(dealer.extra_time, listener.extra_time);
   keep_limit(lane.lane, 0);  // DEALERs that were still in their exchange could not be evicted.
   static_cast<void>(connect(dealer, lane.lane, to));
 }
@@ -271,7 +291,7 @@ Sent Dealers::send(LinkId id, Lane lane, Bytes& frame) {
   if (found == links_.end() || !found->second.endpoints[index(lane)]) return Sent::kClosed;
   auto& place = found->second.dealers[index(lane)];
   if (place && !place->full && place->watch.never_connected(now_ - place->opened))
-    give_up(place, lane);
+    give_up(found->second, lane);
   Dealer* dealer = place ? &*place : open_dealer(found->second, lane);
   if (dealer == nullptr) return Sent::kClosed;
   if (dealer->full) return Sent::kFull;
@@ -320,12 +340,19 @@ void Dealers::fall_back(std::optional<Dealer>& dealer) {
 }
 
 // Drops a DEALER that libzmq does not dial any more. The next send opens a new one.
-void Dealers::give_up(std::optional<Dealer>& dealer, Lane lane) {
-  if (dealer && dealer->key && dealer->watch.never_connected(now_ - dealer->opened)) {
+void Dealers::give_up(Link& link, Lane lane) {
+  auto& dealer = link.dealers[index(lane)];
+  const bool timed_out = dealer && dealer->watch.never_connected(now_ - dealer->opened);
+  // The time for a handshake doubles twice, because the peer may only be slow.
+  Nanos& extra = link.extra_time[index(lane)];
+  extra =
+      timed_out ? std::min<Nanos>(2 * extra + kFirstFrameWithin, 3 * kFirstFrameWithin) : Nanos{0};
+  if (timed_out && dealer->key) {
     news_.note_once(LogCode::warning("network.port_blocked"),
                     "the node at " + dealer->at.text() + " answers, but connecting to its port " +
                         std::to_string(dealer->connected_to.port) +
-                        " has failed; check that all three TCP ports of a secure node are open");
+                        " has failed; check that all three TCP ports of a secure node are open; "
+                        "if they are, the node or the network is overloaded");
   }
   drop_dealer(dealer, lane, Millis{0});
 }
@@ -453,7 +480,7 @@ void Dealers::tell_room(TransportEvents& events) {
       continue_exchange(lane, *dealer);
     } else if (dealer->watch.has_given_up(dealer->socket, now_ - dealer->opened, options_.leaf)) {
       Link& link = links_.at(lane.link);
-      give_up(link.dealers[index(lane.lane)], lane.lane);
+      give_up(link, lane.lane);
       if (auto* next = options_.leaf ? open_dealer(link, lane.lane) : nullptr) next->full = true;
     }
   }

@@ -51,6 +51,7 @@ class Dealers final {
   Result<void> set_data_endpoint(LinkId id, const Endpoint& data);
   Endpoint dialled(const Endpoint& told) const { return zones_.here(told); }
   void close_link(LinkId id);
+  bool is_connecting(LinkId id);
   void close_idle(Nanos idle);
   void lost_addresses(const std::vector<std::string>& hosts) const;
   void look_for_certificate_server(LinkId id);
@@ -99,6 +100,8 @@ class Dealers final {
     std::unique_ptr<UnixSender> sender{};  // In place of `socket`.
     std::optional<RoutingId> leaf_id{};    // That of its link.
     bool has_received = false;
+    Nanos round_trip{};
+    Nanos extra_time{};  // For its handshake.
     // The socket's descriptor may not announce its state, because the socket was used or has
     // signalled since it was last asked.
     bool must_ask = true;
@@ -109,6 +112,7 @@ class Dealers final {
     std::array<std::optional<Endpoint>, 2> endpoints{};
     std::array<std::optional<Dealer>, 2> dealers{};
     std::optional<RoutingId> leaf_id{};  // The routing id of both DEALERs, at a leaf.
+    std::array<Nanos, 2> extra_time{};   // Grows with each DEALER that does not connect in time.
   };
   struct LaneOf {
     LinkId link;
@@ -128,7 +132,7 @@ class Dealers final {
   void continue_exchange(const LaneOf& lane, Dealer& dealer);
   void go_on_looking();
   void warn_of_shared_authority(const Endpoint& at, const Listener& node);
-  void give_up(std::optional<Dealer>& dealer, Lane lane);
+  void give_up(Link& link, Lane lane);
   void drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linger);
   void close_spare();
   bool evict_oldest(Lane lane);
@@ -149,6 +153,7 @@ class Dealers final {
   // Numbers the DEALERs. The start is random, so that a restarted node, or a second node with the
   // same identity, does not reuse routing ids.
   std::uint32_t dealers_made_ = std::random_device{}();
+  std::minstd_rand jitter_{dealers_made_};
   std::vector<LaneOf> full_;              // Lanes whose owner waits for on_room().
   std::vector<LinkId> backlogs_;          // Links whose UnixSender may have frames that wait.
   std::vector<CertificateClient> looks_;  // Exchanges that end with the listener's offer.

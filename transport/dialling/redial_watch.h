@@ -3,8 +3,9 @@
 // After a protocol error, such as a greeting with another security mechanism, libzmq discards the
 // DEALER's queue and never dials again. Every send then fails as if the queue were full. The two
 // cases differ in one way: a queue that is really full still holds its newest frames. So the watch
-// lends one frame in every quarter of a queue to libzmq, and sees when libzmq frees that frame. A
-// socket monitor would report the same, at the cost of two further descriptors for each DEALER.
+// lends each large frame, and one frame in every quarter of a queue, to libzmq, and sees when libzmq
+// frees that frame. A socket monitor would report the same, at the cost of two further descriptors
+// for each DEALER.
 //
 // zmq_connect() starts a connection before it records that the DEALER owns the connection. If the
 // error comes in between, libzmq 4.3.4 ignores the request to discard the queue, and the DEALER
@@ -35,15 +36,18 @@ class RedialWatch final {
  public:
   explicit RedialWatch(wire::Lane lane) : lane_(lane) {}
 
-  // Like dial() in sockets.h, for a new DEALER that has no monitor.
+  // Like dial() in sockets.h, for a new DEALER that has no monitor. `extra_time` is added to
+  // kFirstFrameWithin.
   static Result<RedialWatch> dial(zmq::context_t& context, zmq::socket_t& dealer, wire::Lane lane,
-                                  const Endpoint& to);
+                                  const Endpoint& to, Nanos extra_time = {});
 
   // Like put_frame(). Every frame of the DEALER must be sent through this call.
   Put put(zmq::socket_t& dealer, Bytes& frame, const std::shared_ptr<SpareFrames>& spare = nullptr);
 
   bool has_put() const { return used_; }
   bool holds_first() const { return !first_.expired(); }  // The first frame has not left libzmq.
+  bool is_connecting(Nanos age) const { return age < first_within_ && !first_.expired(); }
+  bool is_sending() const { return first_.expired() && !newest_.expired(); }
 
   // Each is true if the DEALER, which was dialled `age` ago, is to be replaced. The first is cheap
   // enough for every send. The second includes the first, and is for a DEALER that seems full. It

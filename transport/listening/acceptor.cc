@@ -27,8 +27,9 @@ enum ZapPart : std::uint8_t {
   kZapMechanism = 7,
   kZapKey = 8,
 };
-constexpr int kZapAnswersAtOnce = 32;  // The CertificateServer is served between the batches.
-constexpr int kRouterEvents = ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_ACCEPT_FAILED | ZMQ_EVENT_DISCONNECTED;
+constexpr int kZapAnswersAtOnce = 256;  // The CertificateServer is served between the batches.
+constexpr int kRouterEvents =
+    ZMQ_EVENT_LISTENING | ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_ACCEPT_FAILED | ZMQ_EVENT_DISCONNECTED;
 // Without a free descriptor, libzmq repeats accept() without a pause and reports each failure. The
 // acceptor reads those reports in batches, so that its thread does not spin too.
 constexpr Millis kPauseInShortage{1};
@@ -176,8 +177,11 @@ void Acceptor::metrics(MetricList& out) {
 void Acceptor::run() {
   while (!stop_.clear()) {
     read_monitors();
-    for (int i = 0; i < kZapAnswersAtOnce && answer_zap(); ++i) continue;
-    if (certificate_server_) certificate_server_->serve(steady_now());
+    answer_zap();
+    // libzmq accepts one connection in each iteration, so connections wait while it is busy.
+    const auto is_behind = [](int listener) { return tcp_counts(listener).unaccepted > 0; };
+    if (certificate_server_)
+      certificate_server_->serve(steady_now(), std::ranges::any_of(listeners_, is_behind));
     if (unix_listener_) unix_listener_->serve(steady_now());
     wait();
   }
@@ -230,6 +234,8 @@ void Acceptor::read_monitors() {
           news_.note_shortage();
         }
         if (++accepts >= kAcceptsBetweenLimits) enforce_limits();
+      } else if (event->number == ZMQ_EVENT_LISTENING) {
+        listeners_.at(index) = event->value;
       } else if (event->number == ZMQ_EVENT_ACCEPT_FAILED) {
         const bool no_descriptor = event->value == EMFILE || event->value == ENFILE;
         if (no_descriptor && !std::exchange(shortage, true)) news_.note_shortage();
@@ -260,26 +266,32 @@ void Acceptor::limit_memory() {
                       "the senders with `ss -tnp`, and block them");
 }
 
-// False if no request waits.
-bool Acceptor::answer_zap() {
-  std::vector<std::string> request;
+void Acceptor::answer_zap() {
+  std::vector<std::vector<std::string>> requests;
   zmq::message_t part;
-  for (bool more = true; more && take_part(zap_, part); more = part.more())
-    request.push_back(part.to_string());
-  if (request.size() <= kZapMechanism) return !request.empty();
-  read_monitors();  // libzmq has reported the connection before it asks about the connection.
-  const auto lane = request[kZapDomain] == zap_domain(wire::Lane::kControl) ? wire::Lane::kControl
-                                                                            : wire::Lane::kData;
-  // libzmq knows no address of a peer that was reset early, and would let that peer supply the
-  // property "__fd" itself.
-  const auto user_id =
-      request[kZapAddress].empty()
-          ? std::nullopt
-          : admission_.user_id(lane, request.size() > kZapKey ? request[kZapKey] : "");
-  if (!user_id) ++handshakes_refused_;
-  put_parts(zap_, {request.front(), "", "1.0", request[kZapRequestId], user_id ? "200" : "400", "",
-                   user_id ? std::to_string(connections_.ticket()) + *user_id : "", ""});
-  return true;
+  for (int i = 0; i < kZapAnswersAtOnce && take_part(zap_, part); ++i) {
+    std::vector<std::string> request{part.to_string()};
+    while (part.more() && take_part(zap_, part)) request.push_back(part.to_string());
+    if (request.size() > kZapMechanism) requests.push_back(std::move(request));
+  }
+  if (requests.empty()) return;
+  read_monitors();  // libzmq has reported each connection before it asks about the connection.
+  std::array<std::optional<std::string>, 2> ids;  // A plain lane has one id for the whole batch.
+  for (const auto& request : requests) {
+    const bool is_control = request[kZapDomain] == zap_domain(wire::Lane::kControl);
+    const auto lane = is_control ? wire::Lane::kControl : wire::Lane::kData;
+    const auto key = request.size() > kZapKey ? BytesView(request[kZapKey]) : BytesView();
+    auto& id = ids.at(static_cast<std::size_t>(lane));
+    if (!id || certificate_server_) id = admission_.user_id(lane, key);
+    if (const auto known = trust::key_from(key); known && certificate_server_)
+      certificate_server_->on_handshake(*known);
+    // libzmq knows no address of a peer that was reset early, and would let that peer supply the
+    // property "__fd" itself.
+    if (request[kZapAddress].empty()) id.reset();
+    if (!id) ++handshakes_refused_;
+    put_parts(zap_, {request.front(), "", "1.0", request[kZapRequestId], id ? "200" : "400", "",
+                     id ? std::to_string(connections_.ticket()) + *id : "", ""});
+  }
 }
 
 }  // namespace headrace::transport

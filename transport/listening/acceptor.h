@@ -67,7 +67,7 @@ class Acceptor final {
   void wait();
   void read_monitors();
   void limit_memory();
-  bool answer_zap();
+  void answer_zap();
 
   zmq::context_t& context_;
   const Security& security_;
@@ -86,6 +86,7 @@ class Acceptor final {
   // Only hr-gate uses these members while it runs.
   zmq::socket_t zap_;
   std::array<zmq::socket_t, 2> monitors_;
+  std::array<int, 2> listeners_{-1, -1};  // The descriptors at which the ROUTERs accept.
   std::optional<CertificateServer> certificate_server_;
   std::optional<UnixListener> unix_listener_;
   MonoTime release_memory_at_ = kNever;

@@ -2,12 +2,14 @@
 
 #include <fcntl.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <functional>
+#include <set>
 
 #include "core/base/check.h"
 #include "headrace/limits/security.h"
@@ -31,13 +33,15 @@ constexpr std::size_t kSilentInShortage = 16;
 
 constexpr Millis kBetweenLooks{4'000};
 
-// Whether the bytes between two checks can be part of one large frame. Such a frame arrives
-// steadily, at 50 kbit/s or more, and in full segments.
+// Whether the bytes between two checks can be part of one large frame. Such a frame arrives in
+// full segments. Smaller segments count from 64 kbit/s on, because some paths allow no larger ones.
 bool is_bulk_transfer(const TcpCounts& before, const TcpCounts& after) {
   constexpr std::uint64_t kLeastBytes = std::uint64_t{32} << 10;
   constexpr std::uint64_t kLeastSegmentBytes = 500;
+  constexpr std::uint64_t kFullSegmentBytes = 1'000;
   const auto bytes = after.received - before.received;
-  return bytes >= kLeastBytes && bytes >= kLeastSegmentBytes * (after.segments - before.segments);
+  const auto per_segment = bytes >= kLeastBytes ? kLeastSegmentBytes : kFullSegmentBytes;
+  return bytes > 0 && bytes >= per_segment * (after.segments - before.segments);
 }
 
 // Another thread may have closed or reused the descriptor. This function exists to detect that.
@@ -101,6 +105,19 @@ bool Connections::is_answered(Connection& connection, const TcpCounts& counts) c
   return connection.answered;
 }
 
+// Unread bytes mean that this node is the slow side. Some kernels report no counts at all.
+bool Connections::has_stalled(Connection& connection, const TcpCounts& counts, MonoTime now) {
+  const TcpCounts before = std::exchange(connection.handshake, counts);
+  if (counts.received != before.received || counts.acknowledged != before.acknowledged)
+    connection.advanced_at = now;
+  if (counts.acknowledged == 0 || now - connection.advanced_at < time_to_reply(counts.round_trip))
+    return false;
+  connection.advanced_at = now;
+  int unread = 0;
+  unchecked([&] { return ::ioctl(connection.fd, FIONREAD, &unread); });
+  return unread == 0;
+}
+
 std::size_t Connections::enforce_limits(MonoTime now) {
   const auto files = file_limit();
   const auto most = limit();
@@ -140,9 +157,21 @@ std::size_t Connections::enforce_limits(MonoTime now) {
     return is_idle(one) && one->from && one->from->is_client();
   };
   keep_only(limits::kRefusedConnections, [](const Connection* one) { return one->refused; });
-  keep_only(limits::kHandshakes, [&](Connection* connection) {
-    return now - connection->accepted <= kHandshakeTime && !is_answered(*connection);
-  });
+  const auto is_handshake = [&](Connection* one) {
+    return !one->from && now - one->accepted <= kHandshakeTime && !is_answered(*one);
+  };
+  // Half of the places keep the oldest handshakes in which the dialler has spoken, so that some
+  // finish however many arrive. The others go to the newest, so that strangers cannot hold them.
+  // Anybody can finish a plain handshake, so those that have begun need no place.
+  std::set<const Connection*> advancing;
+  const auto most_advancing = secure_ ? limits::kHandshakes / 2 : limits::kWaitingDiallers;
+  for (const Source& source : unauthenticated_) {
+    auto* const one = advancing.size() < most_advancing ? find(source) : nullptr;
+    if (one == nullptr || one->closing || one->answered) continue;
+    if (one->handshake.received > 0 || tcp_counts(one->fd).received > 0) advancing.insert(one);
+  }
+  keep_only(limits::kHandshakes - (secure_ ? advancing.size() : 0),
+            [&](Connection* one) { return !advancing.contains(one) && is_handshake(one); });
   // Closing these two kinds does no harm, because a client dials again when it has a call.
   keep_only(places_for(is_unused), is_unused);
   keep_only(places_for(is_idle_client), is_idle_client);
@@ -166,9 +195,11 @@ std::size_t Connections::limit_unauthenticated_bytes(MonoTime now) {
     // handshake, so the frames of an admitted peer never count.
     const auto counts = tcp_counts(connection->fd);
     // libzmq has closed an older handshake, even if the kernel reports no counts.
-    const bool in_handshake =
-        !is_answered(*connection, counts) && now - connection->accepted <= 2 * kHandshakeTime;
+    const bool in_handshake = !is_answered(*connection, counts) &&
+                              now - connection->accepted <= kHandshakeTime + kReplyTime;
     if (!in_handshake && !connection->refused) continue;
+    const bool awaits_zap = !secure_ && counts.received >= kGreetingBytes;
+    if (in_handshake && !awaits_zap && has_stalled(*connection, counts, now)) shut(*connection);
     senders.emplace_back(counts.received, connection);
     total += counts.received;
     unauthenticated_.push_back(source);

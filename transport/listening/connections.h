@@ -49,7 +49,8 @@ class Connections final {
   // number of a message's parts. So a peer that may do nothing could fill the memory. This method
   // asks the kernel what such peers have sent. Beyond limits::kUnauthenticatedBytes, it closes the
   // connections that have sent most, and returns their number. It does nothing before
-  // next_byte_check(), which is kNever while no such peer is connected.
+  // next_byte_check(), which is kNever while no such peer is connected. It also closes the
+  // handshakes whose dialler has not replied in time, without counting them.
   std::size_t limit_unauthenticated_bytes(MonoTime now);
   MonoTime next_byte_check();
   // In this time, libzmq can read a few megabytes beyond the limit.
@@ -103,6 +104,8 @@ class Connections final {
     std::optional<RoutingId> from{};  // Known from the first frame on.
     const trust::Certificate* certificate = nullptr;
     Look look{};
+    TcpCounts handshake{};  // At the last progress of the handshake.
+    MonoTime advanced_at{};
   };
   using Table = std::unordered_map<int, Connection>;
 
@@ -112,6 +115,7 @@ class Connections final {
   Connection* find(const Source& source) HEADRACE_REQUIRES(mutex_);
   bool is_answered(Connection& connection) const;
   bool is_answered(Connection& connection, const TcpCounts& counts) const;
+  static bool has_stalled(Connection& connection, const TcpCounts& counts, MonoTime now);
   void shut(Connection& connection) HEADRACE_REQUIRES(mutex_);
 
   const bool secure_;

@@ -98,6 +98,13 @@ Descriptor tcp_connect(const Endpoint& to) {
   return begun ? std::move(socket) : Descriptor();
 }
 
+void tcp_keep_alive(const Descriptor& socket) {
+  set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
+  set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, 2);
+  set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, 1);
+  set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, 6'000);
+}
+
 bool tcp_receive(const Descriptor& socket, Bytes& buffer, std::size_t most) {
   const auto had = buffer.size();
   if (had >= most) return true;
@@ -114,10 +121,12 @@ bool tcp_send(const Descriptor& socket, BytesView bytes) {
 }
 
 TcpCounts tcp_counts(int connection) {
+  constexpr std::uint8_t kTcpEstablished = 1;
   tcp_info info{};
   socklen_t size = sizeof info;
   ::getsockopt(connection, IPPROTO_TCP, TCP_INFO, &info, &size);
-  return {info.tcpi_bytes_acked, info.tcpi_bytes_received, info.tcpi_data_segs_in};
+  return {info.tcpi_bytes_acked, info.tcpi_bytes_received,           info.tcpi_data_segs_in,
+          Micros{info.tcpi_rtt}, info.tcpi_state == kTcpEstablished, info.tcpi_unacked};
 }
 
 }  // namespace headrace::transport

@@ -9,6 +9,7 @@
 
 #include "headrace/bytes.h"
 #include "headrace/error.h"
+#include "headrace/time.h"
 #include "transport/endpoint.h"
 
 namespace headrace::transport {
@@ -46,6 +47,8 @@ Error listen_error(const Endpoint& at, int error);
 Result<Descriptor> tcp_listen(Endpoint& at);
 // Begins to connect. Returns no descriptor if the attempt fails at once.
 Descriptor tcp_connect(const Endpoint& to);
+// Makes the kernel end the connection when the other host has not answered for a few seconds.
+void tcp_keep_alive(const Descriptor& socket);
 
 // Appends what has arrived, until `buffer` has `most` bytes. False: the connection has ended.
 bool tcp_receive(const Descriptor& socket, Bytes& buffer, std::size_t most);
@@ -57,6 +60,9 @@ struct TcpCounts {
   std::uint64_t acknowledged = 0;  // By the other end.
   std::uint64_t received = 0;
   std::uint32_t segments = 0;  // In which the received bytes came. The count wraps around.
+  Nanos round_trip{};
+  bool is_established = false;
+  std::uint32_t unaccepted = 0;  // At a listener: the connections that wait for accept().
 };
 TcpCounts tcp_counts(int connection);
 

@@ -72,6 +72,9 @@ struct ClientOptions {
   // The name or ID of the replica set or node that must store the client's jobs, durable events and
   // schedules. If no endpoint leads there, these calls fail with kUnreachable. Empty: any owner.
   std::string owner{};
+  // Whether connect() may take up to 30 s longer than `timeout` if the node answers, but is busy or
+  // far away. Empty: only if `timeout` has its default value.
+  std::optional<bool> extend_timeout{};
 };
 
 // How a node listens. A worker uses these values to listen like the node that it joins.

@@ -191,9 +191,18 @@ TEST_CASE_METHOD(OpenExchange,
   CHECK(found.error().code == Code::kUnreachable);
 }
 
-TEST_CASE_METHOD(OpenExchange, "an exchange gives up on a silent listener after three seconds") {
-  CHECK_FALSE(exchange.step(kOpening + Millis{2'999}));
-  const auto found = exchange.step(kOpening + Millis{3'000}).value();
+TEST_CASE_METHOD(OpenExchange, "an exchange waits for its turn at a slow listener") {
+  REQUIRE(tcp_send(certificate_server, offer));
+  REQUIRE(turn_all(
+      {}, [&] { return !exchange.step(kOpening + Millis{1'300}) && exchange.has_met_server(); }));
+  CHECK_FALSE(exchange.step(kOpening + Millis{61'299}));
+  REQUIRE(tcp_send(certificate_server, exchange_item(encode_verdict(Verdict::kAdmitted))));
+  CHECK(outcome().value().extra_time == 12 * Millis{650});
+}
+
+TEST_CASE_METHOD(OpenExchange, "an exchange gives up on a silent listener after 15 seconds") {
+  CHECK_FALSE(exchange.step(kOpening + Millis{14'999}));
+  const auto found = exchange.step(kOpening + Millis{15'000}).value();
   REQUIRE_FALSE(found);
   CHECK(found.error().code == Code::kUnreachable);
 }

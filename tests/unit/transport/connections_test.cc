@@ -15,6 +15,7 @@
 #include "headrace/limits/security.h"
 #include "tests/unit/transport/other_user.h"
 #include "tests/unit/transport/secure_support.h"
+#include "transport/certificates/certificate_exchange.h"
 #include "transport/client_channel.h"
 
 namespace headrace::transport::test {
@@ -114,6 +115,62 @@ TEST_CASE_METHOD(Incoming, "beyond the limit of handshakes the oldest unfinished
   CHECK(connections.enforce_limits(kAccepted) == 1);
   CHECK(closed() == Positions{1});
   CHECK(connections.enforce_limits(kAccepted) == 0);
+}
+
+TEST_CASE_METHOD(Incoming, "a crowd displaces neither the oldest handshakes nor the newest") {
+  while (open.size() < limits::kHandshakes + 2) receive_bytes(accept(), 10);
+  check_bytes();
+  CHECK(connections.enforce_limits(now) == 2);
+  CHECK(closed() == Positions{128, 129});
+}
+
+TEST_CASE_METHOD(Incoming, "a busy plain node closes no handshake that waits for its answer") {
+  Connections plain(false);
+  while (open.size() < limits::kHandshakes + 2) {
+    const Ends& ends = accept();
+    plain.accepted(Lane::kControl, ends.accepted.get(), listener.at.port, now);
+    send_bytes(ends, 64);
+    receive_bytes(ends, 64);
+  }
+  CHECK(plain.enforce_limits(now) == 0);
+  for (int i = 0; i < 2; ++i) plain.limit_unauthenticated_bytes(now += Millis{10'000});
+  CHECK(closed().empty());
+}
+
+TEST_CASE_METHOD(Incoming, "a handshake closes when its dialler has not replied for 3 s") {
+  for (int i = 0; i < 3; ++i) send_bytes(accept(), 10);
+  REQUIRE(tcp_send(open[2].dialler, "unread by a busy node"));
+  REQUIRE(is_ready(open[2].accepted, POLLIN, kDeadline));
+  check_bytes();
+  for (const auto& expected : {Positions{}, Positions{0}, Positions{0}}) {
+    now += Millis{2'000};
+    receive_bytes(open[1], 10);
+    check_bytes();
+    CHECK(closed() == expected);
+  }
+}
+
+TEST_CASE_METHOD(Incoming, "a frame that arrives slowly in full segments has not stalled") {
+  for (int i = 0; i < 2; ++i) send_bytes(accept(), 64 + 170 + 32);
+  for (int i = 0; i < 3; ++i) {
+    receive_bytes(open[0], 1'400);
+    receive_bytes(open[1], 100);
+    connections.close_stalled(now += Millis{5'000});
+  }
+  CHECK(closed() == Positions{1});
+}
+
+TEST_CASE("a client waits for a busy node beyond its timeout only if it may") {
+  const RawListener node;
+  auto client = std::move(ClientChannel::open(node.at, {}, secured(2)).value());
+  const auto exchange = node.accept();
+  const auto offer = encode_offer({secured(1).credential->signed_certificate, 1, 2});
+  REQUIRE(tcp_send(exchange, exchange_item(offer)));
+  CHECK_THAT(client.connect(Millis{100}).error().message, Catch::Contains("the node is busy"));
+  const auto until = steady_now() + Millis{100};
+  const auto extended = client.connect(
+      Millis{1}, [&] { return steady_now() >= until; }, true);
+  CHECK_THAT(extended.error().message, Catch::Contains("interrupted"));
 }
 
 TEST_CASE_METHOD(Incoming, "beyond the limit of unauthenticated bytes the largest sender closes") {

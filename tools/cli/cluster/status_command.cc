@@ -51,7 +51,9 @@ trust::SecurityReport revocations_of_machine(const Options& options) {
 Result<status::Status> read_status(const Options& options, const StatusPlan& plan,
                                    std::optional<Client>& connected) {
   if (!connected) {
-    auto reached = reach_at(options, node_to_reach(options), plan.timeout);
+    auto link = client_options(options, node_to_reach(options), plan.timeout);
+    if (link) link->extend_timeout = !options.given("timeout");
+    auto reached = link.and_then(Client::connect);
     if (!reached) return fail(reached.error());
     connected = std::move(*reached);
   }

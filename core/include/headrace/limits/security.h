@@ -27,6 +27,8 @@ inline constexpr std::size_t kDoorVisits = 256;
 inline constexpr std::size_t kHandshakes = 256;
 inline constexpr std::size_t kRefusedConnections = 256;  // Of users whom a private node refuses.
 inline constexpr std::size_t kConnections = 16'384;
+// Diallers that wait for their turn to shake hands. Also at most an eighth of the open-file limit.
+inline constexpr std::size_t kWaitingDiallers = 4'096;
 // What all unfinished handshakes and refused users together may have sent over open connections.
 // A handshake needs a few hundred bytes. The rest lets a refused client send the largest frame, so
 // that the client learns why it is refused.

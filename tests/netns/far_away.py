@@ -1,0 +1,52 @@
+"""Programs that connect over a link with a long round trip: far_away.py CHECK.
+
+HEADRACE_ROUND_TRIP_MS changes the round trip, which is that of a geostationary satellite.
+"""
+
+import functools
+import os
+import sys
+
+from machines import JOBS, Site, now, on_machines, say
+from network import Network
+
+# isort: split
+from harness import main
+
+ROUND_TRIP_MS = int(os.environ.get("HEADRACE_ROUND_TRIP_MS", "650"))
+TOPIC = f"{JOBS}.far"
+
+
+def far_away(site: Site, secure: bool) -> None:
+    """A leaf and a member run jobs, and commands work unless their timeout is too short."""
+    near, *others = site.machines
+    if secure:
+        credential = near.home / "far.cred"
+        near.run("keygen", "far", "--output", str(credential))
+        for machine in others:
+            machine.variables["HEADRACE_CREDENTIAL"] = credential.read_text().strip()
+    common = {"lan": False, "insecure": not secure}
+    listen = {"listen": "tcp://*:7420"}
+    store = near.resident(common | listen | {"data": str(near.data)}, add=[TOPIC])
+    for machine, kind in zip(others, ({"leaf": True}, listen), strict=True):
+        began = now()
+        worker = machine.resident({**common, **kind, "join": near.endpoint}, work=[TOPIC])
+        store.wait_results([worker.name], 0)
+        say(f"a worker with {kind} has run a job after {now() - began:.1f} s")
+        worker.stop()
+    far = others[0]
+    far.run("job", "add", "other", "--node", near.endpoint)
+    far.run("members", "--node", f"tcp://{near.address}:1,{near.endpoint}")
+    assert "no answer" not in far.attempt("status", "--node", near.endpoint).stderr
+    hurried = far.attempt("status", "--node", near.endpoint, "--timeout", f"{3 * ROUND_TRIP_MS}ms")
+    assert "the link is slow" in hurried.stderr, hurried
+
+
+NETWORK = functools.partial(Network, nodes=3, delay_ms=ROUND_TRIP_MS // 2)
+CHECKS = {
+    "far_away_plain": on_machines(functools.partial(far_away, secure=False), NETWORK),
+    "far_away_secure": on_machines(functools.partial(far_away, secure=True), NETWORK),
+}
+
+if __name__ == "__main__":
+    sys.exit(main(CHECKS))
