@@ -15,7 +15,7 @@ namespace headrace {
 
 Arrival WindowReceiver::on_item(const SenderKey& from, Incarnation life,
                                 const wire::ItemHead& head) {
-  Sender* sender = hear(from, life, head.announce);
+  Sender* sender = hear(from, life);
   if (sender == nullptr) return Arrival::kDropped;
   const auto id = head.id();
   const bool current = id.session == sender->account.session;
