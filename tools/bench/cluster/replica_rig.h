@@ -50,8 +50,8 @@ class ReplicaRig final {
     unsigned replicas = kRigHosts;  // The first hosts form the set. With 0 there is no set.
     std::uint64_t jobs = 0;         // The most jobs that the worker will run.
     bool secure = false;
-    bool hosts_apart = false;  // Each host calls begin_session().
-    Machines machines{};       // The hosts, then the producer, then the worker.
+    bool hosts_apart = false;     // Each host calls begin_session().
+    Machines machines{};          // The hosts, then the producer, then the worker.
     ForgetfulNat* nat = nullptr;  // Between the hosts and the leaves.
   };
   // Runs in the producer's process, once the worker has run a job. It may throw.
