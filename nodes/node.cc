@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/base/answer_time.h"
 #include "core/base/check.h"
 #include "core/flow/marks.h"
 #include "core/value/value_codec.h"
@@ -210,7 +211,7 @@ Result<JobInfo> Jobs::get(JobId id, Millis timeout) const {
 }
 
 Result<JobHandle> Jobs::handle(JobId id) const {
-  return get(id).map([&](const JobInfo& job) { return JobHandle(lock_target(), id, job.level); });
+  return get(id, from_progress(Millis{5000})).map([&](const JobInfo& job) { return JobHandle(lock_target(), id, job.level); });
 }
 
 Result<JobHandle> Jobs::handle(JobId id, Millis timeout) const {

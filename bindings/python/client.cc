@@ -48,11 +48,12 @@ std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object
   const auto named = named_endpoint(node);
   ClientOptions options{.endpoint = named.value_or(std::string(kDefaultEndpoint)),
                         .cluster = text_or_empty(cluster, "cluster"),
-                        .timeout = to_millis(timeout, "timeout"),
+                        .timeout = to_millis_or_none(timeout, "timeout").value_or(Millis{5000}),
                         .credential = to_credential(credential),
                         .migrate = migrate,
                         .insecure = insecure,
-                        .owner = text_or_empty(owner, "owner")};
+                        .owner = text_or_empty(owner, "owner"),
+                        .extend_timeout = timeout.is_none()};
   if (const auto good = client::check_owner(options.owner); !good) raise(good.error());
   cooperate_with_gevent();
   return std::make_shared<OpenClient>(std::move(options), !named);

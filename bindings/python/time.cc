@@ -8,6 +8,7 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "core/base/answer_time.h"
 #include "core/base/words.h"
 
 namespace headrace::python {
@@ -104,6 +105,10 @@ Millis to_millis(py::handle object, const char* what) {
 std::optional<Millis> to_millis_or_none(py::handle object, const char* what) {
   if (object.is_none()) return std::nullopt;
   return to_millis(object, what);
+}
+
+Millis to_transfer_timeout(py::handle timeout) {
+  return to_millis_or_none(timeout, "timeout").value_or(from_progress(Millis{30'000}));
 }
 
 }  // namespace headrace::python

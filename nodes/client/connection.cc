@@ -107,7 +107,8 @@ Error Connection::no_room() const {
 
 Request Connection::request_for(call::Any call, Millis timeout, Request::Done done) const {
   Request request{std::move(call), answered_by(timeout), {}, std::move(done)};
-  if (follows_progress_) request.after_progress = std::min(time_to_answer(timeout), kLongestTimeout);
+  if (follows_progress_ || is_from_progress(timeout))
+    request.after_progress = std::min(time_to_answer(timeout), kLongestTimeout);
   return request;
 }
 

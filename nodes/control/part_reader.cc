@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "core/base/answer_time.h"
 #include "core/call/fields.h"
 #include "nodes/control/part_page.h"
 #include "nodes/threads/clock.h"
@@ -30,12 +31,13 @@ Result<JobPart> to_job_part(PartOutcome outcome) {
 // An owner that restarts should not cost the parent an attempt.
 Result<Bytes> ask_for_parts(control::Line ask, const call::ReadParts& read) {
   constexpr Millis kPause{100};
-  const auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
+  const auto deadline = runtime::deadline_after(runtime::mono_now(), length_of(ask.timeout));
   for (;; std::this_thread::sleep_for(kPause)) {
     auto body = ask(read);
     const auto left = deadline - runtime::mono_now();
     if (body || body.error().code != Code::kUnreachable || left <= kPause || runtime::interrupted())
       return body;
+    if (is_from_progress(ask.timeout)) continue;
     ask.timeout = std::min(ask.timeout, std::chrono::ceil<Millis>(left));
   }
 }

@@ -120,7 +120,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::vector<std::string> running();
   std::vector<std::shared_ptr<Slots>> all_slots();
   // `awaiting`: the run whose handler makes this WaitJob call.
-  Result<Answer> ask_until(call::Any call, MonoTime deadline,
+  Result<Answer> ask_until(call::Any call, MonoTime deadline, DeadlineKind kind,
                            const std::shared_ptr<RunningJobState>& awaiting = {});
   Result<void> ask_async(call::Any call, std::function<void(Result<Answer>)> done);
   // Returns the number of the request. `done` runs on any thread.

@@ -27,6 +27,10 @@ tl::unexpected<Error> interrupted_call(bool adds) {
   return fail(adds ? Code::kOutcomeUnknown : Code::kTimeout, "the wait was interrupted");
 }
 
+DeadlineKind deadline_kind(Millis timeout) {
+  return is_from_progress(timeout) ? DeadlineKind::kFromProgress : DeadlineKind::kFixed;
+}
+
 // Begins it at the Peer.
 BeginCall begin(call::Any call, MonoTime deadline, DeadlineKind kind = DeadlineKind::kFixed) {
   return [call = std::move(call), deadline, kind](Peer& peer, const Now& now, CallNumber number) mutable {
@@ -48,10 +52,10 @@ BeginCall begin_wait(const call::WaitJob& wait, MonoTime deadline, std::weak_ptr
 }  // namespace
 
 Result<Answer> Runtime::ask(call::Any call, Millis timeout) {
-  return ask_until(std::move(call), deadline_after(mono_now(), time_to_answer(timeout)));
+  return ask_until(std::move(call), deadline_after(mono_now(), time_to_answer(timeout)), deadline_kind(timeout));
 }
 
-Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline,
+Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline, DeadlineKind kind,
                                   const std::shared_ptr<RunningJobState>& awaiting) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   const auto bytes = call::bytes_of(call);
@@ -65,7 +69,7 @@ Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline,
   waiter.adds = changes;
   const bool begun = loop_->call(std::move(waiter),
                                  awaiting ? begin_wait(std::get<call::WaitJob>(call), deadline, awaiting)
-                                          : begin(std::move(call), deadline));
+                                          : begin(std::move(call), deadline, kind));
   Result<Answer> answer = node_closed();
   if (begun) answer = wait_for(future) ? future.get() : interrupted_call(changes);
   places_.give_back(1, bytes);
@@ -81,7 +85,7 @@ Result<bool> Runtime::try_ask(call::Any call, Millis timeout, Then<Answer> done)
   }
   Waiter waiter{std::move(done), true, bytes, call::changes(call)};
   const auto deadline = deadline_after(now, time_to_answer(timeout));
-  if (loop_->call(std::move(waiter), begin(std::move(call), deadline))) return true;
+  if (loop_->call(std::move(waiter), begin(std::move(call), deadline, deadline_kind(timeout)))) return true;
   places_.give_back(1, bytes);
   return node_closed();
 }
@@ -98,7 +102,7 @@ Result<void> Runtime::begin_ask(call::Any call, Millis timeout, MonoTime room_de
     done(std::move(answer));
   };
   waiter.adds = call::changes(call);
-  if (loop_->call(std::move(waiter), begin(std::move(call), deadline))) return {};
+  if (loop_->call(std::move(waiter), begin(std::move(call), deadline, deadline_kind(timeout)))) return {};
   places_.give_back(1, bytes);
   return node_closed();
 }
@@ -146,7 +150,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
   const Millis before_lending = in_handler && HandlerWait::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
   for (Millis patience = in_handler ? before_lending : kRound;;) {
     const auto round = std::min(deadline, mono_now() + patience);
-    auto info = to_info(ask_until(call::WaitJob{id}, round, own_run));
+    auto info = to_info(ask_until(call::WaitJob{id}, round, DeadlineKind::kFixed, own_run));
     const auto next = call::next_round(info);
     if (!next) return info;
     if (interrupted()) return interrupted_call(false);

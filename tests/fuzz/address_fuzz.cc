@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "core/base/check.h"
+#include "core/base/pinned_address.h"
 #include "transport/address.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -11,6 +12,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   HEADRACE_CHECK(!addresses.empty());
   for (const std::string& typed : addresses) {
     HEADRACE_CHECK(typed.find(',') == std::string::npos);
+    const auto pinned = headrace::PinnedAddress::split(typed);
+    const auto reread = headrace::PinnedAddress::split(pinned.text());
+    HEADRACE_CHECK(reread.node == pinned.node && reread.address == pinned.address);
     const auto endpoint = parse_address(typed);
     if (!endpoint) continue;
     const std::string complete = complete_address(typed);

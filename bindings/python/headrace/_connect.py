@@ -31,7 +31,7 @@ def connect(
     credential: str | os.PathLike[str] | None = None,
     migrate: bool = False,
     insecure: bool = False,
-    timeout: Seconds = 5.0,
+    timeout: Seconds | None = None,
     owner: str | None = None,
 ) -> Client:
     """Returns a `Client` of a running node, such as a daemon or `headrace worker --data`.
@@ -50,7 +50,8 @@ def connect(
         migrate: Lets a client with a credential use a node that listens in plain text, during a
             rolling upgrade.
         insecure: Lets a client with a credential use a node that listens in plain text.
-        timeout: How long to wait for a host that neither accepts nor refuses the connection.
+        timeout: How long to wait for a host that neither accepts nor refuses the connection. By
+            default, 5 s, and up to 30 s more if the node answers but is busy or far away.
         owner: The name or ID of the replica set or node that must store the client's jobs, durable
             events and schedules. If no endpoint leads there, these calls raise `Unreachable`.
 

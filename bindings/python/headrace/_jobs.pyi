@@ -154,10 +154,11 @@ class RunningJob:
         This job does not wait for the workflow. To wait, return the workflow from the handler.
         """
 
-    def parts(self, timeout: Seconds = 30.0) -> PartReader:
+    def parts(self, timeout: Seconds | None = 30.0) -> PartReader:
         """Returns the outcomes of all parts that this job has waited for, in their order.
 
         The call does not wait. The loop over its result does, up to `timeout` for each page.
+        `None` means 30 s from the last progress of the transfer.
         """
 
     def _add_many(self, jobs: list[JobSpec]) -> list[str]: ...
@@ -225,7 +226,8 @@ class Jobs:
     """Adds, finds and changes jobs, available as `node.jobs` and `client.jobs`.
 
     An ID finds a job on any node. A filter (see `JobFilter`) searches this node's store or, if it
-    has none, its owner node's.
+    has none, its owner node's. For an add or `get()`, `timeout=None` means 30 s from the last
+    progress of the transfer.
     """
 
     def add(
@@ -234,7 +236,7 @@ class Jobs:
         params: Params | None = None,
         payload: Payload = b"",
         *,
-        timeout: Seconds = 30.0,
+        timeout: Seconds | None = 30.0,
         **options: Unpack[JobOptions],
     ) -> JobHandle:
         """Adds (enqueues) a job, and returns when it is stored at its durability level.
@@ -261,14 +263,14 @@ class Jobs:
         """
 
     def add_many(
-        self, jobs: Iterable[JobSpec | Mapping[str, Any]], timeout: Seconds = 30.0
+        self, jobs: Iterable[JobSpec | Mapping[str, Any]], timeout: Seconds | None = 30.0
     ) -> list[JobHandle]:
         """Adds up to 100,000 jobs in one commit, either all or none.
 
         Through a client, the jobs must fit into 2 MiB, apart from eight payloads above 256 KiB.
         """
 
-    def add_workflow(self, workflow: WorkflowSpec, timeout: Seconds = 30.0) -> JobHandle:
+    def add_workflow(self, workflow: WorkflowSpec, timeout: Seconds | None = 30.0) -> JobHandle:
         """Adds all jobs of a workflow in one commit, and returns the root's handle.
 
         If a job has the root's `id` or holds its `unique` key, nothing is stored. The errors are
@@ -276,7 +278,7 @@ class Jobs:
         """
 
     def _add_workflow_later(
-        self, workflow: WorkflowSpec, timeout: Seconds = 30.0
+        self, workflow: WorkflowSpec, timeout: Seconds | None = 30.0
     ) -> Future[JobHandle] | None: ...
     def _add_later(
         self,
@@ -284,14 +286,14 @@ class Jobs:
         params: Params | None = None,
         payload: Payload = b"",
         *,
-        timeout: Seconds = 30.0,
+        timeout: Seconds | None = 30.0,
         **options: Unpack[JobOptions],
     ) -> Future[JobHandle] | None: ...
     def _add_many_later(
-        self, jobs: Iterable[JobSpec], timeout: Seconds = 30.0
+        self, jobs: Iterable[JobSpec], timeout: Seconds | None = 30.0
     ) -> Future[list[JobHandle]] | None: ...
-    def _get_later(self, id: str, timeout: Seconds = 5.0) -> Future[JobInfo] | None: ...
-    def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
+    def _get_later(self, id: str, timeout: Seconds | None = 5.0) -> Future[JobInfo] | None: ...
+    def get(self, id: str, timeout: Seconds | None = 5.0) -> JobInfo:
         """Fetches a job's current state.
 
         Raises `NotFound`, or `Unreachable` if an offline node may have the job.

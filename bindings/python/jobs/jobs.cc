@@ -35,7 +35,7 @@ py::object add(const JobsObject& self, const py::object& topic, const py::object
                const py::object& payload, const py::object& timeout, const py::kwargs& options) {
   auto jobs = self.host->jobs();
   auto spec = to_spec(topic, params, payload, options);
-  const auto wait = to_millis(timeout, "timeout");
+  const auto wait = to_transfer_timeout(timeout);
   return to_job_handle(*self.host, waiting([&] { return jobs.add(std::move(spec), wait); }));
 }
 
@@ -53,7 +53,7 @@ py::object add_later(const JobsObject& self, const py::object& topic, const py::
                      const py::object& payload, const py::object& timeout, const py::kwargs& options) {
   const auto target = self.host->target();
   auto spec = to_spec(topic, params, payload, options);
-  const auto wait = to_millis(timeout, "timeout");
+  const auto wait = to_transfer_timeout(timeout);
   const Promise promise(*self.host);
   const auto settle = handle_settler(promise, *self.host);
   return promise.begin([&] { return control::try_add(target, std::move(spec), wait, settle); });
@@ -62,14 +62,14 @@ py::object add_later(const JobsObject& self, const py::object& topic, const py::
 py::list add_many(const JobsObject& self, const py::iterable& items, const py::object& timeout) {
   auto jobs = self.host->jobs();
   auto specs = to_specs(items);
-  const auto wait = to_millis(timeout, "timeout");
+  const auto wait = to_transfer_timeout(timeout);
   return to_job_handles(*self.host, waiting([&] { return jobs.add_many(std::move(specs), wait); }));
 }
 
 py::object add_many_later(const JobsObject& self, const py::iterable& items, const py::object& timeout) {
   const auto target = self.host->target();
   auto specs = to_specs(items);
-  const auto wait = to_millis(timeout, "timeout");
+  const auto wait = to_transfer_timeout(timeout);
   const Promise promise(*self.host);
   if (specs.empty()) {
     promise.future().attr("set_result")(py::list());
@@ -87,7 +87,7 @@ py::object get_job_later(const JobsObject& self, const py::object& id, const py:
 py::object get(const JobsObject& self, const py::object& id, const py::object& timeout) {
   const auto jobs = self.host->jobs();
   const auto job = to_job_id(id);
-  const auto wait = to_millis(timeout, "timeout");
+  const auto wait = to_transfer_timeout(timeout);
   return to_job_info(waiting([&] { return jobs.get(job, wait); }));
 }
 
@@ -95,7 +95,7 @@ py::object get(const JobsObject& self, const py::object& id, const py::object& t
 
 py::object get_later(Host& host, JobId id, py::handle timeout) {
   const auto target = host.target();
-  const auto wait = to_millis(timeout, "timeout");
+  const auto wait = to_transfer_timeout(timeout);
   const Promise promise(host);
   const auto settle = promise.settler<JobInfo>(to_job_info);
   return promise.begin([&] { return control::try_get(*target, id, wait, settle); });

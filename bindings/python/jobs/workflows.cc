@@ -122,7 +122,7 @@ py::object add_workflow_now(const JobsObject& self, const py::object& spec,
                             const py::object& timeout) {
   auto jobs = self.host->jobs();
   auto workflow = to_workflow(spec);
-  const auto wait = to_millis(timeout, "timeout");
+  const auto wait = to_transfer_timeout(timeout);
   return to_job_handle(*self.host,
                        waiting([&] { return jobs.add_workflow(std::move(workflow), wait); }));
 }
@@ -131,7 +131,7 @@ py::object add_workflow_later(const JobsObject& self, const py::object& spec,
                               const py::object& timeout) {
   const auto target = self.host->target();
   auto made = take(control::to_call(to_workflow(spec)));
-  const auto wait = to_millis(timeout, "timeout");
+  const auto wait = to_transfer_timeout(timeout);
   const Promise promise(*self.host);
   auto settle = promise.settler<JobHandle>([kept = self.host->for_handles()](const JobHandle& job) {
     return to_job_handle(*kept, job);
@@ -164,7 +164,7 @@ py::object to_part_reader(PartReader reader, const py::object& timeout,
                           std::shared_ptr<Host> host) {
   const auto total = reader.size();
   const auto pages =
-      py::cast(PartPages{std::move(reader), to_millis(timeout, "timeout"), std::move(host)});
+      py::cast(PartPages{std::move(reader), to_transfer_timeout(timeout), std::move(host)});
   return py::module_::import("headrace._parts").attr("PartReader")(total, pages.attr("read"));
 }
 

@@ -29,7 +29,7 @@ def test_an_object_without_its_constructor_is_refused_whatever_is_done_with_it()
                 assert refused(lambda: object.__new__(kind)), name
                 if refused(lambda: kind.__new__(kind)) is None:
                     made[name] = kind.__new__(kind)
-        expected = ["Ext", "Node", "_Interruptible", "_JobInbox", "_Service", "_Wakeups"]
+        expected = ["Ext", "Node", "_Interruptible", "_JobInbox", "_Service", "_StoreList", "_Wakeups"]
         assert sorted(made) == expected, made
         for name, one in made.items():
             complaint = f"{name}.__init__() has not been called"

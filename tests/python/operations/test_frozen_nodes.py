@@ -6,6 +6,7 @@ the details of a round.
 """
 
 import json
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -14,7 +15,7 @@ import headrace
 import pytest
 from commands import ask, say
 from consoles import Server
-from processes import Daemon
+from processes import Daemon, Program
 from status_output import hosts
 from waiting import wait_for
 
@@ -89,3 +90,36 @@ def test_three_frozen_daemons_cost_each_command_one_timeout(cluster):
     assert took < 2 * 5
     # A frozen daemon may keep events for the registration, so the removal needs a confirmation.
     assert "cedar has given no count" in removal.result().stderr
+
+
+@pytest.mark.long
+def test_waits_outlast_a_pause_of_their_own_node(tmp_path):
+    release = threading.Event()
+    with (
+        Daemon("--name", "anvil", "--data", str(tmp_path)) as anvil,
+        headrace.Node(join=anvil.endpoint, name="birch") as worker,
+        ExitStack() as stack,
+    ):
+        stack.callback(release.set)
+        worker.consume("work", lambda job: release.wait())
+        job = worker.jobs.add("work", tags=["batch"])
+        wait_for(lambda: job.info().state == "ACTIVE")
+        waits = [
+            stack.enter_context(Program(*command.split(), "--node", anvil.endpoint))
+            for command in (
+                "job wait --tag batch",
+                "queue drain default",
+                "host drain birch --wait",
+            )
+        ]
+        waits[-1].wait_for_log("waiting for 1 job")
+        anvil.wait_for_log("draining=true")
+        time.sleep(1)  # The commands have got their first answers.
+        anvil.pause()
+        time.sleep(33)  # Longer than the timeout of each single call.
+        assert all(wait.running for wait in waits)
+        anvil.resume()
+        release.set()
+        assert waits[-1].wait() == 0
+        say(anvil, "host resume birch")
+        assert [wait.wait() for wait in waits] == [0, 0, 0]

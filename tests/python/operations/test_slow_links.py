@@ -122,3 +122,31 @@ def test_a_hand_over_outlasts_its_timeout_while_a_job_is_being_sent(link: Link) 
         f"node.jobs.add('scan', payload=bytes({12 * BYTES_PER_SECOND}))",
         "assert node.hand_over(drain=3, timeout=4) == 1",
     )
+
+
+@pytest.mark.parametrize("host", ["connect(STORE)", long("Node(join=STORE, leaf=True)")])
+def test_only_a_chosen_timeout_ends_the_transfer_of_a_result(link: Link, host: str) -> None:
+    near, far = link
+    job = near.run("job", "add", "scan").stdout.strip()
+    run_one_job(near, 7 * BYTES_PER_SECOND, drain=30)
+    python(
+        far,
+        f"import pytest; STORE = '{STORE}'",
+        f"host = headrace.{host}",
+        "host.jobs.add('other')",
+        f"host.jobs.handle('{job}')",
+        f"pytest.raises(headrace.Timeout, host.jobs.get, '{job}', timeout=2)",
+    )
+
+
+@pytest.mark.long
+def test_enqueues_wait_for_a_busy_link(link: Link) -> None:
+    python(
+        link[1],
+        f"import asyncio; app = headrace.App('far', node='{STORE}')",
+        "@app.task",
+        "def scan(text: str): pass",
+        f"adds = [scan.aenqueue('x' * {BYTES_PER_SECOND // 5}) for _ in range(5 * 35)]",
+        "async def main(): await asyncio.gather(*adds)",
+        "asyncio.run(main())",
+    )

@@ -226,9 +226,11 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
     return fail(free.error());
   if (auto begun = host_line(daemon)(call::RetireDaemon{heir, drain}); !begun)
     return fail(begun.error());
-  for (;; std::this_thread::sleep_for(kAskEvery)) {
+  constexpr unsigned kMostLateAnswers = 6;  // In a row.
+  for (unsigned late = 0;; std::this_thread::sleep_for(kAskEvery)) {
     const auto view = view_daemon(daemon);
-    if (!view && view.error().code == Code::kTimeout) continue;  // The daemon is still connected.
+    late = !view && view.error().code == Code::kTimeout ? late + 1 : 0;
+    if (late > 0 && late <= kMostLateAnswers) continue;
     if (!view || view->retirement == DaemonView::Retirement::kNone) {
       return fail(Code::kOutcomeUnknown, "daemon " + name +
                                              " stopped or restarted while it was retiring; its "

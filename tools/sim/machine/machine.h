@@ -92,7 +92,7 @@ enum class Plant : std::uint8_t {
   kBlocksLeafData,        // No leaf can open a data connection.
   kEchoesLeaves,          // A leaf stops without a farewell, and its last frames arrive again and again.
   kDialsSlowly,           // Once jobs run, a leaf needs 15 s to open a connection.
-  kKeepsOldSessions,      // Neither end of a window notices that the owner has forgotten the window.
+  kKeepsOldSessions,      // An owner that has forgotten a window announces no more jobs to that window.
   kIgnoresSuspends,       // A node is not told that its machine was suspended.
   kProbesOvertake,        // The probes of Receipts take the control lane.
 };

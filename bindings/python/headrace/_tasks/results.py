@@ -35,7 +35,7 @@ class Results:
         signature_of: Callable[[str], Signature | None],
         refuse: Callable[[str], Exception],
     ) -> None:
-        self._parts = job.parts()
+        self._parts = job.parts(timeout=None)
         self._signature = signature
         self._refuse = refuse
         try:

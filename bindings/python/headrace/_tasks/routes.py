@@ -54,19 +54,19 @@ class DirectRoute(Route):
         self._source = source
 
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
-        handle = self._source.client.jobs.add(topic, params, **options)
+        handle = self._source.client.jobs.add(topic, params, timeout=None, **options)
         return StoredJob(self._source, handle.id, handle)
 
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
         from ..aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
         client = self._source.client
-        handle = await in_order(client, client.jobs._add_later, topic, params, **options)
+        handle = await in_order(client, client.jobs._add_later, topic, params, timeout=None, **options)
         return StoredJob(self._source, handle.id, handle)
 
     def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         with _explaining_size(calls):
-            handles = self._source.client.jobs.add_many(_specs(topic, calls))
+            handles = self._source.client.jobs.add_many(_specs(topic, calls), timeout=None)
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
     async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
@@ -74,18 +74,18 @@ class DirectRoute(Route):
 
         client, specs = self._source.client, _specs(topic, calls)
         with _explaining_size(calls):
-            handles = await in_order(client, client.jobs._add_many_later, specs)
+            handles = await in_order(client, client.jobs._add_many_later, specs, timeout=None)
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
     def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
-        handle = self._source.client.jobs.add_workflow(workflow)
+        handle = self._source.client.jobs.add_workflow(workflow, timeout=None)
         return StoredJob(self._source, handle.id, handle)
 
     async def aadd_workflow(self, workflow: WorkflowSpec) -> JobRef:
         from ..aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
         client = self._source.client
-        handle = await in_order(client, client.jobs._add_workflow_later, workflow)
+        handle = await in_order(client, client.jobs._add_workflow_later, workflow, timeout=None)
         return StoredJob(self._source, handle.id, handle)
 
 

@@ -57,7 +57,7 @@ def connect(
     credential: str | os.PathLike[str] | None = None,
     migrate: bool = False,
     insecure: bool = False,
-    timeout: Seconds = 5.0,
+    timeout: Seconds | None = None,
     owner: str | None = None,
 ) -> Client:
     """Returns an async client, with the arguments of `headrace.connect()`.

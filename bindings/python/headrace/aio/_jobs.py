@@ -191,7 +191,7 @@ class Jobs:
         params: Params | None = None,
         payload: Payload = b"",
         *,
-        timeout: Seconds = 30.0,
+        timeout: Seconds | None = 30.0,
         **options: Unpack[JobOptions],
     ) -> JobHandle:
         """Adds a job like `headrace.Jobs.add()`. If you cancel the call, the job may be stored."""
@@ -201,18 +201,18 @@ class Jobs:
         )
 
     async def add_many(
-        self, jobs: Iterable[JobSpec | Mapping[str, Any]], timeout: Seconds = 30.0
+        self, jobs: Iterable[JobSpec | Mapping[str, Any]], timeout: Seconds | None = 30.0
     ) -> list[JobHandle]:
         """Adds up to 100,000 jobs in one commit, either all or none."""
         added = await in_order(self._host, self._sync._add_many_later, list(jobs), timeout=timeout)
         return [JobHandle(one) for one in added]
 
-    async def add_workflow(self, workflow: WorkflowSpec, timeout: Seconds = 30.0) -> JobHandle:
+    async def add_workflow(self, workflow: WorkflowSpec, timeout: Seconds | None = 30.0) -> JobHandle:
         """Adds a workflow like `headrace.Jobs.add_workflow()`."""
         later = self._sync._add_workflow_later
         return JobHandle(await in_order(self._host, later, workflow, timeout=timeout))
 
-    async def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
+    async def get(self, id: str, timeout: Seconds | None = 5.0) -> JobInfo:
         """Fetches a job's current state like `headrace.Jobs.get()`."""
         return await without_thread(self._sync._get_later, self._sync.get, id, timeout)
 

@@ -143,7 +143,7 @@ class Backend(BaseTaskBackend):
         return result
 
     def _from_job(self, result_id: str, job_id: str) -> Any:
-        info: JobInfo = self.app.client.jobs.get(job_id)
+        info: JobInfo = self.app.client.jobs.get(job_id, timeout=None)
         result = self._new_result(result_id, info.topic, info.params or {}, info.added)
         _results.apply_info(result, info)
         return result

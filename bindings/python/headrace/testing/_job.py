@@ -225,8 +225,8 @@ class Attempt:
         self._follow_ups.append(root)
         return root.id
 
-    def parts(self, timeout: Seconds = 30.0) -> PartReader:
-        _to_seconds(timeout, "timeout")
+    def parts(self, timeout: Seconds | None = 30.0) -> PartReader:
+        _to_seconds(0 if timeout is None else timeout, "timeout")
         return self._live()._part_reader()
 
     def _add_many(self, jobs: list[dict[str, Any]]) -> list[str]:
