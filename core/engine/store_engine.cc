@@ -57,7 +57,9 @@ StoreEngine::StoreEngine(NodeContext& node, CallRouter& router, job::JobIntake& 
 
 Result<void> StoreEngine::open(const Snapshot& store) {
   peers_ = RememberedPeers::read(store);
-  for (const auto& [id, endpoint] : peers_.stores()) node_.membership.look_for(id, endpoint);
+  if (!node_.config.is_replica_set) {  // A set finds the cluster through its hosts.
+    for (const auto& [id, endpoint] : peers_.stores()) node_.membership.look_for(id, endpoint);
+  }
   queues_.subscribe();
   return settings_.open(store)
       .and_then([&] { return generation_.open(store); })

@@ -73,7 +73,8 @@ void Joiner::dial(Contact& contact) {
   contact.attempts += 1;
   contact.next_at =
       shared_.now + shared_.jittered(std::min<Nanos>(doubled, profile.hello_backoff_max));
-  contact.round = say_hello(contact.endpoint, shared_.table.find(contact.id));
+  if (contact.stores.empty()) contact.round = say_hello(contact.endpoint, shared_.table.find(contact.id));
+  for (const NodeId& id : contact.stores) contact.round = say_hello(contact.endpoint, shared_.table.find(id), id);
 }
 
 void Joiner::log_failure(Contact& contact, LogCode code, const std::string& why) {
@@ -130,6 +131,9 @@ void Joiner::look_for(NodeId node, const std::string& endpoint) {
   std::erase_if(missing_, [&](const PinnedAddress& one) { return one.node == node; });
   if (missing_.size() == limits::kRememberedStores) missing_.erase(missing_.begin());
   missing_.push_back({node, endpoint});
+  for (auto& contact : contacts_) {
+    if (!contact.given && contact.endpoint == endpoint) contact.stores.insert(node);
+  }
 }
 
 // With probability dead/live, so that a cluster dials each of its dead about once an interval,
@@ -146,7 +150,7 @@ void Joiner::reconnect() {
   const auto picked = shared_.table.sample(shared_.random, 1, [](const MemberRecord& member) {
     return member.state == MemberState::kDead && member.about().has_store;
   });
-  if (!picked.empty()) say_hello(picked.front()->about().control_endpoint, picked.front());
+  for (const MemberRecord* store : picked) say_hello(store->about().control_endpoint, store, store->id());
 }
 
 void Joiner::hello(const std::string& endpoint, const MemberRecord* expected) {
@@ -160,7 +164,7 @@ void Joiner::hello(const std::string& endpoint, const MemberRecord* expected) {
 
 void Joiner::answered(std::uint64_t round, NodeId from) {
   for (auto& contact : contacts_) {
-    if (contact.round != round && contact.id != from) continue;
+    if (contact.round != round && contact.id != from && !contact.stores.contains(from)) continue;
     if (!std::exchange(contact.failure, {}).empty())
       shared_.outputs.emplace_back(Note{LogCode::info("member.joined"), "joined " + contact.endpoint});
     contact.id = from;

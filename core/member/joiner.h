@@ -60,6 +60,7 @@ class Joiner final {
     bool given = false;  // by the program: never given up
     bool self = false;
     NodeId id{};              // who answered last; zero before
+    std::set<NodeId> stores{};  // If any were known at a remembered address, only they are greeted.
     std::uint64_t round = 0;  // of the hello under way
     unsigned attempts = 0;    // since it answered last
     bool tried = false;       // gave no answer in time once, or did answer and was synced

@@ -237,7 +237,8 @@ TEST_CASE_METHOD(SeedWorld, "Nobody joins another cluster at the address of an a
   configure = [&](PeerConfig& config) {
     config.seeds = {"c7", PinnedAddress{other.id(), "c2"}.text()};
   };
-  shut_down(other);
+  if (GENERATE(true, false)) shut_down(other);
+  other.cut = true;
   TestPeer& pinned = join_worker(4, true);
   const TestPeer& stranger = add_stranger_at(other);
   advance(5min);
@@ -251,6 +252,15 @@ TEST_CASE_METHOD(SeedWorld, "Nobody joins another cluster at the address of an a
   start_again(other);
   CHECK(state(other, pinned) == "alive");
   CHECK(meet_again(pinned, owner));
+}
+
+TEST_CASE_METHOD(SeedWorld, "A restarted store joins no other cluster at a remembered address") {
+  other.cut = true;
+  const TestPeer& stranger = add_stranger_at(other);
+  configure = [](PeerConfig& config) { config.remembered = {"c2"}; };
+  start_again(owner);
+  advance(2min);
+  CHECK(stranger.peer->members(now).size() == 1);
 }
 
 TEST_CASE_METHOD(SeedWorld, "A leaf follows a new store at the address of its seed") {
