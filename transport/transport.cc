@@ -349,6 +349,7 @@ void Transport::close_link(LinkId link) {
   LeafRoutes::has(link) ? impl_->leaves().close(link) : impl_->dealers().close_link(link);
 }
 bool Transport::is_connecting(LinkId link) { return impl_->dealers().is_connecting(link); }
+std::vector<LinkId> Transport::distant_handshakes(wire::Lane lane) { return impl_->dealers().distant_handshakes(lane); }
 void Transport::close_idle(Nanos idle) { impl_->close_idle(idle); }
 void Transport::lost_addresses(const std::vector<std::string>& hosts) {
   impl_->dealers().lost_addresses(hosts);
@@ -372,7 +373,7 @@ TransportStats Transport::stats() const { return impl_->stats_; }
 void Transport::close(Millis flush) { impl_->close(flush); }
 
 std::vector<LinkId> Transport::sending_links() {
-  std::vector<LinkId> links;
+  auto links = distant_handshakes(wire::Lane::kData);
   auto& acceptor = impl_->acceptor();
   for (const SendBacklog& backlog : send_backlogs()) {
     if (!backlog.advances) continue;

@@ -156,6 +156,8 @@ class Transport final {
   void close_link(LinkId link);
   // Whether a secure node has answered on this link, and a lane still waits for its handshake.
   bool is_connecting(LinkId link);
+  // The links on which a distant secure node has answered, and the first handshake is under way.
+  std::vector<LinkId> distant_handshakes(wire::Lane lane);
   // Closes the DEALERs that nothing was sent over for `idle` and that hold nothing back, and those
   // of control beyond what is kept; their links stay. Also closes incoming connections that have
   // stalled, so call it every few seconds.
@@ -189,7 +191,8 @@ class Transport final {
   // Ends the wait of poll(), or the next one. Any thread, until the Transport is destroyed.
   void wake();
 
-  // The links whose data lane has a backlog that advances. See send_backlogs() for the cost.
+  // The links whose data lane has a distant handshake, or a backlog that advances.
+  // See send_backlogs() for the cost.
   std::vector<LinkId> sending_links();
   TransportStats stats() const;
   void metrics(MetricList& out) const;

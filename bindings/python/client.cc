@@ -21,6 +21,10 @@
 #include "nodes/client/store_list.h"
 #include "transport/endpoint.h"
 
+template <>
+class pybind11::detail::type_caster<headrace::client::StoreList>
+    : public headrace::python::CheckedCaster<headrace::client::StoreList> {};
+
 namespace headrace::python {
 
 namespace {

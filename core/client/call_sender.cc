@@ -132,7 +132,7 @@ void CallSender::send(std::uint64_t number, OpenCall& call) {
 }
 
 void CallSender::send_adds(MonoTime now) {
-  if (!node().online || node().holds_work()) return;
+  if (!node().online || node().holds_work() || transfers_.carries_abandoned()) return;
   while (const auto next = calls_.adds().next(now)) {
     OpenCall& call = *calls_.find(next->number);
     *call::follows_of(call.request.call) = next->follows;
@@ -168,6 +168,7 @@ void CallSender::end_wait_at_node(std::uint64_t number, const OpenCall& call) {
 
 void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Bytes body,
                            Completions& out) {
+  transfers_.on_answer(reply.call);
   OpenCall* call = calls_.find(reply.call);
   if (call == nullptr) return;
   failover_.on_answered(*call);
@@ -193,7 +194,12 @@ bool CallSender::tick(MonoTime now, Completions& out) {
     if (const auto progress = last_progress(call); progress != MonoTime{})
       call.request.deadline =
           std::max(call.request.deadline, progress + call.request.after_progress);
+    if (now >= call.request.deadline && call.request.after_progress > Millis{0} &&
+        !std::exchange(call.had_time_to_connect, true))
+      call.request.deadline += time_to_connect_;
     if (now >= call.request.deadline) {
+      if (calls_.adds().has(number) && may_be_queued(call) && transfers_.is_sending(now))
+        transfers_.on_abandoned(number);
       auto error = timeout_of(call);
       failover_.on_unanswered(now, call);
       out.push_back({calls_.take(number), fail(std::move(error))});
@@ -241,7 +247,8 @@ bool CallSender::is_leaving(MonoTime now, const OpenCall& call) const {
 
 MonoTime CallSender::last_progress(const OpenCall& call) const {
   const bool awaits_lane = !call.sent || may_be_queued(call);
-  return std::max(transfers_.received_at(), awaits_lane ? transfers_.sent_at() : MonoTime{});
+  return std::max({call.advanced_at, transfers_.received_at(),
+                   awaits_lane ? transfers_.sent_at() : MonoTime{}});
 }
 
 Error CallSender::timeout_of(const OpenCall& call) const {

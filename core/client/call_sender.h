@@ -38,6 +38,8 @@ class CallSender final {
   // `body` is the whole body of `reply`.
   void on_answer(const Now& now, const wire::AnswerMessage& reply, Bytes body, Completions& out);
   void on_piece(MonoTime now) { piece_at_ = now; }
+  // Unless the user has chosen its timeout, a call gets this much more time.
+  void set_time_to_connect(Nanos time) { time_to_connect_ = time; }
   TransferWatch& transfers() { return transfers_; }
   // Returns whether an answer is overdue, so that the node may have restarted.
   bool tick(MonoTime now, Completions& out);
@@ -70,6 +72,7 @@ class CallSender final {
   JobId last_id_;
   MonoTime piece_at_{};  // When the last piece of a large answer arrived.
   TransferWatch transfers_;
+  Nanos time_to_connect_{};
   std::uint64_t copies_ = 0;
   std::uint64_t answered_copy_ = 0;  // The data lane has delivered all copies up to this one.
 };

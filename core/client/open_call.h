@@ -47,6 +47,8 @@ struct OpenCall {
   MonoTime due{};                       // When the call is repeated or times out.
   std::vector<Request::Done> adders{};  // A joined add has these callbacks, one for each job.
   std::uint64_t copy = 0;               // The position of its last copy among all sent calls.
+  MonoTime advanced_at{};               // When the node last reported progress beyond itself.
+  bool had_time_to_connect = false;
 
   // The error for giving up now. Its code is kOutcomeUnknown if the call may have had an effect.
   Error error(bool online, const std::string& why) const;

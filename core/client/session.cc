@@ -52,6 +52,7 @@ void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
       wire::WaitCause cause;
       OpenCall* call = decode(in, cause) ? calls_.find(cause.call) : nullptr;
       if (call != nullptr) call->wait_cause = cause.text;
+      if (call != nullptr && cause.advances) call->advanced_at = now.mono;
     } else if (kind == wire::number(wire::Kind::kClientEvent)) {
       if (wire::ClientEventMessage event; decode(in, event))
         out.events.push_back({event, whole(event.payload)});

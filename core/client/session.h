@@ -73,6 +73,7 @@ class Session final {
   void on_frame(const Now& now, BytesView frame, Actions& out);
   // While calls are open, the driver passes the counts every TransferWatch::kSampleEvery.
   void on_counts(MonoTime now, const TransferWatch::Counts& counts);
+  void set_time_to_connect(Nanos time) { sender_.set_time_to_connect(time); }
   MonoTime sent_at() { return sender_.transfers().sent_at(); }
   void go_online(MonoTime now, const Greeting& greeting, Actions& out);
   void on_broken(MonoTime now, Actions& out);

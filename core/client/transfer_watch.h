@@ -5,6 +5,7 @@
 // wait behind them. The client then says hello, and the greeting proves that no earlier answer waits.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -21,6 +22,7 @@ class TransferWatch final {
   };
 
   void sample(MonoTime now, const Counts& counts) {
+    if (!counts.acknowledged) abandoned_ = 0;
     if (counts.acknowledged) sending_until_ = now + kAnswerFollowsWithin;
     if (last_.acknowledged && counts.acknowledged > last_.acknowledged) sent_at_ = now;
     if (counts.received >= last_.received + kManyBytes) {
@@ -30,6 +32,13 @@ class TransferWatch final {
     last_ = counts;
   }
   void on_greeted() { receiving_until_ = {}; }
+
+  // Programs repeat an add that has timed out, so new adds wait until its copy has left.
+  void on_abandoned(std::uint64_t call) { abandoned_ = std::max(abandoned_, call); }
+  void on_answer(std::uint64_t call) {
+    if (call == abandoned_) abandoned_ = 0;
+  }
+  bool carries_abandoned() const { return abandoned_ != 0; }
 
   bool is_sending(MonoTime now) const { return now < sending_until_; }
   bool is_receiving(MonoTime now) const { return now < receiving_until_; }
@@ -42,6 +51,7 @@ class TransferWatch final {
   static constexpr std::uint64_t kManyBytes = 2048;
 
   Counts last_;
+  std::uint64_t abandoned_ = 0;
   MonoTime sending_until_{}, receiving_until_{}, sent_at_{}, received_at_{};
 };
 

@@ -166,6 +166,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   void on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) override;
   void deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows,
                job::TransferBatch transfer);
+  bool holds_rows_of(const NodeId& from) const override { return arrivals_.contains(from); }
   std::optional<outbox::Refusal> take_transfer(Turn& turn, BytesView row) override;
   std::string why_refused(const Now& now, const job::TransferBatch& transfer);
 

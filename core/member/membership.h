@@ -84,6 +84,8 @@ class Membership final {
   // listens there. Others are asked at once; if none reaches it, its suspicion is short
   // (Profile::refused_suspicion).
   void link_refused(MonoTime now, NodeId node);
+  // The member is far away, and has begun a handshake. Its answers need another connection after that.
+  void link_connecting(MonoTime now, NodeId node) { shared_.suspicions.put_off(node, now + Millis{15'000}); }
   // Somebody says that `node` is at `endpoint`. Says hello there if it is not known as live; of a
   // large cluster a few members do. Somebody of this node's own identity is asked, too.
   void heard_of(MonoTime now, NodeId node, const std::string& endpoint);

@@ -40,9 +40,22 @@ void Syncer::on_digest(const MemberRecord& from, const wire::SyncDigest& digest)
   }
 }
 
+// A late answer revives its round, which replaces the other rounds with that peer.
+Syncer::Rounds::iterator Syncer::answered_round(const NodeId& peer, std::uint64_t number) {
+  const auto is_with_peer = [&](const auto& entry) { return entry.second.peer == peer; };
+  if (const auto late = late_.find(number); late != late_.end() && is_with_peer(*late)) {
+    std::erase_if(rounds_, is_with_peer);
+    rounds_.insert(late_.extract(late));
+  }
+  const auto at = rounds_.find(number);
+  if (at == rounds_.end() || !is_with_peer(*at)) return rounds_.end();
+  std::erase_if(late_, is_with_peer);
+  return at;
+}
+
 void Syncer::on_need(const MemberRecord& from, const wire::SyncNeed& need) {
-  const auto at = rounds_.find(need.round);
-  if (at == rounds_.end() || at->second.peer != from.id()) return;
+  const auto at = answered_round(from.id(), need.round);
+  if (at == rounds_.end()) return;
   auto& round = at->second;
   if (need.chunk != round.chunk || round.listed.size() > limits::kMembers) return;
   round.chunk += 1;
@@ -94,8 +107,8 @@ bool Syncer::on_state(const MemberRecord& from, const wire::SyncState& state) {
     send_state(from, state.round, true, state.last, std::move(updates), {});
     return false;
   }
-  const auto at = rounds_.find(state.round);
-  if (at == rounds_.end() || at->second.peer != from.id()) return false;
+  const auto at = answered_round(from.id(), state.round);
+  if (at == rounds_.end()) return false;
   at->second.deadline = shared_.now + shared_.profile.reply_timeout;
   if (state.last) rounds_.erase(at);
   return state.last;
@@ -134,11 +147,13 @@ void Syncer::serve(const MemberRecord& to, const wire::MemberMessage& message) {
 }
 
 std::vector<NodeId> Syncer::tick() {
+  constexpr std::size_t kLateRounds = 8;
   std::vector<NodeId> silent;
   for (auto at = rounds_.begin(); at != rounds_.end();) {
     if (at->second.deadline <= shared_.now) {
       silent.push_back(at->second.peer);
-      at = rounds_.erase(at);
+      late_.insert(rounds_.extract(at++));
+      if (late_.size() > kLateRounds) late_.erase(late_.begin());
     } else {
       ++at;
     }

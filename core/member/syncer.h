@@ -40,7 +40,7 @@ class Syncer final {
   std::vector<NodeId> tick();
   MonoTime next() const;
   void shift(Nanos by);
-  void stop() { rounds_.clear(); }
+  void stop() { late_ = rounds_ = {}; }
 
  private:
   struct Round {
@@ -52,6 +52,9 @@ class Syncer final {
     std::vector<NodeId> wanted;      // what we lack
   };
 
+  using Rounds = std::map<std::uint64_t, Round>;
+
+  Rounds::iterator answered_round(const NodeId& peer, std::uint64_t number);
   void compare(Round& round, const wire::SyncEntry& entry);
   void add_all(const MemberRecord& member, std::vector<wire::Update>& updates) const;
   // Sends an answer, and takes it from the ration.
@@ -62,7 +65,8 @@ class Syncer final {
   Shared& shared_;
   std::uint64_t last_round_;
   MonoTime served_until_{};  // the ration is used up until then
-  std::map<std::uint64_t, Round> rounds_;
+  Rounds rounds_;
+  Rounds late_;  // The last few that have timed out. A round trip may be longer than the timeout.
 };
 
 }  // namespace headrace

@@ -86,7 +86,7 @@ void Marks::tell_all() {
   }
 }
 
-void Marks::on_open(Turn& turn, const NodeId& from, const Open& open) {
+void Marks::on_open(Turn& turn, const NodeId& from, const Open& open, bool rows_follow) {
   if (ends_.size() >= limits::kStreams && !ends_.contains({from, open.name})) return;
   const auto at = ends_.try_emplace({from, open.name}).first;
   End& end = at->second;
@@ -95,7 +95,7 @@ void Marks::on_open(Turn& turn, const NodeId& from, const Open& open) {
   end.generation = open.generation;
   end.settled = open.settled;
   end.refusal.reset();
-  answer(at);
+  if (!rows_follow) answer(at);
   const auto& rejoin = open.rejoin;
   if (!rejoin || rejoin->receiver != lines_.life() || rejoin->from != end.mark) return;
   end.mark = rejoin->to;

@@ -31,7 +31,8 @@ class Marks final {
   Marks(Lines& lines, Taker& taker) : lines_(lines), taker_(taker) {}
   Result<void> open(Turn& turn, const Snapshot& store);
   void tell_all();  // Acknowledges every stream, because windows have opened or closed.
-  void on_open(Turn& turn, const NodeId& from, const Open& open);
+  // If earlier rows have yet to reach on_rows(), the ack waits for them. It would report them lost.
+  void on_open(Turn& turn, const NodeId& from, const Open& open, bool rows_follow = false);
   void on_rows(Turn& turn, const NodeId& from, const Rows& rows);
   void end_turn(Turn& turn);
   // The receipt of the last row of each stream with this name, unless that row was skipped.

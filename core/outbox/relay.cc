@@ -159,7 +159,10 @@ void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& 
 bool Relay::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in,
                     const call::Join& join) {
   if (kind == Open::kKind) {
-    if (Open open; read_message(in, open)) marks_.on_open(turn, from, open);
+    Open open;
+    if (!read_message(in, open)) return true;
+    const bool carried = open.name == kTransfers && carrier_ != nullptr;
+    marks_.on_open(turn, from, open, carried && carrier_->holds_rows_of(from));
   } else if (kind == Rows::kKind) {
     Rows rows;
     if (!read_message(in, rows, &join)) return true;

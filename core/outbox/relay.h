@@ -47,6 +47,7 @@ class Relay final : private Marks::Taker {
     virtual ~Carrier() = default;
     // Rows that have arrived. The carrier passes them to take_rows(), now or in a later turn.
     virtual void on_rows(Turn& turn, const NodeId& from, Rows rows) = 0;
+    virtual bool holds_rows_of(const NodeId& from) const = 0;
     virtual std::optional<Refusal> take_transfer(Turn& turn, BytesView row) = 0;
     virtual void settled(Turn& turn, const NodeId& to,
                          const std::optional<std::string>& refusal) = 0;

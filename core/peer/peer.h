@@ -64,6 +64,7 @@ class Peer final : private NodePort {
   void on_job_notes(const Now& now, job::RunId run, job::Notes newer, std::uint64_t serial);
   void on_job_waiting(job::RunId run, bool waiting) { intake_.set_waiting(run, waiting); }
   void on_job_awaits(job::RunId run, const JobId& awaited) { intake_.set_awaited(run, awaited); }
+  void on_connecting(const Now& now, const NodeId& node) { node_.membership.link_connecting(now.mono, node); }
   void on_refused(const Now& now, const NodeId& node);  // its connection was redialled and refused
   void on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint);  // by its beacon
   void on_moved(const Now& now, const wire::Description& about);  // see Membership::moved()

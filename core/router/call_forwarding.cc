@@ -82,6 +82,10 @@ void CallRouter::is_away(Ticket ticket) {
 void CallRouter::send_adds() {
   const auto& owner = routing_.choice().chosen();
   if (!owner || !node_.is_live(*owner) || routing_.awaits_hand_over()) return;
+  // Programs repeat an add that has timed out. On a slow link, each repeat would delay the next one more.
+  if (node_.receipts.advances(turn_.mono, *owner) &&
+      !node_.receipts.may_repeat(turn_, *owner, wire::Lane::kData, abandoned_add_))
+    return;
   while (const auto next = pending_calls_.adds().next(turn_.mono)) {
     PendingCalls::Entry& add = pending_calls_.at(next->number);
     if (add.joined && !routing_.takes_joined_adds(*owner)) {
@@ -216,6 +220,7 @@ bool CallRouter::makes_progress(const PendingCalls::Entry& call) const {
   constexpr unsigned kMostCopies = 3;
   if (call.caller.deadline_kind == DeadlineKind::kFixed || call.waits) return false;
   if (call.state != PendingCalls::State::kAsked) return false;
+  if (turn_.mono < call.advanced_at + 2 * Receipts::kStalledAfter) return true;
   if (call.lane == wire::Lane::kData)
     return call.copies <= kMostCopies && node_.receipts.advances(turn_.mono, call.asked_of) &&
            !node_.receipts.may_repeat(turn_, call.asked_of, call.lane, call.sent);
@@ -246,7 +251,8 @@ void CallRouter::ask_again(Ticket ticket) {
   const bool guessed = call.searched && !call.waits && !call.to.is_zero() &&
                        !has_made(call.to, job_of(*call.question)) &&
                        !routing_.is_undissolved_set(call.to);
-  if (guessed && !comes && ++call.asked >= kAskInSearch) {
+  const bool has_answered = call.advanced_at != MonoTime::min();
+  if (guessed && !comes && !has_answered && ++call.asked >= kAskInSearch) {
     call.searched->insert(call.to);
     return seek_on(ticket,
                    {Code::kNotFound, "no reachable owner has job " + job_of(*call.question).hex() +

@@ -329,8 +329,10 @@ void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const Af
   Bytes message;
   encode(message, reply);
   out(std::move(message));
-  if (large && caller.kind == Caller::Kind::kNode)
-    node_.receipts.on_answer_sent(turn_, caller.node, caller.call, after);
+  if (!large || caller.kind != Caller::Kind::kNode) return;
+  // The data lane may be slow or still connecting, and the caller must not take that for silence.
+  if (node_.receipts.on_answer_sent(turn_, caller.node, caller.call, after))
+    tell_wait_cause(caller, {}, true);
 }
 
 void CallRouter::pass_on_warning(Ticket ticket, BytesView answer) {
@@ -371,6 +373,7 @@ void CallRouter::overdue(Ticket ticket) {
   const bool asked = call.state == PendingCalls::State::kAsked;
   if (call.state == PendingCalls::State::kToAsk)
     return close_call(ticket, fail(routing_.why_not_asked(call)));
+  if (call.adds) abandoned_add_ = std::max(abandoned_add_, call.sent);
   if (call.joined && call.ids.size() > 1)
     return close_call(ticket, unknown_outcomes(call.ids, no_answer(call)));
   if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, no_answer(call))));
@@ -437,13 +440,17 @@ std::string CallRouter::no_answer(const PendingCalls::Entry& call) const {
 void CallRouter::tell_wait_cause(const PendingCalls::Entry& call) {
   if (call.deadline == kNever) return;  // it is being carried out
   const auto cause = wait_cause(call);
-  if (cause.empty()) return;
+  const bool advances = makes_progress(call);
+  if (!cause.empty() || advances) tell_wait_cause(call.caller, cause, advances);
+}
+
+void CallRouter::tell_wait_cause(const Caller& caller, BytesView cause, bool advances) {
   Bytes message;
-  encode(message, wire::WaitCause{call.caller.call, cause});
-  if (call.caller.kind == Caller::Kind::kClient) {
-    turn_.act(SendClient{call.caller.client, std::move(message)});
+  encode(message, wire::WaitCause{caller.call, cause, advances});
+  if (caller.kind == Caller::Kind::kClient) {
+    turn_.act(SendClient{caller.client, std::move(message)});
   } else {
-    turn_.send(call.caller.node, wire::Lane::kControl, std::move(message));
+    turn_.send(caller.node, wire::Lane::kControl, std::move(message));
   }
 }
 
@@ -451,8 +458,9 @@ void CallRouter::on_wait_cause(const NodeId& from, wire::Reader& in) {
   wire::WaitCause cause;
   if (!decode(in, cause)) return;
   PendingCalls::Entry* call = pending_calls_.find(cause.call);
-  if (call != nullptr && call->asked_of == from)
-    call->wait_cause = fit_text(std::string(cause.text), limits::kErrorBytes / 2);
+  if (call == nullptr || call->asked_of != from) return;
+  call->wait_cause = fit_text(std::string(cause.text), limits::kErrorBytes / 2);
+  if (cause.advances) call->advanced_at = turn_.mono;
 }
 
 }  // namespace headrace

@@ -109,6 +109,7 @@ class CallRouter final {
   std::string wait_cause(const PendingCalls::Entry& call) const;
   std::string no_answer(const PendingCalls::Entry& call) const;
   void tell_wait_cause(const PendingCalls::Entry& call);
+  void tell_wait_cause(const Caller& caller, BytesView cause, bool advances);
   void on_wait_cause(const NodeId& from, wire::Reader& in);
 
   // split_adds.cc
@@ -173,6 +174,7 @@ class CallRouter final {
   ClientSubscriptions subscriptions_{turn_, payloads_};
   OwnerRouting routing_{node_};
   std::set<NodeId> newly_reachable_;  // The calls to these nodes are sent again in this turn.
+  Receipts::Stamp abandoned_add_{};   // The newest copy of an add that has timed out.
   bool had_view_ = false;
   std::uint64_t calls_refused_ = 0;  // By authorize() and authorize_job().
 };

@@ -83,7 +83,8 @@ class PendingCalls final {
     unsigned put_off = 0;       // The repeats that were postponed while a large answer arrived.
     Receipts::Stamp sent{};     // Of the last copy, and that copy's lane.
     wire::Lane lane{};
-    unsigned copies = 0;       // How often the call, or its present part, was sent.
+    MonoTime advanced_at = MonoTime::min();  // When the answering node last reported progress.
+    unsigned copies = 0;                     // How often the call, or its present part, was sent.
     std::string wait_cause{};  // The last cause of delay that the answering node has reported.
     std::function<void(const Answer&)> then{};   // For a call that the node makes itself.
     std::function<void(const Error&)> failed{};  // The same.

@@ -74,13 +74,14 @@ bool Receipts::advances(MonoTime now, const NodeId& to) const {
   return at != nodes_.end() && now < at->second.lanes[kData].heard + kStalledAfter;
 }
 
-void Receipts::on_answer_sent(Turn& turn, const NodeId& to, std::uint64_t call,
+bool Receipts::on_answer_sent(Turn& turn, const NodeId& to, std::uint64_t call,
                               const After& after) {
-  if (!is_linked_(to)) return;
+  if (!is_linked_(to)) return false;
   auto& answers = nodes_[to].answers;
   if (answers.size() >= kMostRemembered) answers.erase(answers.begin());
-  answers[call] = next_stamp(turn.mono);
+  const bool is_first = answers.insert_or_assign(call, next_stamp(turn.mono)).second;
   probe(turn, to, wire::Lane::kData, after);
+  return is_first;
 }
 
 bool Receipts::may_answer_again(Turn& turn, const NodeId& to, std::uint64_t call) {

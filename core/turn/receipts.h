@@ -35,8 +35,9 @@ class Receipts final {
   // Whether the data lane has delivered a probe within kStalledAfter.
   bool advances(MonoTime now, const NodeId& to) const;
 
-  // The same for a large answer on the data lane, which its caller asks for again.
-  void on_answer_sent(Turn& turn, const NodeId& to, std::uint64_t call, const After& after);
+  // The same for a large answer on the data lane, which its caller asks for again. The first
+  // function returns whether this is the first copy of the answer.
+  bool on_answer_sent(Turn& turn, const NodeId& to, std::uint64_t call, const After& after);
   bool may_answer_again(Turn& turn, const NodeId& to, std::uint64_t call);
 
   // Returns false if the answer belongs to an ordinary call.

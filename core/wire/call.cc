@@ -21,12 +21,15 @@ PayloadRef read_payload(Reader& in) {
 void encode(Bytes& bytes, const ClientAlive&) { Writer(bytes).array(1).u64(number(Kind::kClientAlive)); }
 
 void encode(Bytes& bytes, const WaitCause& cause) {
-  Writer(bytes).array(3).u64(number(Kind::kWaitCause)).u64(cause.call).bin(cause.text);
+  Writer out(bytes);
+  out.array(cause.advances ? 4 : 3).u64(number(Kind::kWaitCause)).u64(cause.call).bin(cause.text);
+  if (cause.advances) out.boolean(true);
 }
 
 bool decode(Reader& in, WaitCause& cause) {
   cause.call = in.u64();
   cause.text = in.bin(limits::kErrorBytes);
+  cause.advances = !in.at_end() && in.boolean();
   return in.ok();
 }
 

@@ -35,6 +35,7 @@ Error error_of(const AnswerMessage& reply, const std::string& sender = {});
 struct WaitCause {
   std::uint64_t call = 0;
   BytesView text;
+  bool advances = false;  // The call or its answer is in transit between two nodes.
 };
 
 struct ClientEventMessage {

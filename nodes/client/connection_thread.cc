@@ -87,7 +87,12 @@ void Connection::take(const transport::Frame& frame) {
 }
 
 void Connection::tick() {
-  step([this](MonoTime now) { session_.tick(now, actions_); });
+  constexpr Millis kFirstSearch{30'000};  // A search that fails ends its calls sooner.
+  step([&](MonoTime now) {
+    // The two lanes connect one after the other.
+    session_.set_time_to_connect(channel_ ? 2 * channel_->extra_time() : Nanos{kFirstSearch});
+    session_.tick(now, actions_);
+  });
 }
 
 void Connection::sample_transfers() {

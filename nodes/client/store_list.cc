@@ -12,6 +12,7 @@
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
 #include "nodes/client/endpoint_list.h"
+#include "nodes/threads/clock.h"
 #include "nodes/trust/private_file.h"
 #include "transport/address.h"
 
@@ -90,7 +91,9 @@ void StoreList::save(const Node& leaf) {
 
 // The user has named the seeds, so a seed that answers decides which cluster the worker serves.
 Result<NodeOptions> StoreList::join(const NodeOptions& options) {
+  const auto began = runtime::mono_now();
   auto named = ask_how_to_join(seeds_, options, [this](FollowedNode& node) { seed_ = node; });
+  time_to_reach_ = std::chrono::ceil<Millis>(runtime::mono_now() - began);
   if (named || named.error().code != Code::kUnreachable) return named;
   const auto stores = load();
   for (std::span rest(stores); !rest.empty();) {

@@ -25,6 +25,8 @@ class StoreList final {
   const std::string& seeds() const { return seeds_; }
   // Like options_to_join(). If no seed answers, a leaf asks the stores in the file.
   Result<NodeOptions> join(const NodeOptions& options);
+  // What the last join() took. That shows how slow the link is, and a node needs more connections.
+  Millis time_to_reach() const { return time_to_reach_; }
   // Call this after join(). Writes only a changed list, and ignores a folder that is not writable.
   void save(const Node& leaf);
 
@@ -36,6 +38,7 @@ class StoreList final {
   const std::string cluster_;
   FollowedNode seed_;  // The file keeps its host and tags, which the worker takes.
   Bytes saved_;
+  Millis time_to_reach_{};
 };
 
 }  // namespace headrace::client

@@ -332,9 +332,9 @@ bool Links::idle() const {
          std::ranges::all_of(dials_, [](const auto& dial) { return dial.second.waiting.empty(); });
 }
 
-std::vector<NodeId> Links::sending_to() const {
+std::vector<NodeId> Links::nodes_of(const std::vector<transport::LinkId>& links) const {
   std::vector<NodeId> nodes;
-  for (const auto link : transport_.sending_links()) {
+  for (const auto link : links) {
     if (const auto node = nodes_.find(link); node != nodes_.end()) nodes.push_back(node->second);
   }
   return nodes;

@@ -87,7 +87,8 @@ class Links final {
   }
   // Nothing waits for a lane.
   bool idle() const;
-  std::vector<NodeId> sending_to() const;  // See Transport::sending_links().
+  std::vector<NodeId> sending_to() const { return nodes_of(transport_.sending_links()); }
+  std::vector<NodeId> connecting_to() const { return nodes_of(transport_.distant_handshakes(wire::Lane::kControl)); }
   void metrics(MetricList& out) const;
 
  private:
@@ -126,6 +127,7 @@ class Links final {
   bool fits(BytesView message);
   std::string host_of(const Reach& reach, const std::string& told) const;
   std::optional<transport::Endpoint> way_to(const Reach& reach, transport::Endpoint told);
+  std::vector<NodeId> nodes_of(const std::vector<transport::LinkId>& links) const;
   void look_again();
   void append_dial(const std::string& key, const Result<transport::Endpoint>& where,
                    BytesView message, MonoTime now, const NodeId& to);

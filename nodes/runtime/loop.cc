@@ -309,6 +309,10 @@ void Loop::take(StoreFailed& failed) {
 void Loop::tick() {
   ticks_put_off_ = 0;
   if (!peer_ && now_.mono >= open_again_at_) live_on();
+  if (peer_ && now_.mono >= look_at_handshakes_) {
+    look_at_handshakes_ = now_.mono + Millis{500};
+    for (const NodeId& node : links_->connecting_to()) peer_->on_connecting(now_, node);
+  }
   if (peer_ && now_.mono >= peer_->next_timer(now_)) peer_->tick(now_);
   if (now_.mono >= parts_.plane.next_timer()) parts_.plane.tick(now_.mono);
   if (links_) links_->sweep(now_.mono);

@@ -258,6 +258,7 @@ class Loop final : private transport::TransportEvents {
   unsigned ticks_put_off_ = 0;
   std::uint64_t slow_iterations_ = 0;
   MonoTime linger_until_{};
+  MonoTime look_at_handshakes_{};
   MemberPublisher members_{parts_.board, parts_.plane, parts_.note};
   std::vector<Item> items_;
   std::vector<Bytes> gone_clients_;

@@ -27,6 +27,8 @@
 #include "nodes/trust/credential_files.h"
 #include "transport/system/interfaces.h"
 #include "transport/system/standard_streams.h"
+#include "transport/sockets.h"
+#include "transport/system/send_backlog.h"
 
 namespace headrace::runtime {
 
@@ -353,12 +355,14 @@ void Runtime::send_the_rest(MonoTime until) {
   const auto sends = [](Loop& loop) { return !loop.sending_to().empty(); };
   const auto lanes_move = [this](Loop&) { return !plane_->all_arrived(); };
   const auto loop_runs = [this] { return loop_->post([](Loop&) {}); };  // A fenced loop has ended.
-  auto quiet_until = mono_now() + kConfirmedWithin;
+  // The data lane connects at its first use.
+  const auto patience = [] { return kConfirmedWithin + transport::kRoundTripsToConnect * transport::longest_round_trip(); };
+  auto progress_at = mono_now();
   do {
     if (loop_->wait_until(is_done, std::min(until, mono_now() + kLinger))) return;
-    if (loop_->wait_until(sends, {})) quiet_until = mono_now() + kConfirmedWithin;
+    if (loop_->wait_until(sends, {})) progress_at = mono_now();
   } while (mono_now() < until && !interrupted() && loop_runs() &&
-           (mono_now() < quiet_until || loop_->wait_until(lanes_move, {})));
+           (mono_now() < progress_at + patience() || loop_->wait_until(lanes_move, {})));
 
   const std::string why = mono_now() >= until ? "; allow more time with close(drain) or --drain"
                                               : "; the transfer has stalled";

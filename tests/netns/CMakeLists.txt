@@ -25,4 +25,4 @@ headrace_network_checks(replicas.py replica_link replica_partition replica_ports
 headrace_network_checks(leaves.py leaf_nat_plain leaf_nat_secure leaf_blocked_port)
 
 # A link with a long round trip.
-headrace_network_checks(far_away.py far_away_plain far_away_secure)
+headrace_network_checks(far_away.py far_away_events far_away_plain far_away_secure)

@@ -12,6 +12,7 @@ from network import Network
 
 # isort: split
 from harness import main
+from processes import run_script
 
 ROUND_TRIP_MS = int(os.environ.get("HEADRACE_ROUND_TRIP_MS", "650"))
 TOPIC = f"{JOBS}.far"
@@ -42,8 +43,35 @@ def far_away(site: Site, secure: bool) -> None:
     assert "the link is slow" in hurried.stderr, hurried
 
 
+def first_events(site: Site) -> None:
+    """The first event of a node or a client must wait for the connection of the data lane."""
+    near, far, _ = site.machines
+    credential = near.home / "far.cred"
+    near.run("keygen", "far", "--output", str(credential))
+    prefix = far.prefix(HEADRACE_CREDENTIAL=credential)
+    near.daemon("--no-beacon")
+    subscriber = near.start("subscriber", "sub", "news", "--count", "2")
+    done = run_script(
+        f"""
+        import headrace, logging
+        logging.basicConfig()
+        node = headrace.Node(listen="tcp://*:7420", join="{near.endpoint}")
+        headrace.connect("{near.endpoint}").publish("news")
+        node.wait_listener("news", timeout=90)
+        node.publish("news", payload=bytes(1_000_000))
+        node.close(90)
+        """,
+        prefix=prefix,
+        timeout=200,
+    )
+    assert done.returncode == 0, done.stderr
+    assert "is dead" not in done.stderr and "unconfirmed" not in done.stderr, done.stderr
+    assert subscriber.wait() == 0
+
+
 NETWORK = functools.partial(Network, nodes=3, delay_ms=ROUND_TRIP_MS // 2)
 CHECKS = {
+    "far_away_events": on_machines(first_events, NETWORK),
     "far_away_plain": on_machines(functools.partial(far_away, secure=False), NETWORK),
     "far_away_secure": on_machines(functools.partial(far_away, secure=True), NETWORK),
 }

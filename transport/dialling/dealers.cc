@@ -69,6 +69,18 @@ bool Dealers::is_connecting(LinkId id) {
   });
 }
 
+std::vector<LinkId> Dealers::distant_handshakes(Lane lane) const {
+  constexpr Millis kLongRoundTrip{100};
+  std::vector<LinkId> found;
+  for (const auto& [id, link] : links_) {
+    const auto& dealer = link.dealers[index(lane)];
+    if (dealer && dealer->round_trip >= kLongRoundTrip && link.extra_time[index(lane)] == Nanos{} &&
+        dealer->watch.is_connecting(now_ - dealer->opened))
+      found.push_back(id);
+  }
+  return found;
+}
+
 void Dealers::close_idle(Nanos idle) {
   for (auto& [id, link] : links_) {
     for (const auto lane : kLanes) {

@@ -52,6 +52,7 @@ class Dealers final {
   Endpoint dialled(const Endpoint& told) const { return zones_.here(told); }
   void close_link(LinkId id);
   bool is_connecting(LinkId id);
+  std::vector<LinkId> distant_handshakes(Lane lane) const;
   void close_idle(Nanos idle);
   void lost_addresses(const std::vector<std::string>& hosts) const;
   void look_for_certificate_server(LinkId id);

@@ -6,10 +6,12 @@
 #include <netinet/in.h>
 #include <sys/ioctl.h>
 
+#include <algorithm>
 #include <charconv>
 #include <string_view>
 
 #include "transport/system/interfaces.h"
+#include "transport/system/tcp.h"
 
 namespace headrace::transport {
 
@@ -30,6 +32,12 @@ std::vector<SendBacklog> send_backlogs() {
     backlogs.push_back({fd, socket_end(fd, ::getpeername), info.tcpi_bytes_acked, advances});
   }
   return backlogs;
+}
+
+Nanos longest_round_trip() {
+  Nanos longest{};
+  for (const int fd : list_descriptors()) longest = std::max(longest, tcp_counts(fd).round_trip);
+  return longest;
 }
 
 std::vector<int> list_descriptors() {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "headrace/time.h"
 #include "transport/endpoint.h"
 
 namespace headrace::transport {
@@ -20,6 +21,7 @@ struct SendBacklog {
 // Costs a system call for each open descriptor, so call it only a few times a second, while
 // something waits. Any thread. Empty without /proc.
 std::vector<SendBacklog> send_backlogs();
+Nanos longest_round_trip();  // Of all connections. It costs as much.
 
 std::vector<int> list_descriptors();
 

@@ -2,11 +2,22 @@
 
 # ruff: noqa: F811 - the test takes the imported fixture `cluster`
 
+import contextlib
+
 import headrace
 import pytest
 from durable_site import Heard
 from replica_sets import DEADLINE, cluster  # noqa: F401
 from travel_site import consume
+from waiting import wait_for
+
+
+def publish_if_registered(client, n):
+    """`register()` returns before the other stores have heard of the registration."""
+    with contextlib.suppress(headrace.NotFound):
+        client.publish("order", {"n": n}, durable=True, require=1)
+        return True
+    return False
 
 
 @pytest.mark.ci
@@ -25,7 +36,8 @@ def test_changed_jobs_and_a_replay_outlast_a_failover(cluster, tmp_path):
         jobs = [client.jobs.add("work.a", {"n": n}, delay=3600 * (n == 3)) for n in range(4)]
         assert jobs[0].info().owner == cluster.info()["id"]
         assert client.jobs.change(where="n >= 2", priority=9, run_now=True) == 2
-        for n in range(3):
+        wait_for(lambda: publish_if_registered(client, 0))
+        for n in (1, 2):
             client.publish("order", {"n": n}, durable=True, require=1)
         heard.expect(0, 1, 2)
 

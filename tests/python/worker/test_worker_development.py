@@ -115,6 +115,16 @@ def test_a_reloader_exits_at_a_wrong_command_line_and_stops_while_it_waits(site)
     assert worker.stop() == 0
 
 
+@pytest.mark.ci
+def test_a_reloader_tries_again_until_a_node_answers(site, tmp_path):
+    endpoint = reserved_endpoint()
+    worker = site.launch("--reload", "--node", endpoint)
+    worker.wait_for_log("no node answers")
+    with headrace.Node(listen=endpoint, data=tmp_path / "late"):
+        assert worker.line()
+        assert worker.stop() == 0
+
+
 def test_a_job_in_the_debugger_keeps_its_lease(site, owner):
     owner.queues["default"].set(lease="1s")
     with in_terminal(site, owner) as terminal:

@@ -82,6 +82,19 @@ TEST_CASE("An add is repeated only after its copy has left, and a blocked lane s
   CHECK(client.adds().size() == 1);
 }
 
+TEST_CASE("A new add waits until the copy of an add that has timed out has left") {
+  Driver client;
+  client.move_to(0, single_disk(1));
+  client.begin(add_request(at_ms(2000)));
+  client.pass(2000, Driver::Link::kSends);
+  CHECK(client.adds().size() == 1);
+  client.begin(add_request());
+  client.pass(10'000, Driver::Link::kSends);
+  CHECK(client.adds().empty());
+  client.pass(250, Driver::Link::kIdle);
+  CHECK(client.adds().size() == 1);
+}
+
 TEST_CASE("An add is repeated despite a backlog if a later call has been answered") {
   Driver client;
   client.move_to(0, single_disk(1));
@@ -124,6 +137,26 @@ TEST_CASE("An internal deadline counts from the last progress, and the user's ti
   client.pass(4750, Driver::Link::kBlocked);
   CHECK(client.out.completions.size() == 1);
   client.pass(250, Driver::Link::kBlocked);
+  CHECK(client.out.completions.size() == 2);
+}
+
+TEST_CASE("An internal deadline allows for connecting, and for progress beyond the node") {
+  Driver client;
+  client.move_to(0, single_disk(1));
+  client.session.set_time_to_connect(Millis{3000});
+  Request request{call::GetJob{}, at_ms(5000)};
+  client.begin(request);
+  request.after_progress = Millis{5000};
+  const auto number = client.begin(request);
+  client.pass(7000, Driver::Link::kIdle);
+  Bytes message;
+  encode(message, wire::WaitCause{number, {}, true});
+  wire::FrameBuilder frame({.sender = id_of(1)});
+  frame.append(message);
+  client.session.on_frame({client.time}, frame.take(), client.out);
+  client.pass(4750, Driver::Link::kIdle);
+  CHECK(client.out.completions.size() == 1);
+  client.pass(250, Driver::Link::kIdle);
   CHECK(client.out.completions.size() == 2);
 }
 

@@ -19,6 +19,14 @@ TEST_CASE("two nodes know each other and their adverts a few round trips after t
   CHECK(cluster.run_until(10ms, [&] { return cluster.agreed() && cluster[1]->ready(); }));
 }
 
+TEST_CASE("a node joins although each answer comes after its timeout") {
+  Cluster cluster(1);
+  form(cluster, 2);
+  cluster.delay_min = cluster.delay_max = Millis{GENERATE(600, 1000)};
+  cluster.start(2, joins({0}));
+  CHECK(cluster.run_until(60s, [&] { return cluster[2]->ready(); }));
+}
+
 TEST_CASE("a cluster of fifty is complete in a second, and who is ready knows all adverts") {
   Cluster cluster(2);
   form(cluster, 49);

@@ -16,8 +16,15 @@ constexpr char kJobsTopic[] = "bench.jobs";
 constexpr Millis kWarmUpRound{20};
 constexpr Millis kEnd{60'000};
 
+// Jobs and results are left behind on purpose, so the warnings of the close are no news.
+NodeOptions quiet_at_the_end(JobsBoard& board) {
+  return {.note = [&board](const NodeNote& note) {
+    if (note.level == NoteLevel::kWarning && board.over == 0) std::cerr << note.text << '\n';
+  }};
+}
+
 Result<void> work(JobsBoard& board, WorkerBoard& own, Starts& starts, const JobsOptions& options) {
-  NodeOptions node_options;
+  auto node_options = quiet_at_the_end(board);
   node_options.leaf = options.leaves;
   auto node = join(board.owner, std::move(node_options));
   if (!node) return fail(node.error());
@@ -62,12 +69,8 @@ Result<void> lead_from(JobsBoard& board, Producer& producer, unsigned workers, c
 
 Result<void> own(JobsBoard& board, const JobsOptions& options, const std::string& data,
                  unsigned workers, const Lead& lead) {
-  NodeOptions node_options;
+  auto node_options = quiet_at_the_end(board);
   node_options.data = data;
-  // A standing backlog is left behind on purpose, so the warnings of the close are no news.
-  node_options.note = [&board](const NodeNote& note) {
-    if (note.level == NoteLevel::kWarning && board.over == 0) std::cerr << note.text << '\n';
-  };
   auto node = board.owner.open(std::move(node_options));
   if (!node) return fail(node.error());
   board.owner_process = getpid();

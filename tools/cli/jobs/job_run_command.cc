@@ -185,7 +185,7 @@ Result<Node> join_as_worker(const Options& options, NodeOptions& given, client::
       follows ? open_beside_daemon(*chosen, internal) : runtime::open_node(*chosen, internal);
   if (!node) return node;
   if (follows) tell_followed_address(*node, *chosen);
-  if (node->wait_ready(Millis{30'000})) return node;
+  if (node->wait_ready(Millis{30'000} + 4 * stores.time_to_reach())) return node;
   if (const auto valid = runtime::check_credential(*node); !valid) return fail(valid.error());
   if (chosen->leaf) {
     return fail(Code::kUnreachable,

@@ -61,7 +61,9 @@ class DirectRoute(Route):
         from ..aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
         client = self._source.client
-        handle = await in_order(client, client.jobs._add_later, topic, params, timeout=None, **options)
+        handle = await in_order(
+            client, client.jobs._add_later, topic, params, timeout=None, **options
+        )
         return StoredJob(self._source, handle.id, handle)
 
     def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:

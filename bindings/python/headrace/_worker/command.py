@@ -12,7 +12,16 @@ from collections.abc import Callable
 
 from .. import _log
 from .._connect import connect
-from .._headrace import Error, Forbidden, Invalid, Node, _check_may_consume, _write_or_drop
+from .._headrace import (
+    Error,
+    Forbidden,
+    Invalid,
+    Node,
+    Timeout,
+    Unreachable,
+    _check_may_consume,
+    _write_or_drop,
+)
 from .._tasks.app import App
 from .._tasks.queues import create_missing
 from . import logs, reloader
@@ -60,10 +69,11 @@ def run(
 def _start(
     read_options: Callable[[], Options], prepare: Callable[[Node], None], json_errors: bool
 ) -> int:
+    is_under_reloader = reloader.is_under_reloader()
     try:
         options = read_options()
         guard_streams()
-        if reloader.is_under_reloader():
+        if is_under_reloader:
             reloader.follow_reloader()
         elif options.reload:
             logs.configure(options.log_level)
@@ -79,7 +89,11 @@ def _start(
         with service.serving():
             _run(launcher.anchor(options), app, prepare, service, launcher, file_limit)
     except (WorkerError, Error) as error:
-        return _report(error, json_errors)
+        code = _report(error, json_errors)
+        is_offline = any(
+            isinstance(one, (Unreachable, Timeout)) for one in (error, error.__context__)
+        )
+        return os.EX_TEMPFAIL if is_offline and is_under_reloader else code
     except KeyboardInterrupt:  # No job has started yet.
         return 128 + signal.SIGINT
     return 0

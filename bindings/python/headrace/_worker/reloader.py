@@ -6,10 +6,12 @@ not import the app, so no error in the app can end the reloader.
 
 from __future__ import annotations
 
+import math
 import os
 import signal
 import subprocess
 import sys
+import time
 
 from .. import _log
 from .lifeline import die_with_parent
@@ -19,6 +21,7 @@ from .terminal import terminal_restored
 
 _LIFELINE = "_HEADRACE_RELOADER"  # Only a worker that a reloader has started has this variable.
 _USAGE_ERROR = 2
+_RETRY_AFTER = 5.0
 
 
 def is_under_reloader() -> bool:
@@ -47,8 +50,10 @@ class Reloader:
             self._sources.accept()
             code, has_changed = self._run_worker()
             if self._signals.stops:
-                return code if code >= 0 else 128 - code
-            if not has_changed:
+                return 1 if code == os.EX_TEMPFAIL else code if code >= 0 else 128 - code
+            if code == os.EX_TEMPFAIL:  # No node has answered.
+                self._await_change(until=time.monotonic() + _RETRY_AFTER)
+            elif not has_changed:
                 # No edit can correct the command line.
                 if code == 0 or (code == _USAGE_ERROR and not has_reloaded):
                     return code
@@ -56,10 +61,13 @@ class Reloader:
                     "worker.awaiting_change",
                     "the worker has failed, and starts again when a .py file changes",
                 )
-                while not self._signals.stops and not self._notices_change():
-                    self._signals.wait(self._sources.time_to_next_look)
+                self._await_change(until=math.inf)
             has_reloaded = True
         return 0
+
+    def _await_change(self, until: float) -> None:
+        while not self._signals.stops and time.monotonic() < until and not self._notices_change():
+            self._signals.wait(self._sources.time_to_next_look)
 
     def _run_worker(self) -> tuple[int, bool]:
         """Returns the worker's exit code, and whether a change has stopped the worker."""

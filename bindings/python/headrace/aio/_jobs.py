@@ -207,7 +207,9 @@ class Jobs:
         added = await in_order(self._host, self._sync._add_many_later, list(jobs), timeout=timeout)
         return [JobHandle(one) for one in added]
 
-    async def add_workflow(self, workflow: WorkflowSpec, timeout: Seconds | None = 30.0) -> JobHandle:
+    async def add_workflow(
+        self, workflow: WorkflowSpec, timeout: Seconds | None = 30.0
+    ) -> JobHandle:
         """Adds a workflow like `headrace.Jobs.add_workflow()`."""
         later = self._sync._add_workflow_later
         return JobHandle(await in_order(self._host, later, workflow, timeout=timeout))

@@ -255,10 +255,12 @@ TEST_CASE_METHOD(SeedWorld, "Nobody joins another cluster at the address of an a
 }
 
 TEST_CASE_METHOD(SeedWorld, "A restarted store joins no other cluster at a remembered address") {
+  configure = [](PeerConfig& config) { config.remembered = {"c2"}; };
+  TestPeer& third = add(3, true);
+  meet();
   other.cut = true;
   const TestPeer& stranger = add_stranger_at(other);
-  configure = [](PeerConfig& config) { config.remembered = {"c2"}; };
-  start_again(owner);
+  start_again(third);
   advance(2min);
   CHECK(stranger.peer->members(now).size() == 1);
 }

@@ -1,5 +1,5 @@
 // Results, payloads and answers on a link of 2 Mbit/s.
-#include "tests/unit/peer/job_world.h"
+#include "tests/unit/peer/travel_world.h"
 
 namespace headrace {
 namespace {
@@ -78,6 +78,14 @@ TEST_CASE("A forwarded add crosses a slow link once, and only a user's timeout e
   CHECK(w.copies_of(3'000'000) < 1.1);
 }
 
+TEST_CASE("A program that repeats an add after each timeout does not fill a slow link") {
+  SlowWorld w(true);
+  w.slow_down();
+  const call::AddJobs add{false, {SlowWorld::job_of(5'000'000)}};
+  for (int i = 0; i < 5; ++i) CHECK_FALSE(w.ask_far(add, 3s, DeadlineKind::kFixed));
+  CHECK(w.copies_of(5'000'000) < 1.1);
+}
+
 TEST_CASE("Copies of an add that the owner ignores are no progress") {
   SlowWorld w(true);
   w.slow_down();
@@ -94,6 +102,52 @@ TEST_CASE("A large result reaches a program that waits in short rounds") {
   int rounds = 1;
   while (!w.ask_far(call::WaitJob{id}, 1s, DeadlineKind::kFixed)) REQUIRE(++rounds < 20);
   CHECK(w.copies_of(3'000'000) < 1.1);
+}
+
+TEST_CASE("A client hears that its add advances between its node and the owner") {
+  SlowWorld w(false);
+  w.slow_down();
+  w.rate = 100'000;
+  w.far.peer->ask(w.now, w.next_call(), call::AddJobs{false, {SlowWorld::job_of(3'000'000)}},
+                  kNever);
+  call::Any add = call::AddJobs{false, {SlowWorld::job_of(100'000)}};
+  Bytes message;
+  call::encode(message, 1, add, false, {});
+  w.ask(w.far, message);
+  w.advance(15s);
+  const auto replies = w.ask(w.far, message);
+  REQUIRE(replies.size() == 1);
+  wire::Reader in(replies.front());
+  in.array(4);
+  REQUIRE(in.u64() == wire::number(wire::Kind::kWaitCause));
+  wire::WaitCause cause;
+  CHECK((decode(in, cause) && cause.advances));
+}
+
+TEST_CASE_METHOD(TravelWorld,
+                 "A moving job is not sent again while its new owner looks up its ID") {
+  share();
+  owner.reads_stand_still = true;
+  add_at(other);
+  advance(5s);
+  owner.reads_stand_still = false;
+  settle();
+  CHECK(unfinished(owner) == 1);
+  CHECK(unfinished(other) == 0);
+  const auto is_rows = [](const auto& one) { return kind_of(one.second) == outbox::Rows::kKind; };
+  CHECK(std::ranges::count_if(seen, is_rows) == 1);
+}
+
+TEST_CASE_METHOD(TravelWorld, "A search for a job waits for an owner whose large answer is slow") {
+  share();
+  NewJob job = new_job();
+  job.id = JobId::from_halves(7, 7);
+  const JobId id = add_at(owner, job);
+  TestPeer& runner = worker(1);
+  REQUIRE(until([&] { return runner.started.size() == 1; }));
+  finish(runner, 0, SlowWorld::result_of(200'000));
+  rate = 20'000;
+  CHECK(call_at(other, call::GetJob{id}));
 }
 
 TEST_CASE("The large jobs of two queues do not displace each other from a slow link") {
