@@ -156,8 +156,9 @@ std::string Failover::why_late() const {
   if (node_.has_fallbacks() && has_lost_node)
     return "none of the nodes at " + join_texts(node_.endpoints) + " answered in the time given";
   return "the node at " + node_.endpoint() +
-         (node_.online ? " did not answer in the time given"
-                       : " disconnected and did not reconnect before the timeout");
+         (node_.online || node_.greeting.id.is_zero()
+              ? " did not answer in the time given"
+              : " disconnected and did not reconnect before the timeout");
 }
 
 }  // namespace headrace::client

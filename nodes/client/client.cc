@@ -20,7 +20,6 @@
 namespace headrace {
 namespace {
 
-using client::answered_by;
 using client::malformed_answer;
 
 Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions& options, bool on_demand,
@@ -181,7 +180,7 @@ Result<ClientSubscription> Client::hear(Result<Wanted> wanted, const OnOptions& 
                 "that next() returns");
   }
   const auto number = connection_->new_subscription();
-  auto queue = connection_->subscribe(number, std::move(*wanted), answered_by(timeout));
+  auto queue = connection_->subscribe(number, std::move(*wanted), timeout);
   if (!queue) return fail(queue.error());
   return ClientSubscription(connection_, number, std::move(*queue));
 }

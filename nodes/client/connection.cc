@@ -212,7 +212,7 @@ Result<Answer> Connection::ask(call::Any call, Millis timeout) {
 
 Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,
                                                           Wanted wanted,
-                                                          MonoTime deadline) {
+                                                          Millis timeout) {
   if (!is_ours()) return fail(parents());
   auto queue =
       std::make_shared<EventQueue>(wanted.overflow, wanted.queue.value_or(0));
@@ -221,7 +221,7 @@ Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,
     session_.remember_subscription(number, wanted);
     queues_.emplace(number, queue);
   }
-  const auto answer = ask(Request{call::Subscribe{number, std::move(wanted)}, deadline});
+  const auto answer = ask(call::Subscribe{number, std::move(wanted)}, timeout);
   if (answer) return queue;
   unsubscribe(number);
   return fail(answer.error());

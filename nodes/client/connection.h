@@ -93,7 +93,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Result<Published> publish(const OutgoingEvent& event);
 
   Result<std::shared_ptr<EventQueue>> subscribe(std::uint64_t number, Wanted wanted,
-                                                MonoTime deadline);
+                                                Millis timeout);
   void unsubscribe(std::uint64_t number);
   std::uint64_t new_subscription() { return ++last_subscription_; }
 

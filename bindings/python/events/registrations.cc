@@ -14,6 +14,7 @@
 #include "bindings/python/events/durable.h"
 #include "bindings/python/events/event.h"
 #include "bindings/python/events/event_reader.h"
+#include "core/base/answer_time.h"
 #include "core/event/registration/named_filter.h"
 #include "nodes/events/event_access.h"
 
@@ -213,7 +214,8 @@ SubscriptionObject subscribe_client(OpenClient& self, const py::object& topic,
   auto options = to_options(
       {}, {false, where, every, none, phase, none, group, latest, overflow, queue, none});
   return {self.shared_from_this(), client::to_shared(waiting([&] {
-            return open->subscribe(std::move(text), std::move(options));
+            return open->subscribe(std::move(text), std::move(options),
+                                   from_progress(Millis{5000}));
           }))};
 }
 

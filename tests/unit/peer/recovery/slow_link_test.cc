@@ -117,6 +117,7 @@ TEST_CASE("A client hears that its add advances between its node and the owner")
   w.advance(15s);
   const auto replies = w.ask(w.far, message);
   REQUIRE(replies.size() == 1);
+  CAPTURE(replies);
   wire::Reader in(replies.front());
   in.array(4);
   REQUIRE(in.u64() == wire::number(wire::Kind::kWaitCause));
