@@ -3,10 +3,12 @@
 #include <netinet/in.h>
 
 #include <filesystem>
+#include <vector>
 
 #include "tools/bench/meeting.h"
 #include "tools/bench/must.h"
 #include "transport/system/interfaces.h"
+#include "transport/system/tcp.h"
 
 namespace headrace::bench {
 
@@ -22,6 +24,10 @@ void ForgetfulNat::serve(End end) {
     if (::setsockopt(fd, IPPROTO_IP, IP_MINTTL, &kUnreachedTtl, sizeof(int)) != 0) continue;
     is_leaf_port_.at(port) = true;
     if (!is_leaf) ++lost_at_store_;
+    // A new connection from the same port would meet the store's old socket, and be discarded too.
+    static std::vector<Result<transport::Descriptor>> reserved_ports;
+    transport::Endpoint same_port{"127.0.0.2", port};
+    if (is_leaf) reserved_ports.push_back(transport::tcp_listen(same_port));
   }
   if (is_leaf) --leaf_processes_;
 }

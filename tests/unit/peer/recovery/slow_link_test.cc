@@ -110,14 +110,15 @@ TEST_CASE("A client hears that its add advances between its node and the owner")
   w.rate = 100'000;
   w.far.peer->ask(w.now, w.next_call(), call::AddJobs{false, {SlowWorld::job_of(3'000'000)}},
                   kNever);
-  call::Any add = call::AddJobs{false, {SlowWorld::job_of(100'000)}};
+  NewJob job = new_job();
+  job.id = JobId::from_halves(7, 7);
+  call::Any add = call::AddJobs{false, {job}};
   Bytes message;
   call::encode(message, 1, add, false, {});
   w.ask(w.far, message);
   w.advance(15s);
   const auto replies = w.ask(w.far, message);
   REQUIRE(replies.size() == 1);
-  CAPTURE(replies);
   wire::Reader in(replies.front());
   in.array(4);
   REQUIRE(in.u64() == wire::number(wire::Kind::kWaitCause));
