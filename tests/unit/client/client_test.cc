@@ -348,7 +348,7 @@ TEST_CASE("the watcher of a subscription may call its client when the client clo
   FakeNode node({}, answer_all);
   const auto client = connect_to(node);
   client::Connection& connection = *client::connection_of(client);
-  const auto queue = connection.subscribe(connection.new_subscription(), {}, kNever).value();
+  const auto queue = connection.subscribe(connection.new_subscription(), {}, Millis::max()).value();
   std::optional<Code> code;
   queue->watch([&] { code = connection.ask(call::ListMembers{}, kDeadline).error().code; });
   REQUIRE_FALSE(queue->poll().value().has_value());
