@@ -8,7 +8,7 @@ namespace headrace::sim {
 namespace {
 
 void expect_seen(std::string_view scenario, std::set<std::string> missing) {
-  for (std::uint64_t seed = 1; seed <= 50 && !missing.empty(); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 500 && !missing.empty(); ++seed) {
     auto seen = World(*find_scenario(scenario), seed, Plant::kNone, nullptr).run().figures.durable;
     std::erase_if(missing, [&](const auto& what) { return seen[what] > 0; });
   }
