@@ -23,9 +23,10 @@ Receipts::Stamp Receipts::send(Turn& turn, const NodeId& to, wire::Lane lane, By
   turn.send(to, lane, std::move(message));
   if (bytes <= kAsCheapAsProbe) return lane == wire::Lane::kData ? next_stamp(turn.mono) : Stamp{};
   const Stamp sent = next_stamp(turn.mono);
+  if (!is_linked_(to)) return sent;
   // These probes show that a long transfer advances.
-  if (is_linked_(to) && (state_of(to, lane).unprobed_bytes += bytes) >= limits::kChunkBytes)
-    probe(turn, to, lane);
+  const auto unprobed = state_of(to, lane).unprobed_bytes += bytes;
+  if (unprobed >= limits::kChunkBytes) probe(turn, to, lane);
   return sent;
 }
 
