@@ -25,7 +25,7 @@ enum class Action : std::uint8_t {
   kDeclareSchedules,  // Prunes schedules, or sets one from a daemon's file.
   kRegisterDurable,
   kHandOver,
-  kExchangeOutcomes,  // Owners pass on the outcomes of a workflow's parts.
+  kExchangeOutcomes,  // Owners pass on the outcomes of a workflow's parts, IDs and unique keys.
 };
 
 // Who serves a call. If the call has a function `addressee()` that returns another node's ID, the

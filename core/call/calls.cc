@@ -113,11 +113,12 @@ bool adds(const Any& call) {
 
 wire::Lane lane_of(const Any& call, BytesView message) {
   if (adds(call) || std::holds_alternative<Publish>(call) ||
-      std::holds_alternative<PutOutcomes>(call)) {
+      std::holds_alternative<PutOutcomes>(call) || std::holds_alternative<KeepIds>(call)) {
     return wire::Lane::kData;
   }
   const bool may_be_large = std::holds_alternative<ChangeSetting>(call) ||
                             std::holds_alternative<FindIds>(call) ||
+                            std::holds_alternative<FindAdds>(call) ||
                             std::holds_alternative<FindWaits>(call) || is_of_schedules(call);
   return may_be_large ? wire::lane_of(message) : wire::Lane::kControl;
 }

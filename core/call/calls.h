@@ -32,6 +32,7 @@
 #include "core/call/replica_calls.h"
 #include "core/call/report_calls.h"
 #include "core/call/schedule_calls.h"
+#include "core/call/succession_calls.h"
 #include "core/call/workflow/calls.h"
 #include "core/wire/frame.h"
 
@@ -45,7 +46,8 @@ using Any =
                  Transact, Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver, ChangeSchedule,
                  ViewSchedules, FindIds, ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics,
                  Revoke, Reload, PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity,
-                 ViewReplica, ChangeReplicas, ReadParts, FindWaits, PutOutcomes, ReadQueueHistory>;
+                 ViewReplica, ChangeReplicas, ReadParts, FindWaits, PutOutcomes, ReadQueueHistory,
+                 FindAdds, KeepIds>;
 
 // Whether a node of release 0.1 would leave the call unanswered, and the error to return instead.
 bool needs_queues(const Any& call);

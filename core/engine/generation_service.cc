@@ -4,6 +4,7 @@
 
 #include "core/base/random_id.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/durable.h"
 #include "headrace/limits/membership.h"
 
 namespace headrace {
@@ -88,6 +89,7 @@ void GenerationService::end_turn(bool can_send) {
       node_.membership.set_generation(later.mono, *stated);
     });
   }
+  awaits_queues_ = awaits_queues_ && may_lack_queues();
   if (!parts_.waiting.any(Awaits::kGeneration) || adds_wait()) return;
   adds_wait_until_ = {};
   parts_.waiting.release(Awaits::kGeneration, [this](Ticket ticket, call::Any& call) {
@@ -96,18 +98,41 @@ void GenerationService::end_turn(bool can_send) {
 }
 
 MonoTime GenerationService::next_timer() const {
-  return std::min(parts_.generation.next_timer(),
-                  parts_.waiting.any(Awaits::kGeneration) ? adds_wait_until_ : kNever);
+  return std::min(
+      parts_.generation.next_timer(),
+      parts_.waiting.any(Awaits::kGeneration) && !awaits_queues_ ? adds_wait_until_ : kNever);
 }
 
 bool GenerationService::adds_wait() const {
   const bool asks = parts_.generation.is_asking() || router_.used_set().is_undecided();
-  return asks && turn_.mono < adds_wait_until_ && !node_.closing;
+  return (awaits_queues_ || (asks && turn_.mono < adds_wait_until_)) && !node_.closing;
+}
+
+bool GenerationService::may_lack_queues() const {
+  return !settings_.may_change(turn_.mono, node_.membership.ready()) && !router_.forwards_adds();
+}
+
+bool GenerationService::names_unknown_queue(const call::Any& call) const {
+  const auto has_unknown = [this](const std::vector<NewJob>& jobs) {
+    return std::ranges::any_of(jobs, [this](const NewJob& job) {
+      const std::string& queue = job.extras->queue;
+      return !queue.empty() && parts_.owner->queues().find(queue) == nullptr;
+    });
+  };
+  if (const auto* add = std::get_if<call::AddJobs>(&call)) return has_unknown(add->jobs);
+  if (const auto* part = std::get_if<call::AddPart>(&call)) return has_unknown(part->jobs);
+  const auto* transaction = std::get_if<call::Transact>(&call);
+  if (transaction == nullptr) return false;
+  const auto items = read_items(transaction->items, limits::kTransactionItems);
+  return items && has_unknown(items->jobs);
 }
 
 // Work that a superseded store acknowledged would never be done, and a new store may have to use a
 // replica set. So the first adds wait while the node asks, but for at most half of their timeout.
+// A store says that a queue does not exist only after it has caught up on the shared records.
 bool GenerationService::hold_early_add(Ticket ticket, call::Any& call) {
+  if (!settings_.up_to_date() && may_lack_queues() && names_unknown_queue(call))
+    awaits_queues_ = true;
   if ((!parts_.waiting.any(Awaits::kGeneration) && !adds_wait()) || !call::adds(call)) return false;
   const auto deadline = pending_calls_.at(ticket).deadline;
   adds_wait_until_ = std::min(adds_wait_until_, turn_.mono + (deadline - turn_.mono) / 2);

@@ -13,7 +13,7 @@ class GenerationService final : public Service {
   // Call after the shared records have opened. Fails with kStore.
   Result<void> open(const Snapshot& store);
 
-  // Takes an add that must wait while the store asks for its generation, and returns true.
+  // Takes an add that must wait while the store asks for its generation or its queues, and returns true.
   bool hold_early_add(Ticket ticket, call::Any& call);
   // Call once a turn, after the shared records and before anything is dispatched, fired or
   // acknowledged. `can_send` means that the node's first commit is synced, so messages leave.
@@ -26,10 +26,13 @@ class GenerationService final : public Service {
   void follow_generation_record(const std::string& name);
   void record_generation();
   bool adds_wait() const;
+  bool names_unknown_queue(const call::Any& call) const;
+  bool may_lack_queues() const;
   void stand_down();
 
   std::optional<std::uint64_t> stated_generation_;
   MonoTime adds_wait_until_ = kNever;
+  bool awaits_queues_ = false;
 };
 
 }  // namespace headrace

@@ -10,7 +10,8 @@ constexpr Millis kFirstPause{20}, kLongestPause{1000};
 
 }  // namespace
 
-Result<void> JobTransfer::open(const Snapshot& store) {
+Result<void> JobTransfer::open(const Now& now, const Snapshot& store) {
+  inquiries_.open(now);
   const auto rows = parts_.relay.carry_for(*this, store);
   if (!rows) return fail(rows.error());
   job::JobReader reader(store);
@@ -53,9 +54,13 @@ void JobTransfer::advance(Turn& turn, const std::string& queue, Route& route) {
   using Step = job::PackOrder::Step;
   if (!route.open || under_way_.contains(route.aim.to)) return;
   if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
-  if (auto ended = holds_.ended_runs(*route.queue, route.aim.to); !ended.empty())
-    return send_held_jobs(turn, queue, std::move(ended));
+  const bool has_waiting = route.queue->length() > 0;
+  if (auto ended = holds_.ended_runs(*route.queue, route.aim.to); !ended.empty()) {
+    if (!has_waiting || keeps_order(turn, route)) send_held_jobs(turn, queue, std::move(ended));
+    return;
+  }
   if (route.queue->running > 0 && !may_pass_runs(turn, route)) return;
+  if (has_waiting && !keeps_order(turn, route)) return;
   if (route.aim.purpose == Purpose::kMove) {
     // From here on, undoing the move means bringing jobs back.
     if (Home home = where().home(queue); std::exchange(home.untouched, false)) {
@@ -79,6 +84,33 @@ void JobTransfer::advance(Turn& turn, const std::string& queue, Route& route) {
   } else {
     route.caught_up = true;
   }
+}
+
+// Returns false while the route's jobs must stay, so that no job overtakes an earlier job of its key.
+bool JobTransfer::keeps_order(Turn& turn, Route& route) {
+  const job::QueueSpec& queue = route.queue->spec;
+  if (route.queue->grouped == 0 || route.aim.purpose == Purpose::kMove) return true;
+  const auto give_up = [&](const std::string& why) {
+    if (!std::exchange(route.overtakes, true))
+      warn_of_overtaking(turn, "the jobs of queue " + queue.name + " must leave while " + why);
+  };
+  if (const NodeId node = waits_.overtaken(*route.queue, route.aim.to); !node.is_zero()) {
+    const auto why = "earlier jobs at node " + where().name_of(node) + " have not finished";
+    if (!has_heir() || (attempt_ && attempt_->drains)) {
+      put_off(turn, route, why);
+      return false;
+    }
+    give_up(why);
+  }
+  if (route.aim.purpose != Purpose::kBequest) return true;
+  // A set begins its wait with its dissolution. Its hosts wait for no cluster queue.
+  if (parts_.is_set && queue.cluster) give_up("the queue's home takes no jobs");
+  // A store that uses another owner sends its later jobs the same way.
+  if (parts_.is_set || (is_standing(route.aim) && !waits_.is_awaited_by_other_than(route.aim.to)))
+    return true;
+  if (waits_.prepare_sending(turn, queue, route.aim.to)) return true;
+  send_at_ = std::min<MonoTime>(send_at_, turn.mono + kFirstPause);
+  return false;
 }
 
 void JobTransfer::sort_places(Turn& turn, const Route& route) {
@@ -221,7 +253,11 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
     }
   }
   if (!refusal) {
-    for (const auto& job : jobs) parts_.left(*job, to);
+    for (const auto& job : jobs) {
+      parts_.left(*job, to);
+      if (!parts_.owner.exporter().lacks_key(turn, *job, UINT64_MAX))
+        inquiries_.on_moved_away(*job);
+    }
     count_handed_over(jobs);
     return parts_.owner.exporter().on_accepted(turn, jobs, to);
   }

@@ -9,10 +9,11 @@
 // Owned by the StoreEngine. One thread. Only open() blocks.
 #pragma once
 
-#include "core/engine/order_waits.h"
-#include "core/engine/place_holds.h"
 #include "core/engine/placement_table.h"
 #include "core/engine/store_mover.h"
+#include "core/engine/succession/add_inquiries.h"
+#include "core/engine/succession/order_waits.h"
+#include "core/engine/succession/place_holds.h"
 #include "core/engine/tombstone_sweeper.h"
 #include "core/job/owner/job_owner.h"
 #include "core/job/queues/pack_order.h"
@@ -32,7 +33,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
     SharedSettings& settings;
     PlacementTable where;
     std::function<void(const job::Job& job, const NodeId& to)> left;
-    TombstoneSweeper::Ask ask;
+    AskOwner ask;
     bool is_set = false;  // This is the node of a replica set.
   };
   // The progress of a queue's waiting jobs towards the owner that keeps this node's jobs.
@@ -49,14 +50,16 @@ class JobTransfer final : private outbox::Relay::Carrier {
 
   JobTransfer(NodeId self, Parts parts) : self_(self), parts_(std::move(parts)) {}
   // Call once, after the parts have opened. Fails with kStore.
-  Result<void> open(const Snapshot& store);
+  Result<void> open(const Now& now, const Snapshot& store);
 
   void reconsider() { plan_at_ = {}; }  // Call when records, members or conditions have changed.
   void on_queues_changed();
   void on_fence(const Now& now, const job::Fence& fence);
   void plan(Turn& turn);  // Call before the owner dispatches.
   void end_turn(Turn& turn);
-  MonoTime next_timer() const { return std::min({plan_at_, send_at_, sweep_at_}); }
+  MonoTime next_timer() const {
+    return std::min({plan_at_, send_at_, sweep_at_, inquiries_.next_timer()});
+  }
 
   const PlacementTable& where() const { return parts_.where; }
   bool idle() const;  // No job is ready to go to a node that would accept it.
@@ -85,6 +88,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   }
   Departure departure(const Now& now, const job::Queue& queue) const;
   bool keys_must_follow(const Now& now);
+  AddInquiries& inquiries() { return inquiries_; }
   StoreMover& mover() { return mover_; }
 
   void invariants() const;  // See core/base/invariant.h.
@@ -112,10 +116,12 @@ class JobTransfer final : private outbox::Relay::Carrier {
     MonoTime passes_at = kNever;    // From then on, waiting jobs leave although other jobs run.
     std::uint64_t passed_runs = 0;  // The most jobs that were running while `order` advanced.
     bool caught_up = false;         // All jobs that could leave have left, at least once.
+    bool overtakes = false;         // The loss of the order has been logged.
   };
   // The permanent hand-over to the owner that keeps this node's jobs, such as a replica set.
   struct StandingHandOver {
     NodeId owner{};
+    bool is_new = false;        // This node did not use `owner` before its start.
     std::uint64_t records = 0;  // `owner` needs the shared records up to this counter.
     bool shared = false;        // `owner` has those records.
     bool set_is_there = false;  // `owner` is a replica set that takes jobs, and has the records.
@@ -139,6 +145,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
     std::uint64_t first_late = 0;  // The number of the first job that was added during the attempt.
     std::uint64_t progress = 0;    // Counts the transfers that have brought the end nearer.
     bool chases = false;  // The attempt has had to send work that was added after it began.
+    bool drains = true;   // The time that the caller has given to running jobs is not over.
     bool was_empty = false;
     bool holds_adds = false;
   };
@@ -174,6 +181,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   void settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) override;
   void settle_unanswered(Turn& turn);
   void advance(Turn& turn, const std::string& queue, Route& route);
+  bool keeps_order(Turn& turn, Route& route);
   void sort_places(Turn& turn, const Route& route);
   void pack(Turn& turn, const Route& route);
   void send_held_jobs(Turn& turn, const std::string& queue, std::vector<std::uint64_t> jobs);
@@ -204,7 +212,8 @@ class JobTransfer final : private outbox::Relay::Carrier {
   Result<void> undo_move(const std::string& queue, const Home& home);
   void count_handed_over(const std::vector<job::JobPtr>& jobs);
   void follow_dissolution(Turn& turn);
-  Result<std::string> choose_heir(const call::HandOver& call);
+  Result<std::string> choose_heir(const Now& now, const call::HandOver& call);
+  NodeId find_heir(const std::string& wanted) const;
   std::string what_is_left() const;
   std::string events_left(const Now& now) const;
   Result<std::string> leave_on(Turn& turn, const call::HandOver& call);
@@ -212,8 +221,11 @@ class JobTransfer final : private outbox::Relay::Carrier {
   const NodeId self_;
   Parts parts_;
   TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.ask};
-  OrderWaits waits_{self_, parts_.owner, parts_.where};
-  PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings, waits_};
+  OrderWaits waits_{self_, parts_.owner, parts_.where, parts_.settings};
+  PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings};
+  RemotePlaces places_{self_, parts_.owner, parts_.where};
+  AddInquiries inquiries_{self_, parts_.where, places_, parts_.ask};
+  IdHandOver ids_{parts_.owner, parts_.ask};
   StoreMover mover_{self_, parts_.is_set, parts_.owner, parts_.relay,
                     [this](Turn& turn, const job::TransferLabel& label, const Bytes& row) {
                       send_for_mover(turn, label, row);

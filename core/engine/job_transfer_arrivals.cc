@@ -41,7 +41,9 @@ void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& ro
   // The jobs and the stream's acknowledged position are written in one commit.
   auto taken = std::exchange(taken_, {});
   if (!taken) return;
+  const auto queue = taken->label.purpose == Purpose::kBequest ? taken->label.queue : "";
   parts_.owner.importer().receive(turn, std::move(*taken), parts_.relay.seal(turn));
+  if (!queue.empty()) waits_.on_arrival(queue);
 }
 
 std::optional<outbox::Refusal> JobTransfer::take_transfer(Turn& turn, BytesView row) {
@@ -54,8 +56,11 @@ std::optional<outbox::Refusal> JobTransfer::take_transfer(Turn& turn, BytesView 
   if (!why.empty()) return outbox::Refusal{true, std::move(why)};
   if (transfer->label.purpose == Purpose::kMove)
     transfer->undo_rank = where().home(transfer->label.queue).undo_rank;
-  // Jobs that come back from a failed dissolution go ahead of those that came back before.
-  if (parts_.is_set && transfer->label.ahead && waits_.stage(self_, transfer->label.from)) {
+  // The jobs that this node waits for go ahead, even of those that came back from an earlier attempt.
+  job::TransferLabel& label = transfer->label;
+  const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
+  if (label.purpose == Purpose::kBequest && queue != nullptr && waits_.awaits(label.from, *queue)) {
+    label.ahead = true;
     transfer->undo_rank = static_cast<std::uint32_t>(
         std::min<std::uint64_t>(where().heir_version(self_), job::TransferState::kHighestRank));
   }

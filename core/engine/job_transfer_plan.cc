@@ -45,19 +45,25 @@ bool JobTransfer::must_await_leases(const Now& now) {
 }
 
 void JobTransfer::plan(Turn& turn) {
-  if (turn.mono < plan_at_ && !must_await_leases(turn)) return;
   const auto& conditions = parts_.relay.conditions();
+  const bool may_write = conditions.view && !conditions.held;
+  inquiries_.advance(turn, may_write);
+  if (turn.mono < plan_at_ && !must_await_leases(turn)) return;
   if (!conditions.held) settle_unanswered(turn);
   plan_at_ = under_way_.empty() ? kNever : turn.mono + kPlanAgain;
   // If the record cannot be written, other nodes learn of a full disk from refused batches.
-  if (conditions.view && !conditions.held && where().is_full(self_) == conditions.room)
+  if (may_write && where().is_full(self_) == conditions.room)
     static_cast<void>(parts_.where.set_full(!conditions.room));
   prepare_standing(turn);
   follow_dissolution(turn);
   aim_mover();
-  const bool may_write = conditions.view && !conditions.held;
-  const auto has_transfer_for = [this](const NodeId& to) { return under_way_.contains(to); };
-  plan_at_ = std::min(plan_at_, waits_.plan(turn, {may_write, dissolves_, has_transfer_for}));
+  const auto is_sending_to = [this](const NodeId& to) {
+    return under_way_.contains(to) ||
+           (read_ == Read::kUnderWay && routes_.at(served_).aim.to == to);
+  };
+  plan_at_ = std::min(plan_at_,
+                      waits_.plan(turn, {may_write, dissolves_, standing_heir(), is_sending_to}));
+  plan_at_ = std::min(plan_at_, places_.plan(turn, waits_.own(), may_write));
   plan_at_ = std::min(plan_at_, holds_.plan(turn, heir(), may_write));
   for (const auto& [name, queue] : parts_.owner.queues().all()) follow(turn, queue);
 }

@@ -7,13 +7,14 @@ namespace headrace {
 
 void JobTransfer::keep_jobs_at(const NodeId& owner) {
   if (owner == standing_.owner) return;
-  standing_ = {.owner = owner};
+  standing_ = {.owner = owner, .is_new = owner != where().last_heir()};
   reconsider();
 }
 
 void JobTransfer::await_jobs_of(Turn& turn, const NodeId& set) {
   // Only a full table of shared records refuses this, and adds must not fail for that.
   waits_.begin_or_warn(turn, set);
+  inquiries_.begin(turn, set);
   reconsider();
 }
 
@@ -52,16 +53,15 @@ bool JobTransfer::is_standing(const Aim& aim) const {
   return aim.purpose == Purpose::kBequest && !has_heir();
 }
 
-// New adds wait for the standing hand-over, so a long run must not delay it. Under an order or a
-// limit, the waiting jobs leave once the owner knows which slots the running jobs occupy.
+// New adds wait for the standing hand-over, so a long run must not delay it. The waiting jobs
+// leave once the owner knows which slots and unique keys the running jobs hold.
 bool JobTransfer::may_pass_runs(const Now& now, Route& route) {
   constexpr Millis kRecalledWithin{1'000};  // Prefetched jobs come back and keep their positions.
   constexpr Millis kLookAtHold{50};
   // A job that had to run again could not go ahead of jobs that have gone ahead themselves.
   if (!is_standing(route.aim) || awaited_by_set()) return false;
   route.passes_at = std::min<MonoTime>(route.passes_at, now.mono + kRecalledWithin);
-  if (now.mono >= route.passes_at && job::is_limited(*route.queue) &&
-      !holds_.cover(now, *route.queue, route.aim.to))
+  if (now.mono >= route.passes_at && !holds_.cover(now, *route.queue, route.aim.to))
     route.passes_at = now.mono + kLookAtHold;
   if (now.mono < route.passes_at) {
     send_at_ = std::min(send_at_, route.passes_at);
@@ -101,9 +101,15 @@ bool JobTransfer::keys_must_follow(const Now& now) {
 
 std::string JobTransfer::first_jobs_here() const {
   if (awaited_by_set()) return {};  // The set itself keeps new jobs from overtaking.
+  // A new set begins without records, and would refuse a job for a queue that this node knows.
+  if (standing_.is_new && !standing_.shared) return "its queues have not arrived there yet";
   for (const auto& [name, spec] : parts_.owner.queues().all()) {
     const job::Queue& queue = parts_.owner.queue(spec);
-    const auto left = job::is_limited(queue) ? queue.unfinished : queue.length();
+    const bool needs_hold =
+        job::is_limited(queue) ||
+        (!spec.cluster && std::ranges::any_of(parts_.owner.exporter().running_jobs(queue),
+                                              [](const auto& run) { return run.key_hash != 0; }));
+    const auto left = needs_hold ? queue.unfinished : queue.length();
     // A cluster queue keeps its order through a move of its home.
     if (left == 0 || (spec.cluster && where().home(name).node == self_)) continue;
     const auto route = routes_.find(name);

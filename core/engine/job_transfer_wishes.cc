@@ -161,11 +161,17 @@ Result<Headway> JobTransfer::hand_over(Turn& turn, const call::HandOver& call) {
     leaving_.emplace(Leaving{});
     handed_over_ = 0;
   }
-  if (!attempt_) attempt_.emplace(Attempt{.first_late = parts_.owner.next_number()});
+  if (!attempt_) {
+    attempt_.emplace(Attempt{.first_late = parts_.owner.next_number()});
+    waits_.on_new_attempt();
+    ids_.reset();
+  }
+  attempt_->drains = call.step == call::HandOver::Step::kGo;
   attempt_->holds_adds = false;
   return leave_on(turn, call).map([&](const std::string& awaited) {
     if (!awaited.empty())
-      return Headway{fit_text(awaited, limits::kErrorBytes), leaving_->heir, attempt_->progress};
+      return Headway{fit_text(awaited, limits::kErrorBytes), leaving_->heir,
+                     attempt_->progress + ids_.full_pages()};
     attempt_.reset();
     return Headway{{}, leaving_->heir, std::exchange(handed_over_, 0)};
   });
@@ -195,17 +201,28 @@ void JobTransfer::follow_dissolution(Turn& turn) {
   static_cast<void>(parts_.where.stay());
 }
 
+// By default, the jobs follow this node's earlier jobs.
+NodeId JobTransfer::find_heir(const std::string& wanted) const {
+  if (!wanted.empty()) return where().find_heir(wanted);
+  if (const NodeId used = standing_heir(); !used.is_zero()) return where().find_heir(used.hex());
+  for (const OrderWait& wait : waits_.own()) {
+    const NodeId awaited = where().successor(wait.owner);
+    if (where().may_inherit(awaited) && where().used_by(awaited) != self_) return awaited;
+  }
+  return where().find_heir("");
+}
+
 // Returns what the hand-over waits for, if there is no successor yet.
-Result<std::string> JobTransfer::choose_heir(const call::HandOver& call) {
+Result<std::string> JobTransfer::choose_heir(const Now& now, const call::HandOver& call) {
   // A set repeats its record, which the successor may just have removed for an earlier attempt.
-  const auto await_heir = [this]() -> Result<void> {
-    return parts_.is_set ? waits_.begin(leaving_->heir, OrderWait::Stage::kSending)
-                         : Result<void>{};
+  const auto await_heir = [&]() -> Result<void> {
+    if (!parts_.is_set) return {};
+    inquiries_.begin(now, leaving_->heir);
+    return waits_.begin(leaving_->heir, OrderWait::Stage::kSending);
   };
   if (where().may_inherit(leaving_->heir)) return await_heir().map([] { return std::string(); });
   const NodeId last = leaving_->heir;
-  const NodeId standing = call.heir.empty() ? standing_heir() : NodeId{};
-  leaving_.emplace(Leaving{where().find_heir(standing.is_zero() ? call.heir : standing.hex())});
+  leaving_.emplace(Leaving{find_heir(call.heir)});
   if (leaving_->heir.is_zero()) {
     auto none = "no other node with a data directory" +
                 (call.heir.empty() ? "" : " and the name or id " + shown(call.heir)) +
@@ -246,7 +263,7 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   // The relay's conditions follow the settings later in the turn, so the cause may be gone by now.
   if (!parts_.relay.conditions().view)
     return settings.up_to_date() ? "it has just started" : settings.why_incomplete();
-  if (auto none = choose_heir(call); !none || !none->empty()) return none;
+  if (auto none = choose_heir(turn, call); !none || !none->empty()) return none;
   Leaving& leaving = *leaving_;
   // Holding adds does not help while a handler runs, or while events are stalled or wait for a
   // callback. A handler or callback may itself be waiting for an add.
@@ -256,6 +273,10 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   if (left.empty() && parts_.is_set && mover_.failures_left(turn) > 0) {
     left = "its failed jobs are being transferred" +
            (mover_.trouble().empty() ? "" : ": " + mover_.trouble());
+  }
+  if (call.retire && where().knows_adds(leaving.heir) && !ids_.advance(turn, leaving.heir)) {
+    if (left.empty()) left = "the IDs of its finished jobs are being transferred";
+    holding_helps &= !ids_.is_behind();
   }
   if (left.empty() && call.retire) {
     attempt_->was_empty = true;

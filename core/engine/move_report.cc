@@ -41,10 +41,12 @@ void report_queue(const StoreParts& parts, const job::Queue& queue, call::MoveRe
                          (holds_others && queue.length() > 0
                               ? ", and " + waiting + " that will move when the runs have ended"
                               : ""));
-  std::erase_if(running, [](const job::RunningJob& job) { return !job.holds_key; });
-  if (running.empty() || queue.spec.cluster) return;
-  report.stays.push_back("the unique key of each of " + name_running_jobs(running) + " of " + name +
-                         ", so the set accepts a second job with such a key");
+  std::erase_if(running, [](const job::RunningJob& job) { return job.key_hash == 0; });
+  if (running.empty() || queue.spec.cluster || parts.job_transfer->where().knows_adds(report.to))
+    return;
+  report.stays.push_back(
+      "the unique key of each of " + name_running_jobs(running) + " of " + name +
+      ", so a set with a host before release 0.5 accepts a second job with such a key");
 }
 
 // Inboxes belong to this node. The dead letters that are left when nothing moves any more stay too.

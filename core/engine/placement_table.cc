@@ -15,6 +15,13 @@ constexpr std::string_view kHeirRecords = "$heir.";  // Followed by the ID of th
 constexpr std::string_view kFullRecords = "$full.";  // Followed by the ID of the full node.
 constexpr std::string_view kHoldRecords = "$hold.";  // Followed by two node IDs and a queue's name.
 constexpr std::string_view kWaitRecords = "$wait.";  // Followed by two node IDs.
+constexpr std::string_view kAskRecords = "$ask.";    // Followed by two node IDs.
+
+struct AskedOwner {
+  NodeId owner{};
+
+  void fields(auto& f) { f.id(owner); }
+};
 
 std::string record_of(const OrderWait& wait) {
   return std::string(kWaitRecords) + wait.at.hex() + '.' + wait.owner.hex();
@@ -36,6 +43,17 @@ NodeId node_at(const ParamSet& record, std::string_view field) {
 }
 
 }  // namespace
+
+// A cluster queue keeps its order at its home, unless a hand-over has taken its jobs elsewhere.
+bool OrderWait::covers(const job::QueueSpec& queue) const {
+  return (!only_listed && stage != Stage::kListedQueues && !queue.cluster) ||
+         std::ranges::count(queues, queue.name) > 0;
+}
+
+std::optional<OrderWait::Names> OrderWait::groups_of(const std::string& queue) const {
+  const auto found = std::ranges::find(groups, queue, &Groups::queue);
+  return found != groups.end() ? std::optional(found->names) : std::nullopt;
+}
 
 ParamSet PlacementTable::read(std::string_view kind, const std::string& name) const {
   const StoredSetting* record = settings_.find(std::string(kind) + name);
@@ -199,6 +217,27 @@ std::vector<OrderWait> PlacementTable::waits() const {
   return read_all<OrderWait>(settings_, kWaitRecords);
 }
 
+std::optional<OrderWait> PlacementTable::find_wait(const NodeId& at, const NodeId& owner) const {
+  const auto found = read_all<OrderWait>(settings_, record_of({at, owner}));
+  return found.empty() ? std::nullopt : std::optional(found.front());
+}
+
+std::uint64_t PlacementTable::version_of(const OrderWait& wait) const {
+  return settings_.find(record_of(wait))->stamp.counter;
+}
+
+std::vector<NodeId> PlacementTable::asked_owners() const {
+  std::vector<NodeId> owners;
+  for (const auto& one : read_all<AskedOwner>(settings_, std::string(kAskRecords) + self_.hex()))
+    owners.push_back(one.owner);
+  return owners;
+}
+
+Result<void> PlacementTable::set_asked(const NodeId& owner, bool is_asked) {
+  return replace(std::string(kAskRecords) + self_.hex() + '.' + owner.hex(),
+                 is_asked ? std::optional(call::to_bytes(AskedOwner{owner})) : std::nullopt);
+}
+
 Result<void> PlacementTable::set_wait(const OrderWait& wait) {
   return replace(record_of(wait), call::to_bytes(wait));
 }
@@ -207,9 +246,11 @@ Result<void> PlacementTable::end_wait(const OrderWait& wait) {
   return replace(record_of(wait), {});
 }
 
-Result<void> PlacementTable::stay() {
-  return set_heir(node_at(read(kHeirRecords, self_.hex()), "node"), false);
+NodeId PlacementTable::last_heir() const {
+  return node_at(read(kHeirRecords, self_.hex()), "node");
 }
+
+Result<void> PlacementTable::stay() { return set_heir(last_heir(), false); }
 
 Result<void> PlacementTable::set_heir(const NodeId& heir, bool leaving) {
   ParamSet record{{"node", heir.hex()}};

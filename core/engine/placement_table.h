@@ -6,6 +6,7 @@
 #include "core/call/fields.h"
 #include "core/context/owner_directory.h"
 #include "core/member/membership.h"
+#include "core/queue/queue_spec.h"
 #include "core/settings/shared_settings.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/queues.h"
@@ -34,17 +35,19 @@ struct Home {
   bool takes_jobs_in() const { return next.is_zero() || gathers; }
 };
 
-// Places of a queue that `holder` takes at another owner. See place_holds.h.
+// Places of a queue that `holder` takes at another owner. See succession/place_holds.h.
 struct Hold {
   struct Run {
     std::uint64_t job = 0;  // Its number at the holder.
     bool grouped = false;
     std::string group{};
     bool lends = false;  // It waits for another job, so it does not count for the concurrency.
+    std::uint32_t key_hash = 0;  // See job::RunningJob.
 
     bool operator==(const Run&) const = default;
     void fields(auto& f) {
       f.number(job).flag(grouped).text(group, limits::kJobKeyBytes).flag(lends);
+      f.later(key_hash, 0U);
     }
   };
   NodeId holder{}, at{};
@@ -58,22 +61,37 @@ struct Hold {
 };
 
 // The node `at` starts no job with an order before its earlier jobs at `owner` have finished. See
-// order_waits.h.
+// succession/order_waits.h.
 struct OrderWait {
   enum class Stage : std::uint8_t {
     kSending,       // All queues wait, and more jobs may reach `owner`. Only `at` ends this stage.
     kAllQueues,     // `owner` has all earlier jobs.
     kListedQueues,  // `owner` has released the other queues.
   };
+  static constexpr std::size_t kMostGroups = 100;  // In all queues together.
+  using Names = std::vector<std::string>;
+  struct Groups {
+    std::string queue{};
+    Names names{};
+
+    void fields(auto& f) {
+      f.text(queue, limits::kQueueNameBytes).texts(names, kMostGroups, limits::kJobKeyBytes);
+    }
+  };
   NodeId at{}, owner{};
   Stage stage = Stage::kSending;
-  std::vector<std::string> queues{};
+  Names queues{};
+  bool only_listed = false;      // Even in the first two stages, only the `queues` wait.
+  std::vector<Groups> groups{};  // In these queues, `owner` has released the other groups.
 
+  bool covers(const job::QueueSpec& queue) const;
+  std::optional<Names> groups_of(const std::string& queue) const;  // Empty if all groups wait.
   void fields(auto& f) {
     f.id(at)
         .id(owner)
         .number(stage, static_cast<std::uint64_t>(Stage::kListedQueues))
         .texts(queues, limits::kQueues, limits::kQueueNameBytes);
+    f.later(only_listed, false).later_if(!groups.empty(), [&] { f.list(groups, kMostGroups); });
   }
 };
 
@@ -101,6 +119,8 @@ class PlacementTable final {
     return may_support(node, Feature::kStoreMoves);
   }
   bool takes_workflows(const NodeId& node) const { return may_support(node, Feature::kWorkflows); }
+  bool knows_adds(const NodeId& node) const { return may_support(node, Feature::kKnownAdds); }
+  NodeId last_heir() const;  // The target of this node's last hand-over, or zero.
   bool may_inherit(const NodeId& node) const;
   // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.
   NodeId used_by(const NodeId& node) const;
@@ -113,10 +133,14 @@ class PlacementTable final {
   Home home(const std::string& queue) const;
   std::vector<Hold> holds() const;
   std::vector<OrderWait> waits() const;
+  std::optional<OrderWait> find_wait(const NodeId& at, const NodeId& owner) const;
+  std::uint64_t version_of(const OrderWait& wait) const;  // The record must exist.
+  std::vector<NodeId> asked_owners() const;               // See succession/add_inquiries.h.
   // The functions from here to retire() fail with kFull.
   Result<void> set_hold(const Hold& hold);  // A hold without runs is removed.
   Result<void> set_wait(const OrderWait& wait);
   Result<void> end_wait(const OrderWait& wait);
+  Result<void> set_asked(const NodeId& owner, bool is_asked);
   Result<void> stay();  // This node is no longer leaving.
   Result<void> set_full(bool full);
   Result<void> set_home(const std::string& queue, const Home& home);

@@ -57,9 +57,10 @@ void TombstoneSweeper::proceed(Turn& turn) {
       call::FindIds question{inquiry.to_ask.back(), {}, !inquiry.retired};
       for (const auto& one : inquiry.tombstones) question.ids.push_back(one.id);
       answer_by_ = turn.mono + kIdsAnsweredWithin;
-      return ask_(std::move(question), [this, asked = questions_](Turn& later, BytesView answer) {
-        if (asked == questions_) answered(later, answer);
-      });
+      return ask_(std::move(question),
+                  [this, asked = questions_](Turn& later, const Result<Bytes>& answer) {
+                    if (answer && asked == questions_) answered(later, *answer);
+                  });
     }
   }
 }

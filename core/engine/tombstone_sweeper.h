@@ -8,20 +8,16 @@
 // Owned by JobTransfer. One thread, one batch of ids at a time, and nothing blocks.
 #pragma once
 
-#include "core/call/queue_calls.h"
 #include "core/engine/placement_table.h"
+#include "core/engine/succession/id_hand_over.h"
 #include "core/job/owner/job_owner.h"
 
 namespace headrace {
 
 class TombstoneSweeper final {
  public:
-  // Calls `then` in a later turn if the node answers, and never otherwise.
-  using Ask = std::function<void(call::FindIds question,
-                                 std::function<void(Turn& turn, BytesView answer)> then)>;
-
   // `owner` and `where` must outlive the sweeper.
-  TombstoneSweeper(job::JobOwner& owner, const PlacementTable& where, Ask ask)
+  TombstoneSweeper(job::JobOwner& owner, const PlacementTable& where, AskOwner ask)
       : owner_(owner), where_(where), ask_(std::move(ask)) {}
 
   void end_turn(Turn& turn);
@@ -42,7 +38,7 @@ class TombstoneSweeper final {
 
   job::JobOwner& owner_;
   const PlacementTable& where_;
-  const Ask ask_;
+  const AskOwner ask_;
   bool reading_ = false;
   std::vector<Inquiry> inquiries_;  // The last inquiry is in progress.
   std::uint64_t questions_ = 0;

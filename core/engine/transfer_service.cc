@@ -14,10 +14,11 @@ constexpr Millis kBeaconAnsweredWithin{250};
 }  // namespace
 
 Result<void> TransferService::open(const Snapshot& store) {
-  const auto ask = [this](call::FindIds question, std::function<void(Turn&, BytesView)> then) {
-    router_.ask_own(std::move(question), [this, then = std::move(then)](const Answer& answer) {
-      then(turn_, std::get<Bytes>(answer));
-    });
+  const AskOwner ask = [this](call::Any question, const auto& then) {
+    router_.ask_own(
+        std::move(question),
+        [this, then](const Answer& answer) { then(turn_, std::get<Bytes>(answer)); },
+        [this, then](const Error& error) { then(turn_, fail(error)); });
   };
   parts_.job_transfer = std::make_unique<JobTransfer>(
       node_.config.id,
@@ -30,7 +31,18 @@ Result<void> TransferService::open(const Snapshot& store) {
   if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());
   parts_.records.subscribe(PlacementTable::concerns, [this] { follow_placement(); });
   follow_placement();
-  return parts_.job_transfer->open(store);
+  parts_.owner->admission().inquire_by([this](const std::vector<NewJob>& jobs, bool about_ids) {
+    follow_used_set();  // The adds that have waited for a set come in the turn in which it ends.
+    // A set keeps the ID of each job that has left.
+    return parts_.job_transfer->inquiries().inquire(jobs,
+                                                    about_ids && !node_.config.is_replica_set);
+  });
+  return parts_.job_transfer->open(turn_, store);
+}
+
+void TransferService::follow_used_set() {
+  if (const NodeId set = router_.used_set().take_ended(); !set.is_zero())
+    parts_.job_transfer->await_jobs_of(turn_, set);
 }
 
 Error TransferService::has_retired() const { return wire::retired_error(node_.config.name); }
@@ -95,8 +107,7 @@ void TransferService::follow_hand_over(const StorePort& store) {
       node_.renew_advert();  // This also brings the turn in which the router acts.
     }
   }
-  if (const NodeId set = router_.used_set().take_ended(); !set.is_zero())
-    parts_.job_transfer->await_jobs_of(node_.turn, set);
+  follow_used_set();
   const NodeId owner = router_.routing().owner_of_new_jobs();
   parts_.job_transfer->keep_jobs_at(owner == node_.config.id ? NodeId{} : owner);
   const bool holds =
@@ -143,6 +154,26 @@ void TransferService::serve(Ticket ticket, call::FindIds& call) {
                           });
     return [this, ticket, body](Turn&) { router_.close_call(ticket, body); };
   });
+}
+
+void TransferService::serve(Ticket ticket, call::FindAdds& call) {
+  using Found = call::FindAdds::Found;
+  parts_.owner->known_adds().find(
+      turn_, call.jobs, [this, ticket](Turn& later, const Result<Found>& found) {
+        // The holder of a key may have been added in this turn, whose commit is not visible yet.
+        later.when({}, [this, ticket, body = found.map(call::to_bytes<Found>)](Turn& next) {
+          router_.close_call(ticket, body, next.visible());
+        });
+      });
+}
+
+void TransferService::serve(Ticket ticket, call::KeepIds& call) {
+  const auto kept = [this, ticket](Turn& later, const Result<void>& good) {
+    if (!good || parts_.retired)
+      return router_.close_call(ticket, fail(good ? has_retired() : good.error()));
+    router_.close_call(ticket, Bytes{}, later.after(Level::kDisk));
+  };
+  parts_.owner->known_adds().keep(turn_, pending_calls_.at(ticket).caller.node, call.ids, kept);
 }
 
 void TransferService::make_change(Ticket ticket, const call::MoveQueue& call) {

@@ -15,6 +15,8 @@ class TransferService final : public Service {
   Result<void> open(const Snapshot& store);
 
   void serve(Ticket ticket, call::FindIds& call);
+  void serve(Ticket ticket, call::FindAdds& call);
+  void serve(Ticket ticket, call::KeepIds& call);
   void make_change(Ticket ticket, const call::MoveQueue& call);
   void make_change(Ticket ticket, const call::HandOver& call);
   // Takes an add that must wait for the end of a hand-over, and returns true.
@@ -34,6 +36,7 @@ class TransferService final : public Service {
   const std::vector<NodeId>& succeeds() const { return succeeds_; }  // See NodeAdvert.
 
  private:
+  void follow_used_set();
   void left(const job::Job& job, const NodeId& to);
 
   bool holds_adds_ = false;  // For a hand-over.

@@ -28,8 +28,9 @@ struct RunningJob {
   bool limited = false;
   bool grouped = false;
   std::string group{};
-  bool lends = false;      // Its handler waits for a job that this owner does not have.
-  bool holds_key = false;  // It holds a unique key without a window, which cannot move without it.
+  bool lends = false;  // Its handler waits for a job that this owner does not have.
+  // Not 0 if the job holds a unique key without a window, which cannot move without the job.
+  std::uint32_t key_hash = 0;
 };
 
 // For how long such a job keeps its place after the last message from its consumer.

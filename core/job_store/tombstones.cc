@@ -27,7 +27,7 @@ Job id_standing(const Job& finished) {
   kept.stamp = finished.stamp;
   kept.purged = true;
   if (finished.extended->moved) kept.extended.edit().moved = true;
-  if (has_moved_away(finished))
+  if (has_moved_away(finished) || finished.purged)
     kept.extended.edit().travel = {finished.extended->travel.went_to, fingerprint(finished)};
   return kept;
 }

@@ -15,7 +15,7 @@ using ProtocolLevel = std::uint64_t;
 // The level of a member whose advert has not arrived.
 inline constexpr ProtocolLevel kUnknownLevel = 0;
 // The level of this code. Releases 0.1, 0.2 and 0.3 have the levels 1, 2 and 3.
-inline constexpr ProtocolLevel kProtocolLevel = 4;
+inline constexpr ProtocolLevel kProtocolLevel = 5;
 
 // The value of a feature is the level at which the feature came, so features share values.
 enum class Feature : std::uint8_t {
@@ -54,6 +54,9 @@ enum class Feature : std::uint8_t {
   kReplays = 4,       // An inbox delivers its kept events again.
   kLeaves = 4,        // A store serves leaves, and any node tells a leaf where the stores are.
   kNextEvents = 4,    // A subscriber reads events that refer to the previous event of their frame.
+
+  kKnownAdds =
+      5,  // An owner tells other owners about its IDs and unique keys, and keeps their IDs.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -345,6 +345,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   call::from_bytes(input, terms);
   check_items(input);
   check_fields<call::ReadParts::Page>(input);
+  check_fields<call::FindAdds::Found>(input);
   check_fields<call::FindWaits::Found>(input);
   check_fields<call::PutOutcomes::Rows>(input);
   extras(input);

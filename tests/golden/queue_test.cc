@@ -78,6 +78,10 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
   same("call_cancel_move", call::MoveQueue{kOne, "q", {}, false, call::MoveQueue::Step::kCancel});
   CHECK(to_hex(call::to_bytes(Headway{"w", kOne, 0, Headway::Move::kUndone})) ==
         to_hex(golden("headway_body")));
+  same("call_find_adds", call::FindAdds{kOne, {{kJob, "a k", false}}});
+  CHECK(to_hex(call::to_bytes(call::FindAdds::Found{{{true, 7, kJob}}})) ==
+        to_hex(golden("found_adds_body")));
+  same("call_keep_ids", call::KeepIds{kOne, {{kJob, 7}}});
   same("call_find_ids", call::FindIds{kOne, {kJob}, true});
   CHECK(to_hex(call::to_bytes(call::FindIds::Found{{0, 2}})) == to_hex(golden("found_ids_body")));
   same("call_resume_workers", call::ResumeWorkers{kOne, kTwo});
@@ -121,6 +125,10 @@ TEST_CASE("A hold and a wait have the bytes of the specification") {
   CHECK(to_hex(call::to_bytes(hold)) == to_hex(golden("hold_body")));
   const OrderWait wait{kOne, kTwo, OrderWait::Stage::kListedQueues, {"q"}};
   CHECK(to_hex(call::to_bytes(wait)) == to_hex(golden("order_wait_body")));
+  const Hold with_key{kOne, kTwo, "q", {{30, false, "", false, 7}}};
+  CHECK(to_hex(call::to_bytes(with_key)) == to_hex(golden("hold_with_key_body")));
+  const OrderWait for_group{kOne, kTwo, wait.stage, {"q"}, true, {{"q", {"k"}}}};
+  CHECK(to_hex(call::to_bytes(for_group)) == to_hex(golden("order_wait_for_group_body")));
 }
 
 TEST_CASE("Questions and verdicts have the bytes of the specification") {

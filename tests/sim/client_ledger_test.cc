@@ -3,6 +3,7 @@
 
 #include <array>
 #include <catch2/catch.hpp>
+#include <fstream>
 
 #include "core/job_store/segment.h"
 #include "core/store/keys.h"
@@ -54,10 +55,6 @@ struct ClientAdds {
     checks.acknowledged(0, tag, id_of(tag));
     return tag;
   }
-  void send(Tag tag, unsigned times) {
-    ledger.job(tag).sends = times;
-    ledger.job(tag).sent_to = {1};
-  }
   void run(Tag tag) {
     job::HeldJob held;
     held.token = {7, tag};
@@ -100,21 +97,31 @@ TEST_CASE_METHOD(ClientAdds, "a second job of a client's add is found under anot
   CHECK(breaks(Check::kClientOnce));
 }
 
-TEST_CASE_METHOD(ClientAdds, "a dissolution allows one more job for each node that got a repeat") {
-  const Tag repeated = add(0), sent_once = add(0);
-  send(repeated, 5);
-  send(sent_once, 1);
+TEST_CASE_METHOD(ClientAdds, "only a logged silence excuses a second copy of a job of the set") {
+  const Tag earlier = add(0);
   ledger.dissolution_begins();
-  store(1, repeated, id_of(repeated));
-  CHECK_FALSE(breaks(Check::kClientOnce));
-  SECTION("a third job") { store(1, repeated, id_of(repeated)); }
-  SECTION("an add that was not repeated") { store(1, sent_once, id_of(sent_once)); }
-  CHECK(breaks(Check::kClientOnce));
+  const bool is_logged = GENERATE(false, true);
+  if (is_logged) ledger.successor_given_up(1);
+  const Tag doubled = GENERATE(false, true) ? earlier : add(0);
+  ledger.job(doubled).sent_to = {0, 1};
+  store(1, doubled, id_of(doubled));
+  const bool is_excused = is_logged && doubled == earlier;
+  CHECK(breaks(Check::kClientOnce) != is_excused);
+  CHECK(ledger.exemptions().contains("silent successor") == is_excused);
+}
+
+TEST_CASE("each exemption has its sentence in the manual") {
+  std::ifstream page(HEADRACE_GUARANTEES);
+  std::string text;
+  for (std::string word; page >> word;) text += word + ' ';
+  for (const auto& [name, sentence] : kExemptions) {
+    INFO(name);
+    CHECK(text.find(sentence) != std::string::npos);
+  }
 }
 
 TEST_CASE_METHOD(ClientAdds, "a set must not store a repeated add twice before its dissolution") {
   const Tag tag = add(0);
-  send(tag, 2);
   store(0, tag, id_of(tag));
   ledger.dissolution_begins();
   CHECK_FALSE(ledger.broken(Check::kClientOnce).empty());

@@ -64,6 +64,7 @@ void print_figures(const Figures& figures) {
             << ", callbacks of events " << figures.callbacks << ", "
             << std::fixed << std::setprecision(1) << figures.seconds << " s of virtual time\n";
   for (const auto& [what, count] : figures.durable) std::cout << "  " << what << ' ' << count << '\n';
+  for (const auto& [what, count] : figures.exemptions) std::cout << "  exemption used: " << what << ' ' << count << '\n';
 }
 
 void add_to(Figures& sum, const Figures& one) {
@@ -77,6 +78,7 @@ void add_to(Figures& sum, const Figures& one) {
   sum.callbacks += one.callbacks;
   sum.seconds += one.seconds;
   for (const auto& [what, count] : one.durable) sum.durable[what] += count;
+  for (const auto& [what, count] : one.exemptions) sum.exemptions[what] += count;
 }
 
 void print_verdicts(const Report& report) {
@@ -106,6 +108,7 @@ void print_json(const Request& request, const Report& report, const Figures& sum
                     {"runs", sum.runs},     {"callbacks", sum.callbacks},
                     {"virtual_seconds", sum.seconds}, {"idle_seeds", idle_seeds}};
   if (!sum.durable.empty()) out["figures"]["durable"] = sum.durable;
+  out["exemptions"] = sum.exemptions;
   out["trace_hash"] = hex(report.hash);
   std::cout << out.dump(2) << '\n';
 }

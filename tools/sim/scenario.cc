@@ -398,6 +398,19 @@ Scenario quick_queues() {
   return s;
 }
 
+Scenario hand_overs() {
+  Scenario s = homes();
+  s.name = "hand-overs";
+  s.line = "owners hand over and stay, again and again, and the jobs of each key keep their order";
+  s.span = std::chrono::seconds{15};
+  s.keyed = 0.9;
+  s.slow = 0.4;
+  s.moves = s.owner_kills = s.power_cuts = s.cuts = 1;
+  s.departing = 0.1;
+  s.interrupted_hand_overs = 5;
+  return s;
+}
+
 Scenario homes_undone() {
   Scenario s = homes();
   s.name = "homes-undone";
@@ -496,7 +509,7 @@ const std::vector<Scenario>& scenarios() {
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
-      queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(),
+      queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(), hand_overs(),
       schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes(),
       quick_limits(), quick_queues(), standstills(), absences(), slow_links()});
   return all;

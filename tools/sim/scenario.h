@@ -47,6 +47,7 @@ struct Scenario {
   // A queue of the cluster: how often it moves, and by force; the chance of an owner to hand over or retire.
   unsigned moves = 0, forces = 0;
   double departing = 0;
+  unsigned interrupted_hand_overs = 0;
   unsigned cancelled_moves = 0, repeated_adds = 0;  // with these, too: full_disks
 
   unsigned schedules = 0;  // with these, too: full_disks and commit_crashes

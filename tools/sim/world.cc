@@ -110,6 +110,7 @@ MachinePlan World::plan_machine(MachineNumber number) {
   if (leaves_[number]) plan.leaf_key = std::to_string(random_.next()).append(32, '.').substr(0, 32);
   // An older store would give its jobs to no leaf.
   plan.is_current |= plan.is_leaf() || (plan.has_store && has_leaves());
+  plan.is_current |= scenario_.interrupted_hand_overs > 0;
   if (scenario_.is_farm) plan_for_farm(plan);
   if (plan.is_set || scenario_.is_farm || (plan.has_store && !scenario_.owners_consume)) return plan;
   // The last machine takes everything, so that no job is left without a consumer.
@@ -241,7 +242,7 @@ bool World::settled() {
   if (adds_waiting_ > 0) return false;
   for (const auto& tracked : ledger_.jobs()) {
     if (tracked.call == Ledger::AddState::kAsked) return false;
-    if (tracked.call == Ledger::AddState::kUnknown && tracked.plan.id && !scenario_.dissolves) return false;
+    if (tracked.call == Ledger::AddState::kUnknown && tracked.plan.id) return false;
   }
   for (const auto& one : machines_) {
     if (!one->idle() || (!one->up() && !gone_[one->plan().number])) return false;
@@ -359,6 +360,7 @@ Report World::report() const {
   if (workflows_) figures.durable.insert(workflows_->seen().begin(), workflows_->seen().end());
   figures.durable.insert(leaf_connections_.seen().begin(), leaf_connections_.seen().end());
   if (scenario_.is_farm) figures.durable["ms until the farm worked again"] = static_cast<std::uint64_t>(farm_resumed_after_.count());
+  figures.exemptions = ledger_.exemptions();
   figures.stalls = standstills_->seen();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();

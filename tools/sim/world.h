@@ -27,6 +27,7 @@ struct Figures {
   std::uint64_t callbacks = 0;  // of events of programs
   double seconds = 0;  // virtual
   std::map<std::string, std::uint64_t> durable;  // what became of the rows of streams, how often
+  std::map<std::string, std::uint64_t> exemptions;  // How often each was used.
   std::set<call::WaitingWork::Cause> stalls;     // that nodes have reported
 };
 
@@ -86,6 +87,8 @@ class World final {
   void cancel_move(MachineNumber asked);
   void repeat_some_add();
   void move_queue(MachineNumber asked, MachineNumber to, bool force);
+  void await_force(const std::function<bool()>& is_made);
+  void hand_over_until(MachineNumber number, const std::string& heir, MonoTime end);
   void depart(MachineNumber number, bool retire, unsigned asked);
   bool ended_at_retired(const JobId& id);
 

@@ -17,6 +17,7 @@
 #include "core/job/owner/lifecycle/place_lender.h"
 #include "core/job/owner/transfer/job_exporter.h"
 #include "core/job/owner/transfer/job_importer.h"
+#include "core/job/owner/transfer/known_adds.h"
 #include "core/job/owner/views/job_queries.h"
 #include "core/job/owner/views/queue_inspector.h"
 #include "core/job/owner/workers/consumer_monitor.h"
@@ -52,6 +53,7 @@ class JobOwner final {
   JobExporter& exporter() { return exporter_; }
   const JobExporter& exporter() const { return exporter_; }
   JobImporter& importer() { return importer_; }
+  KnownAdds& known_adds() { return known_adds_; }
   JobQueries& queries() { return queries_; }
   const JobQueries& queries() const { return queries_; }
   QueueStatistics& statistics() { return statistics_; }
@@ -125,6 +127,7 @@ class JobOwner final {
   ReachabilityMonitor reachability_{dispatcher_, active_, nodes_, lost_, config_.self};
   JobExporter exporter_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, finisher_, requeuer_};
   JobImporter importer_{storage_, queues_, waiting_, finisher_, admission_};
+  KnownAdds known_adds_{storage_, waiting_.outgoing()};
   QueueStatistics statistics_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, nodes_, health_, reachability_};
   JobQueries queries_{storage_, active_, statistics_};
 };

@@ -38,7 +38,7 @@ struct Rank {
   auto operator<=>(const Rank&) const = default;
 };
 
-// The places of a queue that jobs at another owner take: see core/engine/place_holds.h.
+// The places of a queue that jobs at another owner take: see core/engine/succession/place_holds.h.
 struct PlacesElsewhere {
   std::map<std::string, std::uint64_t, std::less<>> groups{};  // The places taken in each group.
   bool all_groups = false;                                     // No job of any group may start.

@@ -171,6 +171,8 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::PreviewReload{}, "na"},
       {call::Declare{}, ""},
       {call::HandOver{}, ""},
+      {call::FindAdds{}, ""},
+      {call::KeepIds{}, ""},
       {call::FindWaits{}, ""},
       {call::PutOutcomes{}, ""},
   };

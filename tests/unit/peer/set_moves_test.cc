@@ -228,8 +228,9 @@ TEST_CASE("A paused stream stays at its host, and does not pause the stream of t
   CHECK(w.until([&] { return w.destination(*w.set, "audit").pending == 2; }));
 }
 
-TEST_CASE("A host reports the unique key that stays with a running job") {
+TEST_CASE("A host reports the unique key that a set with an older host does not heed") {
   SetWorld w;
+  w.reopen(w.other, [](PeerConfig& config) { config.advertised_level = 4; });
   auto& worker = w.worker();
   const JobId id = w.add_at(w.host, job_with_unique_key("work", "once"));
   REQUIRE(w.until([&] { return worker.started.size() == 1; }));

@@ -68,7 +68,7 @@ void ClientLedger::finish() {
   for (const Tag tag : tags_) {
     const Ledger::Tracked& tracked = ledger_.job(tag);
     const Rows& rows = counted[tag];
-    if (rows.copies > ledger_.most_copies(tracked)) {
+    if (rows.copies > 1 && !ledger_.excuses_copies(tracked)) {
       ledger_.broken(Check::kClientOnce,
                      client_job(tag) + " is stored " + std::to_string(rows.copies) + " times");
     }

@@ -111,7 +111,9 @@ void DurableLedger::finish(MachineNumber at, const Snapshot& store) {
     const auto first = bundle.events.front();
     const bool there = story(at).taken.contains(first);
     if (bundle.parent != 0) ++seen_[there ? "outputs stored" : "outputs void"];
-    if (!there && bundle.acknowledged != kNever && !bundle.may_be_lost)
+    if (!there && bundle.acknowledged != kNever &&
+        !ledger_.excuses(stores_[at].restored ? Exemption::kRestoredBackup : Exemption::kWeakLevel,
+                         bundle.may_be_lost))
       ledger_.broken(Check::kRowsKept,
                      "event " + std::to_string(first) + " was acknowledged and is gone");
   }

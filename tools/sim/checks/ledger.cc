@@ -100,6 +100,11 @@ void Ledger::broken(Check check, const std::string& what) {
   if (told.size() < kTold) told.push_back(what);
 }
 
+bool Ledger::excuses(Exemption exemption, bool applies) {
+  if (applies) ++exemptions_[std::string(kExemptions.at(static_cast<std::size_t>(exemption)).name)];
+  return applies;
+}
+
 bool Ledger::holds_all() const {
   return std::all_of(broken_.begin(), broken_.end(), [](const auto& told) { return told.empty(); });
 }
@@ -140,7 +145,7 @@ void Ledger::added(Tag tag, const JobId& id, Level level, bool from_elsewhere) {
   MachineNumber owner = 0;
   if (row_of(id, level == Level::kDisk, &owner) == nullptr) {
     // While the answer was on its way to another machine, the owner may have lost what it may lose.
-    if (from_elsewhere && tracked.may_be_lost) return;
+    if (from_elsewhere && excuses(Exemption::kWeakLevel, tracked.may_be_lost)) return;
     return broken(Check::kBeforeCommit, named(tag) + " was acknowledged at level " +
                                             std::string(to_string(level)) + " and is not there");
   }
@@ -178,7 +183,7 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
   if (!dispatches_.emplace(item.token, Dispatch{tag, to, place}).second) {
     broken(Check::kOneOutcome, named(tag) + ": " + named(item.token) + " was given twice");
   }
-  if (is_promised(tracked)) check_limits(owner);
+  if (is_shared(tracked)) check_limits(owner, tracked);
   if (item.deliveries > limits::kDeliveries + item.attempt - 1) {
     broken(Check::kDeliveries, named(tag) + " is handed out for the " +
                                    std::to_string(item.deliveries) + "th time at attempt " +
@@ -221,7 +226,7 @@ void Ledger::ack_sent(MachineNumber owner, const wire::JobDoneAck& ack) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " is accepted and never ended");
     } else if (end->second != JobEnd::Kind::kFail && end->second != JobEnd::Kind::kHandBack && !tracked.plan.repeats) {
       tracked.ends.insert(token);
-      if (tracked.ends.size() > 1 && !tracked.may_be_lost && !may_be_doubled(tracked)) {
+      if (tracked.ends.size() > 1 && !excuses(Exemption::kWeakLevel, tracked.may_be_lost) && !excuses_copies(tracked)) {
         broken(Check::kOneOutcome, named(tracked.plan.tag) + " of level " +
                                        std::string(to_string(level)) +
                                        " has two accepted ends, the second is " + named(token));
@@ -273,6 +278,7 @@ void Ledger::process_ended(MachineNumber machine, bool power) {
     // Of a job that was never told of, the owner may be anybody.
     if (tracked.owner && *tracked.owner != machine) continue;
     tracked.disturbed |= tracked.early && !shadows_[machine]->synced().dispatched.contains(*tracked.early);
+    if (tracked.call == AddState::kNone) continue;
     const auto level = tracked.plan.level;
     if (level == Level::kMemory || (power && level == Level::kOs)) tracked.may_be_lost = true;
   }
@@ -312,7 +318,7 @@ void Ledger::reopened(MachineNumber machine) {
 void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
   const Tracked& tracked = job(tag);
   if (!info) {
-    if (!tracked.may_be_lost) missing(tracked, "in the end: " + info.error().message);
+    if (!excuses(Exemption::kWeakLevel, tracked.may_be_lost)) missing(tracked, "in the end: " + info.error().message);
     return;
   }
   if (!is_terminal(info->state)) {
@@ -324,10 +330,11 @@ void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
   const bool may_succeed = tracked.plan.end == JobEnd::Kind::kOk;
   if (ok && !may_succeed) broken(Check::kOneOutcome, named(tag) + " succeeded and never did");
   if (tracked.runs == 0 && ok) broken(Check::kOneOutcome, named(tag) + " succeeded without a run");
-  if (!exact_ || tracked.disturbed || tracked.may_be_lost || info->error == kCannotRun) return;
+  if (!exact_ || info->error == kCannotRun) return;
   // A failed attempt and a cancelled one are counted, the one that succeeds is not.
   const auto expected = info->attempt + (ok ? 1u : 0u) + tracked.plan.hand_backs();
-  if (tracked.runs != expected) {
+  if (tracked.runs != expected && !excuses(Exemption::kLostContact, tracked.disturbed) &&
+      !excuses(Exemption::kWeakLevel, tracked.may_be_lost)) {
     broken(Check::kNeedlessRuns, named(tag) + " ran " + std::to_string(tracked.runs) +
                                      " times for " + std::to_string(expected) + " attempts");
   }
@@ -338,7 +345,7 @@ void Ledger::final_rows() {
   for (std::size_t i = 0; i < shadows_.size(); ++i) {
     std::set<JobId> seen;
     for (const auto& [number, row] : shadows_[i]->written().jobs) {
-      if (!row.moved && !seen.insert(row.id).second && !may_be_doubled(row.id)) {
+      if (!row.moved && !seen.insert(row.id).second && !excuses_copies(row.id)) {
         broken(Check::kOneOutcome,
                row.id.hex() + " is stored twice on machine " + std::to_string(i));
       }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/job/consumer/job_intake.h"
+#include "tools/sim/checks/exemptions.h"
 #include "tools/sim/network.h"
 #include "tools/sim/workloads/plan.h"
 #include "tools/sim/checks/shadow.h"
@@ -88,8 +89,7 @@ class Ledger final {
     std::optional<MachineNumber> owner;
     Level added_level = Level::kMemory;
     bool may_be_lost = false;  // by the level that was asked for
-    unsigned sends = 0;  // How often a client has sent this add, and to which nodes.
-    std::set<MachineNumber> sent_to{};
+    std::set<MachineNumber> sent_to{};  // The nodes to which a client has sent this add.
     bool disturbed = false;    // was in the hands of somebody who ended or was out of touch
     unsigned runs = 0;
     unsigned lone_crashes = 0;
@@ -148,16 +148,18 @@ class Ledger final {
 
   // Jobs change their owner: ledger_travel.cc.
   struct Travel {
-    bool forced = false;
     std::uint64_t concurrency = 0;
-    bool keeps_order = false;  // The jobs of one adder and key stay in order at whichever owners.
   };
   void expect_travel(const Travel& travel) { travel_ = travel; }
-  void allow_overtaking() { travel_->keeps_order = false; }
+  // A forced move is open until all owners know of it.
+  void force_begins() { ++open_forces_; }
+  void force_ends();
+  void order_abandoned(MachineNumber machine) { order_abandoned_as_[machine] = ++moments_; }
+  void successor_given_up(MachineNumber machine) { successor_given_up_as_[machine] = ++moments_; }
   // Call this function before each attempt to dissolve the set, whose node is machine 0.
   void dissolution_begins();
-  // How many jobs one add may have created. Only a dissolution allows more than one.
-  unsigned most_copies(const Tracked& tracked) const;
+  // Whether the add has created several jobs, and an exemption covers that.
+  bool excuses_copies(const Tracked& tracked);
   std::set<NodeId> retired;
   void rows_stored(const WriteBatch& batch);
   void rows_sent(wire::Reader& in);
@@ -168,6 +170,10 @@ class Ledger final {
   void final_rows();
 
   void broken(Check check, const std::string& what);
+  // Call this only when a check would fail. Returns `applies`, and counts the use.
+  bool excuses(Exemption exemption, bool applies);
+  const std::map<std::string, std::uint64_t>& exemptions() const { return exemptions_; }
+  MonoTime disturbed_until = MonoTime::min();  // The latest end of the partitions and pauses so far.
   bool holds_all() const;
   const std::vector<std::string>& broken(Check check) const {
     return broken_[static_cast<std::size_t>(check)];
@@ -193,10 +199,11 @@ class Ledger final {
     std::optional<Incarnation> at_owner_in;
   };
   bool is_shared(const Tracked& tracked) const;
-  bool is_promised(const Tracked& tracked) const;
-  bool may_be_doubled(const Tracked& tracked) const { return most_copies(tracked) > 1; }
-  bool may_be_doubled(const JobId& id) const;
-  void check_limits(MachineNumber owner);
+  bool meets_force(const Tracked& tracked) const;
+  bool excuses_copies(const JobId& id);
+  bool excuses_overtaking(const Tracked& earlier, const Tracked& later);
+  void check_limits(MachineNumber owner, const Tracked& tracked);
+  void check_handlers(const Tracked& tracked);
   void check_shared(const Tracked& tracked);
   void check_order_of_adder(const Tracked& tracked);
   void final_places();
@@ -208,7 +215,11 @@ class Ledger final {
   std::optional<Travel> travel_;
   bool dissolution_has_begun_ = false;
   std::map<std::string, std::uint64_t> travelled_;
+  std::map<std::string, std::uint64_t> exemptions_;
   std::uint64_t moments_ = 0;
+  unsigned open_forces_ = 0;
+  std::uint64_t forces_ended_as_ = 0;
+  std::map<MachineNumber, std::uint64_t> order_abandoned_as_, successor_given_up_as_;
   std::vector<Tracked> jobs_;  // by tag
   std::vector<const Shadow*> shadows_;
   std::vector<NodeId> ids_;

@@ -9,16 +9,18 @@ void Ledger::check_company(MachineNumber machine, const job::HeldJob& held) {
   const Tag tag = tag_of(held.params);
   Tracked& tracked = job(tag);
   const auto name = "job " + std::to_string(tag);
-  const KeyAt key{is_promised(tracked) ? NodeId{} : held.from.node, tracked.plan.key};
+  const KeyAt key{is_shared(tracked) ? NodeId{} : held.from.node, tracked.plan.key};
   for (const auto& [token, other] : runs_) {
     const auto beside = name + " begins beside job " + std::to_string(other.tag);
-    if (!key.second.empty() && other.key == key && !other.stood_still)
+    if (!key.second.empty() && other.key == key &&
+        !excuses(Exemption::kPausedHandler, other.stood_still) &&
+        !excuses(Exemption::kForcedMove, meets_force(tracked) || meets_force(job(other.tag))))
       broken(Check::kOrder, beside + " of its key");
     if (other.machine == machine && (held.terms->alone || other.alone) && !other.disowned) {
       broken(Check::kProbation, beside + ", and one is to run alone");
     }
   }
-  if (travel_ && travel_->keeps_order && !key.second.empty()) check_order_of_adder(tracked);
+  if (travel_ && !key.second.empty()) check_order_of_adder(tracked);
   runs_[held.token] = {tag, machine, key, held.terms->alone};
   if (held.attempt > tracked.plan.max_attempts)
     broken(Check::kDeliveries, name + " has more attempts than it may");
@@ -26,22 +28,36 @@ void Ledger::check_company(MachineNumber machine, const job::HeldJob& held) {
       ++tracked.lone_crashes > job::QueueSpec{}.max_crashes && exact_) {
     broken(Check::kProbation, name + " crashes more often than it may");
   }
-  if (is_promised(tracked)) {
+  if (is_shared(tracked)) {
     check_shared(tracked);
-    // Handlers count, whatever their owner has on record: one that is cut off must have stopped.
-    const auto running = std::ranges::count_if(runs_, [this](const auto& run) {
-      return !run.second.stood_still && is_shared(job(run.second.tag));
-    });
-    if (static_cast<std::uint64_t>(running) > travel_->concurrency)
-      broken(Check::kLimits, name + " makes " + std::to_string(running) + " handlers run at once");
+    check_handlers(tracked);
   }
+  // A job that has changed its owner can go ahead of lower numbers.
   if (key.second.empty() || is_shared(tracked) || tracked.handed_over) return;
   // What an owner's own handlers ran ahead of its disk, they may run again after its end.
   Latest& latest = latest_[key];
-  if (held.number < latest.number && latest.at_owner_in.value_or(held.life) == held.life) {
+  if (held.number < latest.number &&
+      !excuses(Exemption::kEarlyStart, latest.at_owner_in.value_or(held.life) != held.life)) {
     broken(Check::kOrder, name + " begins after a later one of its key");
   }
   latest = {held.number, ids_[machine] == held.from.node ? std::optional(held.life) : std::nullopt};
+}
+
+// Handlers count, whatever their owner has on record: one that is cut off must have stopped.
+void Ledger::check_handlers(const Tracked& tracked) {
+  std::uint64_t running = 0, awake = 0, unforced = 0;
+  for (const auto& [token, run] : runs_) {
+    if (!is_shared(job(run.tag))) continue;
+    ++running;
+    if (!run.stood_still) ++awake;
+    if (!run.stood_still && !meets_force(job(run.tag))) ++unforced;
+  }
+  const auto most = travel_->concurrency;
+  if (running <= most || excuses(Exemption::kPausedHandler, awake <= most) ||
+      excuses(Exemption::kForcedMove, unforced <= most))
+    return;
+  broken(Check::kLimits, "job " + std::to_string(tracked.plan.tag) + " makes " +
+                             std::to_string(running) + " handlers run at once");
 }
 
 void Ledger::run_ended(const wire::Token& token, JobEnd::Kind kind) {

@@ -14,13 +14,34 @@ bool Ledger::is_shared(const Tracked& tracked) const {
   return travel_ && tracked.plan.topic != "work.b.c";
 }
 
-bool Ledger::is_promised(const Tracked& tracked) const {
-  return is_shared(tracked) && !travel_->forced;
+void Ledger::force_ends() {
+  --open_forces_;
+  forces_ended_as_ = ++moments_;
 }
 
-bool Ledger::may_be_doubled(const JobId& id) const {
+bool Ledger::meets_force(const Tracked& tracked) const {
+  return is_shared(tracked) && (open_forces_ > 0 || tracked.asked_as < forces_ended_as_);
+}
+
+bool Ledger::excuses_copies(const JobId& id) {
   return std::ranges::any_of(
-      jobs_, [&](const Tracked& tracked) { return may_be_doubled(tracked) && tracked.id == id; });
+      jobs_, [&](const Tracked& tracked) { return tracked.id == id && excuses_copies(tracked); });
+}
+
+// A warning covers the jobs that existed then, if a hand-over has separated the two jobs and the
+// node that warns has had one of them.
+bool Ledger::excuses_overtaking(const Tracked& earlier, const Tracked& later) {
+  const bool are_apart = earlier.handed_over || later.handed_over;
+  const bool is_logged = std::ranges::any_of(order_abandoned_as_, [&](const auto& warning) {
+    const auto had = [&](const Tracked& one) {
+      return std::ranges::any_of(shadows_[warning.first]->written().tags,
+                                 [&](const auto& row) { return row.second == one.plan.tag; });
+    };
+    return earlier.asked_as < warning.second && (had(earlier) || had(later));
+  });
+  return excuses(Exemption::kOrderAbandoned, are_apart && is_logged) ||
+         excuses(Exemption::kForcedMove, meets_force(earlier)) || excuses_copies(earlier) ||
+         excuses_copies(later);
 }
 
 // Until the first attempt, the set is the only owner that takes adds, and no add has two jobs.
@@ -36,14 +57,23 @@ void Ledger::dissolution_begins() {
   }
 }
 
-// A former host stores a repeated add although the set may have the job. Each node that got the add
-// has one new owner. The time of a repeat proves nothing, because the add can be delayed.
-unsigned Ledger::most_copies(const Tracked& tracked) const {
-  if (!dissolution_has_begun_) return 1;
-  return std::clamp(tracked.sends, 1U, 1 + static_cast<unsigned>(tracked.sent_to.size()));
+// Only after a dissolution can the nodes of one caller have different owners.
+bool Ledger::excuses_copies(const Tracked& tracked) {
+  std::size_t copies = 0;
+  bool was_in_set = false, is_logged = false;
+  for (MachineNumber at = 0; at < shadows_.size(); ++at) {
+    for (const auto& [number, row] : shadows_[at]->written().jobs) {
+      if (row.id != tracked.id) continue;
+      if (!row.moved) ++copies;
+      was_in_set |= at == 0;
+      is_logged |= tracked.asked_as < successor_given_up_as_[at];
+    }
+  }
+  if (!dissolution_has_begun_ || copies < 2) return false;
+  return excuses(Exemption::kRepeatElsewhere, !was_in_set && copies <= tracked.sent_to.size()) ||
+         excuses(Exemption::kSilentSuccessor, is_logged);
 }
 
-// A job gives up its order once a hand-over has put it into a transfer batch, even if that transfer batch never leaves.
 void Ledger::rows_stored(const WriteBatch& batch) {
   if (!travel_) return;
   for (const Changes changes(batch); const auto& [name, line] : changes.lines) {
@@ -68,51 +98,51 @@ void Ledger::rows_sent(wire::Reader& in) {
 }
 
 // By what is on record at all owners, as this one dispatches.
-void Ledger::check_limits(MachineNumber owner) {
+void Ledger::check_limits(MachineNumber owner, const Tracked& tracked) {
   std::set<wire::Token> places;
+  bool is_forced = meets_force(tracked);
   for (MachineNumber at = 0; at < shadows_.size(); ++at) {
     for (const auto& [number, token] : shadows_[at]->written().active) {
       const auto sent = dispatches_.find(token);
       if (sent == dispatches_.end() || !is_shared(job(sent->second.tag))) continue;
       places.insert({token.life, sent->second.place});
-      if (at != owner) broken(Check::kLimits, "two owners have jobs of one queue out");
+      is_forced |= meets_force(job(sent->second.tag));
+      if (at != owner && !excuses(Exemption::kForcedMove, is_forced))
+        broken(Check::kLimits, "two owners have jobs of one queue out");
     }
   }
-  if (places.size() > travel_->concurrency)
+  if (places.size() > travel_->concurrency && !excuses(Exemption::kForcedMove, is_forced))
     broken(Check::kLimits, "jobs are out in " + std::to_string(places.size()) + " places at once");
 }
 
-// Of a job that begins. Of two that one node took one after the other, the first runs first.
+// Of a job that begins.
 void Ledger::check_shared(const Tracked& tracked) {
   const JobPlan& plan = tracked.plan;
   for (const Tracked& other : jobs_) {
-    if (other.runs == 0 || &other == &tracked) continue;
-    const auto pair = [&] {
-      return "job " + std::to_string(plan.tag) + " begins after job " +
-             std::to_string(other.plan.tag);
-    };
-    if (!plan.unique.empty() && other.plan.unique == plan.unique && other.plan.topic == plan.topic)
-      broken(Check::kLimits, pair() + ", which has its unique key");
-    if (!plan.key.empty() && other.plan.key == plan.key && other.adder == tracked.adder &&
-        other.asked_as > tracked.added_as && !tracked.handed_over && !may_be_doubled(tracked))
-      broken(Check::kOrder, pair() + " of its key, which was added later");
+    if (other.runs == 0 || &other == &tracked || plan.unique.empty()) continue;
+    if (other.plan.unique != plan.unique || other.plan.topic != plan.topic) continue;
+    if (excuses(Exemption::kForcedMove, meets_force(tracked) || meets_force(other))) continue;
+    broken(Check::kLimits, "job " + std::to_string(plan.tag) + " begins after job " +
+                               std::to_string(other.plan.tag) + ", which has its unique key");
   }
 }
 
-// Of a job that begins, and is not yet among the runs.
+// Of a job that begins, and is not yet among the runs. The jobs of one adder and key stay in order at
+// whichever owners.
 void Ledger::check_order_of_adder(const Tracked& tracked) {
-  if (may_be_doubled(tracked)) return;  // Its two copies would count as two jobs of one adder.
   const auto is_in_line = [&](const Tracked& other) {
-    return other.plan.key == tracked.plan.key && other.adder == tracked.adder &&
-           !may_be_doubled(other);
+    return other.plan.key == tracked.plan.key && other.adder == tracked.adder;
   };
   const auto name = "job " + std::to_string(tracked.plan.tag) + " begins ";
   for (const Tracked& other : jobs_) {
-    if (is_in_line(other) && other.runs > 0 && other.asked_as > tracked.added_as)
+    if (is_in_line(other) && other.runs > 0 && other.asked_as > tracked.added_as &&
+        !excuses_overtaking(tracked, other))
       broken(Check::kOrder, name + "after the later job " + std::to_string(other.plan.tag));
   }
   for (const auto& [token, run] : runs_) {
-    if (is_in_line(job(run.tag)) && !run.stood_still)
+    const Tracked& other = job(run.tag);
+    if (is_in_line(other) && !excuses(Exemption::kPausedHandler, run.stood_still) &&
+        !excuses_overtaking(other, tracked) && !excuses_overtaking(tracked, other))
       broken(Check::kOrder, name + "beside job " + std::to_string(run.tag) + " of its adder");
   }
 }
@@ -121,7 +151,7 @@ void Ledger::final_places() {
   std::map<JobId, unsigned> places;
   for (const Shadow* shadow : shadows_) {
     for (const auto& [number, row] : shadow->written().jobs) {
-      if (!row.moved && ++places[row.id] == 2 && !may_be_doubled(row.id))
+      if (!row.moved && ++places[row.id] == 2 && !excuses_copies(row.id))
         broken(Check::kOneOutcome, row.id.hex() + " is at two owners");
     }
   }

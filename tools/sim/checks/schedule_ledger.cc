@@ -86,6 +86,16 @@ bool ScheduleLedger::was_known_elsewhere(MachineNumber at, const Time& time) con
   return false;
 }
 
+// Membership needs some time to heal after a partition or a pause.
+bool ScheduleLedger::excuses_duplicate(const Time& time) {
+  constexpr std::chrono::seconds kHealsWithin{15};
+  MonoTime first = machines_[time.plan->home]->now().mono;
+  for (const auto& [at, made] : time.made) first = std::min(first, made.at);
+  return ledger_.excuses(Exemption::kScheduleFailover,
+                         !in_touch_ && time.plan->definition.failover &&
+                             first < ledger_.disturbed_until + kHealsWithin);
+}
+
 void ScheduleLedger::made(MachineNumber at, Time& time) {
   const ScheduleDefinition& rules = time.plan->definition;
   const auto now = machines_[at]->now();
@@ -98,7 +108,7 @@ void ScheduleLedger::made(MachineNumber at, Time& time) {
   const auto& stored = machines_[at]->shadow().synced();
   if (machines_[at]->plan().is_set && stored.find(schedule::firing_id(time.plan->name, time.due)))
     broken(Check::kFiresOnce, " again");
-  if (in_touch_ && was_known_elsewhere(at, time))
+  if (was_known_elsewhere(at, time) && !excuses_duplicate(time))
     broken(Check::kFiresOnce, ", though another could have told it");
   if (sites_[at].highest < time.due) broken(Check::kFiresInTime, " before its time");
   if (time.due <= time.plan->asked) broken(Check::kFiresInTime, ", and was declared later");
@@ -112,7 +122,7 @@ void ScheduleLedger::made(MachineNumber at, Time& time) {
 
 void ScheduleLedger::begins(const job::HeldJob& job) {
   const auto found = times_.find(job.id);
-  if (!in_touch_ || found == times_.end()) return;
+  if (found == times_.end()) return;
   const Time& time = found->second;
   const auto home = time.plan->home;
   const auto held = time.made.find(home);
@@ -122,7 +132,7 @@ void ScheduleLedger::begins(const job::HeldJob& job) {
   for (const auto& [other, made] : time.made) {
     // Made in the home's absence, by one that has been there since.
     if (other != home && machines_[other]->up() && sites_[other].started < made.at &&
-        held->second.at < made.at && made.at < sites_[home].started)
+        held->second.at < made.at && made.at < sites_[home].started && !excuses_duplicate(time))
       ledger_.broken(Check::kFiresOnce, named(time) + " begins at its home, and was fired by m" +
                                             std::to_string(other));
   }

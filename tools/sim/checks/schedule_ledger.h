@@ -56,6 +56,7 @@ class ScheduleLedger final {
   };
 
   static std::string named(const Time& time);
+  bool excuses_duplicate(const Time& time);
   void made(MachineNumber at, Time& time);
   bool was_known_elsewhere(MachineNumber at, const Time& time) const;
   std::vector<JobState> jobs_for(const Time& time) const;

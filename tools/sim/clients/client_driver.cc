@@ -136,7 +136,6 @@ void ClientDriver::record_sends(wire::Reader& add) {
   const call::Any decoded = call::decode(add, call::AddJobs::kKind, skip_payload).value();
   for (const NewJob& job : std::get<call::AddJobs>(decoded).jobs) {
     Ledger::Tracked& tracked = world_.ledger.job(tag_of(job.params));
-    ++tracked.sends;
     tracked.sent_to.insert(link_->node);
   }
 }

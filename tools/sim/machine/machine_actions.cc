@@ -175,6 +175,8 @@ void Machine::act(IncarnationNeeded& action) {
 void Machine::act(Note& action) {
   if (std::string_view(action.code.name()) == "job.worker_paused") world_.ledger.worker_paused(action.text);
   if (std::string_view(action.code.name()) == "job.worker_resumed") world_.ledger.worker_resumed();
+  if (std::string_view(action.code.name()) == "job.order_abandoned") world_.ledger.order_abandoned(plan_.number);
+  if (std::string_view(action.code.name()) == "job.duplicates_possible") world_.ledger.successor_given_up(plan_.number);
   if (std::string_view(action.code.name()) == "workflow.stuck") world_.ledger.broken(Check::kNotStuck, action.text);
   if (world_.trace.written()) {
     world_.trace.detail(world_.events.now(), named() + " notes: " + action.text);

@@ -98,6 +98,10 @@ Scenario set_dissolved() {
   s.weather = {Micros{100}, Millis{3}, 0.01, Millis{80}, 0.03};
   s.span = std::chrono::seconds{12};
   s.promotions = s.moves = 1;
+  s.cuts = s.pauses = 1;
+  s.disk.stall = 0.01;
+  s.disk.failure = 0.0003;
+  s.repeated_adds = 20;
   s.jobs = 80;
   s.keyed = 0.9;
   s.slow = 0.3;

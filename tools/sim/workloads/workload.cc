@@ -171,7 +171,7 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
         if (!answer) {
           const auto code = answer.error().code;
           const bool lost = (code == Code::kNotFound || code == Code::kUnreachable) && tracked.may_be_lost;
-          if (lost || code == Code::kStore) return;
+          if (ledger_.excuses(Exemption::kWeakLevel, lost) || code == Code::kStore) return;
           if (travels() && ended_at_retired(*tracked.id)) return;
           return ledger_.broken(Check::kAnswers,
                                 "waiting for " + name + " ends with: " + answer.error().message);
@@ -189,7 +189,6 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
 
 // A program whose add ended in "nobody knows" adds it again under its id.
 void World::add_again() {
-  if (scenario_.dissolves) return;  // The IDs of its jobs end with the set.
   for (auto& tracked : ledger_.jobs()) {
     if (tracked.call != Ledger::AddState::kUnknown || !tracked.plan.id) continue;
     if (gone_[tracked.adder] || forgotten(tracked)) {

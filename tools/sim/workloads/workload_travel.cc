@@ -1,7 +1,7 @@
 // A queue of the cluster that moves, and owners that hand their jobs over or retire.
 #include <array>
 
-#include "core/job/owner/job_owner.h"
+#include "core/engine/store_parts.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
@@ -22,7 +22,7 @@ void World::prepare_travel() {
   static constexpr std::array kTypes{"unordered", "ordered", "keyed"};
   const std::uint64_t concurrency =
       random_.chance(scenario_.quick > 0 ? 0.8 : 0.5) ? 1 + random_.below(3) : 1000;
-  ledger_.expect_travel({scenario_.forces > 0, concurrency, scenario_.dissolves});
+  ledger_.expect_travel({concurrency});
   const ParamSet options{{"scope", plant_ == Plant::kForgetsScope ? "owner" : "cluster"},
                          {"topics", "work.*"},
                          {"type", kTypes.at(random_.below(kTypes.size()))},
@@ -70,6 +70,23 @@ void World::plan_setbacks() {
   }
   for (unsigned i = 0; i < scenario_.repeated_adds; ++i)
     events_.at(moment(), [this] { repeat_some_add(); });
+  for (unsigned i = 0; i < scenario_.interrupted_hand_overs; ++i) {
+    const auto from = some(0, scenario_.owners - 1);
+    const auto heir = random_.chance(0.5) ? "" : machine(some(0, scenario_.owners - 1)).id().hex();
+    const auto begins = moment();
+    const MonoTime ends = begins + Millis{random_.between(1, 3000)};
+    events_.at(begins, [=, this] { hand_over_until(from, heir, ends); });
+  }
+}
+
+void World::hand_over_until(MachineNumber number, const std::string& heir, MonoTime end) {
+  using Step = call::HandOver::Step;
+  const auto left = end - events_.now();
+  const auto step = left <= Nanos{} ? Step::kStay : left < Millis{300} ? Step::kPress : Step::kGo;
+  if (!machine(number).up()) return;
+  machine(number).request(call::HandOver{step, heir}, [](const auto&) {});
+  if (step != Step::kStay)
+    events_.after(Millis{40}, [=, this] { hand_over_until(number, heir, end); });
 }
 
 void World::cancel_move(MachineNumber asked) {
@@ -89,7 +106,9 @@ void World::repeat_some_add() {
   NewJob job = new_job(tracked.plan, {});
   job.id = tracked.id;
   at.request(call::AddJobs{true, {job}}, [this, id = *job.id](const Result<Answer>& answer) {
-    if (answer ? std::get<Added>(*answer).repeats == 1 : answer.error().code != Code::kInvalid)
+    // The answer of a set does not count the repeats.
+    if (answer ? set_ || std::get<Added>(*answer).repeats == 1
+               : answer.error().code != Code::kInvalid)
       return;
     ledger_.broken(Check::kAnswers, "the repeated add of " + id.hex() + " is not the same job");
   });
@@ -99,12 +118,36 @@ void World::move_queue(MachineNumber asked, MachineNumber to, bool force) {
   if (!machine(asked).up()) return;
   trace_.detail(events_.now(), "m" + std::to_string(asked) + " is asked to move the queue to m" +
                                    std::to_string(to) + (force ? " by force" : ""));
+  const auto is_answered = std::make_shared<bool>(false);
+  if (force) {
+    ledger_.force_begins();
+    await_force([this, asked, is_answered, life = machine(asked).incarnation()] {
+      return *is_answered || !machine(asked).up() || machine(asked).incarnation() != life;
+    });
+  }
   machine(asked).request(call::MoveQueue{{}, kSharedQueue, machine(to).id(), force},
-                         [this, asked, to](const Result<Answer>& answer) {
+                         [this, asked, to, is_answered](const Result<Answer>& answer) {
+                           *is_answered = true;
                            const auto home = headway_in(answer).value_or(Headway{}).node;
                            if (asked == to && !home.is_zero() && home != machine(to).id())
                              move_queue(ledger_.machine_of(home), to, false);
                          });
+}
+
+void World::await_force(const std::function<bool()>& is_made) {
+  std::set<std::uint64_t> versions;
+  std::set<NodeId> writers;
+  bool is_known = is_made();
+  for (MachineNumber at = 0; is_known && at < scenario_.owners; ++at) {
+    if (gone_[at]) continue;
+    is_known = machine(at).up();
+    const auto* home =
+        is_known ? machine(at).peer()->store()->settings.find("$home.shared") : nullptr;
+    versions.insert(home != nullptr ? home->stamp.counter : 0);
+    writers.insert(home != nullptr ? home->stamp.node : NodeId{});
+  }
+  if (is_known && versions.size() == 1 && writers.size() == 1) return ledger_.force_ends();
+  events_.after(Millis{500}, [this, is_made] { await_force(is_made); });
 }
 
 // Through crashes, too. Who retires does not give up.
@@ -136,10 +179,11 @@ void World::depart(MachineNumber number, bool retire, unsigned asked) {
 
 // Results stay with an owner that retires.
 bool World::ended_at_retired(const JobId& id) {
-  return std::ranges::any_of(machines_, [&](const auto& one) {
+  const bool has_ended = std::ranges::any_of(machines_, [&](const auto& one) {
     const auto* row = one->shadow().written().find(id);
     return row != nullptr && !row->moved && is_terminal(row->state) && is_retiring(*one);
   });
+  return ledger_.excuses(Exemption::kRetiredOwner, has_ended);
 }
 
 }  // namespace headrace::sim

@@ -28,16 +28,30 @@ Result<void> check_content(const NewJob& job, const JobContent& known) {
                   "this job's: give each job its own id");
 }
 
-// Fails with kInvalid unless `job` is a repeat of the stored job that has its ID.
-Result<void> check_repeat(const NewJob& job, const Job& stored) {
-  if (!stored.purged) return check_content(job, content_of(stored));
-  if (!has_moved_away(stored) ||
-      fingerprint(job.topic, job.params, job.payload.size()) == fingerprint(stored))
-    return {};
+// `known` is 0 if only the ID of the other job is left.
+Result<void> check_fingerprint(const NewJob& job, std::uint32_t known) {
+  if (known == 0 || fingerprint(job.topic, job.params, job.payload.size()) == known) return {};
   return fail(Code::kInvalid,
               "the id " + job.id->hex() +
                   " belongs to a job that has moved to another node and whose topic, "
                   "parameters or payload differ from this job's: give each job its own id");
+}
+
+// Fails with kInvalid unless `job` is a repeat of the stored job that has its ID.
+Result<void> check_repeat(const NewJob& job, const Job& stored) {
+  return stored.purged ? check_fingerprint(job, fingerprint(stored))
+                       : check_content(job, content_of(stored));
+}
+
+// Takes over the IDs that other owners have found.
+Result<void> note_repeats_elsewhere(AddRequest& add) {
+  for (const auto& [index, match] : add.inquiry->matches) {
+    if (!match.has_id || !add.jobs[index].id || !add.known.insert(index).second) continue;
+    auto same = check_fingerprint(add.jobs[index], match.fingerprint);
+    if (!same) same = add.refuse(index, same.error());
+    if (!same) return same;
+  }
+  return {};
 }
 
 // `reserved`: the room that is kept free for the jobs of other nodes.
@@ -145,7 +159,12 @@ void JobAdmission::add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_rep
 void JobAdmission::begin(Turn& turn, Pending& add) {
   HEADRACE_CHECK(!add.jobs.empty());
   choose_lookups(turn, add);
-  if (add.to_look_up.empty() && !lines_.contains(add.line)) return answer(turn, add);
+  // Schedules have the line 0. Their owners agree in another way on the job of a due time.
+  if (inquire_) add.inquiry = inquire_(add.jobs, add.may_repeat && add.line != 0);
+  if (add.inquiry)
+    add.inquiry->on_answered = [this, line = add.line](Turn& later) { advance_line(later, line); };
+  if (add.to_look_up.empty() && !add.inquiry && !lines_.contains(add.line))
+    return answer(turn, add);
   const auto waiting = std::make_shared<Pending>(std::move(add));
   lines_[waiting->line].push_back(waiting);
   if (!waiting->to_look_up.empty()) look_up(waiting);
@@ -193,11 +212,12 @@ void JobAdmission::look_up(const std::shared_ptr<Pending>& add) {
   }
 }
 
-// Answers the adds at the front of a line, up to the first one that waits for the store.
+// Answers the adds at the front of a line, up to the first one that waits for a lookup.
 void JobAdmission::advance_line(Turn& turn, std::uint64_t line) {
   for (auto at = lines_.find(line); at != lines_.end(); at = lines_.find(line)) {
     const auto add = at->second.front();
-    if (!add->to_look_up.empty()) return;
+    if (!add->to_look_up.empty() || (add->inquiry && add->inquiry->open > 0)) return;
+    if (add->inquiry && add->good) add->good = note_repeats_elsewhere(*add);
     // Its IDs may have been added while it waited.
     add->began ? end_lookups(*add) : choose_lookups(turn, *add);
     if (!add->to_look_up.empty()) return look_up(add);
@@ -260,7 +280,7 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
     if (add.known.contains(i)) {
       added.ids.push_back(*job.id);
       ++added.repeats;
-    } else if (const auto* holder = holder_of(turn, job, add)) {
+    } else if (const auto holder = holder_of(turn, add, i)) {
       added.existing.push_back(added.ids.size());
       added.ids.push_back(holder->id);
       added.level = std::max(added.level, holder->level);
@@ -340,20 +360,26 @@ Result<void> JobAdmission::find_repeats(AddRequest& add) const {
 }
 
 // A job that succeeds passes its unique key on to a job that it adds.
-const UniqueKeys::Holder* JobAdmission::holder_of(const Now& now, const NewJob& job,
-                                                  const AddRequest& add) const {
-  if (job.extras->unique.empty()) return nullptr;
+std::optional<UniqueKeys::Holder> JobAdmission::holder_of(const Now& now, const AddRequest& add,
+                                                          std::size_t index) const {
+  const NewJob& job = add.jobs[index];
+  if (job.extras->unique.empty()) return {};
   const auto* holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
-  if (holder == nullptr || waiting_.outgoing().may_have_started(*holder, *job.extras))
-    return nullptr;
-  return holder->number == add.parent && holder->until == StoreTime::max() ? nullptr : holder;
+  if (holder == nullptr && add.inquiry) {
+    if (const auto elsewhere = add.inquiry->matches[index].key_holder)
+      return UniqueKeys::Holder{.id = *elsewhere, .level = job.level};
+  }
+  if (holder == nullptr || waiting_.outgoing().may_have_started(*holder, *job.extras)) return {};
+  if (holder->number == add.parent && holder->until == StoreTime::max()) return {};
+  return *holder;
 }
 
-bool JobAdmission::is_duplicate(const Now& now, const NewJob& job, const AddRequest& add,
+bool JobAdmission::is_duplicate(const Now& now, const AddRequest& add, std::size_t index,
                                 const Demand& demand) const {
+  const NewJob& job = add.jobs[index];
   return !job.extras->unique.empty() &&
-         (holder_of(now, job, add) != nullptr ||
+         (holder_of(now, add, index) ||
           demand.keys.contains(UniqueKeys::name_of(job.topic, job.extras->unique)));
 }
 
@@ -362,8 +388,8 @@ Result<void> JobAdmission::check_room(const Now& now, AddRequest& add) {
   bool is_new = false;  // As in admit().
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
     if (add.jobs[i].step->distance == 0)
-      is_new = !add.known.contains(i) && !add.refused.contains(i) &&
-               !is_duplicate(now, add.jobs[i], add, demand);
+      is_new =
+          !add.known.contains(i) && !add.refused.contains(i) && !is_duplicate(now, add, i, demand);
     if (!is_new) continue;
     auto good = count_job(now, add.jobs[i], add, demand);
     if (good) continue;

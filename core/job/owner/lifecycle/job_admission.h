@@ -9,6 +9,7 @@
 #include <unordered_map>
 
 #include "core/call/job_calls.h"
+#include "core/call/succession_calls.h"
 #include "core/job/owner/lifecycle/job_sender.h"
 #include "core/job/owner/lifecycle/workflow_linker.h"
 #include "core/job/queues/room_claims.h"
@@ -24,6 +25,14 @@ struct Origin {
 // Called once the jobs are sure to be accepted. Returns rows to write with them, or refuses all.
 using ExtraRows = std::function<Result<WriteBatch>(Turn& turn)>;
 
+// What other owners know about the jobs of one add.
+struct Inquiry {
+  std::size_t open = 0;                                    // The number of unanswered questions.
+  std::map<std::size_t, call::FindAdds::Match> matches{};  // By the index of the job.
+  std::function<void(Turn& turn)> on_answered{};
+};
+using InquiryPtr = std::shared_ptr<Inquiry>;
+
 struct AddRequest {
   std::vector<NewJob> jobs;
   AddedBy by{};
@@ -35,6 +44,7 @@ struct AddRequest {
   std::map<std::size_t, Error> refused{};
   std::optional<WorkflowLink>
       returned_to{};  // For the workflow that the job `parent` has returned.
+  InquiryPtr inquiry{};
 
   // Fails unless the add is joined, in which case the other jobs go on.
   Result<void> refuse(std::size_t job, Error why);
@@ -75,6 +85,9 @@ class JobAdmission final {
   void check_workflows_by(std::function<Result<void>()> check) {
     check_workflows_ = std::move(check);
   }
+  // `inquire` returns null unless other owners must be asked. The answers come after it has returned.
+  using Inquire = std::function<InquiryPtr(const std::vector<NewJob>& jobs, bool about_ids)>;
+  void inquire_by(Inquire inquire) { inquire_ = std::move(inquire); }
   // Whether the batch fits into its queue, which must exist. If not, room is reserved for it.
   bool has_room_for(const Now& now, const TransferBatch& transfer);
 
@@ -98,10 +111,10 @@ class JobAdmission final {
   void answer(Turn& turn, Pending& add);
 
   Result<void> find_repeats(AddRequest& add) const;
-  const UniqueKeys::Holder* holder_of(const Now& now, const NewJob& job,
-                                      const AddRequest& add) const;
+  std::optional<UniqueKeys::Holder> holder_of(const Now& now, const AddRequest& add,
+                                              std::size_t index) const;
   Result<void> check_workflows(const AddRequest& add) const;
-  bool is_duplicate(const Now& now, const NewJob& job, const AddRequest& add,
+  bool is_duplicate(const Now& now, const AddRequest& add, std::size_t index,
                     const Demand& demand) const;
   Result<void> check_room(const Now& now, AddRequest& add);
   Result<void> count_job(const Now& now, NewJob& job, const AddRequest& add, Demand& demand);
@@ -116,6 +129,7 @@ class JobAdmission final {
   std::unordered_map<std::uint64_t, std::list<std::shared_ptr<Pending>>> lines_;
   RoomClaims claims_;
   std::optional<Error> refusal_;
+  Inquire inquire_;
   std::function<Result<void>()> check_workflows_;
 };
 

@@ -69,25 +69,30 @@ std::vector<RunningJob> JobExporter::running_jobs(const Queue& queue) const {
                     .grouped = lane.in != nullptr,
                     .group = std::string(lane.in ? lane.in->group->name : ""),
                     .lends = wait != nullptr && wait->absent,
-                    .holds_key = holds_key});
+                    .key_hash = holds_key ? hash_of_key(key->first) : 0});
   }
   std::ranges::sort(jobs, {}, &RunningJob::number);
   return jobs;
 }
 
 // A group that waits for a retry starts nothing else, so the job that started last is that job.
-bool JobExporter::has_grouped_jobs_below(const Queue& queue, std::uint64_t number) const {
+// A job that has gone ahead has a low place, and the jobs behind it may have any number.
+std::set<std::string> JobExporter::groups_with_jobs_below(const Queue& queue, std::uint64_t number,
+                                                          std::size_t most) const {
+  std::set<std::string> groups;
   std::map<std::string, std::uint64_t, std::less<>> running;
   for (const RunningJob& job : running_jobs(queue)) {
-    if (job.grouped && job.number < number) return true;
+    if (job.grouped && job.number < number) groups.insert(job.group);
     if (job.grouped) ++running[job.group];
   }
-  return std::ranges::any_of(queue.groups, [&](const auto& one) {
-    const auto& [name, group] = one;
+  for (const auto& [name, group] : queue.groups) {
+    if (groups.size() >= most) break;
     const bool awaits_retry = group.busy > (running.contains(name) ? running.at(name) : 0);
-    return (awaits_retry && group.last_started < number) ||
-           (!group.heads.empty() && group.heads.begin()->first.job < number);
-  });
+    const Place head = group.heads.empty() ? Place{number, number} : group.heads.begin()->first;
+    if ((awaits_retry && group.last_started < number) || std::min(head.place, head.job) < number)
+      groups.insert(name);
+  }
+  return groups;
 }
 
 bool JobExporter::awaits_absent_job(const Queue& queue) const {

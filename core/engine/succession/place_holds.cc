@@ -1,4 +1,4 @@
-#include "core/engine/place_holds.h"
+#include "core/engine/succession/place_holds.h"
 
 #include <algorithm>
 #include <set>
@@ -13,19 +13,11 @@ const Hold::Run* find_run(const Hold& hold, std::uint64_t job) {
   return at != hold.runs.end() && at->job == job ? &*at : nullptr;
 }
 
-void take_places(job::PlacesElsewhere& places, const Hold& hold) {
-  for (const Hold::Run& run : hold.runs) {
-    if (run.grouped) ++places.groups[run.group];
-    if (!run.lends) ++places.running;
-  }
-}
-
 }  // namespace
 
 MonoTime PlaceHolds::plan(const Now& now, const NodeId& heir, bool may_write) {
-  const std::vector<Hold> holds = where_.holds();
   auto before = std::exchange(own_, {});
-  for (const Hold& hold : holds) {
+  for (const Hold& hold : where_.holds()) {
     if (hold.holder != self_) continue;
     const Name name{hold.queue, hold.at};
     const auto known = before.find(name);
@@ -34,43 +26,8 @@ MonoTime PlaceHolds::plan(const Now& now, const NodeId& heir, bool may_write) {
     own.hold = hold;
     if (may_write) review(own, heir);
   }
-  const MonoTime next = apply(now, holds, may_write);
-  return own_.empty() ? next : std::min<MonoTime>(next, now.mono + kReviewHoldsEvery);
+  return own_.empty() ? kNever : now.mono + kReviewHoldsEvery;
 }
-
-// --- The holds of other nodes.
-
-MonoTime PlaceHolds::apply(const Now& now, const std::vector<Hold>& holds, bool may_write) {
-  MonoTime next = kNever;
-  std::map<std::string, job::PlacesElsewhere> taken;
-  for (const auto& [queue, node] : waits_.held_queues())
-    taken[queue] = {.all_groups = true, .node = node};
-  const auto before = std::exchange(lapses_at_, {});
-  for (const Hold& hold : holds) {
-    const job::QueueSpec* queue = owner_.queues().find(hold.queue);
-    if (hold.holder == self_ || where_.successor(hold.at) != self_ || queue == nullptr) continue;
-    if (!where_.is_there(hold.holder)) {
-      const Name name{hold.queue, hold.holder};
-      const MonoTime lapses = lapses_at_[name] =
-          before.contains(name) ? before.at(name) : now.mono + job::place_is_kept_for(queue->lease);
-      if (now.mono >= lapses) {
-        if (may_write) static_cast<void>(where_.set_hold({hold.holder, hold.at, hold.queue}));
-        continue;
-      }
-      next = std::min(next, lapses);
-    }
-    taken[hold.queue].node = where_.name_of(hold.holder);
-    take_places(taken[hold.queue], hold);
-  }
-  for (const auto& [name, queue] : owner_.queues().all()) {
-    const auto places = taken.find(name);
-    owner_.exporter().set_places_elsewhere(
-        queue, places != taken.end() ? places->second : job::PlacesElsewhere{});
-  }
-  return next;
-}
-
-// --- This node's holds.
 
 bool PlaceHolds::write(Own& own, Hold hold) {
   if (hold == own.hold) return true;
@@ -101,9 +58,11 @@ bool PlaceHolds::cover(const Now& now, const job::Queue& queue, const NodeId& at
   Hold hold = known != own_.end() ? known->second.hold : Hold{self_, at, queue.spec.name};
   const auto held = hold.runs.size();
   for (const job::RunningJob& run : owner_.exporter().running_jobs(queue)) {
-    if (!run.limited || find_run(hold, run.number) != nullptr) continue;
+    if (find_run(hold, run.number) != nullptr) continue;
+    if (!run.limited && (run.key_hash == 0 || queue.spec.cluster || !where_.knows_adds(at)))
+      continue;
     hold.runs.insert(std::ranges::lower_bound(hold.runs, run.number, {}, &Hold::Run::job),
-                     {run.number, run.grouped, run.group, run.lends});
+                     {run.number, run.grouped, run.group, run.lends, run.key_hash});
   }
   if (hold.runs.empty()) return true;
   Own& own = own_[name];

@@ -1,0 +1,132 @@
+#include "core/engine/succession/add_inquiries.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kReviewInquiriesEvery{200};
+
+void close_question(Turn& turn, job::Inquiry& inquiry) {
+  if (--inquiry.open == 0) inquiry.on_answered(turn);
+}
+
+}  // namespace
+
+void AddInquiries::open(const Now& now) {
+  for (const NodeId& owner : where_.asked_owners())
+    sources_[owner].asked_until = now.mono + job::kIdKept;
+}
+
+// If the record cannot be written, the duty lasts until this node stops.
+void AddInquiries::begin(const Now& now, const NodeId& owner) {
+  sources_[owner].asked_until = now.mono + job::kIdKept;
+  static_cast<void>(where_.set_asked(owner, true));
+}
+
+bool AddInquiries::can_answer(const NodeId& owner) const {
+  return owner != self_ && !where_.is_retired(owner) && !where_.is_retired(self_) &&
+         where_.knows_adds(owner);
+}
+
+job::InquiryPtr AddInquiries::inquire(const std::vector<NewJob>& jobs, bool about_ids) {
+  if (sources_.empty() && !places_.has_keys()) return nullptr;
+  const auto inquiry = std::make_shared<job::Inquiry>();
+  for (std::size_t i = 0; i < jobs.size(); ++i) {
+    const JobExtras& extras = *jobs[i].extras;
+    const call::FindAdds::Question question{
+        about_ids ? jobs[i].id : std::nullopt,
+        extras.unique.empty() ? "" : job::UniqueKeys::name_of(jobs[i].topic, extras.unique),
+        extras.unique_until == UniqueUntil::kStarted};
+    if (jobs[i].step->distance > 0 || (!question.id && question.key.empty())) continue;
+    std::set<NodeId> owners = places_.holders_of(question.key);
+    for (const auto& [owner, source] : sources_) {
+      if (source.asked_until != MonoTime::min()) owners.insert(owner);
+    }
+    for (const NodeId& owner : owners) sources_[owner].waiting.push_back({inquiry, i, question});
+    inquiry->open += owners.size();
+    if (!owners.empty() && !question.key.empty() && !question.until_started)
+      by_key_.emplace(question.key, std::pair(inquiry, i));
+  }
+  if (inquiry->open == 0) return nullptr;
+  review_at_ = {};
+  return inquiry;
+}
+
+// The other owner may have answered before the job has arrived there.
+void AddInquiries::on_moved_away(const job::Job& job) {
+  if (job.extras->unique.empty()) return;
+  auto [at, end] = by_key_.equal_range(job::UniqueKeys::name_of(job.topic, job.extras->unique));
+  for (; at != end; ++at) {
+    if (const auto inquiry = at->second.first.lock())
+      inquiry->matches[at->second.second].key_holder = job.id;
+  }
+}
+
+void AddInquiries::advance(Turn& turn, bool may_write) {
+  if (sources_.empty() && by_key_.empty()) return void(review_at_ = kNever);
+  if (review_at_ != kNever && turn.mono < review_at_) return;
+  review_at_ = turn.mono + kReviewInquiriesEvery;
+  for (auto& [owner, source] : sources_) {
+    const NodeId asked = where_.successor(owner);
+    review(turn, asked, source);
+    const bool is_over = turn.mono >= source.asked_until || asked == self_;
+    if (is_over && may_write && where_.set_asked(owner, false))
+      source.asked_until = MonoTime::min();
+  }
+  std::erase_if(sources_, [](const auto& one) {
+    const Source& source = one.second;
+    return source.asked_until == MonoTime::min() && source.waiting.empty() && !source.is_asked;
+  });
+  if (turn.mono < prune_at_) return;
+  prune_at_ = turn.mono + kReviewInquiriesEvery;
+  std::erase_if(by_key_, [](const auto& one) { return one.second.first.expired(); });
+}
+
+void AddInquiries::review(Turn& turn, const NodeId& owner, Source& source) {
+  const bool is_able = can_answer(owner), is_there = where_.is_there(owner);
+  const bool has_work = !source.waiting.empty() || !source.sent.empty();
+  if (is_able && (!is_there || has_work))
+    source.silent_since = std::min(source.silent_since, turn.mono);
+  const bool is_overdue = source.silent_since != kNever &&
+                          turn.mono >= source.silent_since + job::place_is_kept_for(job::kLease);
+  if (is_able && is_overdue && has_work && !std::exchange(source.is_given_up, true)) {
+    turn.note(LogCode::warning("job.duplicates_possible"),
+              "an add may now duplicate the ID or the unique key of a job at node " +
+                  where_.name_of(owner) + ", because that node has been silent for over a lease");
+  }
+  if (!is_able || is_overdue) {
+    for (const Item& item : std::exchange(source.sent, {})) close_question(turn, *item.inquiry);
+    for (const Item& item : std::exchange(source.waiting, {})) close_question(turn, *item.inquiry);
+  }
+  // A question without jobs finds out whether a silent owner answers again.
+  if (!is_able || !is_there || source.silent_since == kNever || turn.mono < source.retry_at) return;
+  if (std::exchange(source.is_asked, true)) return;
+  call::FindAdds call{owner};
+  for (; !source.waiting.empty() && call.jobs.size() < call::FindAdds::kMostJobs;
+       source.waiting.pop_front())
+    call.jobs.push_back(source.sent.emplace_back(std::move(source.waiting.front())).question);
+  ask_(std::move(call), [this, &source](Turn& later, const Result<Bytes>& answer) {
+    on_answer(later, source, answer);
+  });
+}
+
+void AddInquiries::on_answer(Turn& turn, Source& source, const Result<Bytes>& answer) {
+  source.is_asked = false;
+  const auto sent = std::exchange(source.sent, {});
+  call::FindAdds::Found found;
+  if (!answer || !call::from_bytes(*answer, found) || found.matches.size() < sent.size()) {
+    source.waiting.insert(source.waiting.begin(), sent.begin(), sent.end());
+    source.retry_at = turn.mono + kReviewInquiriesEvery;
+    return;
+  }
+  source.silent_since = kNever;
+  source.is_given_up = false;
+  review_at_ = {};
+  for (std::size_t i = 0; i < sent.size(); ++i) {
+    const auto& match = found.matches[i];
+    auto& known = sent[i].inquiry->matches[sent[i].job];
+    if (match.has_id || (match.key_holder && !known.has_id)) known = match;
+    close_question(turn, *sent[i].inquiry);
+  }
+}
+
+}  // namespace headrace

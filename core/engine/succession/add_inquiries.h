@@ -1,0 +1,68 @@
+// AddInquiries: asks another owner about the ID and the unique key of a new job, while the jobs of a
+// replica set are at two owners.
+//
+// - A set that is being dissolved, and each store that has used the set, ask the set's successor.
+//   A shared record carries this duty across a restart. The duty ends after kIdKept.
+// - A set asks a new host about the keys of the jobs that still run at that host (place_holds.h).
+//
+// A copy of a key would be released too late, and an add after the job's end would be dropped as a
+// duplicate. An answer is always right, because it describes a moment during the add.
+//
+// If an owner is silent for 1.1 leases, the adds go on with a warning. Owned by JobTransfer. One
+// thread. The references must outlive this object.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+
+#include "core/engine/succession/id_hand_over.h"
+#include "core/engine/succession/remote_places.h"
+
+namespace headrace {
+
+class AddInquiries final {
+ public:
+  AddInquiries(NodeId self, PlacementTable& where, const RemotePlaces& places, AskOwner ask)
+      : self_(self), where_(where), places_(places), ask_(std::move(ask)) {}
+
+  void open(const Now& now);
+  // From now on, adds ask `owner` or its successor.
+  void begin(const Now& now, const NodeId& owner);
+  // Implements job::JobAdmission::Inquire.
+  job::InquiryPtr inquire(const std::vector<NewJob>& jobs, bool about_ids);
+  // Call before a job releases its unique key because another owner has accepted the job.
+  void on_moved_away(const job::Job& job);
+  // Call in each turn, before the owner dispatches.
+  void advance(Turn& turn, bool may_write);
+  MonoTime next_timer() const { return review_at_; }
+
+ private:
+  struct Item {
+    job::InquiryPtr inquiry;
+    std::size_t job = 0;
+    call::FindAdds::Question question;
+  };
+  struct Source {
+    MonoTime asked_until = MonoTime::min();  // Afterwards, only a hold causes questions.
+    std::deque<Item> waiting{};
+    std::vector<Item> sent{};
+    bool is_asked = false, is_given_up = false;
+    MonoTime silent_since = kNever, retry_at{};
+  };
+
+  bool can_answer(const NodeId& owner) const;
+  void review(Turn& turn, const NodeId& owner, Source& source);
+  void on_answer(Turn& turn, Source& source, const Result<Bytes>& answer);
+
+  const NodeId self_;
+  PlacementTable& where_;
+  const RemotePlaces& places_;
+  const AskOwner ask_;
+  std::map<NodeId, Source> sources_;  // An entry stays while its question is open.
+  // The new jobs that have a unique key and are not admitted yet, by that key.
+  std::multimap<std::string, std::pair<std::weak_ptr<job::Inquiry>, std::size_t>> by_key_;
+  MonoTime review_at_ = kNever, prune_at_{};
+};
+
+}  // namespace headrace

@@ -1,0 +1,64 @@
+// IdHandOver: gives the successor of a retiring store the IDs of the store's finished jobs, so that
+// a repeated add runs no job again. An unfinished job takes its own ID along.
+//
+// One pass follows the job numbers, and waits at each unfinished job. Sending an ID twice does no
+// harm, so nothing is stored about the pass. Owned by JobTransfer. One thread.
+#pragma once
+
+#include "core/call/calls.h"
+#include "core/job/owner/job_owner.h"
+
+namespace headrace {
+
+// Calls another owner. `then` gets the body of the answer, or the error.
+using AskOwner =
+    std::function<void(call::Any call, std::function<void(Turn&, const Result<Bytes>&)> then)>;
+
+class IdHandOver final {
+ public:
+  IdHandOver(job::JobOwner& owner, AskOwner ask) : owner_(owner), ask_(std::move(ask)) {}
+
+  // Call at each step of the hand-over. Returns true while the successor has all IDs.
+  bool advance(Turn& turn, const NodeId& successor) {
+    if (!pass_ || pass_->successor != successor) pass_ = std::make_shared<Pass>(Pass{successor});
+    if (pass_->next >= owner_.next_number()) return true;
+    if (std::exchange(pass_->is_busy, true)) return false;
+    owner_.known_adds().list(
+        turn, pass_->next, successor, [this, pass = pass_](Turn& later, Result<Page> page) {
+          if (!page) return void(pass->is_busy = false);
+          // A crash must not undo a job whose ID the successor has.
+          later.when(later.visible(), [this, pass, page](Turn&) { send(pass, *page); });
+        });
+    return false;
+  }
+  void reset() { pass_.reset(); }
+  // Whether the pass is working through a long history.
+  bool is_behind() const { return pass_ && pass_->is_behind; }
+  std::uint64_t full_pages() const { return pass_ ? pass_->full_pages : 0; }
+
+ private:
+  using Page = job::KnownAdds::Page;
+  struct Pass {
+    NodeId successor{};
+    std::uint64_t next = 0, full_pages = 0;
+    bool is_busy = false, is_behind = false;
+  };
+
+  void send(const std::shared_ptr<Pass>& pass, const Page& page) {
+    pass->is_behind = page.has_more;
+    const auto end = [pass, next = page.next](bool is_stored) {
+      pass->is_busy = false;
+      if (is_stored) pass->next = next;
+      if (is_stored && pass->is_behind) ++pass->full_pages;
+    };
+    if (page.ids.empty()) return end(true);
+    ask_(call::KeepIds{pass->successor, page.ids},
+         [end](Turn&, const Result<Bytes>& answer) { end(answer.has_value()); });
+  }
+
+  job::JobOwner& owner_;
+  const AskOwner ask_;
+  std::shared_ptr<Pass> pass_;  // A late answer changes only the pass that has asked.
+};
+
+}  // namespace headrace

@@ -1,0 +1,239 @@
+#include "core/engine/succession/order_waits.h"
+
+#include <algorithm>
+
+namespace headrace {
+namespace {
+
+constexpr Millis kReviewWaitsEvery{200};
+constexpr Millis kNextBatchWithin{500};
+constexpr Millis kDeadlockAfter{
+    2'000};  // A shorter circle of waits can consist of outdated records.
+
+bool wait_for_one_group(const OrderWait& one, const OrderWait& other) {
+  return std::ranges::any_of(one.queues, [&](const std::string& queue) {
+    if (std::ranges::count(other.queues, queue) == 0) return false;
+    const auto first = one.groups_of(queue), second = other.groups_of(queue);
+    return !first || !second || std::ranges::find_first_of(*first, *second) != first->end();
+  });
+}
+
+}  // namespace
+
+// --- Beginning a wait.
+
+Result<void> OrderWaits::begin(const NodeId& owner, Stage stage) {
+  if (is_obsolete(self_, where_.successor(owner))) return {};
+  return where_.set_wait({self_, owner, stage});
+}
+
+void OrderWaits::begin_or_warn(Turn& turn, const NodeId& owner) {
+  if (const auto begun = begin(owner, Stage::kAllQueues); !begun)
+    warn_of_overtaking(turn, "the wait cannot be recorded: " + begun.error().message);
+}
+
+// Jobs that go ahead at `to` would pass the jobs that an earlier hand-over has taken there.
+bool OrderWaits::may_cross(const job::QueueSpec& queue, const NodeId& to) const {
+  return awaits(to, queue) && std::ranges::any_of(where_.waits(), [&](const OrderWait& wait) {
+           return where_.successor(wait.at) == to && where_.successor(wait.owner) == self_ &&
+                  wait.covers(queue);
+         });
+}
+
+bool OrderWaits::prepare_sending(Turn& turn, const job::QueueSpec& queue, const NodeId& to) {
+  const bool is_first = prepared_.emplace(to, queue.name).second;
+  const auto go_on_with_warning = [&](const std::string& why) {
+    if (is_first) warn_of_overtaking(turn, why);
+    return true;
+  };
+  if (is_obsolete(self_, to)) return go_on_with_warning("a node before release 0.4 takes part");
+  if (is_first && may_cross(queue, to))
+    warn_of_overtaking(turn, "this node and node " + where_.name_of(to) + " wait for each other");
+  prepared_at_[to] = turn.mono;
+  OrderWait wait = where_.find_wait(self_, to).value_or(
+      OrderWait{.at = self_, .owner = to, .only_listed = true});
+  wait.only_listed |= std::exchange(wait.stage, Stage::kSending) == Stage::kListedQueues;
+  wait.groups.clear();
+  if (!wait.covers(queue)) wait.queues.push_back(queue.name);
+  if (const auto set = where_.set_wait(wait); !set)
+    return go_on_with_warning("the wait cannot be recorded: " + set.error().message);
+  return settings_.share_with(turn.mono, to, where_.version_of(wait));
+}
+
+// --- Questions.
+
+std::optional<OrderWaits::Stage> OrderWaits::stage(const NodeId& at, const NodeId& owner) const {
+  const auto watch = watches_.find({at, owner});
+  return watch != watches_.end() ? std::optional(watch->second.stage) : std::nullopt;
+}
+
+bool OrderWaits::is_awaited_by_other_than(const NodeId& node) const {
+  return std::ranges::any_of(watches_, [&](const auto& one) {
+    const NodeId at = where_.successor(one.first.first);
+    return at != self_ && at != node;
+  });
+}
+
+// A store may begin to wait for its set in the middle of the set's hand-over. The later batches
+// must not go ahead of the earlier ones.
+bool OrderWaits::awaits(const NodeId& sender, const job::QueueSpec& queue) const {
+  return std::ranges::any_of(own_, [&](const OrderWait& wait) {
+    return where_.successor(wait.owner) == sender && wait.covers(queue) &&
+           (wait.only_listed || !where_.is_set(sender));
+  });
+}
+
+NodeId OrderWaits::overtaken(const job::Queue& queue, const NodeId& to) const {
+  const auto is_here = [&](const std::string& group) { return queue.groups.contains(group); };
+  for (const OrderWait& wait : own_) {
+    const NodeId owner = where_.successor(wait.owner);
+    if (owner == to || !wait.covers(queue.spec)) continue;
+    const auto groups = wait.groups_of(queue.spec.name);
+    if (!groups || std::ranges::any_of(*groups, is_here)) return owner;
+  }
+  return {};
+}
+
+NodeId OrderWaits::precedes(const NodeId& heir) const {
+  for (const auto& [nodes, watch] : watches_) {
+    if (nodes.first != self_) continue;
+    const bool sends_back = watch.stage != Stage::kSending && where_.used_by(heir) == self_;
+    if (nodes.second != heir || sends_back) return nodes.second;
+  }
+  return {};
+}
+
+// Both IDs are results of successor(). A node of release 0.3 would never end a wait.
+bool OrderWaits::is_obsolete(const NodeId& at, const NodeId& owner) const {
+  return at == owner || where_.is_retired(at) || where_.is_retired(owner) ||
+         !where_.takes_whole_stores(at) || !where_.takes_whole_stores(owner);
+}
+
+// A record that cannot be written now is written at a later review.
+MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
+  auto before = std::exchange(watches_, {});
+  own_.clear();
+  std::vector<OrderWait> of_others;
+  for (OrderWait& wait : where_.waits()) {
+    const NodeId at = where_.successor(wait.at), owner = where_.successor(wait.owner);
+    if (at != self_ && owner != self_) continue;
+    if (is_obsolete(at, owner)) {
+      const bool has_waited = at == self_ && before.contains({wait.at, wait.owner});
+      if (has_waited && owner != self_ && !where_.is_retired(self_)) {
+        warn_of_overtaking(turn, "node " + where_.name_of(owner) +
+                                     " was forgotten, or a node of release 0.3 takes part");
+      }
+      if (conditions.may_write) static_cast<void>(where_.end_wait(wait));
+      continue;
+    }
+    Watch& watch = watches_[{wait.at, wait.owner}] = std::move(before[{wait.at, wait.owner}]);
+    watch.stage = wait.stage;
+    if (at == self_) {
+      review_own(turn, std::move(wait), watch, conditions);
+    } else if (wait.stage != Stage::kSending && conditions.may_write && !conditions.dissolves) {
+      of_others.push_back(std::move(wait));
+    }
+  }
+  for (const OrderWait& wait : of_others) release(turn, wait, watches_.at({wait.at, wait.owner}));
+  return own_.empty() && of_others.empty() ? kNever : turn.mono + kReviewWaitsEvery;
+}
+
+// --- The waits of this node.
+
+void OrderWaits::review_own(Turn& turn, OrderWait wait, Watch& watch,
+                            const Conditions& conditions) {
+  if (const auto why = why_hopeless(turn, wait, watch, conditions.used_owner); !why.empty()) {
+    if (!std::exchange(watch.has_warned, true)) warn_of_overtaking(turn, why);
+    if (conditions.may_write) static_cast<void>(where_.end_wait(wait));
+    return;
+  }
+  const auto prepared = prepared_at_.find(wait.owner);
+  const bool sends_soon = prepared != prepared_at_.end() && owner_.counts().unfinished > 0 &&
+                          turn.mono < prepared->second + kNextBatchWithin;
+  if (wait.stage == Stage::kSending && conditions.may_write && !conditions.dissolves &&
+      !sends_soon && !conditions.is_sending_to(wait.owner)) {
+    watch.stage = wait.stage = Stage::kAllQueues;
+    static_cast<void>(where_.set_wait(wait));
+  }
+  own_.push_back(std::move(wait));
+}
+
+// Returns "" if waiting can keep the order.
+std::string OrderWaits::why_hopeless(const Now& now, const OrderWait& wait, Watch& watch,
+                                     const NodeId& used_owner) const {
+  const NodeId owner = where_.successor(wait.owner);
+  if (!used_owner.is_zero() && where_.successor(used_owner) != owner)
+    return "this node now stores its jobs at " + where_.name_of(used_owner);
+  for (const std::string& name : wait.queues) {
+    const job::QueueSpec* queue = owner_.queues().find(name);
+    if (queue != nullptr && queue->cluster && where_.home(name).node == self_)
+      return "queue " + name + " has moved here before the jobs that this node has handed over";
+  }
+  // Each circle has a node whose ID is lower than the next node's, and that node gives way.
+  const bool gives_way = self_ < owner && is_circular(wait);
+  watch.circular_since = gives_way ? std::min(watch.circular_since, now.mono) : kNever;
+  if (gives_way && now.mono >= watch.circular_since + kDeadlockAfter)
+    return "this node and node " + where_.name_of(owner) + " would wait for each other";
+  return "";
+}
+
+bool OrderWaits::is_circular(const OrderWait& wait) const {
+  if (wait.stage != Stage::kListedQueues) return false;
+  auto waits = where_.waits();
+  std::erase_if(waits, [&](const OrderWait& other) {
+    return other.stage != Stage::kListedQueues || !wait_for_one_group(wait, other);
+  });
+  std::set<NodeId> reached{where_.successor(wait.owner)};
+  for (std::size_t known = 0; std::exchange(known, reached.size()) != reached.size();) {
+    for (const OrderWait& other : waits) {
+      if (reached.contains(where_.successor(other.at)))
+        reached.insert(where_.successor(other.owner));
+    }
+  }
+  return reached.contains(self_);
+}
+
+// --- The waits of other nodes.
+
+// Returns the groups with unfinished jobs that the wait covers, or nothing if all groups must wait.
+std::optional<OrderWait::Names> OrderWaits::open_groups(const OrderWait& wait,
+                                                        const job::Queue& queue,
+                                                        const Bounds& below) const {
+  const std::string& name = queue.spec.name;
+  auto groups = owner_.exporter().groups_with_jobs_below(
+      queue, below.contains(name) ? below.at(name) : opened_at_, OrderWait::kMostGroups + 1);
+  for (const OrderWait& onward : own_) {
+    if (where_.successor(onward.owner) == where_.successor(wait.at) || !onward.covers(queue.spec))
+      continue;
+    const auto away = onward.groups_of(name);
+    if (!away) return wait.groups_of(name);
+    groups.insert(away->begin(), away->end());
+  }
+  return OrderWait::Names(groups.begin(), groups.end());
+}
+
+void OrderWaits::release(Turn& turn, const OrderWait& wait, Watch& watch) {
+  const Bounds& below = watch.below && wait.stage == Stage::kListedQueues
+                            ? *watch.below
+                            : watch.below.emplace(arrived_below_);
+  OrderWait rest{wait.at, wait.owner, Stage::kListedQueues, {}, wait.only_listed};
+  std::size_t room = OrderWait::kMostGroups;
+  for (const auto& [name, spec] : owner_.queues().all()) {
+    if (!wait.covers(spec)) continue;
+    const job::Queue& queue = owner_.queue(spec);
+    auto groups = open_groups(wait, queue, below);
+    if (groups && groups->empty()) continue;
+    if (owner_.exporter().awaits_absent_job(queue)) {
+      if (!std::exchange(watch.has_warned, true))
+        warn_of_overtaking(turn, "a job of queue " + name + " waits for a job at another node");
+      continue;
+    }
+    rest.queues.push_back(name);
+    if (!groups || groups->size() > room) continue;
+    room -= groups->size();
+    rest.groups.push_back({name, std::move(*groups)});
+  }
+  static_cast<void>(rest.queues.empty() ? where_.end_wait(rest) : where_.set_wait(rest));
+}
+
+}  // namespace headrace

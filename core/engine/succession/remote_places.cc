@@ -1,0 +1,86 @@
+#include "core/engine/succession/remote_places.h"
+
+#include <algorithm>
+
+namespace headrace {
+
+void warn_of_overtaking(Turn& turn, const std::string& why) {
+  turn.note(LogCode::warning("job.order_abandoned"),
+            "later jobs of a key may now overtake earlier jobs at another node, because " + why);
+}
+
+// A record that cannot be removed now is removed by a later plan.
+MonoTime RemotePlaces::plan(Turn& turn, const std::vector<OrderWait>& waits, bool may_write) {
+  next_ = kNever;
+  absent_before_ = std::exchange(absent_, {});
+  keys_.clear();
+  for (const OrderWait& wait : waits) {
+    if (!apply(turn, wait) && may_write) static_cast<void>(where_.end_wait(wait));
+  }
+  for (const Hold& hold : where_.holds()) {
+    if (hold.holder == self_ || where_.successor(hold.at) != self_) continue;
+    if (!apply(turn, hold) && may_write)
+      static_cast<void>(where_.set_hold({hold.holder, hold.at, hold.queue}));
+  }
+  for (const auto& [name, queue] : owner_.queues().all())
+    owner_.exporter().set_places_elsewhere(queue, taken_[name]);
+  taken_.clear();
+  return next_;
+}
+
+// Returns null if the node has been offline for too long to take places of the queue.
+job::PlacesElsewhere* RemotePlaces::places_for(Turn& turn, const NodeId& node,
+                                               const job::QueueSpec& queue) {
+  if (!where_.is_there(node)) {
+    absent_.insert(absent_before_.extract(node));
+    Absence& absence = absent_.try_emplace(node, Absence{turn.mono}).first->second;
+    const MonoTime lapses = absence.since + job::place_is_kept_for(queue.lease);
+    if (turn.mono >= lapses) {
+      if (absence.lapsed_queues.insert(queue.name).second) {
+        warn_of_overtaking(turn, "node " + where_.name_of(node) +
+                                     " has been offline for longer than the lease of queue " +
+                                     queue.name);
+      }
+      return nullptr;
+    }
+    next_ = std::min(next_, lapses);
+  }
+  taken_[queue.name].node = where_.name_of(node);
+  return &taken_[queue.name];
+}
+
+// Both functions return false if the record has lapsed.
+bool RemotePlaces::apply(Turn& turn, const Hold& hold) {
+  const job::QueueSpec* queue = owner_.queues().find(hold.queue);
+  if (queue == nullptr) return true;  // The queue's record may still arrive.
+  job::PlacesElsewhere* places = places_for(turn, hold.holder, *queue);
+  if (places == nullptr) return false;
+  for (const Hold::Run& run : hold.runs) {
+    if (run.grouped) ++places->groups[run.group];
+    if (!run.lends && queue->concurrency != job::kNoLimit) ++places->running;
+    if (run.key_hash != 0) keys_[run.key_hash].insert(hold.holder);
+  }
+  return true;
+}
+
+bool RemotePlaces::apply(Turn& turn, const OrderWait& wait) {
+  bool holds = false;
+  for (const auto& [name, queue] : owner_.queues().all()) {
+    if (!wait.covers(queue)) continue;
+    job::PlacesElsewhere* places = places_for(turn, where_.successor(wait.owner), queue);
+    if (places == nullptr) continue;
+    holds = true;
+    const auto groups = wait.groups_of(name);
+    places->all_groups |= !groups;
+    for (const auto& group : groups.value_or(OrderWait::Names{}))
+      places->groups[group] = job::kNoLimit / 2;
+  }
+  return holds;
+}
+
+std::set<NodeId> RemotePlaces::holders_of(const std::string& key) const {
+  const auto at = key.empty() ? keys_.end() : keys_.find(job::hash_of_key(key));
+  return at != keys_.end() ? at->second : std::set<NodeId>{};
+}
+
+}  // namespace headrace

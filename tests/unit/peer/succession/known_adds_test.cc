@@ -1,0 +1,120 @@
+// IDs, unique keys and queues stay known while a replica set is created or dissolved.
+#include "tests/unit/peer/set_world.h"
+
+namespace headrace {
+namespace {
+
+NewJob job_under_id(std::uint64_t number) {
+  NewJob job = new_job();
+  job.id = JobId::from_halves(5, number);
+  return job;
+}
+
+NewJob singular_job() {
+  NewJob job = new_job();
+  job.extras.edit().unique = "once";
+  return job;
+}
+
+// The set has finished job 1, and its successor `host` has the unfinished job 2.
+struct DissolvedSet : SetWorld {
+  DissolvedSet() {
+    start();
+    add_at(other, job_under_id(1));
+    add_at(other, job_under_id(2));
+    auto& runner = worker();
+    run(runner, 1);
+    runner.cut = true;
+    advance(Millis{40'000});
+    REQUIRE(dissolve_until([] { return false; }));
+    advance(Millis{1000});
+  }
+};
+
+TEST_CASE_METHOD(DissolvedSet, "Each former host knows the IDs of the set's jobs") {
+  TestPeer& at = GENERATE(false, true) ? host : other;
+  if (GENERATE(false, true)) start_again(at);
+  NewJob job = job_under_id(GENERATE(1U, 2U));
+  CHECK(call_at(at, call::AddJobs{true, {job}}).value().repeats == 1);
+  job.topic = "different";
+  const auto different = call_at(at, call::AddJobs{true, {job}});
+  REQUIRE(!different);
+  CHECK(different.error().code == Code::kInvalid);
+  add_at(at, job_under_id(3));
+  CHECK(unfinished(host) + unfinished(other) == 2);
+}
+
+TEST_CASE_METHOD(DissolvedSet, "A repeat waits for a silent successor for one lease") {
+  host.cut = true;
+  const auto repeat = begin(other, call::AddJobs{true, {job_under_id(1)}});
+  advance(Millis{20'000});
+  REQUIRE(!other.answers.contains(repeat));
+  const bool stays_away = host.cut = GENERATE(false, true);
+  advance(Millis{20'000});
+  CHECK(other.answers.at(repeat).has_value());
+  CHECK(unfinished(other) == (stays_away ? 1U : 0U));
+  CHECK(std::ranges::any_of(other.notes, [](const std::string& note) {
+          return note.find("may now duplicate") != std::string::npos;
+        }) == stays_away);
+}
+
+TEST_CASE_METHOD(DissolvedSet, "A former host stops asking the successor after ten minutes") {
+  advance(job::kIdKept);
+  start_again(other);
+  host.cut = true;
+  const auto call = begin(other, call::AddJobs{true, {job_under_id(3)}});
+  advance(Millis{100});
+  CHECK(other.answers.contains(call));
+}
+
+TEST_CASE("A retiring node gives its successor more IDs than one call holds") {
+  TravelWorld w;
+  std::vector<NewJob> jobs;
+  while (jobs.size() < limits::kParcelJobs + 500) {
+    jobs.push_back(job_under_id(jobs.size()));
+    jobs.back().extras.edit().expires_in = Millis{1};
+  }
+  w.call_at(w.owner, call::AddJobs{true, jobs}).value();
+  REQUIRE(w.until([&] { return w.unfinished(w.owner) == 0; }));
+  const call::HandOver retire{call::HandOver::Step::kGo, {}, true};
+  REQUIRE(w.until([&] { return w.headway(w.owner, retire)->awaited.empty(); }));
+  CHECK(w.call_at(w.other, call::AddJobs{true, jobs}).value().repeats == jobs.size());
+}
+
+TEST_CASE("A job holds its unique key at the set for exactly as long as it runs at another owner") {
+  SetWorld w;
+  const bool dissolves = GENERATE(false, true);
+  if (dissolves) w.start();
+  const JobId holder = w.add_at(w.host, singular_job());
+  if (dissolves) REQUIRE(!w.dissolve_until([&] { return w.unfinished(*w.set) == 0; }));
+  auto& worker = w.worker();
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  if (!dissolves) w.create();
+  CHECK(w.add_at(w.host, singular_job()) == holder);
+  w.fail_over();
+  CHECK(w.add_at(w.other, singular_job()) == holder);
+  w.finish(worker, 0);
+  CHECK(w.add_at(w.other, singular_job()) != holder);
+}
+
+TEST_CASE("A store that lacks the cluster settings does not deny a queue") {
+  SetWorld w;
+  w.TravelWorld::set({{"topics", "mail"}}, "outgoing");
+  w.advance(Millis{1000});
+  w.loses = [](BytesView message) { return message.find("$queue.") != BytesView::npos; };
+  const bool is_set = GENERATE(false, true);
+  if (is_set) w.create();
+  TestPeer& at = is_set ? w.other : w.add(3, true);
+  NewJob job = new_job();
+  job.extras.edit().queue = "outgoing";
+  const auto add = w.begin(at, call::AddJobs{false, {job}});
+  w.advance(Millis{is_set ? 15'000 : 3000});
+  CHECK(!at.answers.contains(add));
+  w.loses = {};
+  CHECK(w.ids_of(at, {add}).size() == 1);
+  job.extras.edit().queue = "absent";
+  CHECK(!w.call_at(at, call::AddJobs{false, {job}}));
+}
+
+}  // namespace
+}  // namespace headrace

@@ -1,0 +1,56 @@
+// The exemptions: all cases in which the simulator accepts a result that one of its checks forbids.
+//
+// Each exemption is a limit that docs/guarantees.md states. A check asks for an exemption only when
+// the check would fail, and only for work that the limit can affect. A run reports how often it has
+// used each exemption.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+namespace headrace::sim {
+
+enum class Exemption : std::uint8_t {
+  kWeakLevel,
+  kLostContact,
+  kPausedHandler,
+  kEarlyStart,
+  kForcedMove,
+  kOrderAbandoned,
+  kRepeatElsewhere,
+  kSilentSuccessor,
+  kRetiredOwner,
+  kScheduleFailover,
+  kRestoredBackup,
+};
+
+struct ExemptionText {
+  std::string_view name;
+  std::string_view sentence;  // As in docs/guarantees.md, which a test checks.
+};
+
+// In the order of the enumeration.
+inline constexpr auto kExemptions = std::to_array<ExemptionText>({
+    {"weak level", "A failure that a write's level does not cover can undo the write."},
+    {"lost contact", "A running job can start a second time, and only one result counts."},
+    {"paused handler",
+     "A handler that is paused or ignores `stopping` can overlap with the next run."},
+    {"early start",
+     "After a crash, the last jobs of a key can run again in their order if their handler is in "
+     "the owner's process."},
+    {"forced move",
+     "A forced move gives these up for the jobs that are added before all owners know of the "
+     "move."},
+    {"order abandoned",
+     "Whenever a node stops waiting early, the log has the warning `job.order_abandoned`."},
+    {"repeat at another owner", "A repeat at another owner can create a second job."},
+    {"silent successor",
+     "If that owner is silent for 33 s, the add is accepted with the warning "
+     "`job.duplicates_possible`."},
+    {"retired owner", "The results of finished jobs end with an owner that retires."},
+    {"schedule failover", "Both sides can fire a schedule that has `failover`."},
+    {"restored backup", "Events published since the backup and not yet delivered are lost too."},
+});
+
+}  // namespace headrace::sim
