@@ -1,8 +1,11 @@
 #include "nodes/zones/zones.h"
 
+#include <fcntl.h>
 #include <pthread.h>
+#include <sys/stat.h>
 
 #include <cstdlib>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -137,11 +140,41 @@ std::optional<std::string> zone_name_in(std::filesystem::path path) {
   return {};
 }
 
-std::optional<std::string> configured_zone_name() {
-  constexpr std::string_view kLocalTime = "/etc/localtime";
+constexpr std::string_view kLocalTime = "/etc/localtime";
+
+// A zone's name, or the path of a zone file.
+std::string_view zone_setting() {
   const char* variable = std::getenv("TZ");
   std::string_view given = variable != nullptr ? variable : kLocalTime;
   if (given.starts_with(':')) given.remove_prefix(1);
+  return given;
+}
+
+// Compares one time on each day of the coming year.
+bool has_local_offsets(const calendar::Zone& zone) {
+  ::tzset();
+  auto time = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  for (int day = 0; day <= 366; ++day, time += std::chrono::days{1}) {
+    const std::time_t seconds = time.time_since_epoch().count();
+    std::tm local{};
+    ::localtime_r(&seconds, &local);
+    if (local.tm_gmtoff != zone.period_at(time).offset.count()) return false;
+  }
+  return true;
+}
+
+// A mount or a copy follows a link, and so replaces the database's own file. That file then agrees
+// with the C library, although other machines have different rules under its name.
+bool is_zone_of_file(const calendar::Zone& zone, const std::string& path) {
+  if (zone.name().ends_with("UTC")) return has_local_offsets(*calendar::utc());
+  struct statx file {};
+  const bool is_mounted = ::statx(AT_FDCWD, path.c_str(), 0, 0, &file) == 0 &&
+                          (file.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+  return !(is_mounted && zone_name_in(path)) && has_local_offsets(zone);
+}
+
+std::optional<std::string> configured_zone_name() {
+  const std::string_view given = zone_setting();
   if (!given.starts_with('/')) return std::string(given == "UTC0" ? "UTC" : given);
   if (auto name = zone_name_in(given)) return name;
   if (given != kLocalTime) return std::string(given);
@@ -171,6 +204,12 @@ Result<std::string> local_zone_name() {
                                     "Europe/Berlin");
   }
   if (!zone) return fail(Code::kInvalid, "this machine's time zone: " + zone.error().message);
+  if (const std::string path(zone_setting());
+      path.starts_with('/') && !is_zone_of_file(**zone, path)) {
+    return fail(Code::kInvalid, "this machine's time zone is named " + shown(*name) +
+                                    ", but another zone file was mounted or copied to " +
+                                    printable(path) + ": set TZ, for example to Europe/Berlin");
+  }
   return std::string((*zone)->name());
 }
 

@@ -14,7 +14,8 @@ namespace headrace::runtime {
 Result<calendar::ZonePtr> find_zone(std::string_view name);
 
 // The name of this machine's zone, spelled as in find_zone(). It comes from $TZ, /etc/localtime or
-// /etc/timezone, in this order, and is UTC without them. kInvalid if the zone has no IANA name.
+// /etc/timezone, in this order, and is UTC without them. kInvalid if the zone has no IANA name,
+// or if the name of a zone file does not match the offsets that the C library reports.
 Result<std::string> local_zone_name();
 
 // Like find_zone(), but also accepts "local" for the zone of this machine.
