@@ -7,6 +7,7 @@ import json
 import os
 import shutil
 import sys
+import unicodedata
 
 import pytest
 from commands import complaint
@@ -60,6 +61,11 @@ def test_a_protected_authority_signs_nothing_without_its_passphrase(protected):
     assert listed(protected) == before and not (protected / "b.cred").exists()
     with Daemon("--data", "data", "--credential", "a.cred", **inside(protected)) as node:
         run("revoke", "--resend", "--node", node.endpoint, **options)
+
+
+def test_a_passphrase_may_have_decomposed_accents_and_a_space_at_its_end(protected):
+    file = secret_file(protected, unicodedata.normalize("NFD", PASSPHRASE) + " \n")
+    run("keygen", "b", "--passphrase-file", file, **inside(protected))
 
 
 @pytest.mark.ci

@@ -123,8 +123,15 @@ std::filesystem::path authority_folder_of(const Options& options) {
 Result<trust::Key> unlock_seed(const Options& options, const AuthorityFile& file) {
   const auto source = options.text_or_empty("passphrase-file");
   if (!file.seed) {
-    return read_passphrase(source).and_then(
-        [&](const std::string& passphrase) { return decrypt_seed(file, passphrase); });
+    const auto passphrase = read_passphrase(source);
+    if (!passphrase) return fail(passphrase.error());
+    // The key derives from the exact bytes that were first given, as in release 0.4.
+    Result<trust::Key> seed;
+    for (const std::string& spelling : spellings_of(*passphrase)) {
+      seed = decrypt_seed(file, spelling);
+      if (seed || seed.error().code != Code::kForbidden) break;
+    }
+    return seed;
   }
   if (!source.empty())
     print_warning(

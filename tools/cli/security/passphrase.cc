@@ -2,11 +2,14 @@
 
 #include <fcntl.h>
 #include <termios.h>
+#include <uninorm.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <csignal>
+#include <cstdlib>
+#include <memory>
 
 #include "core/base/utf8.h"
 #include "headrace/limits/daemon.h"
@@ -81,7 +84,29 @@ Result<std::string> passphrase_in_file(const std::string& file) {
   return database::read_secret_file(file);
 }
 
+std::string in_normal_form(uninorm_t form, const std::string& text) {
+  std::size_t size = 0;
+  const std::unique_ptr<std::uint8_t, void (*)(void*)> normal(
+      u8_normalize(form, reinterpret_cast<const std::uint8_t*>(text.data()), text.size(), nullptr,
+                   &size),
+      std::free);
+  return normal ? std::string(normal.get(), normal.get() + size) : text;
+}
+
 }  // namespace
+
+std::vector<std::string> spellings_of(const std::string& passphrase) {
+  std::string bare = passphrase.substr(0, passphrase.find_last_not_of(" \t") + 1);
+  bare.erase(0, bare.find_first_not_of(" \t"));
+  std::vector<std::string> all;
+  for (const std::string& text : {passphrase, bare, bare + ' '}) {
+    for (const std::string& one :
+         {text, in_normal_form(UNINORM_NFC, text), in_normal_form(UNINORM_NFD, text)}) {
+      if (std::ranges::count(all, one) == 0) all.push_back(one);
+    }
+  }
+  return all;
+}
 
 Result<std::string> read_passphrase(const std::string& file) {
   if (file.empty()) return ask_passphrase("Passphrase of the authority: ", "passphrase-file");

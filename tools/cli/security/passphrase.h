@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "headrace/error.h"
 
@@ -12,5 +13,9 @@ namespace headrace::cli {
 Result<std::string> read_passphrase(const std::string& file);
 // Asks twice on the terminal, and refuses a short passphrase. `option` is the flag for `file`.
 Result<std::string> read_new_passphrase(const std::string& file, const std::string& option);
+
+// The passphrase itself, and then the other texts that look the same: with composed or decomposed
+// accents, without spaces at the ends, and with one space at the end.
+std::vector<std::string> spellings_of(const std::string& passphrase);
 
 }  // namespace headrace::cli
