@@ -202,3 +202,21 @@ def test_pair_keeps_the_rights_of_the_credential_that_it_replaces(tmp_path, lost
     (after,) = listed(second)
     assert rights(after) == RIGHTS and after["authority"] != before["authority"]
     assert authority(second, "trust", new["key"])["authorities"] == [new["key"], new["previous"]]
+
+
+@pytest.mark.parametrize("old_credential", ["missing", "unverifiable"])
+def test_a_replacement_with_unknown_rights_needs_a_role(tmp_path, old_credential):
+    first, second = tmp_path / "first", tmp_path / "second"
+    run("keygen", "head", **inside(first))
+    if old_credential == "unverifiable":
+        with Invitation(tmp_path / "third", "--name", "hall", *LIMITED) as invitation:
+            invitation.join(second)
+    authority(first, "replace")
+    assert "--role" in complaint("keygen", "typo", "--replace", code=1, **inside(first))
+    with Invitation(first) as invitation:
+        for name in "hall", "head":  # The name of an administrator gives no rights either.
+            assert "--role" in invitation.join(second, "--name", name, "--replace", code=1).stderr
+        invitation.kill()
+    with Invitation(first, *LIMITED) as invitation:
+        invitation.join(second, "--name", "hall", "--replace")
+    assert [rights(key) for key in listed(second)] == [RIGHTS]

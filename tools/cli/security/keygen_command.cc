@@ -25,6 +25,9 @@ Result<trust::Credential> issue_credential(const Options& options, trust::Certif
   if (!folder) return fail(folder.error());
   const auto* earlier = replaces ? &replaced->credential->certificate
                                  : folder->newest(certificate.name, folder->file().previous());
+  if (earlier == nullptr && options.has("replace") && folder->file().previous() &&
+      !options.has("role"))
+    return fail(unknown_rights("keygen"));
   if (earlier != nullptr) inherit_rights(options, *earlier, certificate);
   auto credential = folder->issue(*signer, certificate);
   if (credential) tell_needed_release(certificate, credential->second_authority.has_value());

@@ -51,6 +51,13 @@ Result<trust::Certificate> requested_certificate(const Options& options, std::st
   return certificate;
 }
 
+Error unknown_rights(const std::string& command) {
+  return {Code::kForbidden,
+          "cannot verify the credential to be replaced, so its role is unknown; on the machine "
+          "with the authority, run \"headrace " +
+              command + "\" again with --role, and with --topic and --cluster if they apply"};
+}
+
 void inherit_rights(const Options& options, const trust::Certificate& earlier,
                     trust::Certificate& wanted) {
   if (!options.has("role")) wanted.role = earlier.role;

@@ -15,6 +15,9 @@ void declare_rights(Options& options);
 // The certificate, without a key, that those options ask for. kInvalid.
 Result<trust::Certificate> requested_certificate(const Options& options, std::string name);
 
+// The refusal of a replacement that would get the default role, because its earlier role is unknown.
+Error unknown_rights(const std::string& command);
+
 // A credential that replaces `earlier` gets the same limits, unless the options give others.
 void inherit_rights(const Options& options, const trust::Certificate& earlier,
                     trust::Certificate& wanted);

@@ -20,6 +20,8 @@ namespace {
 
 constexpr std::uint16_t kPairingPort = 7419;
 constexpr std::chrono::seconds kCodeLifetime{600};
+// A request has this in place of a certificate if --replace finds no credential.
+constexpr const char* kMissingCertificate = "?";
 
 // Like any address, but an IPv6 address needs brackets only with a port.
 Result<transport::Endpoint> pairing_endpoint(std::string text, std::uint64_t default_port) {
@@ -76,9 +78,14 @@ Result<PairingMessage> grant_certificate(const Options& options, const trust::Au
   }
   const trust::Credential trusted{.authority = folder->public_key(),
                                   .second_authority = folder->file().previous()};
+  const auto* earlier = folder->newest(certificate.name, trusted.second_authority);
+  // A name that the new machine has chosen proves nothing.
+  const bool has_rights = options.has("role") || (earlier != nullptr && options.has("name"));
   if (const auto replaced = trusted.open(request.certificate)) {
     inherit_rights(options, *replaced, certificate);
-  } else if (const auto* earlier = folder->newest(certificate.name, trusted.second_authority)) {
+  } else if (!request.certificate.empty() && !has_rights) {
+    return fail(unknown_rights("pair"));
+  } else if (earlier != nullptr) {
     inherit_rights(options, *earlier, certificate);
   }
   auto signed_certificate = folder->certify(signer, certificate);
@@ -212,7 +219,8 @@ int join_cluster(const Options& options, const std::vector<std::string>& words,
   const auto replaced =
       replaces ? runtime::find_credential(path->native()) : runtime::FoundCredential{};
   if (!replaced) return failure(replaced.error());
-  const auto earlier = replaces ? replaced->credential->signed_certificate : Bytes();
+  Bytes earlier = options.has("replace") ? kMissingCertificate : "";
+  if (replaces) earlier = replaced->credential->signed_certificate;
   const auto credential =
       join_by_code(*code, *at, name, earlier, [&](const trust::Credential& granted) {
         return write_credential(*path, granted, options.has("replace"));
@@ -246,7 +254,8 @@ int run_pair(const Arguments& arguments) {
       "Let the code expire after this time, at most 10m.");
   add("replace",
       "On the new machine, replace its credential, which stays valid. The new credential keeps the "
-      "role, the topics and the cluster, unless the machine that shows the code gives others.");
+      "role, the topics and the cluster, unless the machine that shows the code gives others. "
+      "That machine must give --role if it cannot verify the old credential.");
   declare_rights(options);
   declare_authority(options, true);
   options.example("headrace pair --protect");
