@@ -31,8 +31,9 @@ struct ChangeSchedule {
   WallTime time{};  // For kRun, `$due`. Otherwise the answering node sets the time of arrival.
   bool repeat = false;
   std::uint64_t handler = 0;  // For kSet, goes into the advert of the caller's own node. Not sent.
-  bool changes_advert = false;  // The call has changed what this node declares. Not sent.
-  NodeId to{};                  // The new home node of kMove.
+  bool changes_advert = false;         // The call has changed what this node declares. Not sent.
+  NodeId to{};                         // The new home node of kMove.
+  std::string credential{}, tenant{};  // Of the caller. The answering node sets both. Not sent.
 
   Action action() const {
     const bool declares = how == How::kPrune || by.kind == DeclaredBy::kFile;

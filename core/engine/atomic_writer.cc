@@ -57,7 +57,9 @@ void AtomicWriter::fire(schedule::FiringOutput made, bool look_up, const Port::B
       return Port::Run{{one.ids.front(), false, one.existed(0)}, one.repeats > 0};
     }));
   };
-  owner_.admission().add(turn_, {std::move(*made.job)}, look_up, admitted, of_schedules_, mark);
+  job::Origin from = of_schedules_;
+  if (!made.credential.empty()) from.adder = from.adder.with(made.credential, made.tenant);
+  owner_.admission().add(turn_, {std::move(*made.job)}, look_up, admitted, from, mark);
 }
 
 Result<Port::Run> AtomicWriter::fire_event(BytesView event, const Port::Beside& mark) {

@@ -27,7 +27,8 @@ class AtomicWriter final {
   using Done = std::function<void(Result<Committed> committed, Level level)>;
 
   // The arguments must outlive the writer. From now on, the events that a handler publishes with
-  // its result are stored with the job's outcome. The jobs of schedules record `credential`.
+  // its result are stored with the job's outcome. A schedule that has no credential gives
+  // `credential` to its jobs.
   AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay, std::string_view credential);
 
   // Stores a transaction. `level` applies only if it has no jobs. `done` is called now, or in a

@@ -50,7 +50,8 @@ Result<void> JobService::open(const Snapshot& store, job::QueueTablePtr queues) 
     using Credential = job::JobOutcomes::Credential;
     if (node == node_.config.id) return Credential{node_.config.credential};
     const IdentityPtr identity = router_.node_identities().find(node);
-    return Credential{std::string(credential_of(identity)), std::string(holder_of(identity))};
+    return Credential{std::string(credential_of(identity)), std::string(holder_of(identity)),
+                      !tenant_of(identity).empty()};
   });
   return parts_.owner->open(turn_, store);
 }

@@ -214,6 +214,9 @@ void ScheduleService::change_schedule(Ticket ticket, call::ChangeSchedule& call)
     if (auto allowed = limit_to_topics(*identity, call); !allowed)
       return router_.close_call(ticket, fail(allowed.error()));
   }
+  const job::AddedBy caller = adder_of(pending_calls_.at(ticket).caller);
+  call.credential = caller.names->credential;
+  call.tenant = caller.names->tenant;
   pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
   parts_.scheduler->change(turn_, call, parts_.room,
                            [this, ticket](Result<ScheduleAnswer> answer, const After& after) {

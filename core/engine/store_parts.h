@@ -55,7 +55,7 @@ class Service {
                                             ? node_.config.credential
                                             : credential_of(caller.identity);
     return job::AddedBy{caller.node, caller.kind == Caller::Kind::kClient}.with(
-        credential, tenant_of(caller.identity));
+        credential, tenant_of(caller.identity), !tenant_of(caller.identity).empty());
   }
   job::Origin origin_of(const Caller& caller) const {
     return {adder_of(caller), std::hash<BytesView>{}(caller.client) ^ caller.node.low()};

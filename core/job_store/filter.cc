@@ -72,6 +72,10 @@ bool Filter::takes_contents(const Job& job, const ViewContext& from) const {
       !(job.in_workflow() && job.root() == workflow_))
     return false;
   const AdderNames& adder = *job.adder.names;
+  // A tenant cannot join a workflow by using its tag.
+  if (workflow_ && job.root() != workflow_ &&
+      (!adder.tenant.empty() || job.extended->id_from_tenant))
+    return false;
   if (!given_.credential.empty() && adder.credential != given_.credential) return false;
   if ((!given_.tenant.empty() || query_.without_tenant) && adder.tenant != given_.tenant)
     return false;

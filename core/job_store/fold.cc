@@ -62,7 +62,9 @@ class Folder final {
   }
 
   void forget_id(const Standing& job, const JobId& id) {
-    if (!job.extended->moved) return folded_.batch.erase(keys::job_id(id));
+    // In these two cases, the row may belong to a job that has arrived since.
+    if (!job.extended->moved && !job.extended->id_from_tenant)
+      return folded_.batch.erase(keys::job_id(id));
     if (reader_.number_of(id) == job.number) folded_.moved_ids.push_back(id);
   }
 

@@ -21,6 +21,7 @@ void tell_extended(JobInfo& info, const Job& job, const ViewContext& from) {
   info.by_client = job.adder.client;
   info.credential = job.adder.names->credential;
   info.tenant = job.adder.names->tenant;
+  info.id_from_tenant = job.extended->id_from_tenant;
   info.payload_bytes = job.payload_bytes;
   info.expires = job.extended->expires;
   info.crashes = job.extended->crashes;

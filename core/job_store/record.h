@@ -98,6 +98,7 @@ struct ExtendedState {
   std::string worker{}, host{};  // For a job that failed, the names of its last node and host.
   // Replaces the priority in the job's contents, which cannot be rewritten.
   std::optional<std::uint8_t> priority{};
+  bool id_from_tenant = false;  // See JobInfo::id_from_tenant.
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -123,12 +124,14 @@ struct ExtendedState {
     if (was_tried) f.numbers(tried, limits::kTriedWorkers, UINT64_MAX);
     f.later_if(kill_at.has_value(), [&] { f.time(kill_at); });
     call::later_priority(f, priority);
+    f.later(id_from_tenant, false);
   }
 };
 
 // See JobInfo::credential and JobInfo::tenant.
 struct AdderNames {
   std::string credential{}, tenant{};
+  bool is_tenant = false;  // A tenant itself makes this add. Not stored.
 };
 
 struct AddedBy {
@@ -136,10 +139,10 @@ struct AddedBy {
   bool client = false;
   Rare<AdderNames> names{};
 
-  AddedBy with(std::string_view credential, std::string_view tenant) const {
+  AddedBy with(std::string_view credential, std::string_view tenant, bool is_tenant = false) const {
     AddedBy by{node, client};
     if (!credential.empty() || !tenant.empty())
-      by.names.edit() = {std::string(credential), std::string(tenant)};
+      by.names.edit() = {std::string(credential), std::string(tenant), is_tenant};
     return by;
   }
 };

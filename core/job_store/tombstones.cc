@@ -27,7 +27,8 @@ Job id_standing(const Job& finished) {
   kept.stamp = finished.stamp;
   kept.purged = true;
   if (finished.extended->moved) kept.extended.edit().moved = true;
-  if (has_moved_away(finished))
+  if (finished.extended->id_from_tenant) kept.extended.edit().id_from_tenant = true;
+  if (has_moved_away(finished) || finished.extended->id_from_tenant)
     kept.extended.edit().travel = {finished.extended->travel.went_to, fingerprint(finished)};
   return kept;
 }

@@ -28,11 +28,12 @@ bool is_known_when_repeated(const call::Any& call) {
 }
 
 // The owner needs a limited identity to authorize the call, and any other credential to record it
-// in new jobs. A retry adds jobs too.
+// in new jobs. A retry and a schedule add jobs too.
 bool needs_identity(const IdentityPtr& identity, const call::Any& call, ProtocolLevel owner) {
   if (is_limited(identity)) return true;
   return !credential_of(identity).empty() && !is_known_to_lack(owner, Feature::kJobCredentials) &&
-         (call::adds(call) || std::holds_alternative<call::ChangeJobs>(call));
+         (call::adds(call) || std::holds_alternative<call::ChangeJobs>(call) ||
+          std::holds_alternative<call::ChangeSchedule>(call));
 }
 
 }  // namespace
@@ -254,9 +255,8 @@ void CallRouter::ask_again(Ticket ticket) {
   const bool has_answered = call.advanced_at != MonoTime::min();
   if (guessed && !comes && !has_answered && ++call.asked >= kAskInSearch) {
     call.searched->insert(call.to);
-    return seek_on(ticket,
-                   {Code::kNotFound, "no reachable owner has job " + job_of(*call.question).hex() +
-                                         "; node " + call.to.hex() + " does not answer"});
+    call.silent.insert(call.to);
+    return seek_on(ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
   }
   if (!may_repeat(call)) return pending_calls_.ask_at(ticket, turn_.mono + Receipts::kAskAgain);
   if (!comes || call.put_off++ >= kPutOff) return ask_owner(ticket);
@@ -293,6 +293,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   Error error = reply.code == 0 ? Error{} : error_of(reply, node_.owners.name_of(from));
   if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
     call->searched->insert(from);
+    call->silent.erase(from);
     take_hint(*call, reply.body.inlined);
     return seek_on(reply.call, error);
   }

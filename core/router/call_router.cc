@@ -247,6 +247,12 @@ void CallRouter::admit(Ticket ticket, call::Any& call) {
 }
 
 void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& after) {
+  const auto* job = answer ? std::get_if<JobInfo>(&*answer) : nullptr;
+  if (job == nullptr || !job->id_from_tenant || !weigh_claim(ticket, *job, after))
+    answer_call(ticket, std::move(answer), after);
+}
+
+void CallRouter::answer_call(Ticket ticket, Result<Answer> answer, const After& after) {
   const auto call = pending_calls_.close(ticket);
   if (!call) return;
   if (call->part_of != 0) {
@@ -318,7 +324,7 @@ void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const Af
     text = body.error().message.substr(0, limits::kErrorBytes);
     reply.message = text;
     if (body.error().code == Code::kNotFound && caller.kind == Caller::Kind::kNode)
-      hint = call::to_bytes(LookupHint::of(node_));
+      hint = call::to_bytes(LookupHint::of(node_, owners()));
     reply.body.inlined = hint;
   } else if (body->size() > limits::kChunkBytes) {
     reply.body.blob = turn_.next_blob();

@@ -104,6 +104,7 @@ class CallRouter final {
   Result<void> may_call(const Caller& caller, const call::Any& call) const;
   void admit(Ticket ticket, call::Any& call);
   bool has_room_for_adds() const;
+  void answer_call(Ticket ticket, Result<Answer> answer, const After& after);
   void reply(const Caller& caller, const Result<Bytes>& body, const After& after = {});
   void overdue(Ticket ticket);
   std::string wait_cause(const PendingCalls::Entry& call) const;
@@ -158,6 +159,8 @@ class CallRouter final {
   void note_that_jobs_travel();
   std::vector<OwnerInfo> owners_to_search(const PendingCalls::Entry& call) const;
   void seek_on(Ticket ticket, const Error& not_found);
+  bool weigh_claim(Ticket ticket, const JobInfo& job, const After& after);
+  void seek_claims(Ticket ticket, const JobInfo& job, const After& after);
 
   static constexpr Millis kAskAgain{1000};
   static constexpr Millis kAskNextRelay{250};

@@ -16,10 +16,16 @@ struct LookupHint {
 
   bool jobs_travel = false;
   std::vector<NodeId> owners{};  // The online owners that came online last, without the sender.
+  // A node without a store cannot know these owners. The second list includes forgotten owners.
+  std::vector<NodeId> offline{}, retired{};
 
-  static LookupHint of(const NodeContext& node);
+  static LookupHint of(const NodeContext& node, const std::vector<OwnerInfo>& all);
 
-  void fields(auto& f) { f.flag(jobs_travel).ids(owners, kOwners); }
+  void fields(auto& f) {
+    f.flag(jobs_travel).ids(owners, kOwners);
+    f.later_if(!offline.empty() || !retired.empty(),
+               [&] { f.ids(offline, kOwners).ids(retired, kOwners); });
+  }
 };
 
 // The job that a GetJob or a WaitJob asks for.

@@ -70,18 +70,23 @@ class PendingCalls final {
     std::unique_ptr<Relays> relays{};
     // Set during a search for a job at all owners. These owners do not have the job.
     std::optional<std::set<NodeId>> searched{};
-    std::set<NodeId> denied{};  // The owners that were searched in earlier rounds.
-    std::set<NodeId> listed{};  // All owners that were on the list of this search at any time.
-    NodeId asked_of{};          // The node to which the call was last sent.
-    NodeId went_to{};           // The job has moved here, according to its last owner.
-    std::set<NodeId> unmet{};   // Owners that a LookupHint calls online, but this node does not.
-    MonoTime met_by = kNever;   // The wait for those owners ends at this time.
-    bool seeks_anew = false;    // The search starts again at `ask_at`.
-    MonoTime ask_at = kNever;   // The time of the next repeat.
-    unsigned asked = 0;         // How often `to` has been asked in a search.
-    bool repeated = false;      // The call was sent again, so an earlier copy may have been served.
-    unsigned put_off = 0;       // The repeats that were postponed while a large answer arrived.
-    Receipts::Stamp sent{};     // Of the last copy, and that copy's lane.
+    std::set<NodeId> silent{};  // The owners that count as searched, but have not answered.
+    std::set<NodeId> offline{}, retired{};  // The owners that a LookupHint has called so.
+    // Set in a search for other jobs with the ID of a tenant's job: the job with the best claim.
+    std::shared_ptr<JobInfo> claimant{};
+    bool awaits_claims = false;  // The answer to this call waits for such a search.
+    std::set<NodeId> denied{};   // The owners that were searched in earlier rounds.
+    std::set<NodeId> listed{};   // All owners that were on the list of this search at any time.
+    NodeId asked_of{};           // The node to which the call was last sent.
+    NodeId went_to{};            // The job has moved here, according to its last owner.
+    std::set<NodeId> unmet{};    // Owners that a LookupHint calls online, but this node does not.
+    MonoTime met_by = kNever;    // The wait for those owners ends at this time.
+    bool seeks_anew = false;     // The search starts again at `ask_at`.
+    MonoTime ask_at = kNever;    // The time of the next repeat.
+    unsigned asked = 0;          // How often `to` has been asked in a search.
+    bool repeated = false;   // The call was sent again, so an earlier copy may have been served.
+    unsigned put_off = 0;    // The repeats that were postponed while a large answer arrived.
+    Receipts::Stamp sent{};  // Of the last copy, and that copy's lane.
     wire::Lane lane{};
     MonoTime advanced_at = MonoTime::min();  // When the answering node last reported progress.
     unsigned copies = 0;                     // How often the call, or its present part, was sent.

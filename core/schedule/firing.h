@@ -27,7 +27,8 @@ struct FiringContext {
 
 struct FiringOutput {
   std::optional<NewJob> job{};
-  Bytes event{};  // An EventRow, if there is no job.
+  Bytes event{};                       // An EventRow, if there is no job.
+  std::string credential{}, tenant{};  // The scheduler copies both from the schedule's Record.
 };
 
 // kInvalid: the definition can never fire, whatever the context.

@@ -33,6 +33,8 @@ struct Record {
   WallTime reached{};
   // The definition asks for failover, but it is stored without, because the home is a replica set.
   bool failover_withheld = false;
+  // The origin of the schedule's jobs. See JobInfo::credential and JobInfo::tenant.
+  std::string credential{}, tenant{};
 
   ScheduleDefinition as_declared() const {
     ScheduleDefinition declared = definition;
@@ -45,6 +47,8 @@ struct Record {
     f.time(since).flag(suspended).maybe(ended);
     auto micros = static_cast<std::uint64_t>(reached.time_since_epoch().count());
     f.later(micros, std::uint64_t{0}).later(failover_withheld, false);
+    f.later_if(!credential.empty(),
+               [&] { f.text(credential, limits::kNameBytes).text(tenant, limits::kNameBytes); });
     reached = WallTime{Micros{std::min<std::uint64_t>(micros, INT64_MAX)}};
   }
 };

@@ -20,6 +20,11 @@ void set_suspended(Record& record, bool suspended, WallTime now) {
   if (std::exchange(record.suspended, suspended) && !suspended) go_on_from(record, now);
 }
 
+void set_origin(Record& record, const call::ChangeSchedule& call) {
+  record.credential = call.credential;
+  record.tenant = call.tenant;
+}
+
 void redefine(Record& record, const ScheduleDefinition& to, const Times& times, WallTime now) {
   const ScheduleDefinition& was = record.definition;
   if (std::tie(was.when, was.tz, was.first, was.last) !=
@@ -161,7 +166,9 @@ Record Scheduler::begin_anew(Record record, WallTime now) {
           .home_name = port_.name_of(home),
           .born = random_.next(),
           .since = now,
-          .reached = record.reached};
+          .reached = record.reached,
+          .credential = std::move(record.credential),
+          .tenant = std::move(record.tenant)};
 }
 
 // A node with a store is recognized by its ID. A node without a store has a new ID at each start. A
@@ -241,6 +248,9 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
     if (record.as_declared() != definition || !stays || is_vague ||
         is_taken_over(record, call, declared_)) {
       record.declarer = call.by;
+      set_origin(record, call);
+    } else if (record.credential.empty() || is_same(first, call.by)) {
+      set_origin(record, call);
     }
     redefine(record, definition, *times, call.time);
     if (auto kept = put(turn, call.name, record, call.change); !kept) return fail(kept.error());
@@ -261,6 +271,9 @@ Result<ScheduleAnswer> Scheduler::amend(Turn& turn, const call::ChangeSchedule& 
     return fail(not_found(call.name));
   Record record =
       at->second.record.ended ? begin_anew(at->second.record, call.time) : at->second.record;
+  // A tenant that restarts a schedule causes its further jobs.
+  if (!call.tenant.empty() && (at->second.record.ended || record.suspended))
+    set_origin(record, call);
   set_suspended(record, call.how == How::kSuspend, call.time);
   return put(turn, call.name, record, call.change).and_then([&] {
     return view(turn, {call.name});

@@ -133,6 +133,8 @@ void Scheduler::fire(Turn& turn, Entry& entry, const FiringContext& occasion, Po
   };
   auto made = make(entry.record.definition, occasion);
   if (!made) return finish(turn, fail(made.error()));
+  made->credential = entry.record.credential;
+  made->tenant = entry.record.tenant;
   port_.make(turn, std::move(*made), occasion.caught_up || occasion.by_hand || occasion.may_repeat,
              beside, std::move(finish));
 }

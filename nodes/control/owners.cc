@@ -158,7 +158,11 @@ Result<Uncovered> with_cluster_queues(FanOut& nodes, const OwnerSearch& search, 
   if (!filter.queue.empty()) query.queues.clear();
   if (auto done = search_at(nodes, search, query, owners); !done && !is_unanswered(done.error()))
     return fail(done.error());
-  std::erase_if(owners, [&](const OwnerInfo& owner) { return !homes.contains(owner.name); });
+  std::erase_if(owners, [&](const OwnerInfo& owner) {
+    const bool is_home = homes.contains(owner.name);
+    uncovered.partial |= owner.away && !is_home;
+    return !is_home;
+  });
   uncovered.away = away_among(std::move(owners));
   return uncovered;
 }
@@ -205,7 +209,12 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
     tally.refused += changed->refused;
     if (tally.why.empty()) tally.why = changed->why.message;
-    remainder.roots.insert(changed->open_workflows.begin(), changed->open_workflows.end());
+    auto& open = changed->open_workflows;
+    for (const JobInfo* job : those) {
+      const auto root = std::ranges::find(open, job->workflow.value_or(JobId{}));
+      if (root != open.end() && is_false_root(ask, *job)) open.erase(root);
+    }
+    remainder.roots.insert(open.begin(), open.end());
   }
   return {};
 }
@@ -226,7 +235,8 @@ Result<void> resume_stops(const Line& ask, JobFilter filter, const std::set<JobI
   filter.states = {JobState::kStopped, JobState::kDropped};
   std::set<JobId> roots;
   const auto note = [&](const JobInfo& job) -> std::optional<How> {
-    if (is_root_with_open_parts(job) && open.contains(*job.workflow)) roots.insert(*job.workflow);
+    if (is_root_with_open_parts(job) && open.contains(*job.workflow) && !is_false_root(ask, job))
+      roots.insert(*job.workflow);
     return std::nullopt;
   };
   return change_all(ask, std::move(filter), note).and_then([&](const JobTally&) {

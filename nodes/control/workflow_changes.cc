@@ -8,6 +8,7 @@
 #include "core/base/text.h"
 #include "headrace/workflow.h"
 #include "nodes/control/part_page.h"
+#include "nodes/control/replica_survey.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
@@ -158,6 +159,16 @@ Result<void> check_kills(const JobTally& kills) {
                                          " of its jobs may go on running: " + kills.why);
 }
 
+// Those owners in `away` that may have jobs of a workflow. A cluster queue may have brought jobs to
+// an owner after its last report.
+std::vector<OwnerInfo> possible_owners(const Line& ask, std::vector<OwnerInfo> away) {
+  if (away.empty()) return away;
+  const auto view = ask(call::ViewQueues{call::ViewQueues::Part::kQueues});
+  if (view && std::ranges::all_of(view->queues, [](const auto& one) { return one.home.empty(); }))
+    std::erase_if(away, [](const OwnerInfo& owner) { return owner.unfinished == 0U; });
+  return owners_with_hidden_jobs({ask.target, ask.timeout}, std::move(away));
+}
+
 Error offline_owner(const std::string& name, const std::set<JobId>& roots) {
   constexpr std::size_t kNamedTags = 10;
   std::vector<std::string> tags;
@@ -181,7 +192,7 @@ Result<void> stop_below_finished_roots(const Line& ask, const std::vector<const 
                                        const StopOptions& options) {
   std::set<JobId> roots, open;
   for (const JobInfo* job : jobs) {
-    if (is_unsuccessful_root(*job)) roots.insert(*job->workflow);
+    if (is_unsuccessful_root(*job) && !is_false_root(ask, *job)) roots.insert(*job->workflow);
   }
   if (roots.empty()) return {};
   const OwnerSearch search{{.limit = 0, .everywhere = true},
@@ -190,8 +201,10 @@ Result<void> stop_below_finished_roots(const Line& ask, const std::vector<const 
                              return find_open_workflows(ask, query.owner, open);
                            }};
   FanOut nodes(ask.target, ask.timeout);
-  if (auto searched = search_owners(nodes, search); !searched) return fail(searched.error());
-  std::erase_if(roots, [&](const JobId& root) { return !open.contains(root); });
+  const auto searched = search_owners(nodes, search);
+  if (!searched) return fail(searched.error());
+  if (possible_owners(ask, searched->away).empty())
+    std::erase_if(roots, [&](const JobId& root) { return !open.contains(root); });
   return stop_workflows(ask, roots, options);
 }
 
@@ -203,6 +216,12 @@ bool is_unsuccessful_root(const JobInfo& job) {
 
 bool is_root_with_open_parts(const JobInfo& job) {
   return is_root(job) && job.parts->succeeded + job.parts->unsuccessful < job.parts->total;
+}
+
+bool is_false_root(const Line& ask, const JobInfo& job) {
+  if (!is_root(job) || (!job.id_from_tenant && job.tenant.empty())) return false;
+  const auto named = ask(call::GetJob{*job.workflow});
+  return named && named->topic != job.topic;
 }
 
 Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
@@ -252,9 +271,8 @@ Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
       return fail(Code::kUnreachable,
                   "some jobs of the workflow have not been stopped: " + tally->why);
     if (empty_passes < 2) continue;
-    const auto away = std::ranges::find_if(
-        tally->away, [](const OwnerInfo& owner) { return owner.unfinished != 0U; });
-    return away == tally->away.end() ? check_kills(killed) : fail(offline_owner(away->name, roots));
+    const auto away = possible_owners(ask, tally->away);
+    return away.empty() ? check_kills(killed) : fail(offline_owner(away.front().name, roots));
   }
 }
 

@@ -13,6 +13,8 @@ namespace headrace::control {
 bool is_unsuccessful_root(const JobInfo& job);
 // Whether the job is a root that has unfinished parts, or had such parts when it finished.
 bool is_root_with_open_parts(const JobInfo& job);
+// Whether a tenant has given this root the ID of another job, whose workflow must not be stopped.
+bool is_false_root(const Line& ask, const JobInfo& job);
 
 // The jobs to which a kill applies. A job that is already stopping has been reached by another call.
 enum class Kills : std::uint8_t { kAll, kUnlessStopping };

@@ -35,6 +35,9 @@ TEST_CASE("Schedules have the bytes of the specification") {
   same("call_view_schedules", test::encoded(5, call::ViewSchedules{"s", true}));
   same("schedule_body", call::to_bytes(schedule::Record{
                             what, by, kTwo, "t", 8, micros(7), true, {{by, micros(9), true}}}));
+  same("schedule_of_tenant_body",
+       call::to_bytes(
+           schedule::Record{what, by, kTwo, "t", 8, micros(7), true, {}, {}, false, "c", "d"}));
   same("call_view_outdated", test::encoded(5, call::ViewSchedules{"s", true, true}));
   same("schedule_restarted_body",
        call::to_bytes(schedule::Record{what, by, kTwo, "t", 8, micros(7), false, {}, micros(9)}));

@@ -56,6 +56,7 @@ struct InfoContents {
     f.later_if(of.workflow.has_value(), [&] { f.id(of.workflow).id(of.parent).maybe(of.parts); });
     f.later_if(!of.headers.empty(),
                [&] { f.map(of.headers, limits::kHeaders, limits::kHeadersBytes); });
+    f.later(of.id_from_tenant, false);
     if constexpr (!std::is_const_v<Info>) {
       if (!named.empty()) decode_options(named, of);
     }

@@ -232,6 +232,8 @@ struct JobInfo {
   Headers headers{};  // Empty in lists.
   // For a job that is stopping: when StopOptions::kill_after ends, by the owner node's clock.
   std::optional<WallTime> kill_at{};
+  // A credential with topic limits chose the ID, which therefore yields to any other job's ID.
+  bool id_from_tenant = false;
 };
 
 // The options of JobControl::stop() and stop_all().

@@ -92,12 +92,12 @@ def test_jobs_of_nodes_handlers_schedules_and_retries_record_a_credential(site, 
         assert names(child) == ("workers", "hall")
 
         admin.jobs.stop(child.id)
-        assert names(admin.jobs.retry(child.id).info()) == ("admin", "hall")
+        assert names(admin.jobs.retry(child.id).info()) == ("workers", "hall")
 
         admin.schedules.set("often", "every 1s", job="of.schedule")
         fired = wait_for(lambda: admin.jobs.find(topic="of.schedule"))
         admin.schedules["often"].remove()
-        assert names(fired[0]) == ("store", None)
+        assert names(fired[0]) == ("admin", None)
 
 
 def test_jobs_are_selected_by_credential_after_a_restart_and_in_a_replica_set(site, tmp_path):
@@ -213,7 +213,7 @@ def test_a_returned_workflow_keeps_the_tenant_who_sees_only_its_own_topics(site,
         root = hall.jobs.add("hall.split")
         wait_for(lambda: root.info().parts)
         inner = worker.jobs.find(topic="inner.>", state=["QUEUED", "DELAYED"])
-        assert [names(job) for job in inner] == [("workers", "hall")] * 3
+        assert [names(job) for job in inner] == [("hall", "hall")] * 3
         for client, id in (hall, inner[0].id), (shop, root.id):
             with pytest.raises(headrace.Forbidden):
                 client.jobs.get(id)

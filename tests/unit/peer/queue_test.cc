@@ -167,13 +167,13 @@ TEST_CASE("A job that ran on through a purge is not dropped when it comes back")
   CHECK(w.until([&] { return worker.started.size() == 2; }));
 }
 
-TEST_CASE("An id that nobody has is not found, though another owner is silent") {
+TEST_CASE("An id does not count as missing while another owner is silent") {
   JobWorld w;
   w.add(2, true);
   w.meet();
   w.loses = [](BytesView message) { return kind_of(message) == call::GetJob::kKind; };
   const auto missing = w.request(call::GetJob{JobId::from_halves(77, 7)}).error();
-  CHECK(missing.code == Code::kNotFound);
+  CHECK(missing.code == Code::kUnreachable);
   CHECK_THAT(missing.message, Catch::Contains("does not answer"));
 }
 

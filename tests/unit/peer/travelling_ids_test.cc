@@ -1,5 +1,6 @@
 // An add that is repeated under its id is one job, wherever the job has moved.
 #include "core/job_store/tombstones.h"
+#include "tests/unit/peer/test_client.h"
 #include "tests/unit/peer/travel_world.h"
 
 namespace headrace {
@@ -102,6 +103,8 @@ TEST_CASE("Adds of one id at two nodes are one job at the home, unless their con
   w.add_at(w.other, different);
   REQUIRE(w.until([&] { return w.unfinished(w.other) == 0; }));
   CHECK(w.unfinished(w.owner) == 4);
+  const auto ran = w.run(w.worker(), 4);
+  CHECK(std::set(ran.begin(), ran.end()).size() == 4);
 }
 
 TEST_CASE("A job that comes back before its parcel is acknowledged is no duplicate of itself") {
@@ -119,6 +122,40 @@ TEST_CASE("A job that comes back before its parcel is acknowledged is no duplica
   REQUIRE(w.until([&] { return w.unfinished(w.other) == 0; }));
   w.loses = {};
   CHECK(w.run(w.worker(), 2) == std::vector{id});
+}
+
+void borrow_id(TravelWorld& w, TestPeer& at) {
+  NewJob job = job_under(kCallersId());
+  job.topic = "shop";
+  const CallerIdentity tenant{"farm", trust::Role::kWorker, {"shop"}};
+  REQUIRE(
+      TestClient(w, at, std::make_shared<CallerIdentity>(tenant)).ask(call::AddJobs{true, {job}}));
+}
+
+TEST_CASE("A job keeps its id at an owner that deletes a tenant's job with that id") {
+  TravelWorld w;
+  w.share({{"keep", 0}});
+  borrow_id(w, w.owner);
+  w.owner.peer->add_consumer(w.now, {*TopicPattern::parse("shop"), 1, {}});
+  REQUIRE(w.run(w.owner, 1).size() == 1);
+  w.advance(minutes{GENERATE(0, 5)});
+  w.add_at(w.other, job_under(kCallersId()));
+  w.advance(minutes{22});
+  CHECK(w.call_at(w.owner, call::GetJob{kCallersId()}).value().topic == new_job().topic);
+}
+
+TEST_CASE("A job keeps its id when it moves together with a tenant's job that has this id") {
+  TravelWorld w;
+  TestPeer& third = w.add(3, true);
+  w.meet();
+  w.share();
+  borrow_id(w, w.owner);
+  w.add_at(w.other, job_under(kCallersId()));
+  REQUIRE(w.until([&] { return w.unfinished(w.owner) == 2; }));
+  w.move(w.owner, GENERATE(false, true) ? third : w.other);
+  CHECK(w.call_at(w.owner, call::GetJob{kCallersId()}).value().topic == new_job().topic);
+  const auto ran = w.run(w.worker(), 2);
+  CHECK(std::set(ran.begin(), ran.end()).size() == 2);
 }
 
 TEST_CASE("A fingerprint is the FNV-1a hash of topic, parameters and payload size") {

@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from .._headrace import Invalid, NotFound, _to_seconds
+from .._headrace import Invalid, NotFound, Unreachable, _to_seconds
 from .._job_context import job_of_async_task
 from .._types import Seconds
 from .celery_names import missing_attribute
@@ -128,7 +128,7 @@ class TaskHandle(Generic[R_co]):
         """An outbox row learns only from `info()` that it is the duplicate of another job."""
         try:
             return call(*arguments)
-        except NotFound:
+        except (NotFound, Unreachable):
             with suppress(Exception):  # The row's connection may have been closed.
                 self.info()
         return call(*arguments)
@@ -138,7 +138,7 @@ class TaskHandle(Generic[R_co]):
 
         try:
             return await blocking(call, *arguments)
-        except NotFound:
+        except (NotFound, Unreachable):
             with suppress(Exception):
                 await self.ainfo()
         return await blocking(call, *arguments)

@@ -429,6 +429,7 @@ JobId JobAdmission::create(Turn& turn, AddRequest& add, std::size_t index, Workf
   const JobId id = job.id = spec.id.value_or(storage_.numbers().id_of(job.number));
   job.topic = std::move(spec.topic);
   job.adder = add.by;
+  if (spec.id && add.by.names->is_tenant) job.extended.edit().id_from_tenant = true;
   if (spec.step) linker.link(turn, index, *spec.step, job);
   job.level = spec.level;
   job.priority = spec.priority;

@@ -178,8 +178,9 @@ Result<void> JobChanger::retry(Turn& turn, const JobPtr& job, const AddedBy& by)
   if (queues_.table()->find(job->extras->queue) == nullptr)
     again.front().extras.edit().queue.clear();
   if (auto valid = check_new(again); !valid) return valid;
-  const auto added = admission_.admit(
-      turn, {std::move(again), by.with(by.names->credential, job->adder.names->tenant)});
+  const AdderNames& origin = job->adder.names ? *job->adder.names : *by.names;
+  const auto added =
+      admission_.admit(turn, {std::move(again), by.with(origin.credential, origin.tenant)});
   if (!added) return fail(added.error());
   job->stored() ? storage_.journal().segments().retried(*job) : storage_.memory_jobs().handle(*job);
   job->extended.edit().retried_as = added->ids.front();

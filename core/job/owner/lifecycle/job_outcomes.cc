@@ -53,7 +53,9 @@ Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::Job
     auto outputs = read_items(done.result.substr(result.size()), limits::kOutputJobs);
     if (!outputs) return fail(outputs.error());
     const Credential credential = credential_of_(*job->consumer);
-    const AddedBy worker = AddedBy{*job->consumer}.with(credential.name, job->adder.names->tenant);
+    const AdderNames& origin = *job->adder.names;
+    const AddedBy worker =
+        AddedBy{*job->consumer}.with(credential.name, origin.tenant, credential.is_tenant);
     AddRequest add{std::move(outputs->jobs), worker, job->number};
     if (!outputs->events.empty())
       add.extra_rows = [&](Turn& now) { return publish_(now, outputs->events, credential.holder); };
@@ -61,6 +63,9 @@ Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::Job
       const auto link = link_to(turn, *job);
       if (!link) return fail(link.error());
       add.returned_to = *link;
+      // The workflow continues the job. But a limited worker must not act in another's name.
+      if (credential.holder.empty() && !origin.credential.empty())
+        add.by = worker.with(origin.credential, origin.tenant);
     }
     const auto returned_to = add.returned_to;
     if (auto added = admission_.admit(turn, std::move(add)); !added) return fail(added.error());

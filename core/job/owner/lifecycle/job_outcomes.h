@@ -34,6 +34,7 @@ class JobOutcomes final {
   struct Credential {
     std::string name{};
     std::string holder{};  // Whose share its retained events use (see Shares). Empty: no limit.
+    bool is_tenant = false;
   };
   using CredentialOf = std::function<Credential(const NodeId& node)>;
   void name_credentials_by(CredentialOf credential) { credential_of_ = std::move(credential); }

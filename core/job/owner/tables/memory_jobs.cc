@@ -54,6 +54,11 @@ void MemoryJobs::remove(Job& ended) {
   ended.extended.edit().removed = true;
 }
 
+void MemoryJobs::rename(Job& job, const JobId& id) {
+  ids_.erase(std::exchange(job.id, id));
+  ids_.emplace(id, job.number);
+}
+
 void MemoryJobs::handle(const Job& ended) {
   if (ended.unhandled() && --unhandled_.at(ended.extended->ended_in) == 0)
     unhandled_.erase(ended.extended->ended_in);

@@ -17,6 +17,8 @@ class MemoryJobs final {
   void add(const JobPtr& job);
   void end(Job& job, MonoTime now);
   void remove(Job& ended);
+  // Replaces the ID that a caller gave to the job.
+  void rename(Job& job, const JobId& id);
   // Call this before a finished job is marked as retried.
   void handle(const Job& ended);
   // The retained jobs that are Standing::unhandled(). `queue` is as in ExtendedState::ended_in.

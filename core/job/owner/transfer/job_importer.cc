@@ -1,14 +1,33 @@
 #include "core/job/owner/transfer/job_importer.h"
 
 #include <algorithm>
+#include <unordered_map>
+
+#include "core/base/utf8.h"
+#include "core/job_store/tombstones.h"
 
 namespace headrace::job {
 namespace {
 
 bool is_same_job(const Job& arriving, const Job& here) {
   if (here.extended->moved) return false;  // The job is coming back.
+  // A tenant must not make another party's job look like a repeat.
+  if (here.extended->id_from_tenant && here.purged)
+    return arriving.extended->id_from_tenant && fingerprint(arriving) == fingerprint(here);
   return here.purged || std::tie(arriving.topic, arriving.params, arriving.payload_bytes) ==
                             std::tie(here.topic, here.params, here.payload_bytes);
+}
+
+// Whether `here` keeps its ID against a different job. Only an ID that a tenant has chosen ever
+// yields, by the same rule as in a lookup (core/router/job_lookup.cc).
+bool keeps_id(const Job& here, const Job& arriving) {
+  const bool from_tenant = arriving.extended->id_from_tenant;
+  if (here.extended->moved &&
+      (!from_tenant || !has_moved_away(here) || fingerprint(arriving) == fingerprint(here)))
+    return false;
+  if (is_same_job(arriving, here)) return false;
+  if (!here.extended->id_from_tenant) return true;
+  return from_tenant && !here.purged && here.added <= arriving.added;
 }
 
 // Whether a job that arrives with its queue goes before the jobs that wait here.
@@ -40,7 +59,9 @@ struct JobImporter::Screening {
   // Jobs that this node had sent when the lookups began. The other node may have taken such a job
   // and sent it back already, and then the copy here is about to go.
   std::set<std::uint64_t> sent{};
-  std::set<JobId> duplicates{};
+  // These two hold the sender's numbers of jobs.
+  std::set<std::uint64_t> duplicates{};
+  std::set<std::uint64_t> id_is_taken{};
 };
 
 void JobImporter::drop_duplicates(Turn& turn, TransferBatch transfer, MayMerge may_merge,
@@ -59,7 +80,9 @@ void JobImporter::screen(const std::shared_ptr<Screening>& screening) {
     const auto read = [this, screening, &job](Turn& turn, const Result<Lookups::Found>& found) {
       if (found && found->job && is_same_job(job, *found->job) &&
           !screening->sent.contains(found->job->number))
-        screening->duplicates.insert(job.id);
+        screening->duplicates.insert(job.number);
+      if (found && found->job && keeps_id(*found->job, job))
+        screening->id_is_taken.insert(job.number);
       if (&job == &screening->transfer.jobs.back()) screened(turn, screening);
     };
     storage_.look_up(job.id, read);
@@ -76,9 +99,45 @@ void JobImporter::screened(Turn& turn, const std::shared_ptr<Screening>& screeni
     const auto here = storage_.find_memory_job(job.id);
     const bool in_memory =
         here && is_same_job(job, *here) && !screening->sent.contains(here->number);
-    return (in_memory || screening->duplicates.contains(job.id)) && screening->may_merge(job);
+    return (in_memory || screening->duplicates.contains(job.number)) && screening->may_merge(job);
   });
+  settle_ids(turn, *screening);
   screening->done(turn, std::move(screening->transfer));
+}
+
+// A stored job cannot be renamed. If such a job yields, the row of its ID names the arriving job.
+// The two jobs may later leave in one batch.
+void JobImporter::settle_ids(Turn& turn, Screening& screening) {
+  const auto rename = [&](Job& job) {
+    if (!screening.may_merge(job)) return;
+    const JobId old = std::exchange(job.id, replacement_id(turn, job));
+    if (job.link->root == old) job.link.edit().root = job.id;
+    if (job.extended) job.extended.edit().id_from_tenant = false;
+  };
+  std::unordered_map<JobId, Job*> holders;
+  for (Job& job : screening.transfer.jobs) {
+    const auto in_memory = storage_.find_memory_job(job.id);
+    if (screening.id_is_taken.contains(job.number) || (in_memory && keeps_id(*in_memory, job))) {
+      rename(job);
+      continue;
+    }
+    if (in_memory && in_memory->extended->id_from_tenant && !is_same_job(job, *in_memory))
+      storage_.memory_jobs().rename(*in_memory, replacement_id(turn, *in_memory));
+    Job*& holder = holders.try_emplace(job.id, &job).first->second;
+    if (holder != &job && !is_same_job(job, *holder))
+      rename(keeps_id(*holder, job) ? job : *std::exchange(holder, &job));
+  }
+}
+
+JobId JobImporter::replacement_id(Turn& turn, const Job& job) {
+  const JobId id = storage_.numbers().id_of(storage_.numbers().take(turn, Numbering::kJobs));
+  const std::string& credential = job.adder.names->credential;
+  turn.note(LogCode::warning("job.id_replaced"),
+            "two different jobs have the ID " + job.id.hex() + ", so the job at " +
+                shown(job.topic) +
+                (credential.empty() ? "" : " from the credential " + shown(credential)) +
+                " gets the ID " + id.hex() + "; give each job its own ID");
+  return id;
 }
 
 // Nothing in here may let the journal cut its batch.

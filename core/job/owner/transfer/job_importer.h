@@ -17,7 +17,8 @@ class JobImporter final {
 
   using Screened = std::function<void(Turn& turn, TransferBatch transfer)>;
   using MayMerge = bool (*)(const Job& arriving);
-  // Gives the batch back, now or in a later turn, without the jobs that are here already.
+  // Gives the batch back, now or in a later turn, without the jobs that are here already. A job
+  // whose ID belongs to a different job has a new ID then.
   void drop_duplicates(Turn& turn, TransferBatch transfer, MayMerge may_merge, Screened done);
   // Stores the jobs, the keys and `extra_rows` in one commit.
   void receive(Turn& turn, TransferBatch transfer, const WriteBatch& extra_rows);
@@ -27,6 +28,8 @@ class JobImporter final {
 
   void screen(const std::shared_ptr<Screening>& screening);
   void screened(Turn& turn, const std::shared_ptr<Screening>& screening);
+  void settle_ids(Turn& turn, Screening& screening);
+  JobId replacement_id(Turn& turn, const Job& job);
   void import_job(Turn& turn, Job job, const TransferBatch& transfer);
   void add_finished(Turn& turn, Job& job);
   bool take_key(Turn& turn, Job& job, bool held_at_home);
