@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "core/base/utf8.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 
@@ -72,12 +73,20 @@ Result<MemberSurvey> survey_members(const Line& ask, Millis store_timeout) {
   return complete_survey(ask, std::move(*members), store_timeout);
 }
 
+Error unknown_leaves(const Member& store) {
+  return {Code::kTimeout, "cannot tell whether that node or host exists, because node " +
+                              printable(store.name) + " has not listed its leaves; try again"};
+}
+
 Result<std::vector<Member>> members_including(const Line& ask,
                                               const std::function<bool(const Member&)>& is_wanted) {
   auto members = ask(call::ListMembers{});
   const auto will_do = [&](const Member& member) { return is_live(member) && is_wanted(member); };
   if (!members || std::ranges::any_of(*members, will_do)) return members;
-  return complete_survey(ask, std::move(*members), kStoresListWithin).members;
+  auto survey = complete_survey(ask, std::move(*members), kStoresListWithin);
+  if (!survey.silent.empty() && std::ranges::none_of(survey.members, is_wanted))
+    return fail(unknown_leaves(survey.silent.front()));
+  return std::move(survey.members);
 }
 
 }  // namespace headrace::control

@@ -30,8 +30,11 @@ void ask_for_leaves(FanOut& nodes, MemberSurvey& survey);
 // Fails only if the node behind `ask` does not answer. The stores get `store_timeout`.
 Result<MemberSurvey> survey_members(const Line& ask, Millis store_timeout = kStoresListWithin);
 
+// The error for a name that no list has, while `store` has not answered.
+Error unknown_leaves(const Member& store);
+
 // For a caller that looks for one node. Asks the stores only if the node behind `ask` lists no live
-// member for which `is_wanted` is true.
+// member for which `is_wanted` is true. Fails with kTimeout if only a silent store could know it.
 Result<std::vector<Member>> members_including(const Line& ask,
                                               const std::function<bool(const Member&)>& is_wanted);
 

@@ -6,6 +6,8 @@
 
 #include "core/base/utf8.h"
 #include "core/queue/queue_table.h"
+#include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
 #include "headrace/limits/fields.h"
 #include "headrace/settings.h"
 #include "nodes/control/fan_out_calls.h"
@@ -250,7 +252,19 @@ Result<std::size_t> Queues::resume_workers(const std::vector<NodeId>& nodes, Mil
     }
     return {};
   };
-  return view_all_owners(owners, {}, resume_at).map([&](const auto&) { return resumed; });
+  const auto members = owners.line()(call::ListMembers{});
+  const auto away =
+      members.and_then([&](const auto&) { return view_all_owners(owners, {}, resume_at); });
+  if (!away) return fail(away.error());
+  for (const Member& member : *members) {
+    if (!is_live(member) || !supports(member.protocol_level, Feature::kWorkerPauses) ||
+        std::ranges::count(*away, member.id, &OwnerInfo::id) == 0)
+      continue;
+    return fail(Code::kOutcomeUnknown, "node " + printable(member.name) +
+                                           " does not answer, and may still pause the workers; "
+                                           "resume them again when that node answers");
+  }
+  return resumed;
 }
 
 Result<QueueReport> Queues::list(Millis timeout) const {

@@ -30,6 +30,11 @@ Result<const SurveyedSet*> find_set(const ReplicaSurvey& survey, const std::stri
     found = &set;
   }
   if (found != nullptr) return found;
+  if (!survey.silent.empty()) {
+    return fail(Code::kUnreachable, "node " + printable(survey.silent.front()) +
+                                        " does not answer, and may host a replica set " +
+                                        shown(name) + "; try again");
+  }
   const auto hint = did_you_mean(name, names);
   return fail(Code::kNotFound,
               "no running node hosts a replica set " + shown(name) +

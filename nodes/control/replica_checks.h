@@ -8,7 +8,8 @@ namespace headrace::control {
 // Whether `text` is this name, this ID, or at least the first 8 digits of this ID.
 bool is_called(const std::string& text, const std::string& name, const NodeId& id);
 
-// Returns a pointer into the survey. Fails with kNotFound, or with kInvalid if several sets match.
+// Returns a pointer into the survey. Fails with kNotFound, with kUnreachable if a silent node may
+// host the set, or with kInvalid if several sets match.
 Result<const SurveyedSet*> find_set(const ReplicaSurvey& survey, const std::string& name);
 // A host of the set, even if a newer node has the same name. Fails with kNotFound or kInvalid.
 Result<ReplicaInfo> find_set_host(const ReplicaSetInfo& set, const std::string& name);

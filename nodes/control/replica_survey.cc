@@ -256,8 +256,11 @@ void ask_for_replica_views(FanOut& nodes, ReplicaSurvey& survey) {
     if (!is_live(member) || !member.has_store || is_set_node(member) || predates_replicas(member))
       continue;
     nodes.ask(member.id, call::ViewReplica{member.id}, [&](const Result<Bytes>& body) {
-      if (ReplicaView view; body && call::from_bytes(*body, view))
+      if (ReplicaView view; body && call::from_bytes(*body, view)) {
         survey.views.emplace(member.id, std::move(view));
+      } else {
+        survey.silent.push_back(member.name);
+      }
     });
   }
 }

@@ -27,6 +27,7 @@ struct ReplicaSurvey {
   std::vector<Member> members{};
   std::map<NodeId, call::ReplicaView> views{};  // Of each node that has answered.
   std::vector<SurveyedSet> sets{};              // Sorted by name.
+  std::vector<std::string> silent{};            // The live stores that have given no view.
 
   // Each of these returns null if there is none.
   const Member* member(const NodeId& id) const;

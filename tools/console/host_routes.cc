@@ -6,6 +6,7 @@
 #include "core/rows/hosts.h"
 #include "headrace/limits/console.h"
 #include "nodes/control/fan_out_calls.h"
+#include "nodes/control/member_survey.h"
 #include "tools/cli/cluster/host_command.h"
 #include "tools/console/routes.h"
 
@@ -23,6 +24,9 @@ Result<std::string> find_surveyed_host(const status::Survey& survey, const std::
   for (const OwnerInfo& owner : survey.owners) hosts.push_back(owner.name);
   if (std::ranges::count(hosts, name) > 0) return name;
   if (const auto member = find_member(members, name)) return host_of(member->name, member->tags);
+  for (const auto& node : survey.nodes) {
+    if (node.silent && node.member.has_store) return fail(control::unknown_leaves(node.member));
+  }
   return fail(Code::kNotFound, "there is no host " + shown(name) + did_you_mean(name, hosts));
 }
 

@@ -24,8 +24,10 @@ RevocationState state_of_live_node(const SurveyedNode& node,
   const auto& report = node.security;
   if (node.member.leaf && !node.report && !node.silent)
     return row(Kind::kNoStores, "is a leaf, which a node of release 0.3 cannot ask; use --node");
-  if (!report) return node.silent ? row(Kind::kSilent, "does not answer") : row(Kind::kTooOld);
-  if (report->authorities.empty())
+  if (!report && (node.silent || node.member.security == "unknown"))
+    return row(Kind::kSilent, "does not answer");
+  if (!report && !node.member.credential.empty()) return row(Kind::kTooOld);
+  if (!report || report->authorities.empty())
     return row(Kind::kLacking, "has no credential, and admits anyone");
   const bool has_all = std::ranges::all_of(revoked, [&](const trust::Certificate& one) {
     return report->has_revoked(trust::SecurityReport::fingerprint(one.key));

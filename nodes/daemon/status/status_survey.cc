@@ -29,6 +29,8 @@ void ask_for_report(FanOut& nodes, SurveyedNode& node) {
       if (!call::from_bytes(report.progress, node.progress.emplace())) node.progress.reset();
       if (!call::from_bytes(report.security, node.security.emplace())) node.security.reset();
       node.report = std::move(report);
+    } else {
+      node.silent = true;
     }
   });
 }
@@ -59,7 +61,8 @@ void ask_for_queues(FanOut& nodes, SurveyedNode& node) {
   const NodeId& id = node.member.id;
   nodes.ask(id, call::ViewQueues{ViewPart::kQueues, id}, [&](Result<QueueView> view) {
     if (!view) {
-      node.silent |= view.error().code == Code::kTimeout;
+      node.silent |= view.error().code == Code::kTimeout ||
+                     supports(node.member.protocol_level, Feature::kStatusReports);
       return;
     }
     ask_for_unconsumed_topics(nodes, id, node.queues.emplace(std::move(view->queues)));

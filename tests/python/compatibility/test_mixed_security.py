@@ -207,3 +207,22 @@ def test_a_revoked_client_of_the_release_learns_why_it_is_refused(site):
     for client in (connected, site.old_client(new, stolen)):
         answer = add(client)
         assert answer.startswith("Forbidden") and "revoked" in answer, answer
+
+
+def test_revoke_fails_beside_a_node_of_the_release_without_a_credential(site):
+    flags = "--insecure", "--migrate", "--credential", site.keygen("new")
+    site.keygen("stolen")
+    new = site.enter_context(Daemon("--data", site.folder / "new", *flags))
+    old = "--name", "old", "--data", site.folder / "old", "--join", new.endpoint
+    site.enter_context(Daemon(*old, program=OLD.program))
+    where = "--node", new.endpoint, "--migrate"
+    wait_for(lambda: "0.3.0" in site.command("members", "--json", *where).stdout)
+    done = site.command("revoke", "stolen", "--timeout=1s", *where, code=1)
+    assert "Missing: old has no credential" in done.stdout
+
+
+def test_an_authority_that_release_0_4_has_protected_opens_with_each_spelling(site):
+    piped, first = ("--passphrase-file", "/dev/stdin"), "cafe\u0301 au lait \n"
+    site.command("keygen", "a", "--protect", *piped, input=first, program=RELEASES["0.4.0"].program)
+    site.command("keygen", "b", *piped, input=first)
+    site.command("keygen", "c", *piped, input="caf\u00e9 au lait\n")

@@ -65,8 +65,9 @@ TEST_CASE("Only a node that reports a saved revocation has confirmed it") {
   add_owner(survey, "a").security = trust::SecurityReport{{{"authority", {key}}}};
   add_owner(survey, "b").security = trust::SecurityReport{{{"authority", {key + 1}}}};
   add_owner(survey, "c").security = trust::SecurityReport{{{"authority", {key}}}, "disk full"};
-  add_owner(survey, "d").security.emplace();  // It has no credential.
-  add_owner(survey, "e");                     // Release 0.3.
+  add_owner(survey, "d").security.emplace();         // It has no credential.
+  add_owner(survey, "e").member.credential = "old";  // Release 0.3.
+  add_owner(survey, "k");                            // Release 0.3, without a credential.
   const auto add_silent = [&](const std::string& name, const std::string& credential) {
     SurveyedNode& node = add_owner(survey, name);
     node = {node.member, true};
@@ -82,8 +83,9 @@ TEST_CASE("Only a node that reports a saved revocation has confirmed it") {
   std::string states;
   for (const auto& row : check_revocation(survey, {stolen}, false))
     states.append(to_string(row.kind)) += ' ';
-  CHECK(states ==
-        "confirmed lacking not_saved lacking too_old silent revoked silent offline revoked ");
+  CHECK(
+      states ==
+      "confirmed lacking not_saved lacking too_old silent revoked silent offline revoked lacking ");
   CHECK(to_string(check_revocation(survey, {stolen}, true).at(7).kind) == "other_key");
   survey.owners_known = false;
   CHECK(to_string(check_revocation(survey, {stolen}, false).front().kind) == "no_stores");

@@ -66,6 +66,9 @@ Result<void> check_host_is_known(const Client& client, const std::vector<Member>
     return fail(Code::kNotFound, shown(host) + " is not the name of a host; it is a node of host " +
                                      shown(member->host));
   }
+  const auto is_of_host = [&](const Member& member) { return member.host == host; };
+  if (auto all = control::members_including(host_line(client), is_of_host); !all)
+    return fail(all.error());
   const auto hint = did_you_mean(host, hosts);
   return fail(Code::kNotFound, "there is no host " + shown(host) +
                                    (hint.empty() ? "; `headrace status` lists the hosts" : hint));
@@ -125,9 +128,15 @@ Result<OwnerInfo> find_offline_owner(Client& client, const std::string& name) {
 
 // A replica set would keep counting a host that has gone. Forgetting a set ends its replicas.
 Result<void> check_no_replica_set_needs(const Client& client, const NodeId& node) {
-  const auto sets = control::list_replica_sets({client::connection_of(client), kHostAnswersWithin});
-  if (!sets) return fail(sets.error());
-  for (const ReplicaSetInfo& set : *sets) {
+  const auto survey = control::survey_replicas({client::connection_of(client), kHostAnswersWithin});
+  if (!survey) return fail(survey.error());
+  for (const auto& [set, view] : survey->sets) {
+    if (set.hosts.empty() && !survey->silent.empty()) {
+      return fail(Code::kUnreachable, "cannot tell which nodes the replica set " +
+                                          printable(set.name) + " needs, because node " +
+                                          printable(survey->silent.front()) +
+                                          " does not answer; try again");
+    }
     const auto name = shell_word(set.name);
     if (set.id == node && !set.hosts.empty()) {
       return fail(Code::kInUse, printable(set.name) + " is a replica set, and a host with its " +
@@ -210,7 +219,6 @@ Result<std::filesystem::path> data_directory_of(const Client& daemon) {
 
 Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
                                     std::optional<Millis> drain) {
-  constexpr Millis kAskEvery{100};
   const auto name = printable(daemon.node_name());
   const auto members = members_with_hosts(daemon, call::RetireDaemon::kNeeds);
   if (!members) return fail(members.error());
@@ -226,14 +234,25 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
     return fail(free.error());
   if (auto begun = host_line(daemon)(call::RetireDaemon{heir, drain}); !begun)
     return fail(begun.error());
+  return await_retirement(name, [&] { return view_daemon(daemon); });
+}
+
+Result<std::uint64_t> await_retirement(const std::string& name,
+                                       const std::function<Result<DaemonView>()>& ask) {
+  constexpr Millis kAskEvery{100};
   constexpr unsigned kMostLateAnswers = 6;  // In a row.
   for (unsigned late = 0;; std::this_thread::sleep_for(kAskEvery)) {
-    const auto view = view_daemon(daemon);
+    const auto view = ask();
     late = !view && view.error().code == Code::kTimeout ? late + 1 : 0;
     if (late > 0 && late <= kMostLateAnswers) continue;
-    if (!view || view->retirement == DaemonView::Retirement::kNone) {
+    if (!view) {
+      return fail(Code::kOutcomeUnknown,
+                  "daemon " + name + " does not answer, and may still be retiring; its log says " +
+                      "whether it has retired: " + view.error().message);
+    }
+    if (view->retirement == DaemonView::Retirement::kNone) {
       return fail(Code::kOutcomeUnknown, "daemon " + name +
-                                             " stopped or restarted while it was retiring; its "
+                                             " has restarted while it was retiring; its "
                                              "log says whether it has retired");
     }
     if (view->retirement == DaemonView::Retirement::kDone) return view->jobs;

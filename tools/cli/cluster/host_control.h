@@ -3,10 +3,12 @@
 #pragma once
 
 #include <filesystem>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "core/call/host_calls.h"
 #include "headrace/client.h"
 
 namespace headrace::cli {
@@ -49,6 +51,9 @@ Result<std::filesystem::path> data_directory_of(const Client& daemon);
 // jobs. An empty `drain` means the daemon's own drain time.
 Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
                                     std::optional<Millis> drain);
+// The last step of retire_daemon(). Calls `ask` until the retirement of the daemon `name` has ended.
+Result<std::uint64_t> await_retirement(const std::string& name,
+                                       const std::function<Result<call::ViewDaemon::View>()>& ask);
 
 // What the cluster loses if it forgets an offline owner.
 struct HostLosses {

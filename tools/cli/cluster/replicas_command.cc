@@ -214,6 +214,8 @@ int run_replicas_list(const Arguments& arguments) {
   if (!survey) return failure(survey.error());
   const auto only = names.empty() ? nullptr : control::find_set(*survey, names.front());
   if (!only) return failure(only.error());
+  if (survey->sets.empty() && !survey->silent.empty() && !options.json())
+    print_warning("node " + cell(survey->silent.front()) + " does not answer, and may host a set");
   auto stores = asked.get();
   if (stores) {
     for (const control::SurveyedSet& set : survey->sets) stores->replica_sets.push_back(set.info);

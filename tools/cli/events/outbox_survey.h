@@ -1,7 +1,7 @@
 // Reads the outboxes of all nodes of a cluster, all at once.
 //
-// The client's node forwards the calls. A node of release 0.1 or 0.2 cannot forward them, but it also
-// lists no member as having a store. Through a newer node, the stores of release 0.2 answer too.
+// The client's node forwards the calls. A node of release 0.1 or 0.2 cannot forward them, so the other
+// owners get an error. Through a newer node, the stores of release 0.2 answer too.
 #pragma once
 
 #include <string>
@@ -19,7 +19,7 @@ struct NodeOutbox {
 
 Json node_outbox_json(const NodeOutbox& outbox);
 
-// Returns an entry for each member with a store, by name. `destination` is as for Outbox::info().
+// Returns an entry for each owner node, by name. `destination` is as for Outbox::info().
 // A node that does not know the destination has an empty list.
 Result<std::vector<NodeOutbox>> survey_outboxes(Client& client, const std::string& destination);
 

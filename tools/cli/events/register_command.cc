@@ -135,18 +135,15 @@ Result<wire::KeptRegistration> find_registration(const std::vector<wire::KeptReg
                   "; see `headrace register list`" + did_you_mean(typed, names));
 }
 
-// Says how many events the online nodes keep for one of the daemon's durable registrations, and which
-// of these nodes are silent. The text is empty if there is neither an event nor a silent node.
+// Says how many events the nodes keep for one of the daemon's durable registrations, and which nodes
+// have given no count. The text is empty if each node has reported that it keeps no event.
 Result<std::string> events_kept_for(Client& client, const std::string& name) {
   const auto outboxes = survey_outboxes(client, name);
   if (!outboxes) return fail(outboxes.error());
   std::uint64_t events = 0;
   std::string silent;
   for (const auto& [node, info] : *outboxes) {
-    if (!info && is_live(node) &&
-        (info.error().code == Code::kTimeout || info.error().code == Code::kUnreachable)) {
-      silent += "; " + cell(node.name) + " has given no count";
-    }
+    if (!info) silent += "; " + cell(node.name) + " has given no count";
     for (const auto& one : info.value_or(OutboxInfo{}).destinations) {
       if (one.node == client.node()) events += one.pending + one.dead;
     }

@@ -145,8 +145,13 @@ Result<JobId> resolve_id(control::FanOut& nodes, const std::string& text) {
       control::search_jobs(nodes, {.limit = 2, .id_part = plain_name(text), .everywhere = true});
   if (!page) return fail(page.error());
   const auto& jobs = page->jobs;
-  if (jobs.size() == 1) return jobs.front().id;
   tell_away(page->away);
+  if (jobs.size() == 1) return jobs.front().id;
+  if (jobs.empty() && !page->away.empty()) {
+    return fail(Code::kUnreachable, "node " + cell(page->away.front().name) +
+                                        " may have a job whose id begins or ends with " +
+                                        shown(text) + "; try again when that node answers");
+  }
   if (jobs.empty()) return fail(Code::kNotFound, "no job's id begins or ends with " + shown(text));
   return fail(Code::kInvalid, "several ids begin or end with " + shown(text) + ", for example " +
                                   jobs[0].id.hex() + " and " + jobs[1].id.hex());
