@@ -34,9 +34,10 @@ void StoreEngine::invariants() const {
                      "The relay knows whether the disk is full.");
   HEADRACE_INVARIANT(!is_superseded() || node_.membership.left(),
                      "A superseded store has left the cluster.");
-  HEADRACE_INVARIANT(!parts_.waiting.any(Awaits::kGeneration) || parts_.generation.is_asking() ||
-                         parts_.router.used_set().is_undecided() || !parts_.settings.up_to_date(),
-                     "Early adds wait only while the store asks for its generation, set or queues.");
+  HEADRACE_INVARIANT(
+      !parts_.waiting.any(Awaits::kGeneration) || parts_.generation.is_asking() ||
+          parts_.router.used_set().is_undecided() || !parts_.settings.up_to_date(),
+      "Early adds wait only while the store asks for its generation, set or queues.");
   HEADRACE_INVARIANT(!parts_.waiting.any(Awaits::kRoutes) || !parts_.relay->conditions().routes(),
                      "Durable events wait only while their destinations are not known.");
 }

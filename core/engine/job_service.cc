@@ -17,6 +17,10 @@ bool passes_failure_on(const job::Job& job) {
          (mode == PartsMode::kFail || mode == PartsMode::kTakeOver);
 }
 
+BytesView outputs_of(const wire::JobDone& done) {
+  return done.result.substr(done.result.size() - done.outputs);
+}
+
 // A successful completion that outlasts the frame in which it has arrived.
 class HeldCompletion final {
  public:
@@ -259,32 +263,57 @@ void JobService::on_done(const NodeId& from, wire::Reader& in) {
   if (!in.ok() || (for_results_.used_up() && done.result.size() > job::kResultInStanding)) return;
   for_results_.take(done.result.size());
   for_results_.hand_on(done.result.size());
-  if (done.outputs > 0 && static_cast<JobEnd::Kind>(done.end) == JobEnd::Kind::kOk) {
-    if (const IdentityPtr worker = router_.node_identities().find(from); is_limited(worker))
-      return check_outputs(from, *worker, done);
-  }
+  if (done.outputs > 0 && static_cast<JobEnd::Kind>(done.end) == JobEnd::Kind::kOk)
+    return inquire_outputs(from, done);
   parts_.owner->completions().on_done(turn_, from, done);
 }
 
-// The owner adds a handler's jobs without lookups, so a new job could take over the ID of a stored
-// job. The consumer repeats a completion that is dropped here.
-void JobService::check_outputs(const NodeId& from, const CallerIdentity& worker,
-                               const wire::JobDone& done) {
-  if (in_lookup_.contains({from, done.job_number})) return;
-  const BytesView outputs = done.result.substr(done.result.size() - done.outputs);
-  auto ids = authorize_outputs(worker, outputs, router_.cluster_facts());
-  if (!ids) return refuse_outputs(from, done, ids.error());
-  if (ids->empty()) return parts_.owner->completions().on_done(turn_, from, done);
+// The consumer repeats a completion that cannot be held.
+std::function<wire::JobDone()> JobService::hold(const NodeId& from, const wire::JobDone& done) {
   if (bytes_in_lookup_ >= limits::kUnwrittenBytes || in_lookup_.size() >= limits::kPendingCalls)
-    return;
+    return {};
   const auto held = std::make_shared<HeldCompletion>(done);
   in_lookup_.emplace(from, done.job_number);
   bytes_in_lookup_ += held->bytes();
-  const auto checked = [this, from, held](Turn&, const Result<void>& unused) {
+  return [this, from, held] {
     in_lookup_.erase({from, held->done().job_number});
     bytes_in_lookup_ -= held->bytes();
-    if (unused) return parts_.owner->completions().on_done(turn_, from, held->done());
-    if (unused.error().code == Code::kInvalid) refuse_outputs(from, held->done(), unused.error());
+    return held->done();
+  };
+}
+
+// Another owner may hold the unique key of a job that the handler has added.
+void JobService::inquire_outputs(const NodeId& from, const wire::JobDone& done) {
+  if (in_lookup_.contains({from, done.job_number})) return;
+  const IdentityPtr worker = router_.node_identities().find(from);
+  job::InquiryPtr inquiry;
+  if (AddInquiries& inquiries = parts_.job_transfer->inquiries(); inquiries.is_active()) {
+    if (const auto items = read_items(outputs_of(done), limits::kOutputJobs))
+      inquiry = inquiries.inquire(items->jobs, false);
+  }
+  if (!inquiry) return check_outputs(from, worker, done, inquiry);
+  const auto release = hold(from, done);
+  if (!release) return;
+  inquiry->on_answered = [this, from, worker, release, answers = std::weak_ptr(inquiry)](Turn&) {
+    check_outputs(from, worker, release(), answers.lock());
+  };
+}
+
+// The owner adds a handler's jobs without lookups, so a limited worker's new job could take over the
+// ID of a stored job.
+void JobService::check_outputs(const NodeId& from, const IdentityPtr& worker,
+                               const wire::JobDone& done, const job::InquiryPtr& inquiry) {
+  Result<std::vector<JobId>> ids;
+  if (is_limited(worker))
+    ids = authorize_outputs(*worker, outputs_of(done), router_.cluster_facts());
+  if (!ids) return refuse_outputs(from, done, ids.error());
+  if (ids->empty()) return parts_.owner->completions().on_done(turn_, from, done, inquiry);
+  const auto release = hold(from, done);
+  if (!release) return;
+  const auto checked = [this, from, release, inquiry](Turn&, const Result<void>& unused) {
+    const wire::JobDone held = release();
+    if (unused) return parts_.owner->completions().on_done(turn_, from, held, inquiry);
+    if (unused.error().code == Code::kInvalid) refuse_outputs(from, held, unused.error());
   };
   parts_.owner->admission().check_unused(std::move(*ids), checked);
 }

@@ -37,14 +37,18 @@ class JobService final : public Service {
   void ended(const job::Job& job);
   void raise_alarm(const job::Job& job);
   void on_done(const NodeId& from, wire::Reader& in);
-  void check_outputs(const NodeId& from, const CallerIdentity& worker, const wire::JobDone& done);
+  // Returns a function that ends the hold and gives the completion back, or nothing without room.
+  std::function<wire::JobDone()> hold(const NodeId& from, const wire::JobDone& done);
+  void inquire_outputs(const NodeId& from, const wire::JobDone& done);
+  void check_outputs(const NodeId& from, const IdentityPtr& worker, const wire::JobDone& done,
+                     const job::InquiryPtr& inquiry);
   void refuse_outputs(const NodeId& from, wire::JobDone done, const Error& why);
   void on_fence(const NodeId& from, const job::Fence& fence);
 
   std::vector<Bytes> alarms_;  // EventRows that wait for the Relay to open.
   AddParts partial_adds_;
   ByteBudget for_results_;
-  // The completions that wait for the lookup of their outputs' IDs, by worker and job number.
+  // The completions that wait for a lookup of their outputs, by worker and job number.
   std::set<std::pair<NodeId, std::uint64_t>> in_lookup_;
   std::size_t bytes_in_lookup_ = 0;
 };

@@ -6,7 +6,7 @@ namespace {
 constexpr Millis kReviewInquiriesEvery{200};
 
 void close_question(Turn& turn, job::Inquiry& inquiry) {
-  if (--inquiry.open == 0) inquiry.on_answered(turn);
+  if (--inquiry.open == 0 && inquiry.on_answered) inquiry.on_answered(turn);
 }
 
 }  // namespace
@@ -28,7 +28,7 @@ bool AddInquiries::can_answer(const NodeId& owner) const {
 }
 
 job::InquiryPtr AddInquiries::inquire(const std::vector<NewJob>& jobs, bool about_ids) {
-  if (sources_.empty() && !places_.has_keys()) return nullptr;
+  if (!is_active()) return nullptr;
   const auto inquiry = std::make_shared<job::Inquiry>();
   for (std::size_t i = 0; i < jobs.size(); ++i) {
     const JobExtras& extras = *jobs[i].extras;

@@ -29,6 +29,7 @@ class AddInquiries final {
   void open(const Now& now);
   // From now on, adds ask `owner` or its successor.
   void begin(const Now& now, const NodeId& owner);
+  bool is_active() const { return !sources_.empty() || places_.has_keys(); }
   // Implements job::JobAdmission::Inquire.
   job::InquiryPtr inquire(const std::vector<NewJob>& jobs, bool about_ids);
   // Call before a job releases its unique key because another owner has accepted the job.

@@ -33,7 +33,7 @@ Result<void> check_fingerprint(const NewJob& job, std::uint32_t known) {
   if (known == 0 || fingerprint(job.topic, job.params, job.payload.size()) == known) return {};
   return fail(Code::kInvalid,
               "the id " + job.id->hex() +
-                  " belongs to a job that has moved to another node and whose topic, "
+                  " belongs to a job that has moved or is past its retention, and whose topic, "
                   "parameters or payload differ from this job's: give each job its own id");
 }
 

@@ -13,7 +13,8 @@ std::string outputs_error(const Error& why) {
                   limits::kErrorBytes);
 }
 
-void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
+void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done,
+                        const InquiryPtr& inquiry) {
   if (Notes notes; !done.notes.empty() && call::from_bytes(done.notes, notes))
     storage_.set_notes(turn, *job, std::move(notes));
   const auto kind = static_cast<JobEnd::Kind>(done.end);
@@ -30,7 +31,7 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
       return finisher_.cancel(turn, job, *extended.ends_as, why_ended(*extended.ends_as));
     }
   }
-  const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
+  const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done, inquiry) : Result<void>{};
   if (is_terminal(job->state) || job->waits()) return;
   ++job->attempts;
   job->error = added ? Bytes(done.error) : outputs_error(added.error());
@@ -47,7 +48,8 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
 
 // The job succeeds only together with the jobs and events that its handler has added. If the
 // handler has returned a workflow, the job waits for that workflow instead.
-Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
+Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done,
+                                  const InquiryPtr& inquiry) {
   const auto result = done.result.substr(0, done.result.size() - done.outputs);
   if (done.outputs > 0) {
     auto outputs = read_items(done.result.substr(result.size()), limits::kOutputJobs);
@@ -57,6 +59,7 @@ Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::Job
     const AddedBy worker =
         AddedBy{*job->consumer}.with(credential.name, origin.tenant, credential.is_tenant);
     AddRequest add{std::move(outputs->jobs), worker, job->number};
+    add.inquiry = inquiry;
     if (!outputs->events.empty())
       add.extra_rows = [&](Turn& now) { return publish_(now, outputs->events, credential.holder); };
     if (std::ranges::any_of(add.jobs, [](const NewJob& one) { return one.step->returned; })) {

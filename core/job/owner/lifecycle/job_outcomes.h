@@ -40,7 +40,8 @@ class JobOutcomes final {
   void name_credentials_by(CredentialOf credential) { credential_of_ = std::move(credential); }
 
   // For a job whose dispatch has ended.
-  void apply(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+  void apply(Turn& turn, const JobPtr& job, const wire::JobDone& done,
+             const InquiryPtr& inquiry = {});
   // Until `time`, the workers from before the owner's restart may still be connecting.
   void expect_workers_until(MonoTime time) { workers_met_at_ = time; }
 
@@ -48,7 +49,8 @@ class JobOutcomes final {
   std::uint64_t rerouted() const { return rerouted_; }
 
  private:
-  Result<void> succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+  Result<void> succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done,
+                       const InquiryPtr& inquiry);
   Result<WorkflowLink> link_to(Turn& turn, const Job& job);
   void await_workflow(Turn& turn, Job& job, const JobId& key);
   void retry(Turn& turn, const JobPtr& job, std::optional<Millis> after);

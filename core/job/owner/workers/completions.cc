@@ -2,7 +2,8 @@
 
 namespace headrace::job {
 
-void Completions::on_done(Turn& turn, const NodeId& from, const wire::JobDone& done) {
+void Completions::on_done(Turn& turn, const NodeId& from, const wire::JobDone& done,
+                          const InquiryPtr& inquiry) {
   active_.prefetch(done.job_number + kWarmAhead);
   reports_.resume(turn, from, {done.job_number, done.token});
   ActiveJob* active = active_.find_current({done.job_number, done.token});
@@ -18,7 +19,7 @@ void Completions::on_done(Turn& turn, const NodeId& from, const wire::JobDone& d
   if (done.cannot_run) mark_tried(job);
   Window* blamed = job.extended->ends_as ? nullptr : active->window;  // A stop is nobody's fault.
   const JobPtr ended = requeuer_.end_dispatch(done.job_number);
-  accept(turn, ended, done);
+  accept(turn, ended, done, inquiry);
   if (blamed != nullptr) health_.count_outcome(turn, *blamed, job, done, failed_at);
 }
 
@@ -56,10 +57,11 @@ void Completions::measure(const Now& now, const ActiveJob& active, const wire::J
   window.crowded_until = {};
 }
 
-void Completions::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
+void Completions::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done,
+                         const InquiryPtr& inquiry) {
   job->answered = done.token;
   acknowledge(*job->consumer, done.token, true, turn.after(job->level));
-  outcomes_.apply(turn, job, done);
+  outcomes_.apply(turn, job, done, inquiry);
 }
 
 void Completions::on_stale(const NodeId& from, const wire::JobDone& done) {

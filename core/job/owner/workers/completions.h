@@ -24,7 +24,9 @@ class Completions final {
         health_(health),
         reports_(reports) {}
 
-  void on_done(Turn& turn, const NodeId& from, const wire::JobDone& done);
+  // `inquiry` tells what other owners know about the jobs that the handler has added.
+  void on_done(Turn& turn, const NodeId& from, const wire::JobDone& done,
+               const InquiryPtr& inquiry = {});
   // Fails the attempt of a run whose process was killed because the run exceeded its time limit.
   void fail_killed(Turn& turn, const JobPtr& job, Millis exceeded_limit);
   // Sends the acknowledgements of this turn, joined by consumer.
@@ -41,7 +43,8 @@ class Completions final {
   };
 
   void measure(const Now& now, const ActiveJob& active, const wire::JobDone& done);
-  void accept(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+  void accept(Turn& turn, const JobPtr& job, const wire::JobDone& done,
+              const InquiryPtr& inquiry = {});
   void on_stale(const NodeId& from, const wire::JobDone& done);
   void acknowledge(const NodeId& to, const wire::Token& token, bool accepted,
                    const After& after = {});

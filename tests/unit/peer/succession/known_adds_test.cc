@@ -97,6 +97,22 @@ TEST_CASE("A job holds its unique key at the set for exactly as long as it runs 
   CHECK(w.add_at(w.other, singular_job()) != holder);
 }
 
+TEST_CASE("A handler at a new set cannot add the unique key of a job that runs at a host") {
+  SetWorld w;
+  auto& worker = w.worker(4);
+  w.add_at(w.host, singular_job());
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  w.start();
+  w.add_at(w.host);
+  REQUIRE(w.until([&] { return worker.started.size() == 2; }));
+  NewJob next = singular_job();
+  next.id = JobId::from_halves(5, 5);
+  JobEnd end;
+  end.outputs = call::to_bytes(next);
+  w.finish(worker, 1, end);
+  CHECK(w.until([&] { return w.unfinished(*w.set) == 0; }));
+}
+
 TEST_CASE("A store that lacks the cluster settings does not deny a queue") {
   SetWorld w;
   w.TravelWorld::set({{"topics", "mail"}}, "outgoing");
