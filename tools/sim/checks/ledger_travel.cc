@@ -34,8 +34,7 @@ bool Ledger::excuses_overtaking(const Tracked& earlier, const Tracked& later) {
   const bool are_apart = earlier.handed_over || later.handed_over;
   const bool is_logged = std::ranges::any_of(order_abandoned_as_, [&](const auto& warning) {
     const auto had = [&](const Tracked& one) {
-      return std::ranges::any_of(shadows_[warning.first]->written().tags,
-                                 [&](const auto& row) { return row.second == one.plan.tag; });
+      return one.id && shadows_[warning.first]->written().find(*one.id) != nullptr;
     };
     return earlier.asked_as < warning.second && (had(earlier) || had(later));
   });
