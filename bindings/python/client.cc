@@ -15,6 +15,7 @@
 #include "bindings/python/node.h"
 #include "bindings/python/settings.h"
 #include "core/base/pinned_address.h"
+#include "nodes/client/connection.h"
 #include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
 #include "nodes/client/follow_node.h"
@@ -123,6 +124,15 @@ void close_client(OpenClient& self, const py::object& drain) {
   if (PyErr_Occurred() != nullptr) throw py::error_already_set();
 }
 
+double seconds_since_progress(OpenClient& self) {
+  const auto sent_at = client::connection_of(*self.get())->sent_at();
+  return std::chrono::duration<double>(runtime::mono_now() - sent_at).count();
+}
+
+double seconds_to_reach(const client::StoreList& stores) {
+  return std::chrono::duration<double>(stores.time_to_reach()).count();
+}
+
 py::list members_of(OpenClient& self, const py::object& timeout) {
   const auto client = self.get();
   const auto wait = to_millis(timeout, "timeout");
@@ -149,6 +159,7 @@ void bind_client(py::module_& module) {
       .def_property_readonly(
           "schedules", [](OpenClient& self) { return make_schedules(self.shared_from_this()); })
       .def("members", members_of, py::arg("timeout") = 5.0)
+      .def("_seconds_since_progress", seconds_since_progress)
       .def("__repr__",
            [](OpenClient& self) { return from_text("<headrace.Client " + self.endpoint() + ">"); });
   bind_host_methods(client);
@@ -158,6 +169,7 @@ void bind_client(py::module_& module) {
   py::class_<client::StoreList>(module, "_StoreList")
       .def(py::init(&store_list_of))
       .def_property_readonly("seeds", &client::StoreList::seeds)
+      .def_property_readonly("time_to_reach", seconds_to_reach)
       .def("options_to_join", keywords_to_join)
       .def("save", [](client::StoreList& self, NodeObject& node) { self.save(node.node->get()); });
   module.def("_recommend_leaf", leaf_advice);

@@ -61,7 +61,8 @@ py::object from_time(WallTime time);                           // aware, UTC
 // Seconds, a timedelta, or a str for parse_duration(); rounded up to a millisecond.
 Millis to_millis(py::handle object, const char* what);
 std::optional<Millis> to_millis_or_none(py::handle object, const char* what);
-Millis to_transfer_timeout(py::handle timeout);  // None means 30 s from the last progress.
+// None means `usual` from the last progress.
+Millis to_transfer_timeout(py::handle timeout, Millis usual = Millis{30'000});
 
 // The bytes of any buffer, uncopied for as long as this lives.
 class Buffer {

@@ -107,8 +107,8 @@ std::optional<Millis> to_millis_or_none(py::handle object, const char* what) {
   return to_millis(object, what);
 }
 
-Millis to_transfer_timeout(py::handle timeout) {
-  return to_millis_or_none(timeout, "timeout").value_or(from_progress(Millis{30'000}));
+Millis to_transfer_timeout(py::handle timeout, Millis usual) {
+  return to_millis_or_none(timeout, "timeout").value_or(from_progress(usual));
 }
 
 }  // namespace headrace::python

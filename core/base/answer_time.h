@@ -12,7 +12,9 @@ inline constexpr Millis kLeastAnswerTime{1000};
 
 // Marks a timeout of up to an hour that no user has chosen. It then counts from the last progress
 // of the call or its answer. Pass the result only to a CallTarget or to the functions below.
-constexpr Millis from_progress(Millis timeout) { return Millis::min() + timeout; }
+constexpr Millis from_progress(Millis timeout) {
+  return timeout <= std::chrono::hours{1} ? Millis::min() + timeout : timeout;
+}
 constexpr bool is_from_progress(Millis timeout) {
   return timeout > Millis::min() && timeout <= from_progress(std::chrono::hours{1});
 }

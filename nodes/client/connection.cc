@@ -100,6 +100,11 @@ bool Connection::is_online() {
   return session_.node().online;
 }
 
+MonoTime Connection::sent_at() {
+  const std::lock_guard lock(mutex_);
+  return session_.sent_at();
+}
+
 Error Connection::no_room() const {
   return {Code::kFull, "the node at " + node().text() +
                            " has answered none of the calls in progress in the time given: try again later"};
@@ -107,7 +112,7 @@ Error Connection::no_room() const {
 
 Request Connection::request_for(call::Any call, Millis timeout, Request::Done done) const {
   Request request{std::move(call), answered_by(timeout), {}, std::move(done)};
-  if (follows_progress_ || is_from_progress(timeout))
+  if (is_from_progress(timeout_for(timeout)))
     request.after_progress = std::min(time_to_answer(timeout), kLongestTimeout);
   return request;
 }

@@ -65,10 +65,14 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   // The endpoint that is in use, or that was used last.
   const transport::Endpoint& node() const { return dialing_.nodes[at_]; }
 
-  // For a command whose user has chosen no timeout. Call it before the first call. It does not affect
-  // the timeouts of wait() and request().
-  void follow_progress() { follows_progress_ = true; }
-  bool follows_progress() const override { return follows_progress_; }
+  // Applies from_progress() to each timeout, for a command whose user has chosen none. Call it before
+  // the first call. It does not affect the timeouts of wait() and request().
+  void mark_all_timeouts() { marks_timeouts_ = true; }
+  Millis timeout_for(Millis timeout) const override {
+    return marks_timeouts_ ? from_progress(time_to_answer(timeout)) : timeout;
+  }
+  // When the backlog of calls last advanced.
+  MonoTime sent_at();
   Request request_for(call::Any call, Millis timeout, Request::Done done = {}) const;
 
   // Waits for a place, up to the deadline. After an error `done` is not called; else it will be,
@@ -169,7 +173,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::atomic<std::size_t> at_{0};  // The index of node().
   std::atomic<std::uint64_t> last_subscription_{0};
   Greeting first_;
-  bool follows_progress_ = false;
+  bool marks_timeouts_ = false;
   const unsigned forks_ = transport::forks();
   const runtime::SignalMask signals_;  // of who connected: for the program's callbacks
   const std::shared_ptr<CallbackThread> callbacks_ = std::make_shared<CallbackThread>();

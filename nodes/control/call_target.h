@@ -62,8 +62,8 @@ class CallTarget {
 
   // Whether the target is a node in this program.
   virtual bool is_node() const { return false; }
-  // Whether timeouts count from the last progress of a call or its answer.
-  virtual bool follows_progress() const { return false; }
+  // The timeout that a call gets. The target may mark it with from_progress().
+  virtual Millis timeout_for(Millis timeout) const { return timeout; }
   // Returns the event's own ID, or a new ID. New IDs count up, so that a node can store them
   // compactly.
   EventId id_of(const DurableEvent& event) {

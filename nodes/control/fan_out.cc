@@ -69,7 +69,8 @@ void FanOut::wait() {
   const Millis grace{kind_ == Timeout::kStrict ? 0 : 500};
   bool target_decides = false;
   if (const auto target = line_.target.lock())
-    target_decides = kind_ == Timeout::kLikeCall && target->follows_progress();
+    target_decides =
+        kind_ == Timeout::kLikeCall && is_from_progress(target->timeout_for(round_timeout()));
   while (const auto round = std::exchange(round_, nullptr)) {
     const MonoTime until = round->deadline == kNever || target_decides
                                ? kNever

@@ -23,6 +23,10 @@ TEST_CASE("The cause of a call's wait has the bytes of the specification") {
   REQUIRE(decode(in, read));
   CHECK(read.call == 5);
   CHECK(read.text == "no");
+  CHECK_FALSE(read.advances);
+  auto advancing = check_bytes("wait_cause_advances", Kind::kWaitCause, WaitCause{5, "", true});
+  REQUIRE(decode(advancing, read));
+  CHECK(read.advances);
 }
 
 TEST_CASE("A call on behalf of a client has the bytes of the specification") {

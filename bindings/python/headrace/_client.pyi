@@ -168,6 +168,7 @@ class Client:
     # returns a future, which a thread of Headrace settles. If too many calls are in progress, the
     # method does nothing and returns None. Try again later, or make the blocking call on a thread.
     # Cancelling the future of a request ends the request. The other futures cannot be cancelled.
+    def _seconds_since_progress(self) -> float: ...
     def _publish_later(
         self,
         topic: str,

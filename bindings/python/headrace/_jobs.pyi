@@ -226,8 +226,8 @@ class Jobs:
     """Adds, finds and changes jobs, available as `node.jobs` and `client.jobs`.
 
     An ID finds a job on any node. A filter (see `JobFilter`) searches this node's store or, if it
-    has none, its owner node's. For an add or `get()`, `timeout=None` means 30 s from the last
-    progress of the transfer.
+    has none, its owner node's. For an add or `get()`, `timeout=None` means the default time,
+    counted from the last progress of the transfer.
     """
 
     def add(

@@ -87,7 +87,7 @@ py::object get_job_later(const JobsObject& self, const py::object& id, const py:
 py::object get(const JobsObject& self, const py::object& id, const py::object& timeout) {
   const auto jobs = self.host->jobs();
   const auto job = to_job_id(id);
-  const auto wait = to_transfer_timeout(timeout);
+  const auto wait = to_transfer_timeout(timeout, Millis{5000});
   return to_job_info(waiting([&] { return jobs.get(job, wait); }));
 }
 
@@ -95,7 +95,7 @@ py::object get(const JobsObject& self, const py::object& id, const py::object& t
 
 py::object get_later(Host& host, JobId id, py::handle timeout) {
   const auto target = host.target();
-  const auto wait = to_transfer_timeout(timeout);
+  const auto wait = to_transfer_timeout(timeout, Millis{5000});
   const Promise promise(host);
   const auto settle = promise.settler<JobInfo>(to_job_info);
   return promise.begin([&] { return control::try_get(*target, id, wait, settle); });

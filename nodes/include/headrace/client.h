@@ -58,7 +58,9 @@ inline constexpr std::string_view kDefaultEndpoint = "tcp://127.0.0.1:7420";
 struct ClientOptions {
   std::string endpoint{kDefaultEndpoint};  // The node's endpoint, or a comma-separated list.
   std::string cluster{};                   // The cluster that the node must be in. Empty: any.
-  Millis timeout{5000};                    // How long connect() waits for the node's first answer.
+  // How long connect() waits for the node's first answer. The odd millisecond tells the default
+  // from a chosen timeout of 5 s: see `extend_timeout`.
+  Millis timeout{5001};
   // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that
   // `headrace pair` has stored, if there is one. See docs/operations/security.md.
   std::string credential{};

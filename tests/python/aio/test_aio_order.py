@@ -86,7 +86,10 @@ async def test_gathered_tasks_wait_behind_earlier_calls(tmp_path):
 
 
 @on_loop
-async def test_a_call_that_waits_for_room_can_be_cancelled_be_refused_and_time_out(tmp_path):
+async def test_a_call_that_waits_for_room_can_be_cancelled_be_refused_and_time_out(
+    tmp_path, monkeypatch
+):
+    monkeypatch.setattr("headrace.aio._order._AFTER_PROGRESS", 0)
     with Process([sys.executable, "-c", NODE, tmp_path]) as daemon:
         async with aio.connect(daemon.line()) as client, aio.Node(data=tmp_path / "own") as other:
             await client.jobs.add("connect")
@@ -100,6 +103,8 @@ async def test_a_call_that_waits_for_room_can_be_cancelled_be_refused_and_time_o
                 await other.jobs.add("elsewhere", timeout=0)
                 with pytest.raises(headrace.Full, match="nothing was done"):
                     await client.jobs.add("late", timeout=0)
+                with pytest.raises(headrace.Full, match="nothing was done"):
+                    await client.jobs.add("late", timeout=None)
                 cancelled.cancel()
             finally:
                 daemon.resume()

@@ -121,6 +121,16 @@ def test_a_worker_passes_its_stores_on_and_remembers_them(site, kind, monkeypatc
                 stack.enter_context(headrace.connect(endpoint)).members()
 
 
+def test_the_tasks_of_a_member_worker_connect_without_the_seed(site):
+    (site.folder / "shop.py").write_text(CALLING_APP)
+    with headrace.Node(data=site.folder / "seed") as seed:
+        site.start("--node", seed.endpoint, app="shop:app")
+        with headrace.Node(data=site.folder / "later", join=seed.endpoint) as later:
+            wait_for(lambda: later.id in later.jobs.add("site.stores").result(DEADLINE), DEADLINE)
+            seed.close()
+            later.jobs.add("site.call").result(DEADLINE)
+
+
 def test_a_worker_needs_no_state_folder(site, node):
     with headrace.Node(join=node.endpoint) as seed:
         site.start("--leaf", "--node", seed.endpoint, env={"STATE_DIRECTORY": os.devnull})

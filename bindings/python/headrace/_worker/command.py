@@ -173,7 +173,7 @@ def _run(
         dropped.report(runner.dropped_lines)
         node._check_credential()
         advice.check()
-        if stores is not None:
+        if stores is not None and child_keywords["leaf"]:
             stores.save(node)
         if options.foreground:
             show_stores_to_tasks(assignment, node)

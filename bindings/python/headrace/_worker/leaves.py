@@ -20,22 +20,25 @@ _DURABLE_ARGUMENT = 7  # The position of `durable` in Node.publish().
 _COUNT_MEMBERS_EVERY = 5.0
 
 
-def with_current_stores(given: Assignment, leaf: Node) -> Assignment:
-    """Lets a new leaf and its clients find the cluster even if the seeds have gone."""
+def with_current_stores(given: Assignment, node: Node) -> Assignment:
+    """Lets a new leaf, and the clients in any task, find the cluster if the seeds have gone."""
     if given.seeds is None:
         return given
-    stores = _pinned_stores(leaf, given.seeds)
-    join = [seed for seed in given.node_keywords["join"] if "@" not in seed]
+    stores = _pinned_stores(node, given.seeds)
+    keywords = given.node_keywords
+    if keywords["leaf"]:
+        join = [seed for seed in keywords["join"] if "@" not in seed]
+        keywords = keywords | {"join": [*join, *stores]}
     return dataclasses.replace(
         given,
-        node_keywords=given.node_keywords | {"join": [*join, *stores]},
+        node_keywords=keywords,
         environment=given.environment | {_STORES: ",".join([given.seeds, *stores])},
     )
 
 
-def show_stores_to_tasks(given: Assignment, leaf: Node) -> None:
-    if given.seeds is not None and _pinned_stores(leaf, ""):
-        os.environ[_STORES] = with_current_stores(given, leaf).environment[_STORES]
+def show_stores_to_tasks(given: Assignment, node: Node) -> None:
+    if given.seeds is not None and _pinned_stores(node, ""):
+        os.environ[_STORES] = with_current_stores(given, node).environment[_STORES]
 
 
 class LeafNode(Node):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import os
 import re
-import time
 from typing import Any
 
 from .._connect import connect
@@ -23,21 +22,20 @@ _JOIN_WITHIN = 30.0
 
 
 def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any], _StoreList | None]:
-    """Returns the parent's node, the keywords for each child's node, and a leaf's stores."""
+    """Returns the parent's node, the keywords for each child's node, and the known stores."""
     named = options.node or app.endpoint or os.environ.get("HEADRACE_NODE")
     cluster = options.cluster or app.connect_options.get("cluster")
     options = dataclasses.replace(options, owner=options.owner or app.connect_options.get("owner"))
     if options.data is None:
         stores = _StoreList(named, cluster)
         node, keywords = _join(options, stores, cluster)
-        return node, keywords, stores if keywords["leaf"] else None
+        return node, keywords, stores
     first = (named or _DEFAULT_ENDPOINT).partition(",")[0]
     return *_open_store(options, _complete_address(first), cluster), None
 
 
 def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[Node, dict[str, Any]]:
     endpoint = stores.seeds
-    started = time.monotonic()
     try:
         keywords = stores.options_to_join(
             leaf=options.leaf, **_shared_keywords(options), **_own_keywords(options)
@@ -53,7 +51,7 @@ def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[No
             f"{cluster!r}; check --node and --cluster"
         )
     # The first connection shows how slow the link or the node is, and a join needs several more.
-    patience = _JOIN_WITHIN + 4 * (time.monotonic() - started)
+    patience = _JOIN_WITHIN + 4 * stores.time_to_reach
     if keywords["leaf"]:
         return _open_leaf(keywords, patience, runs_jobs=options.foreground), keywords
     _check_release(options, endpoint, patience)

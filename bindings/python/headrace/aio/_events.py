@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from functools import cached_property, partial
 from time import monotonic
@@ -106,6 +107,7 @@ class _Events:
         options: dict[str, Any] = {"retain": retain, "local": local, "require": require}
         options.update((name, value) for name, value in given.items() if value is not None)
         later = self._sync._publish_durable_later
+        timeout = math.inf if timeout is None else timeout
         return await in_order(self._sync, later, topic, params, payload, timeout=timeout, **options)
 
     async def request(
@@ -324,6 +326,7 @@ class ClientEvents(_Events):
         If you cancel the call, the event may still be published.
         """
         later = self._sync._publish_later
+        timeout = math.inf if timeout is None else timeout
         return await in_order(
             self._sync,
             later,

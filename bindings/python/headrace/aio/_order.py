@@ -27,6 +27,7 @@ _Send = Callable[[], "Future[T] | None"]
 _TRY_AGAIN = 0.005
 _PAUSE_FACTOR = 3  # The tries take at most a quarter of the loop's time.
 _LEAST_PATIENCE = 1.0  # The synchronous API also waits this long, even with a timeout of 0.
+_AFTER_PROGRESS = 30.0  # See to_transfer_timeout() in the binding.
 
 
 class _Backlog:
@@ -40,14 +41,21 @@ class _Backlog:
         _backlogs[id(loop), id(host)] = self
         loop.call_later(_TRY_AGAIN, self._advance)
 
-    async def send(self, send: _Send[T], patience: float) -> Future[T]:
-        """Waits for the call's turn. Gives up if no call has found room for `patience` seconds."""
+    async def send(self, send: _Send[T], timeout: Seconds | None) -> Future[T]:
+        """Waits for the call's turn. Gives up if no call has found room for `timeout`.
+
+        `None` means 30 s, counted from the last progress of a client's transfers too.
+        """
+        seconds = _AFTER_PROGRESS if timeout is None else _to_seconds(timeout, "timeout")
+        patience = max(seconds, _LEAST_PATIENCE)
         sent: asyncio.Future[Future[T]] = self._loop.create_future()
         self._calls.append((send, sent))
         began = self._loop.time()
         try:
             while not sent.done():
                 left = max(began, self._moved_at) + patience - self._loop.time()
+                if left <= 0 and timeout is None and isinstance(self._host, Client):
+                    left = patience - self._host._seconds_since_progress()
                 if left <= 0:
                     raise (Full if isinstance(self._host, Client) else Timeout)(
                         f"nothing was done, because the node at {self._host.endpoint} has answered "
@@ -107,7 +115,6 @@ async def in_order(
     backlog = _backlogs.get((id(loop), id(host))) if _backlogs else None
     future = later(*args, timeout=timeout, **kwargs) if backlog is None else None
     if future is None:
-        seconds = math.inf if timeout is None else _to_seconds(timeout, "timeout")
         send = partial(later, *args, timeout=timeout, **kwargs)
-        future = await (backlog or _Backlog(loop, host)).send(send, max(seconds, _LEAST_PATIENCE))
+        future = await (backlog or _Backlog(loop, host)).send(send, timeout)
     return await settled(future)
