@@ -16,6 +16,7 @@ enum class Error::Reason : std::uint8_t {
   kDamaged = 6,        // The store's files have wrong contents.
   kIoFailed = 7,       // The system has failed to read or write the store's files.
   kNoDescriptors = 8,  // The process or the system cannot open another file.
+  kOtherOwner = 9,     // The node would not store this copy of an add at the demanded owner.
 };
 using Reason = Error::Reason;
 

@@ -36,6 +36,18 @@ std::optional<AddOrder::Next> AddOrder::next(MonoTime now) {
   return Next{at->first, at == adds_.begin() ? 0 : std::prev(at)->first};
 }
 
+void AddOrder::prepare(const Next& next, Any& call, std::uint64_t caller) {
+  *follows_of(call) = next.follows;
+  Add& add = adds_.at(next.number);
+  AddLabel& label = *label_of(call);
+  if (label.caller == 0) {
+    label.caller = caller;
+    label.position = std::exchange(next_position_, next_position_ + add.calls);
+  }
+  if (add.position == 0) add.position = label.caller == caller ? label.position : next_position_;
+  if (label.caller == caller) label.oldest = adds_.begin()->second.position;
+}
+
 void AddOrder::answered(MonoTime now, std::uint64_t number) {
   const auto at = adds_.find(number);
   if (at == adds_.end()) return;

@@ -34,6 +34,9 @@ class AddOrder final {
   std::uint64_t oldest() const { return adds_.begin()->first; }  // Not if empty().
   // The add that is to be sent now, if any. Call this until it returns nothing, after every input.
   std::optional<Next> next(MonoTime now);
+  // Fills in `follows` and the label of the add that next() has just returned. An add that has the
+  // label of another caller keeps that label. `caller` must not be 0.
+  void prepare(const Next& next, Any& call, std::uint64_t caller);
   // These two ignore a number that is not open.
   void answered(MonoTime now, std::uint64_t number);
   void give_up(std::uint64_t number);
@@ -59,6 +62,8 @@ class AddOrder final {
     bool is_job_add = false;
     std::size_t calls = 1;   // A joined add counts as the single adds that it holds.
     bool looked_up = false;  // It was repeated, so the receiver looks for its jobs on disk.
+    // Set when the add is first sent. No later add with this caller's label has a lower position.
+    std::uint64_t position = 0;
   };
 
   void go_back(std::size_t window);
@@ -66,6 +71,7 @@ class AddOrder final {
   std::map<std::uint64_t, Add> adds_;  // The unanswered adds.
   std::uint64_t cursor_ = 0;           // The last add that was sent since go_back().
   std::uint64_t highest_sent_ = 0;
+  std::uint64_t next_position_ = 1;
   std::size_t calls_in_flight_ = 0, bytes_in_flight_ = 0;  // Of the adds up to the cursor.
   std::size_t window_ = kNoWindow;
   std::size_t looked_up_ = 0;

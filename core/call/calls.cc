@@ -106,6 +106,12 @@ std::uint64_t* follows_of(Any& call) {
   return nullptr;
 }
 
+AddLabel* label_of(Any& call) {
+  if (auto* add = std::get_if<AddJobs>(&call)) return &add->label;
+  if (auto* transaction = std::get_if<Transact>(&call)) return &transaction->label;
+  return nullptr;
+}
+
 bool adds(const Any& call) {
   return std::holds_alternative<AddJobs>(call) || std::holds_alternative<AddPart>(call) ||
          std::holds_alternative<Transact>(call);

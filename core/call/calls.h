@@ -66,6 +66,7 @@ bool adds(const Any& call);  // Whether the call stores jobs or durable events.
 Action action_of(const Any& call);
 // The field `follows` of a call that keeps its order, or null for any other call.
 std::uint64_t* follows_of(Any& call);
+AddLabel* label_of(Any& call);  // Null for the same calls.
 
 // Appends the message to `out`. `repeat` says that the call was sent before.
 void encode(Bytes& out, std::uint64_t number, Any& call, bool repeat, const Cut& cut);

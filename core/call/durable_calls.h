@@ -6,6 +6,7 @@
 #include <string>
 
 #include "core/call/action.h"
+#include "core/call/add_label.h"
 #include "core/call/answers.h"
 #include "core/call/durable_codec.h"
 #include "core/call/event_row.h"
@@ -27,6 +28,7 @@ struct Transact {  // Commits all items or none.
   Bytes items{};               // see event_row.h
   std::uint64_t follows = 0;   // as in AddJobs
   Bytes announced{};           // see NewDurables
+  AddLabel label{};
 
   Action action() const {
     return has_local_event(items) ? Action::kPublishLocal : Action::kTransact;
@@ -35,6 +37,7 @@ struct Transact {  // Commits all items or none.
   void fields(auto& f) {
     f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
     f.later(follows, std::uint64_t{0}).later(announced, Bytes{});
+    label.append_to(f);
   }
 };
 

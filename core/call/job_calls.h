@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/call/action.h"
+#include "core/call/add_label.h"
 #include "core/call/answers.h"
 #include "core/call/fields.h"
 #include "core/call/job/job_query.h"
@@ -26,6 +27,7 @@ struct AddJobs {  // Stores all jobs or none, unless `joined`.
   bool hears = false;
   std::uint64_t follows = 0;  // the caller's previous unanswered add: see add_order.h
   bool joined = false;        // Each job is an add of its own: see joined_adds.h.
+  AddLabel label{};
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -34,6 +36,7 @@ struct AddJobs {  // Stores all jobs or none, unless `joined`.
         .later(hears, false)
         .later(follows, std::uint64_t{0})
         .later(joined, false);
+    label.append_to(f);
   }
 };
 

@@ -36,7 +36,8 @@ AddJobs* joined_add(Any& call) {
 }
 
 AddJobs single_add(AddJobs& joined, std::size_t index) {
-  AddJobs add{.repeat = joined.repeat, .hears = joined.hears};
+  AddJobs add{.repeat = joined.repeat, .hears = joined.hears, .label = joined.label};
+  add.label.position += index;
   add.jobs.push_back(std::move(joined.jobs[index]));
   return add;
 }

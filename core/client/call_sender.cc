@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/reason.h"
 #include "core/call/wait_rounds.h"
 #include "core/client/repeat_rules.h"
 #include "headrace/limits/clients.h"
@@ -111,9 +112,11 @@ void CallSender::split_joined_adds(MonoTime now) {
       Request request{
           call::single_add(add, i), joined.request.deadline, {}, std::move(joined.adders[i])};
       request.after_progress = joined.request.after_progress;
-      calls_.open(now, number + 1 + i,
-                  {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked,
-                   joined.left_at_other_node});
+      calls_
+          .open(now, number + 1 + i,
+                {std::move(request), bytes, joined.lane, joined.sent, joined.owner, joined.parked,
+                 joined.left_at_other_node})
+          .open_copies = joined.open_copies;
     }
   }
 }
@@ -129,13 +132,15 @@ void CallSender::send(std::uint64_t number, OpenCall& call) {
       node().has_fallbacks() && greeting.owner != greeting.id && call::adds(call.request.call);
   call.lane = frames_.write(number, call.request.call, sent_before || may_come_late);
   call.copy = ++copies_;
+  ++call.open_copies;
 }
 
 void CallSender::send_adds(MonoTime now) {
   if (!node().online || node().holds_work() || transfers_.carries_abandoned()) return;
   while (const auto next = calls_.adds().next(now)) {
     OpenCall& call = *calls_.find(next->number);
-    *call::follows_of(call.request.call) = next->follows;
+    calls_.adds().prepare(*next, call.request.call, last_id_.high() | 1U);
+    if (!call.sent) call::label_of(call.request.call)->owner = node().rule.demanded_id();
     send(next->number, call);
   }
 }
@@ -172,7 +177,16 @@ void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Byt
   OpenCall* call = calls_.find(reply.call);
   if (call == nullptr) return;
   failover_.on_answered(*call);
-  if (may_be_queued(*call)) answered_copy_ = call->copy;
+  if (may_be_queued(*call)) {
+    answered_copy_ = call->copy;
+    transfers_.on_delivered(call->copy);
+  }
+  if (reply.reason == Reason::kOtherOwner) {
+    // The add waits for a node that has its owner, like an add that the client has held back.
+    call->sent = --call->open_copies > 0;
+    call->wait_cause = reply.message;
+    return;
+  }
   std::optional<Result<Answer>> answer;
   if (reply.code != 0) answer = fail(error_of(reply));
   if (call->request.in_rounds) {
@@ -199,7 +213,7 @@ bool CallSender::tick(MonoTime now, Completions& out) {
       call.request.deadline += time_to_connect_;
     if (now >= call.request.deadline) {
       if (calls_.adds().has(number) && may_be_queued(call) && transfers_.is_sending(now))
-        transfers_.on_abandoned(number);
+        transfers_.on_abandoned(now, number, call.copy);
       auto error = timeout_of(call);
       failover_.on_unanswered(now, call);
       out.push_back({calls_.take(number), fail(std::move(error))});
@@ -256,6 +270,8 @@ Error CallSender::timeout_of(const OpenCall& call) const {
   const bool is_held = node().online && node().parks_calls() && node().holds(call.request.call);
   auto why =
       is_held ? why_held(node()) : failover_.why_late() + (has_cause ? ": " + call.wait_cause : "");
+  if (!call.sent && call::adds(call.request.call) && transfers_.carries_abandoned())
+    why += "; the add was not sent, because an add that has timed out is still in transit";
   if (call.breaks > 1) {
     why += "; the connection was closed " + std::to_string(call.breaks) +
            " times, as happens when a node is at its limit of connections";

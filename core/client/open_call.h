@@ -49,6 +49,7 @@ struct OpenCall {
   std::uint64_t copy = 0;               // The position of its last copy among all sent calls.
   MonoTime advanced_at{};               // When the node last reported progress beyond itself.
   bool had_time_to_connect = false;
+  unsigned open_copies = 0;  // The sent copies that were not refused with Reason::kOtherOwner.
 
   // The error for giving up now. Its code is kOutcomeUnknown if the call may have had an effect.
   Error error(bool online, const std::string& why) const;

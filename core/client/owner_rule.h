@@ -33,6 +33,8 @@ class OwnerRule final {
   void follow(const Greeting& node);
 
   bool has_demand() const { return !demanded_.empty(); }
+  // The ID of the demanded owner, or zero.
+  const NodeId& demanded_id() const { return met_; }
   // The set that the client uses, or zero.
   const NodeId& set() const { return set_; }
   // The client has never found the demanded owner, and `node` has another owner. The demand is

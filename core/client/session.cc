@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "core/base/reason.h"
 #include "core/client/repeat_rules.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/messages.h"
@@ -84,6 +85,7 @@ void Session::on_answer(const Now& now, const wire::AnswerMessage& reply, bool f
       on_greeting(now.mono, std::move(greeting), out);
   } else if (from_node) {
     sender_.on_answer(now, reply, std::move(*body), out.completions);
+    if (reply.reason == Reason::kOtherOwner && hellos_.empty()) say_hello(now.mono);
   }
 }
 

@@ -22,7 +22,6 @@ class TransferWatch final {
   };
 
   void sample(MonoTime now, const Counts& counts) {
-    if (!counts.acknowledged) abandoned_ = 0;
     if (counts.acknowledged) sending_until_ = now + kAnswerFollowsWithin;
     if (last_.acknowledged && counts.acknowledged > last_.acknowledged) sent_at_ = now;
     if (counts.received >= last_.received + kManyBytes) {
@@ -30,15 +29,24 @@ class TransferWatch final {
       receiving_until_ = now + kLongestGap;
     }
     last_ = counts;
+    if (abandoned_ && (!counts.acknowledged || now >= end_of_hold(abandoned_->at)))
+      abandoned_.reset();
   }
   void on_greeted() { receiving_until_ = {}; }
 
-  // Programs repeat an add that has timed out, so new adds wait until its copy has left.
-  void on_abandoned(std::uint64_t call) { abandoned_ = std::max(abandoned_, call); }
-  void on_answer(std::uint64_t call) {
-    if (call == abandoned_) abandoned_ = 0;
+  // Programs repeat an add that has timed out, so new adds wait until its copy has left. They wait
+  // only while the backlog advances, and for at most kLongestHold. `copy` is OpenCall::copy.
+  void on_abandoned(MonoTime now, std::uint64_t call, std::uint64_t copy) {
+    if (!abandoned_ || copy > abandoned_->copy) abandoned_ = {call, copy, now};
   }
-  bool carries_abandoned() const { return abandoned_ != 0; }
+  void on_answer(std::uint64_t call) {
+    if (abandoned_ && call == abandoned_->call) abandoned_.reset();
+  }
+  // The data lane has delivered all copies up to this one.
+  void on_delivered(std::uint64_t copy) {
+    if (abandoned_ && copy >= abandoned_->copy) abandoned_.reset();
+  }
+  bool carries_abandoned() const { return abandoned_.has_value(); }
 
   bool is_sending(MonoTime now) const { return now < sending_until_; }
   bool is_receiving(MonoTime now) const { return now < receiving_until_; }
@@ -49,9 +57,19 @@ class TransferWatch final {
  private:
   static constexpr Millis kAnswerFollowsWithin{1'250}, kLongestGap{3'000};
   static constexpr std::uint64_t kManyBytes = 2048;
+  static constexpr Millis kStalledAfter{10'000}, kLongestHold{120'000};
+
+  struct Abandoned {
+    std::uint64_t call, copy;
+    MonoTime at;
+  };
+
+  MonoTime end_of_hold(MonoTime began) const {
+    return std::min(began + kLongestHold, std::max(began, sent_at_) + kStalledAfter);
+  }
 
   Counts last_;
-  std::uint64_t abandoned_ = 0;
+  std::optional<Abandoned> abandoned_;
   MonoTime sending_until_{}, receiving_until_{}, sent_at_{}, received_at_{};
 };
 

@@ -26,6 +26,8 @@ class ReplicaPort {
   virtual Result<void> change(const call::ChangeReplicas& call) = 0;
   // The shared records say that this set's node has retired, so the set has been dissolved.
   virtual void on_retired(const NodeId& set) = 0;
+  // True at the node of a set that has several voters. Such a node ends when its commits stall.
+  virtual bool ends_if_stalled() const { return false; }
 };
 
 }  // namespace headrace

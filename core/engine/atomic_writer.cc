@@ -21,6 +21,7 @@ AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& rela
 void AtomicWriter::commit(Items items, Level level, bool look_up, const job::Origin& from,
                           std::string_view holder, Done done) {
   if (items.jobs.empty()) {
+    owner_.admission().caller_order().on_complete(turn_, from.label);
     auto stored = relay_.publish(turn_, items.events, false, holder);
     if (!stored) return done(fail(stored.error()), level);
     for (Stored& one : *stored) one.level = level;

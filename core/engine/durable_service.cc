@@ -122,7 +122,8 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
     parts_.for_adds.hand_on(call.items.size());
   }
   pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
-  parts_.writer->commit(std::move(*items), call.level, call.repeat, origin_of(caller),
+  pending_calls_.at(ticket).is_being_stored = true;
+  parts_.writer->commit(std::move(*items), call.level, call.repeat, origin_of(caller, call.label),
                         holder_of(caller.identity),
                         [this, ticket](Result<Committed> committed, Level level) {
                           const After after = committed ? turn_.after(level) : After{};

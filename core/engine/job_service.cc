@@ -80,7 +80,8 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
     const auto after = any_stored ? turn_.after(added->level) : After{};
     router_.close_call(ticket, std::move(*added), after);
   };
-  const auto from = origin_of(entry.caller);
+  const auto from = origin_of(entry.caller, call.label);
+  entry.is_being_stored = true;
   call.joined
       ? parts_.owner->admission().add_joined(turn_, std::move(call.jobs), call.repeat, admitted,
                                              from)

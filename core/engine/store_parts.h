@@ -57,8 +57,11 @@ class Service {
     return job::AddedBy{caller.node, caller.kind == Caller::Kind::kClient}.with(
         credential, tenant_of(caller.identity));
   }
-  job::Origin origin_of(const Caller& caller) const {
-    return {adder_of(caller), std::hash<BytesView>{}(caller.client) ^ caller.node.low()};
+  job::Origin origin_of(const Caller& caller, call::AddLabel label) const {
+    // A limited credential must not be able to act as another caller.
+    if (label.caller != 0 && is_limited(caller.identity))
+      label.caller ^= wire::cluster_hash(holder_of(caller.identity));
+    return {adder_of(caller), std::hash<BytesView>{}(caller.client) ^ caller.node.low(), label};
   }
 
   StoreParts& parts_;

@@ -200,7 +200,7 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
     if (here && store_ != nullptr) {
       const PendingCalls::Entry& open = pending_calls_.at(ticket);
       if (!to.is_zero() || !routing_.goes_to_owner(open.caller, call))
-        return store_->serve(ticket, call);
+        return serve_at_store(ticket, call);
       const bool waits = std::holds_alternative<call::WaitJob>(call);
       if (open.deadline == kNever && !waits)
         pending_calls_.set_deadline(ticket, turn_.mono + kOwnerAnswers);
@@ -219,6 +219,12 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
     pass_on(ticket, which, next);
   };
   std::visit(route, call);
+}
+
+// A store that uses another owner gets only local events, and repeats of its own jobs.
+void CallRouter::serve_at_store(Ticket ticket, call::Any& call) {
+  const auto met = forwards_adds() ? Result<void>{} : routing_.check_demand(call, node_.config.id);
+  met ? store_->serve(ticket, call) : close_call(ticket, fail(met.error()));
 }
 
 Error CallRouter::has_no_store() const {

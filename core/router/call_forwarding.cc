@@ -92,7 +92,7 @@ void CallRouter::send_adds() {
       split_for_released_owner(next->number);
       continue;
     }
-    *call::follows_of(*add.question) = next->follows;
+    pending_calls_.adds().prepare(*next, *add.question, caller_id_);
     send_call(next->number);
   }
 }
@@ -159,6 +159,8 @@ void CallRouter::send_call(Ticket ticket) {
       call.state == PendingCalls::State::kAsked) {
     return overdue(ticket);  // the one that has retired may have done it
   }
+  if (auto met = routing_.check_demand(*call.question, *owner); !met)
+    return close_call(ticket, fail(met.error()));
   if (call::needs_queues(*call.question) &&
       is_known_to_lack(node_.level_of(*owner), Feature::kQueues)) {
     return close_call(ticket, fail(call::has_no_queues(node_.membership.find(*owner)->about().name,
@@ -223,7 +225,7 @@ bool CallRouter::makes_progress(const PendingCalls::Entry& call) const {
   if (turn_.mono < call.advanced_at + 2 * Receipts::kStalledAfter) return true;
   if (call.lane == wire::Lane::kData)
     return call.copies <= kMostCopies && node_.receipts.advances(turn_.mono, call.asked_of) &&
-           !node_.receipts.may_repeat(turn_, call.asked_of, call.lane, call.sent);
+           node_.receipts.is_in_transit(turn_.mono, call.asked_of, call.lane, call.sent);
   return payloads_.is_arriving(Bytes(call.asked_of.raw()), turn_.mono - Receipts::kStalledAfter);
 }
 
@@ -303,6 +305,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
     if (call->part) call->part = 0;
     return routing_.choice().await_successor();
   }
+  if (error.reason == Reason::kOtherOwner && call->repeated) return overdue(reply.call);
   if (reply.code != 0) {
     pending_calls_.adds().answered(turn_.mono, reply.call);
     if (error.reason == Reason::kRetired) error.reason = Reason::kNone;  // This node has not.

@@ -59,8 +59,14 @@ void tidy_refusals(Result<Answer>& answer) {
   const auto is_like_first = [&](const Added::Refusal& refusal) {
     return refusal.why == refused.front().why;
   };
-  if (refused.size() == added.ids.size() && std::ranges::all_of(refused, is_like_first))
+  if (refused.size() == added.ids.size() && std::ranges::all_of(refused, is_like_first)) {
     answer = fail(Error(refused.front().why));
+    return;
+  }
+  // The demanded owner may have an earlier copy, which a client can rule out only for a whole call.
+  for (auto& [index, why] : added.refused) {
+    if (why.reason == Reason::kOtherOwner) why = unknown_outcome({added.ids[index]}, why.message);
+  }
 }
 
 // Each caller needs the ID of its own job, to add the job again.
@@ -77,6 +83,10 @@ CallRouter::CallRouter(NodeContext& node, NodePort& server) : node_(node), serve
 
 void CallRouter::open(StorePort* store, UsedSet::Start start) {
   store_ = store;
+  // A restored store may repeat an incarnation, so the time counts too.
+  Bytes start_of_node;
+  wire::Writer(start_of_node).id(node_.config.id).u64(node_.config.incarnation).time(turn_.wall);
+  caller_id_ = wire::cluster_hash(start_of_node) | 1U;
   routing_.open(store, std::move(start));
 }
 
@@ -277,7 +287,8 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
   const Caller& caller = call->caller;
   if (caller.kind == Caller::Kind::kProgram)
     return turn_.act(box(AnswerCall{caller.call, std::move(answer), call->changes}), after);
-  if (!answer && (call->changes || call->joined) && answer.error().code != Code::kInvalid)
+  if (!answer && (call->changes || call->joined) && answer.error().code != Code::kInvalid &&
+      answer.error().reason != Reason::kOtherOwner)
     pending_calls_.refuse(caller, answer.error());
   if (!answer) return reply(caller, fail(answer.error()), after);
   if (call->joined) {
@@ -438,6 +449,10 @@ std::string CallRouter::no_answer(const PendingCalls::Entry& call) const {
 }
 
 void CallRouter::tell_wait_cause(const PendingCalls::Entry& call) {
+  // The set's node still runs, so the replication of the add advances.
+  const ReplicaPort* set = node_.config.replicas;
+  if (call.is_being_stored && set != nullptr && set->ends_if_stalled())
+    return tell_wait_cause(call.caller, {}, true);
   if (call.deadline == kNever) return;  // it is being carried out
   const auto cause = wait_cause(call);
   const bool advances = makes_progress(call);

@@ -127,6 +127,7 @@ class CallRouter final {
   void pass_on(Ticket ticket, Call& call, const NodeId& to);
   void refuse_if_unsupported(Ticket ticket, const NodeId& to, const call::Need& need);
   Error has_no_store() const;
+  void serve_at_store(Ticket ticket, call::Any& call);
 
   // call_forwarding.cc
   void forward(Ticket ticket, call::Any question, const NodeId& to = {});
@@ -175,6 +176,7 @@ class CallRouter final {
   OwnerRouting routing_{node_};
   std::set<NodeId> newly_reachable_;  // The calls to these nodes are sent again in this turn.
   Receipts::Stamp abandoned_add_{};   // The newest copy of an add that has timed out.
+  std::uint64_t caller_id_ = 0;       // See call::AddLabel::caller.
   bool had_view_ = false;
   std::uint64_t calls_refused_ = 0;  // By authorize() and authorize_job().
 };

@@ -55,7 +55,7 @@ void CallRouter::serve_here(Ticket ticket) {
   call.part.reset();
   call.searched.reset();
   if (auto may = store_->accepts(*question); !may) return close_call(ticket, fail(may.error()));
-  store_->serve(ticket, *question);
+  serve_at_store(ticket, *question);
 }
 
 }  // namespace headrace

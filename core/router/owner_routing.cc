@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/context/node_advert.h"
 #include "core/router/lookup_hint.h"
@@ -177,6 +178,13 @@ NodeId OwnerRouting::any_owner(const call::Any& call) {
     if (member.live() && member.about().has_store && !lacks_queues(member.id())) return member.id();
   }
   return {};
+}
+
+Result<void> OwnerRouting::check_demand(call::Any& call, const NodeId& owner) const {
+  const call::AddLabel* label = call::label_of(call);
+  if (label == nullptr || label->owner.is_zero() || label->owner == owner) return {};
+  return fail(Code::kUnreachable, Reason::kOtherOwner,
+              "node " + node_.config.name + " no longer uses the owner that this client demands");
 }
 
 bool OwnerRouting::is_held_back(const PendingCalls::Entry& call) const {

@@ -52,6 +52,8 @@ class OwnerRouting final {
   // For a call that any store can answer. Returns zero, which means this node's owner, unless that
   // owner cannot answer and another store can.
   NodeId any_owner(const call::Any& call);
+  // Fails with Reason::kOtherOwner if the call is an add that demands another owner than `owner`.
+  Result<void> check_demand(call::Any& call, const NodeId& owner) const;
 
   // --- Whether a forwarded call must wait, and why.
   bool awaits_hand_over() const;

@@ -54,6 +54,7 @@ class PendingCalls final {
     State state = State::kHere;
     MonoTime deadline = kNever;
     bool adds = false;
+    bool is_being_stored = false;           // The add waits for nothing but this node's store.
     std::vector<JobId> ids{};               // The IDs of an add's jobs, as far as they are known.
     std::size_t bytes = 0;                  // The size of a remote caller's add.
     std::size_t forwarded_bytes = 0;        // The same, while the add is kept for repeats.

@@ -16,6 +16,7 @@
 namespace headrace::keys {
 
 enum class Space : char {
+  kCallerOrder = 'M',  // caller, order: see core/job/owner/tables/caller_order.h
   kErrors = 'E',      // job number
   kHistory = 'H',     // see core/engine/history
   kContents = 'J',    // number of the first job in the row

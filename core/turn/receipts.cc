@@ -60,11 +60,21 @@ void Receipts::LaneState::count_receipts(MonoTime now) {
     passed = std::max(passed, receipts.front().probe);
 }
 
+bool Receipts::is_in_transit(MonoTime now, const NodeId& to, wire::Lane lane, Stamp sent) const {
+  if (sent == Stamp{} || !is_linked_(to)) return false;
+  const auto at = nodes_.find(to);
+  if (at == nodes_.end()) return true;
+  const LaneState& state = at->second.lanes.at(static_cast<std::size_t>(lane));
+  for (const Receipt& receipt : state.receipts) {
+    if (receipt.counts_from > now) break;
+    if (receipt.probe > sent) return false;
+  }
+  return state.passed <= sent;
+}
+
 bool Receipts::may_repeat(Turn& turn, const NodeId& to, wire::Lane lane, Stamp sent) {
-  if (sent == Stamp{} || !is_linked_(to)) return true;
+  if (!is_in_transit(turn.mono, to, lane, sent)) return true;
   LaneState& state = state_of(to, lane);
-  state.count_receipts(turn.mono);
-  if (state.passed > sent) return true;
   if (state.probed < sent || state.probed + kBetweenProbes <= turn.mono) probe(turn, to, lane);
   return false;
 }

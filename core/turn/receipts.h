@@ -30,7 +30,9 @@ class Receipts final {
 
   // Sends a message that may have to be repeated.
   Stamp send(Turn& turn, const NodeId& to, wire::Lane lane, Bytes message);
-  // Whether the copy with this stamp is no longer in transit. Sends a probe if that is not known.
+  // Whether the copy with this stamp still lacks a receipt.
+  bool is_in_transit(MonoTime now, const NodeId& to, wire::Lane lane, Stamp sent) const;
+  // The opposite of is_in_transit(). Also sends a probe if the receipt is missing.
   bool may_repeat(Turn& turn, const NodeId& to, wire::Lane lane, Stamp sent);
   // Whether the data lane has delivered a probe within kStalledAfter.
   bool advances(MonoTime now, const NodeId& to) const;

@@ -2,6 +2,7 @@
 // learns whether the other hosts reach that node. The node's loop adds, and the host's loop takes.
 #pragma once
 
+#include <atomic>
 #include <mutex>
 #include <utility>
 #include <vector>
@@ -22,8 +23,10 @@ class NodeProbes final : public ReplicaPort {
     return fail(Code::kNoStore, "a replica set cannot host a replica set");
   }
   void on_retired(const NodeId& /*set*/) override {}
+  bool ends_if_stalled() const override { return has_several_voters_; }
 
   void pass_to(const Now& now, replica::Replica& replica) {
+    has_several_voters_ = replica.config() != nullptr && replica.config()->voters() > 1;
     const std::lock_guard lock(mutex_);
     for (const auto& [from, message] : std::exchange(waiting_, {})) {
       wire::Reader in(message);
@@ -34,6 +37,7 @@ class NodeProbes final : public ReplicaPort {
  private:
   static constexpr std::size_t kMostWaiting = 64;
 
+  std::atomic<bool> has_several_voters_{false};
   std::mutex mutex_;
   std::vector<std::pair<NodeId, Bytes>> waiting_;
 };

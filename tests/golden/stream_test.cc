@@ -41,6 +41,9 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
   CHECK(to_hex(call::to_body(committed)) == to_hex(golden("committed_body")));
   same("call_add_follows", call::AddJobs{.follows = 4});
   same("call_add_joined", call::AddJobs{.joined = true});
+  same("call_add_label", call::AddJobs{.label = {7, 3, 2}});
+  const call::AddLabel label{7, 3, 2, NodeId::from_halves(1, 2)};
+  same("call_transact_label", call::Transact{.level = Level::kOs, .items = "x", .label = label});
   const Added refused{.ids = {JobId{}}, .refused = {{0, {Code::kFull, "x"}}}};
   CHECK(to_hex(call::to_bytes(refused)) == to_hex(golden("added_refused_body")));
   same("call_declare", call::Declare{"b"});

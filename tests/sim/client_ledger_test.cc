@@ -82,15 +82,17 @@ TEST_CASE_METHOD(ClientAdds, "a client's refused add must have no row and no run
   CHECK(breaks(Check::kAnswers));
 }
 
-TEST_CASE_METHOD(ClientAdds, "only an add whose refusal may have been lost can be overtaken") {
+TEST_CASE_METHOD(ClientAdds, "the adds of one key keep their order even if owners refuse adds") {
+  const bool owners_refuse = GENERATE(false, true), same_key = GENERATE(false, true);
+  ClientLedger order(ledger, owners_refuse);
   const Tag first = ask(), second = ask();
-  const Tag exempt = GENERATE(0U, 1U) == 0 ? first : ask();
+  if (!same_key) ledger.job(second).plan.key = "other";
   for (const Tag tag : {second, first}) {
     store(0, tag, id_of(tag));
     ledger.added(tag, id_of(tag), Level::kDisk, true);
-    checks.acknowledged(0, tag, id_of(tag), [&](MachineNumber) { return tag == exempt; });
+    order.acknowledged(0, tag, id_of(tag));
   }
-  CHECK(ledger.broken(Check::kClientOrder).empty() == (exempt == first));
+  CHECK(ledger.broken(Check::kClientOrder).empty() == (owners_refuse && !same_key));
 }
 
 TEST_CASE_METHOD(ClientAdds, "a second job of a client's add is found under another ID") {

@@ -36,6 +36,7 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   }
   if (auto swept = journal.sweep(turn, snapshot, active_.leases().detached()); !swept) return swept;
   if (auto opened = storage_.unique_keys().open(snapshot); !opened) return opened;
+  if (auto opened = admission_.caller_order().open(snapshot); !opened) return opened;
 
   if (auto opened = storage_.workflows().open(turn, snapshot); !opened) return opened;
   const StoreId& store = journal.numbers().store();

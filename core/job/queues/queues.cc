@@ -17,15 +17,19 @@ std::size_t hash_of(const LaneName& name) {
 }
 
 std::optional<std::string_view> group_of(const Lane& lane) {
-  const auto type = lane.queue->spec.shape.type;
   if (lane.topic.empty()) return {};
-  if (type == QueueType::kOrdered) return "";
-  if (!lane.asked->key.empty()) return lane.asked->key;
-  if (type == QueueType::kKeyed) return lane.topic;
-  return {};
+  return group_name(lane.queue->spec.shape.type, lane.topic, lane.asked->key);
 }
 
 }  // namespace
+
+std::optional<std::string_view> group_name(QueueType type, std::string_view topic,
+                                           std::string_view key) {
+  if (type == QueueType::kOrdered) return "";
+  if (!key.empty()) return key;
+  if (type == QueueType::kKeyed) return topic;
+  return {};
+}
 
 Queues::Queues(QueueTablePtr table) {
   // Shards fill evenly. With equal load factors they would all rehash in the same turn.

@@ -21,6 +21,10 @@
 
 namespace headrace::job {
 
+// The jobs of a queue that have the same group name share an order. Empty for a job without an order.
+std::optional<std::string_view> group_name(QueueType type, std::string_view topic,
+                                           std::string_view key);
+
 class Queues final {
  public:
   static constexpr std::size_t kIdleLanes = 256;  // Idle lanes are kept, since most topics recur.

@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "core/base/reason.h"
 #include "virtual_node.h"
 
 namespace headrace::client::testing {
@@ -14,8 +15,8 @@ struct Driver {
   MonoTime time = kStart;
   TransferWatch::Counts counts;
 
-  explicit Driver(std::vector<std::string> endpoints = {"a", "b"})
-      : session({std::move(endpoints), "", "", "", Millis{5000}, JobId::from_halves(9, 0)}) {}
+  explicit Driver(std::vector<std::string> endpoints = {"a", "b"}, const char* owner = "")
+      : session({std::move(endpoints), "", owner, "", Millis{5000}, JobId::from_halves(9, 0)}) {}
 
   void connect() {
     if (out.greeting) session.go_online(kStart, *std::exchange(out.greeting, std::nullopt), out);
@@ -91,8 +92,44 @@ TEST_CASE("A new add waits until the copy of an add that has timed out has left"
   client.begin(add_request());
   client.pass(10'000, Driver::Link::kSends);
   CHECK(client.adds().empty());
-  client.pass(250, Driver::Link::kIdle);
+  SECTION("The backlog is empty") { client.pass(250, Driver::Link::kIdle); }
+  SECTION("The backlog stalls") { client.pass(10'000, Driver::Link::kBlocked); }
+  SECTION("The backlog never ends") { client.pass(110'000, Driver::Link::kSends); }
+  SECTION("A later call is answered") {
+    const auto event = client.begin({call::Publish{"topic"}});
+    client.adds();
+    client.session.on_frame({client.time}, answer_frame(id_of(1), event, Bytes{}), client.out);
+    client.pass(250, Driver::Link::kSends);
+  }
   CHECK(client.adds().size() == 1);
+}
+
+TEST_CASE("An add that a node refuses for its demand waits for a node with the demanded owner") {
+  Driver client({"a", "b"}, "n100");
+  client.move_to(0, set_host(1));
+  const auto number = client.begin(add_request(at_ms(5000)));
+  CHECK(client.adds().at(0).add.label.owner == id_of(100));
+  const bool was_repeated = GENERATE(false, true);
+  if (was_repeated) client.pass(1000, Driver::Link::kIdle);
+  client.others();
+  wire::AnswerMessage refusal{number, static_cast<std::uint8_t>(Code::kUnreachable), "no", {}};
+  refusal.reason = Reason::kOtherOwner;
+  Bytes message;
+  encode(message, refusal);
+  wire::FrameBuilder frame({.sender = id_of(1)});
+  frame.append(message);
+  client.session.on_frame({client.time}, frame.take(), client.out);
+  client.greet(was_repeated ? 2000 : 0, single_disk(1));
+  SECTION("Another node has that owner") {
+    client.move_to(1, set_host(2));
+    CHECK(client.adds().at(0).add.label.owner == id_of(100));
+    CHECK(client.out.completions.empty());
+  }
+  SECTION("No node has that owner") {
+    client.session.tick(at_ms(5000), client.out);
+    CHECK(error_of(client.out.completions.at(0)).code ==
+          (was_repeated ? Code::kOutcomeUnknown : Code::kUnreachable));
+  }
 }
 
 TEST_CASE("An add is repeated despite a backlog if a later call has been answered") {

@@ -3,6 +3,7 @@
 
 #include <numeric>
 
+#include "core/job/owner/tables/caller_order.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/fields.h"
 #include "tests/unit/call_bytes.h"
@@ -67,6 +68,65 @@ TEST_CASE("Adds keep their order when the owner restarts while they go on") {
     site.w.advance(90ms);
   }
   site.check_stored_in_order();
+}
+
+TEST_CASE("A node's repeat fails if a restart has lost its refusal and its key has a later job") {
+  Adders site;
+  const auto add = [&](const char* key) {
+    NewJob job = new_job("step");
+    job.extras.edit().key = key;
+    site.bare.peer->ask(site.w.now, ++site.submitted, call::AddJobs{false, {job}},
+                        site.w.now.mono + 60s);
+    site.w.settle();
+  };
+  site.w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kAnswer; };
+  site.owner.peer->set_room(false);
+  add("a");
+  add("b");
+  site.owner.peer->set_room(true);
+  if (GENERATE(false, true)) site.w.loses = {};  // The later add is then acknowledged.
+  add("a");
+  REQUIRE(site.w.restart(site.owner));
+  site.w.loses = {};
+  REQUIRE(site.w.until([&] { return site.bare.answers.size() == 3; }));
+  REQUIRE_FALSE(site.bare.answers.at(1));
+  CHECK_THAT(site.bare.answers.at(1).error().message, Catch::Contains("a later job"));
+  CHECK(site.bare.answers.at(2));
+  CHECK(site.bare.answers.at(3));
+}
+
+TEST_CASE("An owner writes marks only while an earlier add may be missing, and bounds them") {
+  job::Queues queues(std::make_shared<job::QueueTable>());
+  job::CallerOrder order(queues);
+  Turn turn;
+  NewJob job = new_job("step");
+  job.extras.edit().key = "a";
+  const auto writes = [&](const call::AddLabel& label) {
+    turn.wall += 1ms;
+    order.on_new_job(turn, label, job);
+    order.on_complete(turn, label);
+    return !turn.end().commits.empty();
+  };
+  CHECK_FALSE(writes({1, 5, 5}));
+  CHECK_FALSE(writes({1, 6, 5}));
+  if (GENERATE(false, true)) {  // A restart would lose this job.
+    job.level = Level::kMemory;
+    CHECK_FALSE(writes({1, 7, 5}));
+    job.level = Level::kDisk;
+  }
+  CHECK(writes({1, 8, 5}));
+  CHECK_FALSE(order.check({1, 7, 5}, job));
+  CHECK(order.check({2, 7, 5}, job));
+  SECTION("The caller has got its answers") {
+    CHECK(writes({1, 9, 8}));
+    CHECK_FALSE(writes({1, 10, 8}));
+  }
+  SECTION("Too many other callers have marks") {
+    std::uint64_t caller = 1;
+    while (caller <= 2 * limits::kOrderedCallers) writes({++caller, 2, 1});
+    CHECK_FALSE(order.check({caller - limits::kOrderedCallers + 1, 1, 1}, job));
+  }
+  CHECK(order.check({1, 7, 5}, job));
 }
 
 TEST_CASE("Adds keep their order when some of them and some answers are lost") {

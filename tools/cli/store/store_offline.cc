@@ -57,6 +57,7 @@ const char* what_is_in(char letter) {
     case 'J': return "contents of jobs";
     case 'K': return "retained events";
     case 'L': return "lanes";
+    case 'M': return "order of callers' adds";
     case 'Q': return "marks of streams";
     case 'N': return "notes of jobs";
     case 'O': return "streams and inboxes";

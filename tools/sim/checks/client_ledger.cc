@@ -15,8 +15,7 @@ void ClientLedger::remember(Tag tag, const JobId& id) {
     ledger_.broken(Check::kClientOnce, client_job(tag) + " has the ID of another add");
 }
 
-void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id,
-                                const MayForgetRefusal& may_forget_refusal) {
+void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id) {
   remember(tag, id);
   const auto& shadows = ledger_.shadows();
   std::vector<MachineNumber> owners;
@@ -25,7 +24,7 @@ void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id,
   }
   if (owners.empty())
     ledger_.broken(Check::kClientKept, client_job(tag) + " is acknowledged and on no disk");
-  if (owners.size() != 1 || (may_forget_refusal && may_forget_refusal(owners.front()))) return;
+  if (owners.size() != 1) return;
   check_order(client, owners.front(), tag, shadows[owners.front()]->synced().numbers.at(id));
 }
 
@@ -33,7 +32,9 @@ void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id,
 void ClientLedger::check_order(unsigned client, MachineNumber owner, Tag tag,
                                std::uint64_t number) {
   auto& earlier = numbers_[{client, owner}];
+  const std::string& key = ledger_.job(tag).plan.key;
   for (const auto& [other_tag, other_number] : earlier) {
+    if (owners_refuse_ && (key.empty() || key != ledger_.job(other_tag).plan.key)) continue;
     ++pairs_compared_;
     if ((other_tag < tag) == (other_number < number)) continue;
     ledger_.broken(Check::kClientOrder, client_job(std::max(tag, other_tag)) +

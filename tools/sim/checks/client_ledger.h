@@ -8,15 +8,14 @@
 //   more for a repeated add if a set is dissolved, as docs/guarantees.md says.
 // - kClientOrder: an owner stores the acknowledged adds of one client in the order of the calls.
 //   There is no order between two owners. A job that has already moved on to a second owner when
-//   the client hears of it is left out. So is a job whose refusal may have been lost, as
-//   docs/guarantees.md says.
+//   the client hears of it is left out. The promise is for jobs with the same key. If owners
+//   refuse no add, all jobs are compared.
 // - kAnswers: an add that the Ledger has as refused has no row and no run.
 //
 // The Ledger tracks these jobs too. Its kOrder compares the runs of the same jobs as kClientOrder,
 // because ClientLedger gives those jobs a common adder. Owned by ClientPrograms.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <utility>
 #include <vector>
@@ -27,14 +26,12 @@ namespace headrace::sim {
 
 class ClientLedger final {
  public:
-  explicit ClientLedger(Ledger& ledger) : ledger_(ledger) {}
+  explicit ClientLedger(Ledger& ledger, bool owners_refuse = false)
+      : ledger_(ledger), owners_refuse_(owners_refuse) {}
 
   // The tags of a client's jobs must ascend in the order of its calls.
   void asked(Tag tag) { tags_.push_back(tag); }
-  // Tells whether this owner may have refused the add, and have forgotten the refusal since.
-  using MayForgetRefusal = std::function<bool(MachineNumber owner)>;
-  void acknowledged(unsigned client, Tag tag, const JobId& id,
-                    const MayForgetRefusal& may_forget_refusal = {});
+  void acknowledged(unsigned client, Tag tag, const JobId& id);
   void outcome_unknown(Tag tag, const JobId& id) { remember(tag, id); }
   void finish();
 
@@ -53,6 +50,7 @@ class ClientLedger final {
   void check_order(unsigned client, MachineNumber owner, Tag tag, std::uint64_t number);
 
   Ledger& ledger_;
+  const bool owners_refuse_;
   std::vector<Tag> tags_;
   std::map<JobId, Tag> tag_of_id_;
   // For each client and owner, the number that the owner has given to each job.

@@ -170,7 +170,6 @@ void ClientDriver::turn() {
 void ClientDriver::carry_out() {
   if (std::exchange(actions_.move_to, std::nullopt)) {
     link_ = std::exchange(found_link_, std::nullopt).value();
-    connected_at_ = now();
     world_.trace.line(now(), name_ + " connects to m" + std::to_string(link_->node));
     const Greeting& known = session_.node().greeting;
     if (!known.id.is_zero() && known.id != actions_.greeting->id) ++counts_["client moves"];

@@ -45,7 +45,6 @@ class ClientDriver final {
   void delay_calls_until(MonoTime until);
   // When the last delayed frame enters the network.
   MonoTime delays_end() const { return delays_end_; }
-  bool has_connected_since(MonoTime time) const { return connected_at_ >= time; }
 
  private:
   struct Link {
@@ -87,7 +86,6 @@ class ClientDriver final {
   MonoTime wakes_at_ = kNever;
   bool is_closed_ = false;
   MonoTime delays_end_{};
-  MonoTime connected_at_{};
 };
 
 }  // namespace headrace::sim

@@ -13,6 +13,7 @@ namespace {
 constexpr std::chrono::minutes kClientsRecoverWithin{5};
 constexpr std::chrono::seconds kNodesGiveUpWithin{35};  // A node keeps a client's call for 30 s.
 constexpr Millis kLookAgain{250};
+constexpr Millis kBrieflyFull{100};
 
 bool has_pending_calls(const std::unique_ptr<Machine>& machine) {
   MetricList metrics;
@@ -44,7 +45,7 @@ ClientPrograms::ClientPrograms(const Surroundings& world, const Scenario& scenar
       scenario_(scenario),
       machines_(machines),
       plan_job_(std::move(plan_job)),
-      ledger_(world.ledger) {
+      ledger_(world.ledger, scenario.full_disks > 0) {
   for (unsigned number = 1; number <= scenario.clients; ++number) {
     const auto site = static_cast<MachineNumber>(
         world.random.between(scenario.first_program(), scenario.nodes - 1));
@@ -91,13 +92,17 @@ void ClientPrograms::plan_burst(unsigned client, unsigned jobs) {
                                      .deadline = world_.events.now() + Millis{500},
                                      .done = [](const Result<Answer>&) {}});
   });
-  if (random.chance(0.6)) {
+  const bool is_refused = scenario_.full_disks > 0 && random.chance(0.4);
+  if (is_refused) {
+    world_.events.at(when, [this, client] { lose_refusals(*programs_[client].driver); });
+  } else if (random.chance(0.6)) {
     world_.events.at(when + Micros{random.between(-100, 1000)},
                      [this, client] { disturb(*programs_[client].driver); });
   }
   for (unsigned i = 0; i < jobs; ++i) {
     ++programs_[client].open_adds;
     world_.events.at(when, [=, this] { add(client, timeout, joins, own_ids); });
+    if (is_refused) when += kBrieflyFull / 2;
     if (random.chance(0.4)) when += Micros{random.between(1, 1000)};
   }
 }
@@ -112,18 +117,33 @@ void ClientPrograms::disturb(ClientDriver& driver) {
   }
 }
 
+// The disks are full for the first adds of a burst, and the connection breaks before any answer.
+void ClientPrograms::lose_refusals(ClientDriver& driver) {
+  for (const auto& machine : machines_) {
+    if (!machine->plan().has_store || machine->plan().is_set || !machine->has_room()) continue;
+    machine->set_room(false);
+    world_.events.after(kBrieflyFull, [full = machine.get()] { full->set_room(true); });
+  }
+  const MonoTime until = world_.events.now() + 4 * kBrieflyFull;
+  driver.lose_answers_until(until);
+  world_.events.at(until, [&driver] { driver.break_connection(); });
+}
+
 void ClientPrograms::add(unsigned client, Millis timeout, bool joins, bool own_id) {
   JobPlan plan = plan_job_();
   // The World would repeat a job with a planned ID at a machine. The checks need each job on disk.
   plan.id.reset();
   plan.unique.clear();
   plan.level = Level::kDisk;
+  if (scenario_.full_disks > 0) {  // After a refusal, only the jobs of one key have an order.
+    plan.key = plan.topic + '0';
+    plan.not_before = {};
+  }
   const Tag tag = world_.ledger.track(std::move(plan)).plan.tag;
   // The Ledger expects an order among the jobs of one adder even at different owners. A client that
   // moves keeps no such order, so each job has an adder of its own until its owner is known.
   world_.ledger.asked(tag, kClientAddresses + tag);
   ledger_.asked(tag);
-  asked_at_[tag] = world_.events.now();
   call::AddJobs jobs{own_id};
   jobs.jobs.push_back(new_job(world_.ledger.job(tag).plan, machines_.back()->now().wall));
   if (own_id) world_.ledger.job(tag).id = jobs.jobs.front().id = random_id<JobId>(world_.random);
@@ -157,12 +177,7 @@ void ClientPrograms::acknowledge(unsigned client, Tag tag, const JobId& id) {
   ++seen_["client adds acknowledged"];
   programs_[client].has_added_since_calm |= world_.calm;
   world_.ledger.added(tag, id, Level::kDisk, true);
-  // An owner remembers a refusal only for one connection, and only until it restarts.
-  ledger_.acknowledged(client, tag, id, [&, asked = asked_at_.at(tag)](MachineNumber owner) {
-    const Machine& machine = *machines_[owner];
-    return machine.was_full_since(asked) && (machine.has_started_since(asked) ||
-                                             programs_[client].driver->has_connected_since(asked));
-  });
+  ledger_.acknowledged(client, tag, id);
 }
 
 void ClientPrograms::settle() {

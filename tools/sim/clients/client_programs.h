@@ -9,7 +9,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <vector>
 
@@ -44,6 +43,7 @@ class ClientPrograms final {
   std::vector<MachineNumber> choose_endpoints();
   void plan_burst(unsigned client, unsigned jobs);
   void disturb(ClientDriver& driver);
+  void lose_refusals(ClientDriver& driver);
   void add(unsigned client, Millis timeout, bool joins, bool own_id);
   void on_answer(unsigned client, Tag tag, const Result<Answer>& answer);
   void acknowledge(unsigned client, Tag tag, const JobId& id);
@@ -56,7 +56,6 @@ class ClientPrograms final {
   ClientLedger ledger_;
   ClientDriver::Counts seen_;
   std::vector<Program> programs_;
-  std::map<Tag, MonoTime> asked_at_;
 };
 
 }  // namespace headrace::sim

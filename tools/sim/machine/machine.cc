@@ -101,7 +101,6 @@ void Machine::begin_process() {
   process_ = std::make_unique<Process>(DiskThreads(world_, context, store_.get(), shadow_, lodging_),
                                        JobHandlers(world_, context));
   world_.trace.line(world_.events.now(), named() + " starts as " + std::to_string(incarnation_));
-  started_at_ = world_.events.now();
   PeerConfig config;
   config.id = id_;
   config.incarnation = incarnation_;

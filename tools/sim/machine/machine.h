@@ -225,8 +225,6 @@ class Machine final {
   void attend(const std::string& name, bool there);
   void rows_handled(Nanos took, const std::string& name, std::uint64_t count, const std::optional<std::string>& error);
   void set_room(bool room);
-  bool was_full_since(MonoTime time) const { return full_until_ >= time; }
-  bool has_started_since(MonoTime time) const { return started_at_ >= time; }
   std::unique_ptr<Snapshot> snapshot() const;        // null without a store, or after a failed write
   void restore(const WriteBatch& rows, bool moved);  // ends the process; its store has these alone
 
@@ -327,7 +325,6 @@ class Machine final {
   Incarnation incarnation_ = 0;
   bool consumes_ = true;
   bool reopened_ = false;
-  MonoTime started_at_{}, full_until_{};
   Program* program_ = nullptr;
   unsigned place_ = 0;  // of its store
   bool moved_ = false;

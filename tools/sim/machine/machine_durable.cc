@@ -17,7 +17,6 @@ void Machine::rows_handled(Nanos took, const std::string& name, std::uint64_t co
 
 void Machine::set_room(bool room) {
   world_.trace.line(world_.events.now(), named() + (room ? " has room" : " has a full disk"));
-  full_until_ = room ? std::min(full_until_, world_.events.now()) : kNever;
   store_->set_room(room);
   if (up()) input([room](Peer& peer, const Now&) { peer.set_room(room); });
 }

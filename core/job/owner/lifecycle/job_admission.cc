@@ -132,6 +132,7 @@ void JobAdmission::add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Ad
               std::move(done),
               may_repeat,
               from.line};
+  add.label = from.label;
   begin(turn, add);
 }
 
@@ -139,6 +140,7 @@ void JobAdmission::add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_rep
                               const Origin& from) {
   Pending add{{std::move(jobs), from.adder}, std::move(done), may_repeat, from.line};
   add.joined = true;
+  add.label = from.label;
   begin(turn, add);
 }
 
@@ -264,11 +266,15 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
       added.existing.push_back(added.ids.size());
       added.ids.push_back(holder->id);
       added.level = std::max(added.level, holder->level);
+      continue;
     } else {
       is_new = true;
       added.ids.push_back(create(turn, add, i, linker));
     }
+    if (add.joined) caller_order_.on_complete(turn, add.label_of(i));
   }
+  // The repeat of a duplicate creates a job if the unique key is free by then.
+  if (!add.joined && added.existing.empty()) caller_order_.on_complete(turn, add.label);
   return added;
 }
 
@@ -365,7 +371,9 @@ Result<void> JobAdmission::check_room(const Now& now, AddRequest& add) {
       is_new = !add.known.contains(i) && !add.refused.contains(i) &&
                !is_duplicate(now, add.jobs[i], add, demand);
     if (!is_new) continue;
-    auto good = count_job(now, add.jobs[i], add, demand);
+    apply_task(add.jobs[i], *queues_.table());
+    auto good = caller_order_.check(add.label_of(i), add.jobs[i]);
+    if (good) good = count_job(now, add.jobs[i], add, demand);
     if (good) continue;
     // kFull would make the caller try again for ever.
     if (good.error().code == Code::kFull && add.parent == 0) {
@@ -378,11 +386,10 @@ Result<void> JobAdmission::check_room(const Now& now, AddRequest& add) {
   return has_memory_for(storage_, demand.memory_jobs, demand.bytes, demand.key_bytes);
 }
 
-// Gives the job the queue and the priority of its task or queue. Counts the job if it is accepted.
+// Gives the job the priority of its queue. Counts the job if it is accepted.
 Result<void> JobAdmission::count_job(const Now& now, NewJob& job, const AddRequest& add,
                                      Demand& demand) {
   const QueueTable& table = *queues_.table();
-  apply_task(job, table);
   const JobExtras& extras = *job.extras;
   auto key = extras.unique.empty() ? "" : UniqueKeys::name_of(job.topic, extras.unique);
   if (refusal_ && add.parent == 0) return fail(*refusal_);
@@ -423,6 +430,7 @@ bool JobAdmission::has_room_for(const Now& now, const TransferBatch& transfer) {
 
 JobId JobAdmission::create(Turn& turn, AddRequest& add, std::size_t index, WorkflowLinker& linker) {
   NewJob& spec = add.jobs[index];
+  caller_order_.on_new_job(turn, add.label_of(index), spec);
   Job job;
   job.number = storage_.numbers().take(turn, Numbering::kJobs);
   job.foreign_id = spec.id.has_value();

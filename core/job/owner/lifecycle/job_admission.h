@@ -11,6 +11,7 @@
 #include "core/call/job_calls.h"
 #include "core/job/owner/lifecycle/job_sender.h"
 #include "core/job/owner/lifecycle/workflow_linker.h"
+#include "core/job/owner/tables/caller_order.h"
 #include "core/job/queues/room_claims.h"
 #include "core/job_store/transfer_batch.h"
 
@@ -19,6 +20,7 @@ namespace headrace::job {
 struct Origin {
   AddedBy adder{};
   std::uint64_t line = 0;  // Adds with the same number are stored in the order of their arrival.
+  call::AddLabel label{};
 };
 
 // Called once the jobs are sure to be accepted. Returns rows to write with them, or refuses all.
@@ -35,7 +37,11 @@ struct AddRequest {
   std::map<std::size_t, Error> refused{};
   std::optional<WorkflowLink>
       returned_to{};  // For the workflow that the job `parent` has returned.
+  call::AddLabel label{};
 
+  call::AddLabel label_of(std::size_t job) const {
+    return {label.caller, label.position + (joined ? job : 0), label.oldest};
+  }
   // Fails unless the add is joined, in which case the other jobs go on.
   Result<void> refuse(std::size_t job, Error why);
 };
@@ -77,6 +83,7 @@ class JobAdmission final {
   }
   // Whether the batch fits into its queue, which must exist. If not, room is reserved for it.
   bool has_room_for(const Now& now, const TransferBatch& transfer);
+  CallerOrder& caller_order() { return caller_order_; }
 
  private:
   struct Demand;
@@ -115,6 +122,7 @@ class JobAdmission final {
   // By Origin::line. No list is empty.
   std::unordered_map<std::uint64_t, std::list<std::shared_ptr<Pending>>> lines_;
   RoomClaims claims_;
+  CallerOrder caller_order_{queues_};
   std::optional<Error> refusal_;
   std::function<Result<void>()> check_workflows_;
 };
