@@ -79,7 +79,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   // This node has stopped using the set, whose jobs must finish before later jobs of their keys.
   void await_jobs_of(Turn& turn, const NodeId& set);
   // Call at the end of each turn. Returns true once, when new jobs cannot overtake earlier ones.
-  bool end_first_hand_over(const Now& now);
+  bool end_first_hand_over(Turn& turn);
   bool has_handed_over(const NodeId& owner) const;
   std::string why_not_handed_over() const { return standing_.awaited; }
   // The replica set to which everything in this store moves now, or zero.
@@ -126,6 +126,8 @@ class JobTransfer final : private outbox::Relay::Carrier {
     bool shared = false;        // `owner` has those records.
     bool set_is_there = false;  // `owner` is a replica set that takes jobs, and has the records.
     MonoTime shared_at = kNever;
+    MonoTime ids_awaited_until = kNever;
+    bool has_ids = false;    // `owner` has the IDs of the jobs that stay here.
     bool jobs_left = false;  // The first waiting jobs have left.
     bool done = false;       // Everything that new jobs must not overtake has left.
     std::string awaited{};   // What is still here, until `done` is set.
@@ -201,6 +203,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   std::optional<OrderWait::Stage> awaited_by_set() const;
   bool may_pass_runs(const Now& now, Route& route);
   std::string first_jobs_here() const;
+  bool send_ids_to_set(Turn& turn);
   void aim_mover();
   bool may_advance_mover() const;
 

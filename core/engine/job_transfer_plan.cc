@@ -47,6 +47,7 @@ bool JobTransfer::must_await_leases(const Now& now) {
 void JobTransfer::plan(Turn& turn) {
   const auto& conditions = parts_.relay.conditions();
   const bool may_write = conditions.view && !conditions.held;
+  if (turn.mono >= plan_at_) inquiries_.reconsider();
   inquiries_.advance(turn, may_write);
   if (turn.mono < plan_at_ && !must_await_leases(turn)) return;
   if (!conditions.held) settle_unanswered(turn);

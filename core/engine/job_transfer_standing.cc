@@ -7,7 +7,7 @@ namespace headrace {
 
 void JobTransfer::keep_jobs_at(const NodeId& owner) {
   if (owner == standing_.owner) return;
-  standing_ = {.owner = owner, .is_new = owner != where().last_heir()};
+  standing_ = {.owner = owner, .is_new = owner != where().last_heir(self_)};
   reconsider();
 }
 
@@ -143,14 +143,30 @@ bool JobTransfer::has_handed_over(const NodeId& owner) const {
   return owner == standing_.owner && standing_.done;
 }
 
-bool JobTransfer::end_first_hand_over(const Now& now) {
+// Returns true while new adds should wait for the IDs. A long history must not make the adds fail.
+bool JobTransfer::send_ids_to_set(Turn& turn) {
+  constexpr Millis kAddsWaitForIds{5'000}, kNextIdsAfter{20};
+  if (!standing_.is_new || standing_.has_ids || !standing_.jobs_left || !standing_.set_is_there ||
+      leaving_)
+    return false;
+  standing_.has_ids =
+      !where().knows_adds(standing_.owner) || ids_.advance(turn, standing_.owner, true);
+  standing_.ids_awaited_until =
+      std::min<MonoTime>(standing_.ids_awaited_until, turn.mono + kAddsWaitForIds);
+  send_at_ = std::min<MonoTime>(send_at_, turn.mono + kNextIdsAfter);
+  return !standing_.has_ids && turn.mono < standing_.ids_awaited_until;
+}
+
+bool JobTransfer::end_first_hand_over(Turn& turn) {
+  if (standing_.done) send_ids_to_set(turn);
   if (standing_.done || standing_.owner.is_zero()) return false;
   standing_.awaited.clear();
   if (!standing_heir().is_zero() && !standing_.jobs_left) standing_.awaited = first_jobs_here();
-  if (standing_.awaited.empty() && !std::exchange(standing_.jobs_left, true)) send_at_ = now.mono;
+  if (standing_.awaited.empty() && !std::exchange(standing_.jobs_left, true)) send_at_ = turn.mono;
   if (standing_.jobs_left) {
     aim_mover();
-    standing_.awaited = mover_.what_precedes_adds(now);
+    standing_.awaited = mover_.what_precedes_adds(turn);
+    if (send_ids_to_set(turn)) standing_.awaited = "the IDs of its finished jobs are still here";
   }
   standing_.done = standing_.awaited.empty();
   return standing_.done;

@@ -274,6 +274,10 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
     left = "its failed jobs are being transferred" +
            (mover_.trouble().empty() ? "" : ": " + mover_.trouble());
   }
+  // Only this node can tell the waiting nodes that no more jobs follow, so it must not close before.
+  if (left.empty() && !parts_.is_set &&
+      waits_.stage(self_, leaving.heir) == OrderWait::Stage::kSending)
+    left = "it is recording where its ordered jobs are";
   if (call.retire && where().knows_adds(leaving.heir) && !ids_.advance(turn, leaving.heir)) {
     if (left.empty()) left = "the IDs of its finished jobs are being transferred";
     holding_helps &= !ids_.is_behind();

@@ -91,8 +91,7 @@ call::MoveReport report_move(const StoreParts& parts) {
     report_queue(parts, parts.owner->queue(spec), report);
   StoreMover& mover = parts.job_transfer->mover();
   if (parts.job_transfer->keys_must_follow(now))
-    add_moving(report, std::max<std::uint64_t>(parts.owner->exporter().keys_with_window(), 1),
-               "unique keys");
+    add_moving(report, parts.owner->exporter().keys_with_window(), "unique keys");
   report_events(parts, report);
   const auto failures = mover.failures_left(now);
   add_moving(report, failures, "failed jobs");
@@ -104,6 +103,8 @@ call::MoveReport report_move(const StoreParts& parts) {
                                 : ", until all hosts of the set run a release after 0.3"));
   }
   add_moving(report, parts.scheduler->homed_here(), "schedules");
+  if (report.moving == 0 && !parts.job_transfer->has_handed_over(report.to))
+    add_moving(report, 1, "its queues and the IDs of its jobs");
 
   report.awaited = fit_text(report.awaited, limits::kErrorBytes);
   if (const auto most = call::MoveReport::kMostLines; report.stays.size() > most) {

@@ -50,9 +50,9 @@ bool OrderWait::covers(const job::QueueSpec& queue) const {
          std::ranges::count(queues, queue.name) > 0;
 }
 
-std::optional<OrderWait::Names> OrderWait::groups_of(const std::string& queue) const {
+std::optional<OrderWait::Hashes> OrderWait::groups_of(const std::string& queue) const {
   const auto found = std::ranges::find(groups, queue, &Groups::queue);
-  return found != groups.end() ? std::optional(found->names) : std::nullopt;
+  return found != groups.end() ? std::optional(found->hashes) : std::nullopt;
 }
 
 ParamSet PlacementTable::read(std::string_view kind, const std::string& name) const {
@@ -246,11 +246,11 @@ Result<void> PlacementTable::end_wait(const OrderWait& wait) {
   return replace(record_of(wait), {});
 }
 
-NodeId PlacementTable::last_heir() const {
-  return node_at(read(kHeirRecords, self_.hex()), "node");
+NodeId PlacementTable::last_heir(const NodeId& node) const {
+  return node_at(read(kHeirRecords, node.hex()), "node");
 }
 
-Result<void> PlacementTable::stay() { return set_heir(last_heir(), false); }
+Result<void> PlacementTable::stay() { return set_heir(last_heir(self_), false); }
 
 Result<void> PlacementTable::set_heir(const NodeId& heir, bool leaving) {
   ParamSet record{{"node", heir.hex()}};

@@ -68,30 +68,32 @@ struct OrderWait {
     kAllQueues,     // `owner` has all earlier jobs.
     kListedQueues,  // `owner` has released the other queues.
   };
-  static constexpr std::size_t kMostGroups = 100;  // In all queues together.
-  using Names = std::vector<std::string>;
+  static constexpr std::size_t kMostGroups = 10'000;  // In all queues together.
+  using Hashes = std::vector<std::uint32_t>;          // Of job::hash_of_key(), ascending.
   struct Groups {
     std::string queue{};
-    Names names{};
+    Hashes hashes{};
 
     void fields(auto& f) {
-      f.text(queue, limits::kQueueNameBytes).texts(names, kMostGroups, limits::kJobKeyBytes);
+      f.text(queue, limits::kQueueNameBytes).numbers(hashes, kMostGroups, UINT32_MAX);
     }
   };
   NodeId at{}, owner{};
   Stage stage = Stage::kSending;
-  Names queues{};
+  std::vector<std::string> queues{};
   bool only_listed = false;      // Even in the first two stages, only the `queues` wait.
   std::vector<Groups> groups{};  // In these queues, `owner` has released the other groups.
+  NodeId moved_to{};             // `owner` has handed all awaited jobs over to this node.
 
   bool covers(const job::QueueSpec& queue) const;
-  std::optional<Names> groups_of(const std::string& queue) const;  // Empty if all groups wait.
+  std::optional<Hashes> groups_of(const std::string& queue) const;  // Empty if all groups wait.
   void fields(auto& f) {
     f.id(at)
         .id(owner)
         .number(stage, static_cast<std::uint64_t>(Stage::kListedQueues))
         .texts(queues, limits::kQueues, limits::kQueueNameBytes);
-    f.later(only_listed, false).later_if(!groups.empty(), [&] { f.list(groups, kMostGroups); });
+    f.later(only_listed, false).later_if(!groups.empty(), [&] { f.list(groups, limits::kQueues); });
+    f.later(moved_to, NodeId{});
   }
 };
 
@@ -120,7 +122,7 @@ class PlacementTable final {
   }
   bool takes_workflows(const NodeId& node) const { return may_support(node, Feature::kWorkflows); }
   bool knows_adds(const NodeId& node) const { return may_support(node, Feature::kKnownAdds); }
-  NodeId last_heir() const;  // The target of this node's last hand-over, or zero.
+  NodeId last_heir(const NodeId& node) const;  // The target of its last hand-over, or zero.
   bool may_inherit(const NodeId& node) const;
   // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.
   NodeId used_by(const NodeId& node) const;

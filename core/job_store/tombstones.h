@@ -19,7 +19,7 @@ namespace headrace::job {
 std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_t payload_bytes);
 // `job` has its contents, or is a tombstone already.
 std::uint32_t fingerprint(const Job& job);
-// For a name of UniqueKeys. The hash is never 0.
+// For the name of a unique key or of a group. The hash is never 0.
 inline std::uint32_t hash_of_key(std::string_view name) { return fingerprint(name, {}, 0) | 1U; }
 
 inline bool has_moved_away(const Standing& job) { return !job.extended->travel.went_to.is_zero(); }

@@ -127,7 +127,7 @@ TEST_CASE("A hold and a wait have the bytes of the specification") {
   CHECK(to_hex(call::to_bytes(wait)) == to_hex(golden("order_wait_body")));
   const Hold with_key{kOne, kTwo, "q", {{30, false, "", false, 7}}};
   CHECK(to_hex(call::to_bytes(with_key)) == to_hex(golden("hold_with_key_body")));
-  const OrderWait for_group{kOne, kTwo, wait.stage, {"q"}, true, {{"q", {"k"}}}};
+  const OrderWait for_group{kOne, kTwo, wait.stage, {"q"}, true, {{"q", {7}}}, kOne};
   CHECK(to_hex(call::to_bytes(for_group)) == to_hex(golden("order_wait_for_group_body")));
 }
 

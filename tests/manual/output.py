@@ -22,7 +22,8 @@ DEATH = re.compile(r"(\S+) \([0-9a-f]{32}\) at \S+ is dead")
 
 
 def tidy(text):
-    """The text without empty lines, and with one space between words."""
+    """The text without empty or erased lines, and with one space between words."""
+    text = re.sub(r"[^\n]*\r\x1b\[K", "", text) if "\x1b[K" in text else text
     return "".join(" ".join(line.split()) + "\n" for line in text.splitlines() if line.strip())
 
 

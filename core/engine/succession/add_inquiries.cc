@@ -4,6 +4,7 @@ namespace headrace {
 namespace {
 
 constexpr Millis kReviewInquiriesEvery{200};
+constexpr Millis kSilentOwnerWait{20'000};  // Shorter than the default timeout of an add.
 
 void close_question(Turn& turn, job::Inquiry& inquiry) {
   if (--inquiry.open == 0 && inquiry.on_answered) inquiry.on_answered(turn);
@@ -39,7 +40,8 @@ job::InquiryPtr AddInquiries::inquire(const std::vector<NewJob>& jobs, bool abou
     if (jobs[i].step->distance > 0 || (!question.id && question.key.empty())) continue;
     std::set<NodeId> owners = places_.holders_of(question.key);
     for (const auto& [owner, source] : sources_) {
-      if (source.asked_until != MonoTime::min()) owners.insert(owner);
+      if (source.asked_until != MonoTime::min() && where_.successor(owner) != self_)
+        owners.insert(owner);
     }
     for (const NodeId& owner : owners) sources_[owner].waiting.push_back({inquiry, i, question});
     inquiry->open += owners.size();
@@ -68,7 +70,12 @@ void AddInquiries::advance(Turn& turn, bool may_write) {
   for (auto& [owner, source] : sources_) {
     const NodeId asked = where_.successor(owner);
     review(turn, asked, source);
-    const bool is_over = turn.mono >= source.asked_until || asked == self_;
+    // The unique keys follow the jobs if the set's successor hands over too.
+    if (where_.heir_version(asked) > where_.heir_version(owner) && turn.mono < source.asked_until) {
+      if (const NodeId next = where_.last_heir(asked); !next.is_zero() && next != self_)
+        sources_[next].asked_until = source.asked_until;
+    }
+    const bool is_over = turn.mono >= source.asked_until;
     if (is_over && may_write && where_.set_asked(owner, false))
       source.asked_until = MonoTime::min();
   }
@@ -86,12 +93,12 @@ void AddInquiries::review(Turn& turn, const NodeId& owner, Source& source) {
   const bool has_work = !source.waiting.empty() || !source.sent.empty();
   if (is_able && (!is_there || has_work))
     source.silent_since = std::min(source.silent_since, turn.mono);
-  const bool is_overdue = source.silent_since != kNever &&
-                          turn.mono >= source.silent_since + job::place_is_kept_for(job::kLease);
+  const bool is_overdue =
+      source.silent_since != kNever && turn.mono >= source.silent_since + kSilentOwnerWait;
   if (is_able && is_overdue && has_work && !std::exchange(source.is_given_up, true)) {
     turn.note(LogCode::warning("job.duplicates_possible"),
               "an add may now duplicate the ID or the unique key of a job at node " +
-                  where_.name_of(owner) + ", because that node has been silent for over a lease");
+                  where_.name_of(owner) + ", because that node has been silent for 20 s");
   }
   if (!is_able || is_overdue) {
     for (const Item& item : std::exchange(source.sent, {})) close_question(turn, *item.inquiry);

@@ -8,7 +8,7 @@
 // A copy of a key would be released too late, and an add after the job's end would be dropped as a
 // duplicate. An answer is always right, because it describes a moment during the add.
 //
-// If an owner is silent for 1.1 leases, the adds go on with a warning. Owned by JobTransfer. One
+// If an owner is silent for 20 s, the adds go on with a warning. Owned by JobTransfer. One
 // thread. The references must outlive this object.
 #pragma once
 
@@ -36,6 +36,7 @@ class AddInquiries final {
   void on_moved_away(const job::Job& job);
   // Call in each turn, before the owner dispatches.
   void advance(Turn& turn, bool may_write);
+  void reconsider() { review_at_ = {}; }
   MonoTime next_timer() const { return review_at_; }
 
  private:

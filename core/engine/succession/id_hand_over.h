@@ -18,17 +18,19 @@ class IdHandOver final {
  public:
   IdHandOver(job::JobOwner& owner, AskOwner ask) : owner_(owner), ask_(std::move(ask)) {}
 
-  // Call at each step of the hand-over. Returns true while the successor has all IDs.
-  bool advance(Turn& turn, const NodeId& successor) {
+  // Call at each step of the hand-over. Returns true while the successor has all IDs. A host of a
+  // new replica set passes `with_unfinished`, because its running jobs stay.
+  bool advance(Turn& turn, const NodeId& successor, bool with_unfinished = false) {
     if (!pass_ || pass_->successor != successor) pass_ = std::make_shared<Pass>(Pass{successor});
     if (pass_->next >= owner_.next_number()) return true;
     if (std::exchange(pass_->is_busy, true)) return false;
-    owner_.known_adds().list(
-        turn, pass_->next, successor, [this, pass = pass_](Turn& later, Result<Page> page) {
-          if (!page) return void(pass->is_busy = false);
-          // A crash must not undo a job whose ID the successor has.
-          later.when(later.visible(), [this, pass, page](Turn&) { send(pass, *page); });
-        });
+    owner_.known_adds().list(turn, pass_->next, successor, with_unfinished,
+                             [this, pass = pass_](Turn& later, Result<Page> page) {
+                               if (!page) return void(pass->is_busy = false);
+                               // A crash must not undo a job whose ID the successor has.
+                               later.when(later.visible(),
+                                          [this, pass, page](Turn&) { send(pass, *page); });
+                             });
     return false;
   }
   void reset() { pass_.reset(); }

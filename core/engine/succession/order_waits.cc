@@ -14,7 +14,8 @@ bool wait_for_one_group(const OrderWait& one, const OrderWait& other) {
   return std::ranges::any_of(one.queues, [&](const std::string& queue) {
     if (std::ranges::count(other.queues, queue) == 0) return false;
     const auto first = one.groups_of(queue), second = other.groups_of(queue);
-    return !first || !second || std::ranges::find_first_of(*first, *second) != first->end();
+    const auto is_common = [&](auto group) { return std::ranges::binary_search(*second, group); };
+    return !first || !second || std::ranges::any_of(*first, is_common);
   });
 }
 
@@ -49,15 +50,25 @@ bool OrderWaits::prepare_sending(Turn& turn, const job::QueueSpec& queue, const 
   if (is_obsolete(self_, to)) return go_on_with_warning("a node before release 0.4 takes part");
   if (is_first && may_cross(queue, to))
     warn_of_overtaking(turn, "this node and node " + where_.name_of(to) + " wait for each other");
-  prepared_at_[to] = turn.mono;
+  const auto known = extend_wait(turn, to, {queue.name});
+  return known ? *known
+               : go_on_with_warning("the wait cannot be recorded: " + known.error().message);
+}
+
+// Returns whether `to` has the record. Until then, `to` may overwrite the record with a release.
+Result<bool> OrderWaits::extend_wait(const Now& now, const NodeId& to,
+                                     const std::vector<std::string>& queues) {
+  prepared_at_[to] = now.mono;
   OrderWait wait = where_.find_wait(self_, to).value_or(
       OrderWait{.at = self_, .owner = to, .only_listed = true});
   wait.only_listed |= std::exchange(wait.stage, Stage::kSending) == Stage::kListedQueues;
   wait.groups.clear();
-  if (!wait.covers(queue)) wait.queues.push_back(queue.name);
-  if (const auto set = where_.set_wait(wait); !set)
-    return go_on_with_warning("the wait cannot be recorded: " + set.error().message);
-  return settings_.share_with(turn.mono, to, where_.version_of(wait));
+  wait.moved_to = {};
+  for (const std::string& queue : queues) {
+    if (std::ranges::count(wait.queues, queue) == 0) wait.queues.push_back(queue);
+  }
+  return where_.set_wait(wait).map(
+      [&] { return settings_.share_with(now.mono, to, where_.version_of(wait)); });
 }
 
 // --- Questions.
@@ -84,12 +95,14 @@ bool OrderWaits::awaits(const NodeId& sender, const job::QueueSpec& queue) const
 }
 
 NodeId OrderWaits::overtaken(const job::Queue& queue, const NodeId& to) const {
-  const auto is_here = [&](const std::string& group) { return queue.groups.contains(group); };
   for (const OrderWait& wait : own_) {
     const NodeId owner = where_.successor(wait.owner);
     if (owner == to || !wait.covers(queue.spec)) continue;
     const auto groups = wait.groups_of(queue.spec.name);
-    if (!groups || std::ranges::any_of(*groups, is_here)) return owner;
+    const auto is_awaited = [&](const auto& group) {
+      return std::ranges::binary_search(*groups, job::hash_of_key(group.first));
+    };
+    if (!groups || std::ranges::any_of(queue.groups, is_awaited)) return owner;
   }
   return {};
 }
@@ -113,6 +126,7 @@ bool OrderWaits::is_obsolete(const NodeId& at, const NodeId& owner) const {
 MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
   auto before = std::exchange(watches_, {});
   own_.clear();
+  if (conditions.may_write) follow_moved_jobs(turn);
   std::vector<OrderWait> of_others;
   for (OrderWait& wait : where_.waits()) {
     const NodeId at = where_.successor(wait.at), owner = where_.successor(wait.owner);
@@ -140,6 +154,15 @@ MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
 
 // --- The waits of this node.
 
+void OrderWaits::follow_moved_jobs(const Now& now) {
+  for (const OrderWait& wait : where_.waits()) {
+    if (wait.moved_to.is_zero() || where_.successor(wait.at) != self_) continue;
+    const NodeId to = where_.successor(wait.moved_to);
+    if (to == where_.successor(wait.owner) || is_obsolete(self_, to)) continue;
+    if (extend_wait(now, to, wait.queues).value_or(false)) static_cast<void>(where_.end_wait(wait));
+  }
+}
+
 void OrderWaits::review_own(Turn& turn, OrderWait wait, Watch& watch,
                             const Conditions& conditions) {
   if (const auto why = why_hopeless(turn, wait, watch, conditions.used_owner); !why.empty()) {
@@ -148,8 +171,10 @@ void OrderWaits::review_own(Turn& turn, OrderWait wait, Watch& watch,
     return;
   }
   const auto prepared = prepared_at_.find(wait.owner);
-  const bool sends_soon = prepared != prepared_at_.end() && owner_.counts().unfinished > 0 &&
-                          turn.mono < prepared->second + kNextBatchWithin;
+  const bool sends_soon =
+      prepared != prepared_at_.end() &&
+      turn.mono <=
+          prepared->second + (owner_.counts().unfinished > 0 ? kNextBatchWithin : Millis{0});
   if (wait.stage == Stage::kSending && conditions.may_write && !conditions.dissolves &&
       !sends_soon && !conditions.is_sending_to(wait.owner)) {
     watch.stage = wait.stage = Stage::kAllQueues;
@@ -196,20 +221,25 @@ bool OrderWaits::is_circular(const OrderWait& wait) const {
 // --- The waits of other nodes.
 
 // Returns the groups with unfinished jobs that the wait covers, or nothing if all groups must wait.
-std::optional<OrderWait::Names> OrderWaits::open_groups(const OrderWait& wait,
-                                                        const job::Queue& queue,
-                                                        const Bounds& below) const {
+// Adds the nodes that have such jobs to `holders`.
+std::optional<OrderWait::Hashes> OrderWaits::open_groups(const OrderWait& wait,
+                                                         const job::Queue& queue,
+                                                         const Bounds& below,
+                                                         std::set<NodeId>& holders) const {
   const std::string& name = queue.spec.name;
   auto groups = owner_.exporter().groups_with_jobs_below(
       queue, below.contains(name) ? below.at(name) : opened_at_, OrderWait::kMostGroups + 1);
+  if (!groups.empty()) holders.insert(self_);
+  bool is_known = true;
   for (const OrderWait& onward : own_) {
     if (where_.successor(onward.owner) == where_.successor(wait.at) || !onward.covers(queue.spec))
       continue;
     const auto away = onward.groups_of(name);
-    if (!away) return wait.groups_of(name);
-    groups.insert(away->begin(), away->end());
+    holders.insert(onward.stage == Stage::kSending ? self_ : onward.owner);
+    is_known &= away.has_value();
+    if (away) groups.insert(away->begin(), away->end());
   }
-  return OrderWait::Names(groups.begin(), groups.end());
+  return is_known ? OrderWait::Hashes(groups.begin(), groups.end()) : wait.groups_of(name);
 }
 
 void OrderWaits::release(Turn& turn, const OrderWait& wait, Watch& watch) {
@@ -218,10 +248,11 @@ void OrderWaits::release(Turn& turn, const OrderWait& wait, Watch& watch) {
                             : watch.below.emplace(arrived_below_);
   OrderWait rest{wait.at, wait.owner, Stage::kListedQueues, {}, wait.only_listed};
   std::size_t room = OrderWait::kMostGroups;
+  std::set<NodeId> holders;
   for (const auto& [name, spec] : owner_.queues().all()) {
     if (!wait.covers(spec)) continue;
     const job::Queue& queue = owner_.queue(spec);
-    auto groups = open_groups(wait, queue, below);
+    auto groups = open_groups(wait, queue, below, holders);
     if (groups && groups->empty()) continue;
     if (owner_.exporter().awaits_absent_job(queue)) {
       if (!std::exchange(watch.has_warned, true))
@@ -233,6 +264,13 @@ void OrderWaits::release(Turn& turn, const OrderWait& wait, Watch& watch) {
     room -= groups->size();
     rest.groups.push_back({name, std::move(*groups)});
   }
+  if (holders.size() == 1 && !holders.contains(self_)) rest.moved_to = *holders.begin();
+  // Each store gets each version of the record, so a long list of groups changes rarely.
+  const bool is_urgent = std::tie(wait.stage, wait.queues, wait.moved_to) !=
+                         std::tie(rest.stage, rest.queues, rest.moved_to);
+  if (!is_urgent && turn.mono < watch.written_at + Micros{500} * (OrderWait::kMostGroups - room))
+    return;
+  watch.written_at = turn.mono;
   static_cast<void>(rest.queues.empty() ? where_.end_wait(rest) : where_.set_wait(rest));
 }
 

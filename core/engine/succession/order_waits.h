@@ -6,7 +6,7 @@
 //
 // The node that waits writes a shared record before any job leaves. The owner of the earlier jobs
 // ends the wait, key by key. So a lost message or a crash can only prolong a wait. If that owner hands
-// the jobs over too, its own wait keeps the first wait open. Jobs that come back to the waiting node
+// the jobs over too, the wait follows the jobs. Jobs that come back to the waiting node
 // go ahead of the jobs there. A wait that could be a deadlock is given up with a warning.
 //
 // Owned by JobTransfer. One thread. The references must outlive this object.
@@ -66,20 +66,24 @@ class OrderWaits final {
   using Bounds = std::map<std::string, std::uint64_t>;  // A job number for each queue.
   struct Watch {
     Stage stage = Stage::kSending;
-    MonoTime circular_since = kNever;
+    MonoTime circular_since = kNever, written_at{};
     bool has_warned = false;
     std::optional<Bounds> below{};  // Nobody waits for the jobs from these numbers on.
   };
 
   bool is_obsolete(const NodeId& at, const NodeId& owner) const;
   bool may_cross(const job::QueueSpec& queue, const NodeId& to) const;
+  Result<bool> extend_wait(const Now& now, const NodeId& to,
+                           const std::vector<std::string>& queues);
+  void follow_moved_jobs(const Now& now);
   void review_own(Turn& turn, OrderWait wait, Watch& watch, const Conditions& conditions);
   std::string why_hopeless(const Now& now, const OrderWait& wait, Watch& watch,
                            const NodeId& used_owner) const;
   bool is_circular(const OrderWait& wait) const;
   void release(Turn& turn, const OrderWait& wait, Watch& watch);
-  std::optional<OrderWait::Names> open_groups(const OrderWait& wait, const job::Queue& queue,
-                                              const Bounds& below) const;
+  std::optional<OrderWait::Hashes> open_groups(const OrderWait& wait, const job::Queue& queue,
+                                               const Bounds& below,
+                                               std::set<NodeId>& holders) const;
 
   const NodeId self_;
   job::JobOwner& owner_;

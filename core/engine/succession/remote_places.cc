@@ -18,7 +18,13 @@ MonoTime RemotePlaces::plan(Turn& turn, const std::vector<OrderWait>& waits, boo
     if (!apply(turn, wait) && may_write) static_cast<void>(where_.end_wait(wait));
   }
   for (const Hold& hold : where_.holds()) {
-    if (hold.holder == self_ || where_.successor(hold.at) != self_) continue;
+    // A hold at a set also binds the stores that have used the set, once the set is dissolved.
+    const bool is_here = where_.successor(hold.at) == self_;
+    if (hold.holder == self_ || (!is_here && where_.last_heir(self_) != hold.at)) continue;
+    for (const Hold::Run& run : hold.runs) {
+      if (run.key_hash != 0) keys_[run.key_hash].insert(hold.holder);
+    }
+    if (!is_here && !where_.is_retired(hold.at)) continue;
     if (!apply(turn, hold) && may_write)
       static_cast<void>(where_.set_hold({hold.holder, hold.at, hold.queue}));
   }
@@ -58,7 +64,6 @@ bool RemotePlaces::apply(Turn& turn, const Hold& hold) {
   for (const Hold::Run& run : hold.runs) {
     if (run.grouped) ++places->groups[run.group];
     if (!run.lends && queue->concurrency != job::kNoLimit) ++places->running;
-    if (run.key_hash != 0) keys_[run.key_hash].insert(hold.holder);
   }
   return true;
 }
@@ -72,8 +77,7 @@ bool RemotePlaces::apply(Turn& turn, const OrderWait& wait) {
     holds = true;
     const auto groups = wait.groups_of(name);
     places->all_groups |= !groups;
-    for (const auto& group : groups.value_or(OrderWait::Names{}))
-      places->groups[group] = job::kNoLimit / 2;
+    if (groups) places->full_groups.insert(groups->begin(), groups->end());
   }
   return holds;
 }

@@ -12,6 +12,7 @@
 #include "core/job/queues/sorted_lanes.h"
 #include "core/job/topic_set.h"
 #include "core/job_store/record.h"
+#include "core/job_store/tombstones.h"
 #include "core/queue/queue_spec.h"
 #include "headrace/queue.h"
 
@@ -44,9 +45,11 @@ struct PlacesElsewhere {
   bool all_groups = false;                                     // No job of any group may start.
   std::uint64_t running = 0;                                   // Counts for the concurrency.
   std::string node{};                                          // The name of that owner.
+  std::set<std::uint32_t> full_groups{};  // No job of these groups may start. By hash_of_key().
 
   std::uint64_t in_group(std::string_view name) const {
-    if (all_groups) return kNoLimit / 2;
+    if (all_groups || (!full_groups.empty() && full_groups.contains(hash_of_key(name))))
+      return kNoLimit / 2;
     const auto at = groups.empty() ? groups.end() : groups.find(name);
     return at != groups.end() ? at->second : 0;
   }

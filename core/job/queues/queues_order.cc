@@ -253,7 +253,7 @@ void Queues::halt(Queue& queue, std::string why) {
 void Queues::set_elsewhere(Queue& queue, const PlacesElsewhere& places) {
   if (queue.elsewhere == places) return;
   auto before = std::exchange(queue.elsewhere, places);
-  if (before.all_groups != places.all_groups) {
+  if (before.all_groups != places.all_groups || before.full_groups != places.full_groups) {
     for (auto& [name, group] : queue.groups) offer_next(group);
   }
   before.groups.insert(places.groups.begin(), places.groups.end());

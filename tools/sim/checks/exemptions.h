@@ -46,7 +46,7 @@ inline constexpr auto kExemptions = std::to_array<ExemptionText>({
      "Whenever a node stops waiting early, the log has the warning `job.order_abandoned`."},
     {"repeat at another owner", "A repeat at another owner can create a second job."},
     {"silent successor",
-     "If that owner is silent for 33 s, the add is accepted with the warning "
+     "If that owner is silent for 20 s, the add is accepted with the warning "
      "`job.duplicates_possible`."},
     {"retired owner", "The results of finished jobs end with an owner that retires."},
     {"schedule failover", "Both sides can fire a schedule that has `failover`."},

@@ -77,12 +77,13 @@ std::vector<RunningJob> JobExporter::running_jobs(const Queue& queue) const {
 
 // A group that waits for a retry starts nothing else, so the job that started last is that job.
 // A job that has gone ahead has a low place, and the jobs behind it may have any number.
-std::set<std::string> JobExporter::groups_with_jobs_below(const Queue& queue, std::uint64_t number,
-                                                          std::size_t most) const {
-  std::set<std::string> groups;
+std::set<std::uint32_t> JobExporter::groups_with_jobs_below(const Queue& queue,
+                                                            std::uint64_t number,
+                                                            std::size_t most) const {
+  std::set<std::uint32_t> groups;
   std::map<std::string, std::uint64_t, std::less<>> running;
   for (const RunningJob& job : running_jobs(queue)) {
-    if (job.grouped && job.number < number) groups.insert(job.group);
+    if (job.grouped && job.number < number) groups.insert(hash_of_key(job.group));
     if (job.grouped) ++running[job.group];
   }
   for (const auto& [name, group] : queue.groups) {
@@ -90,7 +91,7 @@ std::set<std::string> JobExporter::groups_with_jobs_below(const Queue& queue, st
     const bool awaits_retry = group.busy > (running.contains(name) ? running.at(name) : 0);
     const Place head = group.heads.empty() ? Place{number, number} : group.heads.begin()->first;
     if ((awaits_retry && group.last_started < number) || std::min(head.place, head.job) < number)
-      groups.insert(name);
+      groups.insert(hash_of_key(name));
   }
   return groups;
 }

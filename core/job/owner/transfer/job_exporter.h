@@ -34,9 +34,9 @@ class JobExporter final {
   void revoke_runs(Turn& turn);
 
   std::vector<RunningJob> running_jobs(const Queue& queue) const;  // By ascending number.
-  // The search may stop once it has found `most` groups.
-  std::set<std::string> groups_with_jobs_below(const Queue& queue, std::uint64_t number,
-                                               std::size_t most) const;
+  // Returns their hash_of_key(). The search may stop once it has found `most` groups.
+  std::set<std::uint32_t> groups_with_jobs_below(const Queue& queue, std::uint64_t number,
+                                                 std::size_t most) const;
   // Whether one of the queue's runs waits for a job that this owner does not have.
   bool awaits_absent_job(const Queue& queue) const;
 

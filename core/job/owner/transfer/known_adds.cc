@@ -19,11 +19,11 @@ struct LookupRound {
 
 // Lowers `page.next` to the first unfinished job of the segment. A damaged job is left out.
 Result<void> list_ids_of(JobReader& reader, std::uint64_t segment, std::uint64_t from,
-                         const NodeId& successor, KnownAdds::Page& page) {
+                         const NodeId& successor, bool with_unfinished, KnownAdds::Page& page) {
   Result<void> good;
   reader.segment(segment).each([&](const Standing& standing, BytesView tail) {
     if (standing.number < from || standing.number >= page.next) return;
-    if (!is_terminal(standing.state)) return void(page.next = standing.number);
+    if (!with_unfinished && !is_terminal(standing.state)) return void(page.next = standing.number);
     if (standing.extended->travel.went_to == successor) return;
     Job job;
     static_cast<Standing&>(job) = standing;
@@ -36,7 +36,7 @@ Result<void> list_ids_of(JobReader& reader, std::uint64_t segment, std::uint64_t
 }
 
 Result<KnownAdds::Page> list_ids(const Snapshot& store, std::uint64_t from, std::uint64_t end,
-                                 const NodeId& successor) {
+                                 const NodeId& successor, bool with_unfinished) {
   KnownAdds::Page page{.next = end};
   JobReader reader(store);
   const auto cursor = store.cursor();
@@ -45,7 +45,8 @@ Result<KnownAdds::Page> list_ids(const Snapshot& store, std::uint64_t from, std:
     if (auto read = cursor->status(); !read) return fail(read.error());
     const auto row = cursor->valid() ? keys::parse_standings(cursor->key()) : std::nullopt;
     if (!row) return page;
-    if (auto read = list_ids_of(reader, row->segment, from, successor, page); !read)
+    if (auto read = list_ids_of(reader, row->segment, from, successor, with_unfinished, page);
+        !read)
       return fail(read.error());
     from = job_at(row->segment + 1, 0);
     if (from >= page.next) return page;
@@ -82,10 +83,13 @@ void KnownAdds::find(Turn& turn, const std::vector<call::FindAdds::Question>& jo
   round->close_one(turn);
 }
 
-void KnownAdds::list(Turn& turn, std::uint64_t from, const NodeId& successor, Done<Page> done) {
-  turn.search([from, end = storage_.next_number(), successor,
+void KnownAdds::list(Turn& turn, std::uint64_t from, const NodeId& successor, bool with_unfinished,
+                     Done<Page> done) {
+  turn.search([from, end = storage_.next_number(), successor, with_unfinished,
                done = std::move(done)](const Snapshot& store) -> Continuation {
-    return [done, page = list_ids(store, from, end, successor)](Turn& later) { done(later, page); };
+    return [done, page = list_ids(store, from, end, successor, with_unfinished)](Turn& later) {
+      done(later, page);
+    };
   });
 }
 

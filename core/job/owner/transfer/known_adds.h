@@ -26,8 +26,9 @@ class KnownAdds final {
   void find(Turn& turn, const std::vector<call::FindAdds::Question>& jobs,
             Done<call::FindAdds::Found> done);
   // Lists the IDs that callers have chosen, from the job number `from` up to the first unfinished
-  // job. The jobs that have moved to `successor` are left out.
-  void list(Turn& turn, std::uint64_t from, const NodeId& successor, Done<Page> done);
+  // job. The jobs that have moved to `successor` are left out. `with_unfinished` lists unfinished jobs too.
+  void list(Turn& turn, std::uint64_t from, const NodeId& successor, bool with_unfinished,
+            Done<Page> done);
   // Remembers the IDs of another owner's jobs for kIdKept. The turn of `done` syncs them.
   void keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<void> done);
 

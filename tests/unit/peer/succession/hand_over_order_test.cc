@@ -30,6 +30,7 @@ struct SplitKey : SetWorld {
     advance(Millis{5000});
     CHECK(runner.started.size() == 1);
     CHECK(run(runner, 2) == std::vector{first, second});
+    CAPTURE(host.notes, other.notes, third.notes);
     CHECK(warnings(host) + warnings(other) + warnings(third) == 0);
   }
 };
@@ -40,6 +41,18 @@ TEST_CASE_METHOD(SplitKey, "A node waits for the jobs that it has handed over") 
   SECTION("after the successor's restart") { start_again(other); }
   SECTION("if the successor hands over too") { hand_over(other, third, GENERATE(false, true)); }
   SECTION("if the jobs come back") { hand_over(other, host, GENERATE(false, true)); }
+  SECTION("if the successor hands over and stays offline") {
+    hand_over(other, third);
+    other.cut = true;
+    advance(Millis{50'000});
+    other.notes.clear();  // The isolated node gives up its own wait.
+  }
+  SECTION("if a rolling restart brings the jobs back") {
+    hand_over(other, third);
+    start_again(other);
+    hand_over(third, host);
+    start_again(third);
+  }
   SECTION("and prefers the same successor") {
     start_again(other);  // The node that has run longest is now the third.
     REQUIRE(until([&] { return headway(host, call::HandOver{Step::kGo})->awaited.empty(); }));
@@ -55,6 +68,20 @@ TEST_CASE_METHOD(SplitKey, "A wait for handed-over jobs holds up no other key") 
   REQUIRE(runner.started.size() == 2);
   CHECK(std::set{runner.started[0].job->id, runner.started[1].job->id} ==
         std::set{first, unrelated});
+}
+
+TEST_CASE_METHOD(SplitKey, "A wait for thousands of keys holds up no other key") {
+  std::vector<NewJob> jobs;
+  while (jobs.size() < OrderWait::kMostGroups - 1) {
+    jobs.push_back(job_of_key(std::to_string(jobs.size())));
+    jobs.back().topic = "unconsumed";
+  }
+  call_at(third, call::AddJobs{false, jobs}).value();
+  hand_over(third, other);
+  start_again(third);
+  const JobId unrelated = add_at(third, job_of_key("other"));
+  third.peer->add_consumer(now, {*TopicPattern::parse("work"), 4});
+  CHECK(std::ranges::count(run(third, 3), unrelated) == 1);
 }
 
 TEST_CASE_METHOD(SplitKey, "A hand-over to another successor waits until its drain time is over") {

@@ -44,10 +44,10 @@ TEST_CASE_METHOD(DissolvedSet, "Each former host knows the IDs of the set's jobs
   CHECK(unfinished(host) + unfinished(other) == 2);
 }
 
-TEST_CASE_METHOD(DissolvedSet, "A repeat waits for a silent successor for one lease") {
+TEST_CASE_METHOD(DissolvedSet, "A repeat waits for a silent successor for a limited time") {
   host.cut = true;
   const auto repeat = begin(other, call::AddJobs{true, {job_under_id(1)}});
-  advance(Millis{20'000});
+  advance(Millis{10'000});
   REQUIRE(!other.answers.contains(repeat));
   const bool stays_away = host.cut = GENERATE(false, true);
   advance(Millis{20'000});
@@ -95,6 +95,31 @@ TEST_CASE("A job holds its unique key at the set for exactly as long as it runs 
   CHECK(w.add_at(w.other, singular_job()) == holder);
   w.finish(worker, 0);
   CHECK(w.add_at(w.other, singular_job()) != holder);
+}
+
+TEST_CASE("A former host heeds the unique key of a job that is not at the set's successor") {
+  SetWorld w;
+  const bool runs_at_host = GENERATE(false, true);
+  TestPeer& third = w.node(true);
+  const JobId holder = w.add_at(runs_at_host ? third : w.host, singular_job());
+  if (runs_at_host) w.worker();
+  w.advance(Millis{1000});
+  w.start();
+  if (runs_at_host) third.peer->set_hosted(w.now, HostedSet{SetWorld::kSet, "main"});
+  w.advance(Millis{3000});
+  REQUIRE(w.dissolve_until([] { return false; }));
+  const call::HandOver onward{call::HandOver::Step::kGo, third.id().hex()};
+  if (!runs_at_host) REQUIRE(w.until([&] { return w.headway(w.host, onward)->awaited.empty(); }));
+  CHECK(w.add_at(w.other, singular_job()) == holder);
+}
+
+TEST_CASE("A new set knows the IDs of the finished and the running jobs of its hosts") {
+  SetWorld w;
+  for (const auto number : {1U, 2U}) w.add_at(w.host, job_under_id(number));
+  w.run(w.worker(), 1);
+  w.start();
+  for (const auto number : {1U, 2U}) w.add_at(w.other, job_under_id(number));
+  CHECK(w.unfinished(*w.set) == 0);
 }
 
 TEST_CASE("A handler at a new set cannot add the unique key of a job that runs at a host") {
