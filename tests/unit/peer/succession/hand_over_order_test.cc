@@ -80,7 +80,7 @@ TEST_CASE_METHOD(SplitKey, "A wait for thousands of keys holds up no other key")
   hand_over(third, other);
   start_again(third);
   const JobId unrelated = add_at(third, job_of_key("other"));
-  third.peer->add_consumer(now, {*TopicPattern::parse("work"), 4});
+  third.peer->add_consumer(now, {*TopicPattern::parse("work"), 4, {}});
   CHECK(std::ranges::count(run(third, 3), unrelated) == 1);
 }
 
