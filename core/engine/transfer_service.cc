@@ -14,7 +14,8 @@ constexpr Millis kBeaconAnsweredWithin{250};
 }  // namespace
 
 Result<void> TransferService::open(const Snapshot& store) {
-  const AskOwner ask = [this](call::Any question, const auto& then) {
+  const AskOwner ask = [this](call::Any question,
+                              const std::function<void(Turn&, const Result<Bytes>&)>& then) {
     router_.ask_own(
         std::move(question),
         [this, then](const Answer& answer) { then(turn_, std::get<Bytes>(answer)); },

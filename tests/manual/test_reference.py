@@ -288,3 +288,11 @@ def test_the_cpp_guide_names_every_header_that_users_include():
     exempt = {name for entry in entry_points for name in included_by(entry)} - entry_points
     guide = read("docs/guides/cpp.md")
     assert [name for name in sorted(public - exempt) if not re.search(rf"\b{name}\b", guide)] == []
+
+
+def test_each_exemption_of_the_simulator_has_its_sentence():
+    source = re.sub(r'"\s+"', "", (ROOT / "tools/sim/checks/exemptions.h").read_text())
+    sentences = re.findall(r'\{"[^"]+",\s+"([^"]+)"\}', source)
+    assert len(sentences) == len(re.findall(r"(?m)^  k\w+,$", source)) > 0
+    page = " ".join((ROOT / "docs/guarantees.md").read_text().split())
+    assert [sentence for sentence in sentences if sentence not in page] == []

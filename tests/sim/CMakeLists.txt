@@ -18,7 +18,6 @@ headrace_test(sim OPTIMIZED LABELS cpu ci COST 100
           plants_test.cc raft_test.cc replica_sets_test.cc scenarios_test.cc schedules_test.cc travel_test.cc
           workflows_test.cc
   LIBRARIES headrace_sim_core headrace_sim_replicas)
-target_compile_definitions(test_sim PRIVATE HEADRACE_GUARANTEES="${PROJECT_SOURCE_DIR}/docs/guarantees.md")
 headrace_test(sim_members OPTIMIZED LABELS cpu ci SOURCES members_test.cc LIBRARIES headrace_sim_members)
 
 headrace_add_test(sim_members_json COMMAND headrace-sim --scenario one-crash --members 20 --json

@@ -3,7 +3,6 @@
 
 #include <array>
 #include <catch2/catch.hpp>
-#include <fstream>
 
 #include "core/job_store/segment.h"
 #include "core/store/keys.h"
@@ -110,16 +109,6 @@ TEST_CASE_METHOD(ClientAdds, "only a logged silence excuses a second copy of a j
   const bool is_excused = is_logged && doubled == earlier;
   CHECK(breaks(Check::kClientOnce) != is_excused);
   CHECK(ledger.exemptions().contains("silent successor") == is_excused);
-}
-
-TEST_CASE("each exemption has its sentence in the manual") {
-  std::ifstream page(HEADRACE_GUARANTEES);
-  std::string text;
-  for (std::string word; page >> word;) text += word + ' ';
-  for (const auto& [name, sentence] : kExemptions) {
-    INFO(name);
-    CHECK(text.find(sentence) != std::string::npos);
-  }
 }
 
 TEST_CASE_METHOD(ClientAdds, "a set must not store a repeated add twice before its dissolution") {

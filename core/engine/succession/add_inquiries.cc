@@ -30,7 +30,7 @@ bool AddInquiries::can_answer(const NodeId& owner) const {
 
 job::InquiryPtr AddInquiries::inquire(const std::vector<NewJob>& jobs, bool about_ids) {
   if (!is_active()) return nullptr;
-  const auto inquiry = std::make_shared<job::Inquiry>();
+  auto inquiry = std::make_shared<job::Inquiry>();
   for (std::size_t i = 0; i < jobs.size(); ++i) {
     const JobExtras& extras = *jobs[i].extras;
     const call::FindAdds::Question question{

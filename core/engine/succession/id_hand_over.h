@@ -25,7 +25,7 @@ class IdHandOver final {
     if (pass_->next >= owner_.next_number()) return true;
     if (std::exchange(pass_->is_busy, true)) return false;
     owner_.known_adds().list(turn, pass_->next, successor, with_unfinished,
-                             [this, pass = pass_](Turn& later, Result<Page> page) {
+                             [this, pass = pass_](Turn& later, const Result<Page>& page) {
                                if (!page) return void(pass->is_busy = false);
                                // A crash must not undo a job whose ID the successor has.
                                later.when(later.visible(),
