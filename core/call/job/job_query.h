@@ -27,6 +27,8 @@ struct JobQuery {
   bool without_tenant = false;  // Leaves out the jobs that have a JobInfo::tenant.
   // Only finished parents that still have unfinished parts. An older node ignores this condition.
   bool only_open_parents = false;
+  // Only the roots of workflows, without error handlers. An older node ignores this condition.
+  bool only_roots = false;
 
   bool takes_queue(std::string_view queue) const {
     return queues.empty() || (std::ranges::find(queues, queue) == queues.end()) == other_queues;
@@ -85,6 +87,7 @@ struct QueryFields {
     if (refined) refined_fields(f);
     f.later(filter.credential, Bytes{}).later(filter.tenant, Bytes{});
     f.later(query.without_tenant, false).later(query.only_open_parents, false);
+    f.later(query.only_roots, false);
   }
 
   template <typename Fields>

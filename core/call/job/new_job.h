@@ -30,8 +30,12 @@ struct JobExtras {
   std::string correlation_id{};
   // From encode_headers(). Headers have a field of their own, so that an owner never decodes them.
   Bytes headers{};
+  std::optional<WallTime> deadline{};
+  Millis deadline_in{};
+  KeyUntil key_until = KeyUntil::kReturned;
 
   bool operator==(const JobExtras&) const = default;
+  bool has_deadline() const { return deadline || deadline_in != Millis{}; }
   std::size_t bytes() const;  // The size in memory, which exceeds the size on the wire.
   template <typename Fields>
   void fields(Fields& f) {

@@ -59,6 +59,7 @@ struct WorkflowStep {
   std::uint32_t distance = 0;
   bool has_error_handler = false;
   bool returned = false;  // The job is the root of a workflow that a handler has returned.
+  bool stops_on_failure = false;  // The job is a parent with OnFailure::kStop, and has kFail.
 };
 
 }  // namespace headrace

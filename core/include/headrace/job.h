@@ -80,6 +80,12 @@ enum class UniqueUntil : std::uint8_t {
 };
 Result<UniqueUntil> parse_unique_until(std::string_view text);  // "done" or "started".
 
+// How long a job that returns a workflow holds its ordering key (JobSpec::key).
+enum class KeyUntil : std::uint8_t {
+  kReturned = 0,  // Until the job's handler has returned.
+  kDone = 1,      // Until the job has finished, which includes the workflow.
+};
+
 // A job to add. Only `topic` is required. A duration of 0 means "not set".
 struct JobSpec {
   std::string topic{};                   // Decides which consumers and which queue get the job.
@@ -117,6 +123,10 @@ struct JobSpec {
   std::string correlation_id{};
   // Metadata for the handler, such as a trace context. Release 0.3 and older ignore it.
   Headers headers{};
+  // At this time the job is stopped, together with its parts and the workflow that it has returned.
+  std::optional<WallTime> deadline{};
+  Millis deadline_in{};  // Like `deadline`, but counted from the add. Set only one of them.
+  KeyUntil key_until = KeyUntil::kReturned;
 };
 
 // What a handler reported with RunningJob::progress().
@@ -234,6 +244,7 @@ struct JobInfo {
   std::optional<WallTime> kill_at{};
   // A credential with topic limits chose the ID, which therefore yields to any other job's ID.
   bool id_from_tenant = false;
+  std::optional<WallTime> deadline{};  // The job's own deadline, or an earlier one of a parent.
 };
 
 // The options of JobControl::stop() and stop_all().

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@ namespace headrace {
 enum class OnFailure : std::uint8_t {
   kFail = 0,  // The parent becomes ERROR without running.
   kRun = 1,   // The parent runs, and sees the state and the error of each part.
+  kStop = 2,  // Like kFail, but the first unsuccessful part stops the others, with their parts.
 };
 
 // A job with the parts that it waits for. At most 120,000 jobs, 1,000 levels and 32 MiB
@@ -48,6 +50,12 @@ struct PartPage {
   std::vector<JobPart> parts{};
   std::size_t total = 0;              // The number of parts that the parent has.
   std::optional<std::size_t> next{};  // The index at which the next page begins. Unset at the end.
+};
+
+// The jobs of a whole workflow, from JobControl::workflow_counts().
+struct WorkflowCounts {
+  std::map<JobState, std::uint64_t> by_state{};  // Has every state.
+  std::vector<OwnerInfo> away{};                 // Owners that may have further jobs.
 };
 
 inline constexpr std::string_view kWorkflowTag = "workflow:";

@@ -40,6 +40,12 @@ class JobControl {
   // no parts.
   Result<PartReader> part_reader(JobId id, Millis timeout = Millis{30000}) const;
 
+  // Returns the newest copy that retries have made of the job, or else the job itself.
+  Result<JobInfo> latest(JobId id, Millis timeout = Millis{30000}) const;
+  // Counts the jobs of the whole workflow that the job belongs to, or else the job alone. Jobs that
+  // were retried or have left the history do not count. The role `client` may call this function.
+  Result<WorkflowCounts> workflow_counts(JobId id, Millis timeout = Millis{30000}) const;
+
   // Returns one page of matching jobs, in the order in which they were added. For the next page,
   // copy JobPage::cursor to JobFilter::after. The pages of one search list no job twice, and miss
   // no job that matches for the whole time.
