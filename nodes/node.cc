@@ -93,6 +93,22 @@ Result<bool> JobHandle::stop(const StopOptions& options, Millis timeout) const {
   return JobControl(target_).stop(id_, options, timeout);
 }
 
+Result<JobHandle> JobHandle::retry(Millis timeout) const {
+  return JobControl(target_).retry(id_, timeout).map([this](const JobId& copy) {
+    return JobHandle(target_, copy, level_);
+  });
+}
+
+Result<JobHandle> JobHandle::latest(Millis timeout) const {
+  return JobControl(target_).latest(id_, timeout).map([this](const JobInfo& copy) {
+    return JobHandle(target_, copy.id, copy.level);
+  });
+}
+
+Result<WorkflowCounts> JobHandle::workflow_counts(Millis timeout) const {
+  return JobControl(target_).workflow_counts(id_, timeout);
+}
+
 Result<Value> JobHandle::result(std::optional<Millis> timeout) const {
   return to_result(wait(timeout));
 }

@@ -33,7 +33,10 @@ struct Transact {  // Commits all items or none.
   Action action() const {
     return has_local_event(items) ? Action::kPublishLocal : Action::kTransact;
   }
-  const Need* needs() const { return has_workflow(items) ? &kNeedsWorkflows : nullptr; }
+  const Need* needs() const {
+    if (items_need_stored_stops(items)) return &kNeedsStopOptions;
+    return has_workflow(items) ? &kNeedsWorkflows : nullptr;
+  }
   void fields(auto& f) {
     f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
     f.later(follows, std::uint64_t{0}).later(announced, Bytes{});

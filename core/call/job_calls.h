@@ -1,6 +1,7 @@
 // Calls about jobs. calls.h explains what a call type declares.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -29,6 +30,9 @@ struct AddJobs {  // Stores all jobs or none, unless `joined`.
   bool joined = false;        // Each job is an add of its own: see joined_adds.h.
   AddLabel label{};
 
+  const Need* needs() const {
+    return std::ranges::any_of(jobs, &NewJob::needs_stored_stops) ? &kNeedsStopOptions : nullptr;
+  }
   template <typename Fields>
   void fields(Fields& f) {
     f.flag(repeat)

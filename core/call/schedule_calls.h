@@ -7,6 +7,7 @@
 
 #include "core/call/action.h"
 #include "core/call/fields.h"
+#include "core/call/job/new_job.h"
 #include "core/call/schedule_codec.h"
 #include "core/wire/settings.h"
 #include "headrace/limits/fields.h"
@@ -40,7 +41,10 @@ struct ChangeSchedule {
     return declares ? Action::kDeclareSchedules : Action::kManage;
   }
   NodeId addressee() const { return at; }
-  const Need* needs() const { return how == How::kMove ? &kNeedsScheduleMoves : nullptr; }
+  const Need* needs() const {
+    if (job_needs_stored_stops(definition.item)) return &kNeedsStopOptions;
+    return how == How::kMove ? &kNeedsScheduleMoves : nullptr;
+  }
   void fields(auto& f) {
     f.number(how, static_cast<std::uint64_t>(How::kMove))
         .text(name, limits::kScheduleNameBytes)

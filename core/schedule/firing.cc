@@ -48,6 +48,9 @@ Result<FiringOutput> make_job(NewJob job, const ScheduleDefinition& of,
     return fail(Code::kInvalid,
                 "the job of a schedule cannot have a fixed time in `not_before` or `expires`: give "
                 "`delay`, or `expires` as a duration");
+  if (extras.deadline)
+    return fail(Code::kInvalid,
+                "the job of a schedule cannot have a fixed time in `deadline`: give a duration");
   if (job.level != Level::kDisk)
     return fail(
         Code::kInvalid,

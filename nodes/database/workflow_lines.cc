@@ -4,7 +4,11 @@
 #include <string>
 #include <utility>
 
+#include "core/base/reason.h"
+#include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/call/job/job_options.h"
+#include "core/call/workflow/item.h"
 #include "headrace/limits/workflows.h"
 
 namespace headrace::database {
@@ -24,20 +28,51 @@ Value take_key(ParamSet& object, std::string_view key) {
   return std::move(member.value);
 }
 
+// Empty unless the value is a valid name of a job.
+std::string job_name_in(const Value& value) {
+  const auto* text = value.get_if<std::string>();
+  return text != nullptr && text->size() <= limits::kJobKeyBytes ? *text : "";
+}
+
+Result<void> take_workflow_start(ParamSet& object, Workflow& workflow) {
+  JobSpec start;
+  for (const std::string option : {"delay", "not_before"}) {
+    const Value value = take_key(object, "workflow_" + option);
+    if (value.is_nil()) continue;
+    if (const auto good = set_option(start, option, value); !good)
+      return fail("workflow_" + option + ": ", good.error());
+  }
+  workflow.delay = start.delay;
+  workflow.not_before = start.not_before;
+  return {};
+}
+
 }  // namespace
 
-Result<WorkflowLines::Line> WorkflowLines::read(std::uint64_t number, ParamSet object) const {
+Result<WorkflowLines::Line> WorkflowLines::read(std::uint64_t number, ParamSet object) {
   Line line{number};
+  const Value name = take_key(object, "name");
+  if (!name.is_nil() && job_name_in(name).empty()) {
+    return wrong_line(number, R"("name" must be a string of 1 to )" +
+                                  std::to_string(limits::kJobKeyBytes) + " bytes");
+  }
+  if (const auto same = names_.find(job_name_in(name)); same != names_.end()) {
+    return wrong_line(number, "line " + std::to_string(lines_[same->second].number) +
+                                  " already has the name " + shown(same->first));
+  }
   if (const Value parent = take_key(object, "parent"); !parent.is_nil()) {
-    const auto given = parent.as<std::uint64_t>();
-    if (!given) return wrong_line(number, R"("parent" must be the number of a line)");
-    line.parent = *given;
+    if (const auto given = parent.as<std::uint64_t>()) line.parent = *given;
+    line.parent_name = job_name_in(parent);
+    if (!line.parent && line.parent_name.empty())
+      return wrong_line(number, R"("parent" must be the number of a line or the name of a job)");
   }
-  if (const Value rule = take_key(object, "on_failure"); rule == Value("run")) {
-    line.workflow.on_failure = OnFailure::kRun;
-  } else if (!rule.is_nil() && rule != Value("fail")) {
-    return wrong_line(number, R"("on_failure" must be "fail" or "run")");
+  if (const Value word = take_key(object, "on_failure"); !word.is_nil()) {
+    const auto rule = parse_on_failure(word.as<std::string>().value_or(""));
+    if (!rule) return wrong_line(number, R"("on_failure" must be "fail", "run" or "stop")");
+    line.workflow.on_failure = *rule;
   }
+  if (const auto good = take_workflow_start(object, line.workflow); !good)
+    return wrong_line(number, good.error().message);
   if (const Value handler = take_key(object, "on_error"); !handler.is_nil()) {
     const auto* keys = handler.get_if<ParamSet>();
     if (keys == nullptr) return wrong_line(number, R"("on_error" must be a job, as a JSON object)");
@@ -48,6 +83,7 @@ Result<WorkflowLines::Line> WorkflowLines::read(std::uint64_t number, ParamSet o
   auto job = read_job_(object);
   if (!job) return wrong_line(number, job.error().message);
   line.workflow.job = std::move(*job);
+  if (!name.is_nil()) names_[job_name_in(name)] = lines_.size();
   return line;
 }
 
@@ -61,7 +97,17 @@ Result<void> WorkflowLines::add(std::uint64_t number, ParamSet object) {
   });
 }
 
+bool WorkflowLines::has_numbered_parent() const {
+  return std::ranges::any_of(lines_, [](const Line& line) { return line.parent.has_value(); });
+}
+
 Result<std::size_t> WorkflowLines::find_parent(const Line& line) const {
+  if (!line.parent) {
+    if (const auto named = names_.find(line.parent_name); named != names_.end())
+      return named->second;
+    return wrong_line(line.number, R"("parent" is )" + shown(line.parent_name) +
+                                       R"(, but no job has that "name")");
+  }
   const auto found = std::ranges::equal_range(lines_, *line.parent, {}, &Line::number);
   if (found.size() == 1) return static_cast<std::size_t>(found.begin() - lines_.begin());
   return wrong_line(line.number, R"("parent" names line )" + std::to_string(*line.parent) +
@@ -90,7 +136,7 @@ Result<Workflow> WorkflowLines::finish() && {
   Line* root = nullptr;
   for (std::size_t position = 0; position < lines_.size(); ++position) {
     Line& line = lines_[position];
-    if (line.parent) {
+    if (line.parent || !line.parent_name.empty()) {
       const auto parent = find_parent(line);
       if (!parent) return fail(parent.error());
       lines_[*parent].parts.push_back(position);

@@ -161,6 +161,11 @@ Result<EventId> RunUpdates::publish(const DurableEvent& event) {
 Result<void> RunUpdates::add_outputs(BytesView items, std::size_t count) {
   const transport::MutexLock lock(mutex_);
   if (auto good = usable(); !good) return fail(good.error());
+  if (!job_->takes_stop_options && items_need_stored_stops(items)) {
+    return fail(Code::kUnreachable,
+                std::string("the job's owner node runs an older release, which ") +
+                    call::kNeedsStopOptions.lack + "; upgrade that node");
+  }
   const bool is_old = !job_->takes_large_outputs;
   const auto most_jobs = is_old ? limits::kOldOutputJobs : limits::kOutputJobs;
   const auto most_bytes = is_old ? limits::kOldOutputBytes : limits::kOutputBytes;

@@ -66,6 +66,20 @@ TEST_CASE("A workflow has the bytes of the specification") {
   CHECK((jobs[3].step->distance == 1 && !jobs[3].step->wait && !jobs[3].id));
 }
 
+TEST_CASE("A workflow that can stop itself has the bytes of the specification") {
+  const Workflow root{
+      {.topic = "r", .deadline = kTime}, {{.job = {.topic = "p"}}}, OnFailure::kStop};
+  Bytes item;
+  CHECK(append_workflow(item, root, WorkflowOrigin::kAdded) == 2U);
+  CHECK(to_hex(item) == to_hex(golden("stopping_workflow_item_body")));
+  CHECK(!items_need_stored_stops(golden("workflow_item_body")));
+  CHECK(items_need_stored_stops(Bytes(golden("workflow_item_body")) + item));
+  std::vector<NewJob> jobs;
+  REQUIRE(read_workflow(item, jobs));
+  CHECK((jobs[0].step->stops_on_failure && jobs[0].step->wait->mode == PartsMode::kFail));
+  CHECK((jobs[0].extras->deadline == kTime));
+}
+
 TEST_CASE("A returned workflow has the bytes of the specification") {
   Bytes item;
   CHECK(append_workflow(item, {.job = {.topic = "r"}}, WorkflowOrigin::kReturned) == 1U);

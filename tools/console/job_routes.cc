@@ -82,6 +82,33 @@ Result<Json> show_workflow_of_job(const Request& request) {
   return cli::summarize_workflow(nodes, job, member_names(request)).map(cli::workflow_summary_json);
 }
 
+Result<Json> list_workflows(const Request& request) {
+  constexpr std::uint64_t kDefaultPage = 25;
+  auto filter = requested_job_filter(request).value();
+  filter.limit = request.number("limit", kDefaultPage, 1, limits::kConsoleListedJobs).value();
+  filter.newest = true;
+  filter.retried = false;
+  filter.after = request.text("after");
+  control::FanOut nodes(request.target(), kLongCallTimeout);
+  auto page = control::search_jobs(nodes, filter, false, /*only_roots=*/true).value();
+  // A frozen owner would cost one timeout for each workflow.
+  const auto count_until = std::chrono::steady_clock::now() + request.timeout();
+  Json workflows = Json::array();
+  for (JobInfo& root : page.jobs) {
+    if (!root.workflow || root.parent) continue;  // An older owner lists all its jobs.
+    root.result.reset();
+    Json states;
+    if (std::chrono::steady_clock::now() < count_until) {
+      if (const auto counts = request.client().jobs().workflow_counts(root.id, request.timeout()))
+        states = cli::state_counts_json(counts->by_state);
+    }
+    workflows.push_back({{"root", cli::to_json(root)}, {"states", std::move(states)}});
+  }
+  return Json{{"workflows", std::move(workflows)},
+              {"cursor", page.cursor.empty() ? Json(nullptr) : Json(page.cursor)},
+              {"away", cli::to_json(to_value(page.away))}};
+}
+
 Result<Json> retry_one_job(const Request& request) {
   const auto id = requested_job_id(request).value();
   return Json{{"id", request.client().jobs().retry(id, kLongCallTimeout).value().hex()}};
@@ -146,6 +173,7 @@ void add_job_routes(Routes& routes) {
   routes.scan("/api/jobs/states", without_state, count_jobs_by_state);
   routes.get("/api/job", {"id"}, show_one_job);
   routes.scan("/api/workflow", {"id"}, show_workflow_of_job);
+  routes.scan("/api/workflows", {"state", "topic", "tag", "limit", "after"}, list_workflows);
   routes.post("/api/job/retry", {"id"}, retry_one_job);
   routes.post("/api/job/stop", {"id"}, stop_one_job);
   routes.post("/api/job/remove", {"id"}, remove_one_job);

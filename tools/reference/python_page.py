@@ -25,7 +25,7 @@ FIRST_LINE = (
 SUBJECTS = {
     "Tasks": """App TaskOptions Task AsyncTask TaskHandle as_completed CompletedHandles TaskInfo
         TaskFailure FailureHookOptions current_job register_type""",
-    "Workflows": "Workflow gather Gathered WorkflowSpec PartReader JobPart JobParts",
+    "Workflows": "Workflow gather Gathered WorkflowSpec WorkflowCounts PartReader JobPart JobParts",
     "Testing": "AppTester QueuedJob",
     "Django": "Backend task_options on_failure",
     "OpenTelemetry": "instrument uninstrument headers process",
@@ -68,7 +68,8 @@ MODULES = {
 # The remaining names that signatures mention. They share one table at the end of the page.
 ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made CatchUp
     Overlap StopReason Source Engine Calls _Array _JobHook _WorkerHook _TaskDecorator _Decorated
-    _FailureHook _EnqueueHook _OnEvent _OnJob _Evaluates OnFailure _Async _Takes _HasBind"""
+    _FailureHook _EnqueueHook _OnEvent _OnJob _Evaluates OnFailure _Async _Takes _HasBind
+    _Returns"""
 # The classes that users construct. The page leaves out all other constructors.
 CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext WorkflowSpec"
 

@@ -101,6 +101,7 @@ if TYPE_CHECKING:
         QueueReport,
         Tally,
         Timing,
+        WorkflowCounts,
     )
     from ._schedule_info import Declarer, Firing, ScheduleCounts, ScheduleInfo, ScheduleOutcome
     from ._schedule_spec import ScheduleOptions
@@ -127,7 +128,7 @@ _LAZY = {
     "_replica_info": "ReplicaInfo ReplicaSetInfo",
     "_reports": (
         "JobDelivery JobFigures JobList JobParts Metric OwnerInfo Progress QueueConsumer "
-        "QueueInfo QueuePart QueueReport Tally Timing"
+        "QueueInfo QueuePart QueueReport Tally Timing WorkflowCounts"
     ),
     "_schedule_info": "Declarer Firing ScheduleCounts ScheduleInfo ScheduleOutcome",
     "_schedule_spec": "ScheduleOptions",
@@ -253,6 +254,7 @@ __all__ = [
     "Transaction",
     "Unreachable",
     "Workflow",
+    "WorkflowCounts",
     "WorkflowSpec",
     "__version__",
     "as_completed",

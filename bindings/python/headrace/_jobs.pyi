@@ -11,7 +11,7 @@ from ._durable import EventOptions
 from ._errors import Error
 from ._parts import PartReader
 from ._records import JobInfo
-from ._reports import JobList, OwnerInfo, QueueInfo, QueueReport, Tally
+from ._reports import JobList, OwnerInfo, QueueInfo, QueueReport, Tally, WorkflowCounts
 from ._types import (
     Criteria,
     JobFilter,
@@ -203,6 +203,18 @@ class JobHandle:
         self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
     ) -> bool:
         """Sets the job's priority or ends its delay, like `Jobs.change()`."""
+
+    def retry(self, timeout: Seconds = 30.0) -> JobHandle:
+        """Retries the job or its workflow like `Jobs.retry()`, and returns the copy's handle."""
+
+    def latest(self, timeout: Seconds = 30.0) -> JobHandle:
+        """Returns the handle of the newest copy that retries have made, or else of this job."""
+
+    def workflow_counts(self, timeout: Seconds = 30.0) -> WorkflowCounts:
+        """Counts the jobs of this job's whole workflow by state, or else this job alone.
+
+        Error handlers do not count, and neither do jobs that were retried or have left the history.
+        """
 
     def future(self) -> Future[Any]:
         """Returns a future of `result()`, which needs no thread of its own.
@@ -407,6 +419,7 @@ class Jobs:
         A job can be retried once. A filter without `state` matches `GIVEN_UP` jobs (dead letters).
         With an ID, raises `Invalid` if the job has not finished or its payload was deleted.
         For a parent in a workflow, the unsuccessful jobs below it are retried too.
+        For a root that was retried before, this call and `stop()` apply to the latest copy.
         """
 
     @overload

@@ -138,6 +138,10 @@ class JobInfo:
         """The time after which no attempt starts."""
 
     @property
+    def deadline(self) -> datetime | None:
+        """The time at which the job is stopped: its own deadline, or an earlier one of a parent."""
+
+    @property
     def progress(self) -> Progress | None:
         """The progress that the last attempt reported."""
 

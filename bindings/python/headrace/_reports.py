@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 from ._headrace import JobInfo
+from ._types import JobState
 
 Row = dict[str, Any]
 
@@ -88,6 +90,17 @@ class JobList(list[JobInfo]):
     """The `after` argument for the next page, or `None` on the last page."""
     away: list[OwnerInfo]
     """The offline owner nodes, whose jobs are missing."""
+
+
+class WorkflowCounts(dict[JobState, int]):
+    """The number of a workflow's jobs in each state, from `JobHandle.workflow_counts()`."""
+
+    total: int
+    """The number of all jobs. It grows when a job returns a workflow."""
+    finished: int
+    """The number of jobs in a final state."""
+    away: list[OwnerInfo]
+    """The offline owner nodes, whose jobs are not included."""
 
 
 class Tally(int):
@@ -238,6 +251,14 @@ def job_list(jobs: list[JobInfo], cursor: str, away: list[Row]) -> JobList:
     page = JobList(jobs)
     page.cursor, page.away = cursor or None, owners(away)
     return page
+
+
+def workflow_counts(states: Mapping[JobState, int], away: list[Row]) -> WorkflowCounts:
+    counts = WorkflowCounts({state: states.get(state, 0) for state in get_args(JobState)})
+    counts.total = sum(counts.values())
+    counts.finished = counts.total - counts["QUEUED"] - counts["DELAYED"] - counts["ACTIVE"]
+    counts.away = owners(away)
+    return counts
 
 
 def tally(count: int, refused: int, why: str, away: list[Row], ids: list[str]) -> Tally:

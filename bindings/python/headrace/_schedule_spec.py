@@ -48,6 +48,8 @@ class _Timing(TypedDict, total=False):
 class _OfJob(_CommonJobOptions, total=False):
     expires: Seconds | None
     """A duration from the firing, after which no attempt starts."""
+    deadline: Seconds | None
+    """A duration from the firing, after which the job is stopped with all its parts."""
     payload: bytes | bytearray | memoryview | None
 
 

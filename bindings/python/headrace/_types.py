@@ -34,7 +34,7 @@ StopReason = Literal["closing", "soft_time_limit", "stopped", "lost", "time_limi
 """Why a handler should stop, explained in docs/reference/jobs.md."""
 MemberState = Literal["alive", "suspect", "dead", "left", "duplicate"]
 """The state of a member, explained in docs/operations/network.md."""
-OnFailure = Literal["fail", "run"]
+OnFailure = Literal["fail", "run", "stop"]
 """What a parent in a workflow does if one of its parts has not succeeded."""
 Overflow = Literal["newest", "oldest", "latest"]
 """What the full buffer of a registration drops. See `Node.register()`."""
@@ -59,6 +59,8 @@ class _CommonJobOptions(TypedDict, total=False):
     """An existing queue to use instead of the one that matches the topic."""
     key: str | None
     """The ordering key. A queue runs jobs with the same key one at a time, in order."""
+    key_until: Literal["returned", "done"] | None
+    """With `"done"`, a job that returns a workflow holds its `key` until that has finished."""
     delay: Seconds | None
     """How long the job waits before it may start."""
     unique: str | None
@@ -92,6 +94,8 @@ class JobOptions(_CommonJobOptions, total=False):
     """The earliest time at which the job may start."""
     expires: datetime | Seconds | None
     """A time, or a duration from now, after which no attempt starts."""
+    deadline: datetime | Seconds | None
+    """A time, or a duration from now, at which the job is stopped with all its parts."""
     level: Level
     """Whether the job survives a power cut (`"disk"`, the default), a crash (`"os"`) or neither."""
     id: str | UUID | None

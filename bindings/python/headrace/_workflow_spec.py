@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from datetime import datetime
 from typing import Any
 
-from ._types import JobSpec, OnFailure
+from ._types import JobSpec, OnFailure, Seconds
 
 
 class WorkflowSpec:
@@ -21,9 +22,13 @@ class WorkflowSpec:
     parts: tuple[WorkflowSpec, ...]
     """The workflows that must finish before the job starts."""
     on_failure: OnFailure
-    """If a part has not succeeded, `"fail"` makes the job `ERROR`, and `"run"` runs it anyway."""
+    """What an unsuccessful part means for the job, as for `gather()`."""
     on_error: JobSpec | Mapping[str, Any] | None
     """A job that runs once if `job` does not succeed. Its only part is `job`."""
+    delay: Seconds | None = None
+    """Holds back `job` and all jobs below it for this long, except error handlers."""
+    not_before: datetime | str | None = None
+    """Holds back the same jobs until this time, instead of `delay`."""
 
     def __init__(
         self,
@@ -32,11 +37,15 @@ class WorkflowSpec:
         *,
         on_failure: OnFailure = "fail",
         on_error: JobSpec | Mapping[str, Any] | None = None,
+        delay: Seconds | None = None,
+        not_before: datetime | str | None = None,
     ) -> None:
         self.job = job
         self.parts = tuple(parts)
         self.on_failure = on_failure
         self.on_error = on_error
+        self.delay = delay
+        self.not_before = not_before
 
     def __repr__(self) -> str:
         topic = self.job.get("topic") if isinstance(self.job, Mapping) else self.job

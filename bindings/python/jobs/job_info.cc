@@ -62,6 +62,22 @@ py::object change_of(const HandleObject& object, const py::object& timeout,
   return change_job(*object.host, object.id, priority, run_now, to_millis(timeout, "timeout"));
 }
 
+template <auto kFind>
+py::object handle_of_copy(const HandleObject& object, const py::object& timeout) {
+  const auto handle = object.get();
+  const auto wait = to_millis(timeout, "timeout");
+  return to_job_handle(*object.host, waiting([&] { return (handle.*kFind)(wait); }));
+}
+
+py::object workflow_counts_of(const HandleObject& object, const py::object& timeout) {
+  const auto handle = object.get();
+  const auto wait = to_millis(timeout, "timeout");
+  const auto counts = waiting([&] { return handle.workflow_counts(wait); });
+  py::dict states;
+  for (const auto& [state, count] : counts.by_state) states[from_text(to_string(state))] = count;
+  return reports().attr("workflow_counts")(states, from_value(headrace::to_value(counts.away)));
+}
+
 py::object info_later(const HandleObject& object, const py::object& timeout) {
   return get_later(*object.host, object.id, timeout);
 }
@@ -79,6 +95,9 @@ void bind_handle(py::module_& module) {
       .def("stop", stop_of, py::arg("timeout") = 30.0, py::kw_only(), py::arg("kill_after") = py::none())
       .def("change", change_of, py::arg("timeout") = 30.0, py::kw_only(),
            py::arg("priority") = py::none(), py::arg("run_now") = false)
+      .def("retry", handle_of_copy<&JobHandle::retry>, py::arg("timeout") = 30.0)
+      .def("latest", handle_of_copy<&JobHandle::latest>, py::arg("timeout") = 30.0)
+      .def("workflow_counts", workflow_counts_of, py::arg("timeout") = 30.0)
       .def("_info_later", info_later, py::arg("timeout") = 5.0)
       .def("_outcome_future", future_of<to_outcome>)
       .def("_outcomes", outcomes_of, py::arg("handles"), py::arg("timeout"))

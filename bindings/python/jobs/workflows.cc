@@ -47,10 +47,15 @@ class WorkflowConverter final {
     }
     workflow.job = convert_job(object.attr(job_));
     const py::object on_failure = object.attr(on_failure_);
-    if (const auto mode = to_text(on_failure, "on_failure"); mode == "run") {
-      workflow.on_failure = OnFailure::kRun;
-    } else if (mode != "fail") {
-      raise_invalid(R"(on_failure: expected "fail" or "run")");
+    const auto rule = parse_on_failure(to_text(on_failure, "on_failure"));
+    if (!rule) raise_invalid(R"(on_failure: expected "fail", "run" or "stop")");
+    workflow.on_failure = *rule;
+    const py::object delay = object.attr(delay_), time = object.attr(not_before_);
+    if (!delay.is_none() || !time.is_none()) {
+      const auto start = to_spec(py::str(), py::none(), py::bytes(),
+                                 py::dict(py::arg("delay") = delay, py::arg("not_before") = time));
+      workflow.delay = start.delay;
+      workflow.not_before = start.not_before;
     }
     if (const py::object handler = object.attr(on_error_); !handler.is_none()) {
       count_jobs(1);
@@ -85,6 +90,7 @@ class WorkflowConverter final {
   const py::object class_ = workflow_spec_class();
   const py::str job_ = interned("job"), parts_ = interned("parts");
   const py::str on_failure_ = interned("on_failure"), on_error_ = interned("on_error");
+  const py::str delay_ = interned("delay"), not_before_ = interned("not_before");
   std::size_t jobs_ = 1, bytes_ = 0;
 };
 

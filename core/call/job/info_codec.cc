@@ -57,6 +57,7 @@ struct InfoContents {
     f.later_if(!of.headers.empty(),
                [&] { f.map(of.headers, limits::kHeaders, limits::kHeadersBytes); });
     f.later(of.id_from_tenant, false);
+    f.later_if(of.deadline.has_value(), [&] { f.time(of.deadline); });
     if constexpr (!std::is_const_v<Info>) {
       if (!named.empty()) decode_options(named, of);
     }

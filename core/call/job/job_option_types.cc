@@ -63,6 +63,14 @@ Result<void> parse_value(const JobOption&, const Value& value, UniqueUntil& unti
   return {};
 }
 
+Result<void> parse_value(const JobOption&, const Value& value, KeyUntil& until) {
+  const auto word = plain_name(job::OptionValue(value).text());
+  if (word != "returned" && word != "done")
+    return fail(Code::kInvalid, "give 'returned' or 'done', not " + shown(word));
+  until = word == "done" ? KeyUntil::kDone : KeyUntil::kReturned;
+  return {};
+}
+
 Result<void> parse_value(const JobOption& option, const Value& value, unsigned& number) {
   if (const auto* whole = value.get_if<std::int64_t>();
       whole != nullptr && std::cmp_greater_equal(*whole, option.low) &&
@@ -103,6 +111,7 @@ Value plain_value(const std::string& text) { return text; }
 Value plain_value(const Texts& texts) { return Value::Array(texts.begin(), texts.end()); }
 Value plain_value(Millis span) { return std::chrono::duration<double>(span).count(); }
 Value plain_value(UniqueUntil until) { return until == UniqueUntil::kDone ? "done" : "started"; }
+Value plain_value(KeyUntil until) { return until == KeyUntil::kDone ? "done" : "returned"; }
 Value plain_value(unsigned number) { return number; }
 
 Value plain_value(const Headers& headers) {

@@ -82,17 +82,20 @@ Result<void> read_not_before(const JobOption& option, const Value& value, JobSpe
 
 Value write_not_before(const JobSpec& spec) { return spec.not_before ? *spec.not_before : Value(); }
 
-Result<void> read_expires(const JobOption& option, const Value& value, JobSpec& spec) {
+template <auto kTime, auto kDuration>
+Result<void> read_time_or_duration(const JobOption& option, const Value& value, JobSpec& spec) {
   const auto* text = value.get_if<std::string>();
   const bool is_time = text != nullptr
                            ? text->find(':') != std::string::npos || text->find('-') == 4
                            : value.type() == Value::Type::kTime;
-  return is_time ? parse_value(option, value, spec.expires)
-                 : parse_value(option, value, spec.expires_in);
+  return is_time ? parse_value(option, value, spec.*kTime)
+                 : parse_value(option, value, spec.*kDuration);
 }
 
-Value write_expires(const JobSpec& spec) {
-  return spec.expires ? *spec.expires : value_if_set(spec.expires_in);
+template <auto kTime, auto kDuration>
+Value write_time_or_duration(const JobSpec& spec) {
+  const auto& time = spec.*kTime;
+  return time ? *time : value_if_set(spec.*kDuration);
 }
 
 Result<void> read_headers(const JobOption& option, const Value& value, JobSpec& spec) {
@@ -119,7 +122,8 @@ constexpr OptionMembers<T> stored_in(T JobSpec::*spec, T JobExtras::*extras,
 struct OptionRow {
   JobOption option{};
   std::variant<std::monostate, OptionMembers<std::string>, OptionMembers<Texts>,
-               OptionMembers<Millis>, OptionMembers<UniqueUntil>, OptionMembers<unsigned>>
+               OptionMembers<Millis>, OptionMembers<UniqueUntil>, OptionMembers<KeyUntil>,
+               OptionMembers<unsigned>>
       members{};
   Result<void> (*read)(const JobOption&, const Value&, JobSpec&) = nullptr;
   Value (*write)(const JobSpec&) = nullptr;
@@ -184,8 +188,8 @@ constexpr auto kOptionRows = std::to_array<OptionRow>({
                 .placeholder = "DURATION",
                 .help = "Start no attempt later than this."},
      .members = stored_in(&JobSpec::expires_in, &JobExtras::expires_in),
-     .read = read_expires,
-     .write = write_expires},
+     .read = read_time_or_duration<&JobSpec::expires, &JobSpec::expires_in>,
+     .write = write_time_or_duration<&JobSpec::expires, &JobSpec::expires_in>},
     {.option = {.name = "unique",
                 .high = limits::kJobKeyBytes,
                 .placeholder = "KEY",
@@ -240,6 +244,19 @@ constexpr auto kOptionRows = std::to_array<OptionRow>({
                 .help = "A header for the job's handler. May be repeated."},
      .read = read_headers,
      .write = write_headers},
+    {.option = {.name = "deadline",
+                .type = JobOptionType::kDurationOrTime,
+                .low = 1,
+                .placeholder = "DURATION",
+                .help = "Stop the job and all its parts at this time."},
+     .members = stored_in(&JobSpec::deadline_in, &JobExtras::deadline_in),
+     .read = read_time_or_duration<&JobSpec::deadline, &JobSpec::deadline_in>,
+     .write = write_time_or_duration<&JobSpec::deadline, &JobSpec::deadline_in>},
+    {.option = {.name = "key_until",
+                .type = JobOptionType::kChoice,
+                .placeholder = "WHEN",
+                .help = "Hold the ordering key until: returned (default) or done."},
+     .members = stored_in(&JobSpec::key_until, &JobExtras::key_until)},
 });
 
 // The first rows have a position in the protocol. This number never changes.
@@ -357,7 +374,7 @@ Result<void> read_option(const JobOption& option, const Value& value, ZeroLimit 
   }
   const auto* duration = std::get_if<OptionMembers<Millis>>(&row.members);
   if (!good || duration == nullptr || option.low == 0 || zero == ZeroLimit::kUnset) return good;
-  // An `expires` that is a time leaves the duration at 0.
+  // A value that is a time leaves the duration at 0.
   const bool is_time = option.type == JobOptionType::kDurationOrTime && !row.write(spec).is_nil();
   if (is_time || spec.*duration->spec != Millis{}) return good;
   return fail(Code::kInvalid, "give more than 0, or leave the option out");
@@ -393,6 +410,7 @@ ParamSet given_options(const JobSpec& spec) {
     });
   }
   if (spec.expires) extras.edit().expires = spec.expires;
+  if (spec.deadline) extras.edit().deadline = spec.deadline;
 }
 
 void restore_options(const JobExtras& extras, JobSpec& spec) {
@@ -400,6 +418,7 @@ void restore_options(const JobExtras& extras, JobSpec& spec) {
     with_members(row, [&](const auto& members) { spec.*members.spec = extras.*members.extras; });
   }
   spec.expires = extras.expires;
+  spec.deadline = extras.deadline;
   spec.headers = decode_headers(extras.headers);
 }
 

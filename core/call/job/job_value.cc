@@ -111,6 +111,7 @@ constexpr JobField kFieldsAfterOptions[] = {
     {"parts", member_value<&JobInfo::parts>},
     {"headers", member_value<&JobInfo::headers>},
     {"kill_at", member_value<&JobInfo::kill_at>},
+    {"deadline", member_value<&JobInfo::deadline>},
 };
 
 std::vector<JobField> collect_job_fields() {

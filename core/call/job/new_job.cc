@@ -10,6 +10,7 @@
 #include "core/call/job/job_query.h"
 #include "core/queue/queue_spec.h"
 #include "core/value/value_codec.h"
+#include "core/wire/codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
@@ -18,8 +19,16 @@
 namespace headrace {
 namespace {
 
-const char* fault_of(const JobExtras& of, bool not_before) {
-  if (not_before && of.delay != Millis{}) return "give delay or not_before, not both";
+const char* fault_of(const JobExtras& of, Level level) {
+  if (level == Level::kMemory && of.needs_stored_stops())
+    return "a job of level memory cannot have deadline or key_until; use the level disk or os";
+  if (of.deadline && of.deadline_in != Millis{})
+    return "give deadline as a time or as a duration, not both";
+  if (of.deadline_in != Millis{} && of.deadline_in <= of.delay)
+    return "the deadline would pass before the delay is over: both count from the time the job is "
+           "added";
+  if (of.key.empty() && of.key_until != KeyUntil::kReturned)
+    return "key_until needs an ordering key; set the option key";
   if (of.expires && of.expires_in != Millis{})
     return "give expires as a time or as a duration, not both";
   if (of.expires_in != Millis{} && of.expires_in <= of.delay)
@@ -33,11 +42,18 @@ const char* fault_of(const JobExtras& of, bool not_before) {
   return nullptr;
 }
 
-Result<void> check_extras(const JobExtras& of, bool not_before) {
+Result<void> check_extras(const JobExtras& of, Level level = Level::kDisk) {
   auto good = of.queue.empty() ? Result<void>{} : job::check_queue_name(of.queue);
   if (good) good = check_options(of);
-  const char* fault = good ? fault_of(of, not_before) : nullptr;
+  const char* fault = good ? fault_of(of, level) : nullptr;
   return fault == nullptr ? good : fail(Code::kInvalid, fault);
+}
+
+// An owner does not apply the rule about the times, because it derives the times of a retry itself.
+Result<void> check_given_job(const NewJob& job) {
+  if (job.not_before && job.extras->deadline && job.extras->deadline <= job.not_before)
+    return fail(Code::kInvalid, "the job could never start: give a deadline after not_before");
+  return check_new(job);
 }
 
 }  // namespace
@@ -79,7 +95,7 @@ Result<void> check_new(const NewJob& job) {
                     ": put large data in the payload");
   }
   if (job.id && job.id->is_zero()) return fail(Code::kInvalid, "a job's id must not be zero");
-  return job.extras ? check_extras(*job.extras, job.not_before.has_value()) : Result<void>{};
+  return job.extras ? check_extras(*job.extras, job.level) : Result<void>{};
 }
 
 Result<void> check_new(const std::vector<NewJob>& jobs) {
@@ -93,6 +109,8 @@ Result<NewJob> to_new_job(JobSpec&& spec) {
   if (spec.priority < 0 || spec.priority > 9) {
     return fail(Code::kInvalid, "priority " + std::to_string(spec.priority) + ": give 0 to 9");
   }
+  if (spec.not_before && spec.delay != Millis{})
+    return fail(Code::kInvalid, "give delay or not_before, not both");
   auto params = encode(spec.params);
   if (!params) return fail(params.error());
   NewJob job{spec.id,
@@ -111,8 +129,29 @@ Result<NewJob> to_new_job(JobSpec&& spec) {
     if (!headers) return fail(headers.error());
     job.extras.edit().headers = std::move(*headers);
   }
-  if (auto good = check_new(job); !good) return fail(good.error());
+  if (auto good = check_given_job(job); !good) return fail(good.error());
   return job;
+}
+
+Result<void> hold_back(NewJob& job, Millis delay, std::optional<WallTime> not_before) {
+  if (delay == Millis{} && !not_before) return {};
+  if (delay > job.extras->delay) job.extras.edit().delay = delay;
+  job.not_before = std::max(job.not_before, not_before);
+  return check_given_job(job);
+}
+
+bool job_needs_stored_stops(BytesView encoded) {
+  wire::Reader in(encoded);
+  const auto skip = [&in](int fields) {
+    while (fields-- > 0) in.skip();
+  };
+  if (in.array(limits::kValueElements) == 0) return false;
+  skip(5);  // The fields before the level.
+  if (in.u64() < NewJob::kLevels) return false;
+  skip(3);  // The parameters and the payload.
+  in.array(limits::kValueElements);
+  skip(5);  // The extras before `unique_until`.
+  return in.u64() >= JobExtras::kStopsMark;
 }
 
 Level weakest_level(const std::vector<NewJob>& jobs) {
@@ -128,8 +167,7 @@ Result<void> check_filter(const JobFilter& filter) {
   if (!filter.where.empty() && filter.where.find_first_not_of(" \t\n\r\f\v") == std::string::npos)
     return fail(Code::kInvalid, "`where` is blank: leave it out to find all");
   if (auto selector = Selector::parse(filter.where); !selector) return fail(selector.error());
-  if (auto good =
-          check_extras({.queue = filter.queue, .key = filter.key, .tags = {filter.tag}}, false);
+  if (auto good = check_extras({.queue = filter.queue, .key = filter.key, .tags = {filter.tag}});
       !good)
     return good;
   if (filter.id_part.size() > 2 * sizeof(JobId) ||

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/base/rare.h"
+#include "core/call/action.h"
 #include "core/call/workflow/step.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -21,6 +22,9 @@ namespace headrace {
 // The rarely used options of JobSpec, in the form that is sent and stored. A new option needs a
 // member at the end, and no change of fields(): see job_options_sent_by_name().
 struct JobExtras {
+  // Makes `unique_until` invalid for release 0.4 and older, which would ignore the newer options.
+  static constexpr unsigned kStopsMark = 2;
+
   std::string queue{}, key{}, unique{}, title{};
   std::vector<std::string> tags{};
   UniqueUntil unique_until = UniqueUntil::kDone;
@@ -36,15 +40,19 @@ struct JobExtras {
 
   bool operator==(const JobExtras&) const = default;
   bool has_deadline() const { return deadline || deadline_in != Millis{}; }
+  // Whether the job has an option that only a node with Feature::kStoredStops obeys.
+  bool needs_stored_stops() const { return has_deadline() || key_until != KeyUntil::kReturned; }
   std::size_t bytes() const;  // The size in memory, which exceeds the size on the wire.
   template <typename Fields>
   void fields(Fields& f) {
     f.text(queue, limits::kQueueNameBytes)
         .text(key, limits::kJobKeyBytes)
         .text(unique, limits::kJobKeyBytes);
-    f.text(title, limits::kJobKeyBytes)
-        .texts(tags, limits::kJobTags, limits::kNameBytes)
-        .number(unique_until, 1);
+    f.text(title, limits::kJobKeyBytes).texts(tags, limits::kJobTags, limits::kNameBytes);
+    unsigned form = static_cast<unsigned>(unique_until) + (needs_stored_stops() ? kStopsMark : 0);
+    f.number(form, kStopsMark + 1);
+    if (const auto until = static_cast<UniqueUntil>(form % kStopsMark); until != unique_until)
+      unique_until = until;
     f.millis(unique_for)
         .millis(delay)
         .millis(expires_in)
@@ -56,12 +64,15 @@ struct JobExtras {
     f.later(named, Bytes{});
     if (named != before) set_named_options(named);
     f.later_if(!headers.empty(), [&] { f.bin(headers, limits::kHeadersBytes); });
+    f.later_if(deadline.has_value(), [&] { f.time(deadline); });
   }
   Bytes named_options() const;
   void set_named_options(BytesView encoded);
 };
 
 struct NewJob {
+  static constexpr unsigned kLevels = 3;
+
   std::optional<JobId> id{};  // Generated on the caller's side.
   std::string topic{};
   std::uint8_t priority = 4;
@@ -74,6 +85,7 @@ struct NewJob {
   bool fixed_priority = false, fixed_attempts = false;
   Rare<WorkflowStep> step{};  // Not among fields(), so only the owner can set it.
 
+  bool needs_stored_stops() const { return extras && extras->needs_stored_stops(); }
   bool has_own_priority() const { return fixed_priority || priority != 4; }
   bool has_own_attempts() const { return fixed_attempts || max_attempts != 10; }
 
@@ -82,7 +94,6 @@ struct NewJob {
     if (!id) id.emplace();
     f.id(*id).text(topic, limits::kTopicBytes).number(priority, 9).time(not_before);
     // Extras make the level invalid for release 0.1, which would ignore them and run the job early.
-    constexpr unsigned kLevels = 3;
     unsigned form = static_cast<unsigned>(level) + (extras ? kLevels : 0);
     f.number(max_attempts).number(form, 2 * kLevels - 1);
     level = static_cast<Level>(form % kLevels);
@@ -97,12 +108,19 @@ Result<void> check_new(const NewJob& job);
 Result<void> check_new(const std::vector<NewJob>& jobs);
 // Checks the spec, and encodes its parameters.
 Result<NewJob> to_new_job(JobSpec&& spec);
+// Lets the job start no earlier than after `delay` and at `not_before`. kInvalid: it could never run.
+Result<void> hold_back(NewJob& job, Millis delay, std::optional<WallTime> not_before);
+// NewJob::needs_stored_stops() of the job at the start of `encoded`, without decoding that job.
+bool job_needs_stored_stops(BytesView encoded);
 // The durability level that the answer to an add of these jobs can report.
 Level weakest_level(const std::vector<NewJob>& jobs);
 // kInvalid: an invalid topic, selector or name, or a limit above what one answer can hold.
 Result<void> check_filter(const JobFilter& filter);
 
 namespace call {
+
+inline constexpr Need kNeedsStopOptions{
+    Feature::kStoredStops, R"(does not support deadline, key_until or on_failure="stop")"};
 
 // Appends an optional priority to a list of fields, as the priority plus one, or 0 for none.
 void later_priority(auto& f, std::optional<std::uint8_t>& priority) {

@@ -1,5 +1,6 @@
 #include "core/call/workflow/item.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/reason.h"
@@ -11,6 +12,13 @@ namespace headrace {
 namespace {
 
 constexpr char kMapOfOneEntry = '\x81';
+// Only an item has this mode, which stands for OnFailure::kStop. Release 0.4 refuses it.
+constexpr PartsMode kStopMode{4};
+
+PartsMode encoded_mode(OnFailure rule) {
+  if (rule == OnFailure::kStop) return kStopMode;
+  return rule == OnFailure::kRun ? PartsMode::kRun : PartsMode::kFail;
+}
 
 struct EncodedStep {
   std::uint32_t distance = 0;  // See WorkflowStep::distance.
@@ -19,7 +27,7 @@ struct EncodedStep {
 
   void fields(auto& f) {
     f.number(distance, limits::kWorkflowJobs);
-    f.number(mode, static_cast<std::uint64_t>(PartsMode::kOnError)).one(job);
+    f.number(mode, static_cast<std::uint64_t>(kStopMode)).one(job);
   }
 };
 
@@ -34,22 +42,30 @@ Result<void> check_workflow_job(const NewJob& job, bool is_added_root) {
               "workflow that a job returns");
 }
 
+struct EarliestStart {
+  Millis delay{};
+  std::optional<WallTime> time{};
+};
+
 class WorkflowWriter final {
  public:
   explicit WorkflowWriter(WorkflowOrigin origin) : origin_(origin) {}
 
   // `parent` is the position of the parent's job, and 0 for the root itself.
   // NOLINTNEXTLINE(misc-no-recursion): the depth is limited.
-  Result<void> write(Workflow& workflow, std::size_t parent, std::size_t level) {
+  Result<void> write(Workflow& workflow, std::size_t parent, std::size_t level,
+                     EarliestStart start) {
     if (level > limits::kWorkflowLevels)
       return workflow_too_large(std::to_string(limits::kWorkflowLevels) + " levels");
     const auto position = jobs_;
-    const auto mode = workflow.on_failure == OnFailure::kRun ? PartsMode::kRun : PartsMode::kFail;
-    auto good = write_job(workflow.job, parent, mode);
+    if (workflow.delay < Millis{} || (workflow.not_before && workflow.delay != Millis{}))
+      return fail(Code::kInvalid, "give the workflow a positive delay or not_before, not both");
+    start = {std::max(start.delay, workflow.delay), std::max(start.time, workflow.not_before)};
+    auto good = write_job(workflow.job, parent, encoded_mode(workflow.on_failure), start);
     if (good && workflow.on_error)
-      good = write_job(*workflow.on_error, position, PartsMode::kOnError);
+      good = write_job(*workflow.on_error, position, PartsMode::kOnError, {});
     for (Workflow& part : workflow.parts) {
-      if (good) good = write(part, position, level + 1);
+      if (good) good = write(part, position, level + 1, start);
     }
     return good;
   }
@@ -60,13 +76,15 @@ class WorkflowWriter final {
   }
 
  private:
-  Result<void> write_job(JobSpec& spec, std::size_t parent, PartsMode mode) {
+  Result<void> write_job(JobSpec& spec, std::size_t parent, PartsMode mode, EarliestStart start) {
     if (jobs_ == limits::kWorkflowJobs)
       return workflow_too_large(std::to_string(limits::kWorkflowJobs) + " jobs");
     topic_ = spec.topic;
     auto job = to_new_job(std::move(spec));
-    const auto good = job.and_then([&](const NewJob& one) {
-      return check_workflow_job(one, jobs_ == 0 && origin_ == WorkflowOrigin::kAdded);
+    const auto good = job.and_then([&](NewJob& one) {
+      return check_workflow_job(one, jobs_ == 0 && origin_ == WorkflowOrigin::kAdded).and_then([&] {
+        return hold_back(one, start.delay, start.time);
+      });
     });
     if (!good) return fail("the job " + shown(topic_) + " of the workflow: ", good.error());
     EncodedStep step{static_cast<std::uint32_t>(jobs_++ - parent), mode, std::move(*job)};
@@ -104,7 +122,13 @@ tl::unexpected<Error> workflow_too_large(const std::string& limit) {
 
 Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin) {
   WorkflowWriter writer(origin);
-  return writer.write(workflow, 0, 1).map([&] { return writer.append_to(items); });
+  return writer.write(workflow, 0, 1, {}).map([&] { return writer.append_to(items); });
+}
+
+std::optional<OnFailure> parse_on_failure(std::string_view word) {
+  if (word == "fail") return OnFailure::kFail;
+  if (word == "run") return OnFailure::kRun;
+  return word == "stop" ? std::optional(OnFailure::kStop) : std::nullopt;
 }
 
 bool is_workflow_item(BytesView item) { return item.starts_with(kMapOfOneEntry); }
@@ -112,6 +136,25 @@ bool is_workflow_item(BytesView item) { return item.starts_with(kMapOfOneEntry);
 bool has_workflow(BytesView items) {
   for (wire::Reader in(items); in.ok() && !in.at_end(); in.skip()) {
     if (is_workflow_item(in.rest())) return true;
+  }
+  return false;
+}
+
+bool items_need_stored_stops(BytesView items) {
+  for (wire::Reader in(items); in.ok() && !in.at_end();) {
+    if (!is_workflow_item(in.rest())) {
+      if (job_needs_stored_stops(in.raw())) return true;
+      continue;
+    }
+    in.map(1);
+    in.skip();
+    for (auto left = in.array(limits::kWorkflowJobs); left > 0 && in.ok(); --left) {
+      wire::Reader step(in.raw());
+      step.array(limits::kValueElements);
+      step.skip();
+      if (step.u64() == static_cast<std::uint64_t>(kStopMode)) return true;
+      if (job_needs_stored_stops(step.rest())) return true;
+    }
   }
   return false;
 }
@@ -129,7 +172,9 @@ Result<void> read_workflow(BytesView item, std::vector<NewJob>& jobs) {
     if (read.job.id == JobId{}) read.job.id.reset();
     if (auto good = check_workflow_job(read.job, i == 0 && !returned); !good) return good;
     WorkflowStep& step = read.job.step.edit();
-    step.wait = PartsWait{.mode = read.mode, .waits = true};
+    step.stops_on_failure = read.mode == kStopMode;
+    step.wait =
+        PartsWait{.mode = step.stops_on_failure ? PartsMode::kFail : read.mode, .waits = true};
     step.distance = read.distance;
     step.returned = returned && i == 0;
     const bool fits = i == 0 ? read.distance == 0 && read.mode != PartsMode::kOnError
@@ -140,7 +185,10 @@ Result<void> read_workflow(BytesView item, std::vector<NewJob>& jobs) {
   }
   if (!in.ok()) return fail(Code::kInvalid, "the workflow is malformed or has too many jobs");
   for (auto i = first; i < jobs.size(); ++i) {
-    if (auto& wait = jobs[i].step.edit().wait; wait->parts == 0) wait.reset();
+    if (WorkflowStep& step = jobs[i].step.edit(); step.wait->parts == 0) {
+      step.wait.reset();
+      step.stops_on_failure = false;
+    }
   }
   return {};
 }

@@ -18,10 +18,13 @@ enum class WorkflowOrigin : std::uint8_t { kAdded, kReturned };
 // Returns the number of jobs. `items` is unchanged after an error, whose message names the job.
 Result<std::size_t> append_workflow(Bytes& items, Workflow workflow, WorkflowOrigin origin);
 tl::unexpected<Error> workflow_too_large(const std::string& limit);
+std::optional<OnFailure> parse_on_failure(std::string_view word);  // "fail", "run" or "stop".
 
 bool is_workflow_item(BytesView item);
 // Reads `items` only as far as it is well-formed, and decodes no item.
 bool has_workflow(BytesView items);
+// Whether any item needs Feature::kStoredStops. Reads `items` like has_workflow().
+bool items_need_stored_stops(BytesView items);
 // Appends the jobs with their NewJob::step. The caller applies check_new(). Fails with kInvalid.
 Result<void> read_workflow(BytesView item, std::vector<NewJob>& jobs);
 

@@ -32,6 +32,10 @@ struct Workflow {
   OnFailure on_failure = OnFailure::kFail;
   // A job that runs once if `job` does not succeed. Its only part is `job`.
   std::optional<JobSpec> on_error{};
+  // These hold back `job` and all jobs below it, except error handlers. Set only one of them. A job
+  // whose own start is later keeps that start.
+  Millis delay{};
+  std::optional<WallTime> not_before{};
 };
 
 // The outcome of one part, as its parent keeps it.

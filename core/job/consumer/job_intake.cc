@@ -129,6 +129,7 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   job->priority = item.priority;
   if (supports(item.level, Feature::kLastAttempts)) job->last_attempt = item.last_attempt;
   job->takes_large_outputs = supports(item.level, Feature::kLargeOutputs);
+  job->takes_stop_options = supports(item.level, Feature::kStoredStops);
   consumer.weighted |= terms->weight > 1;
   if (consumer.weighted) consumer.window.set_weight(sender, std::max<std::uint64_t>(terms->weight, 1));
   job->terms = std::move(terms);

@@ -58,6 +58,7 @@ struct HeldJob {
   Rare<Terms> terms{};
   std::optional<std::uint8_t> priority{};  // none: its owner is of release 0.2 or older
   bool takes_large_outputs = false;        // its owner does
+  bool takes_stop_options = false;         // The owner has Feature::kStoredStops.
   std::optional<bool> last_attempt{};      // none: its owner is of release 0.3 or older
   bool displaces_others = false;           // see Prefetch
   MonoTime begin_by = kNever;              // No slot begins the job later. See intake_clocks.cc.

@@ -207,6 +207,10 @@ class [[nodiscard]] JobHandle {
   Result<JobInfo> info(Millis timeout = Millis{5000}) const;
   // Stops the job, like JobControl::stop().
   Result<bool> stop(const StopOptions& options = {}, Millis timeout = Millis{30000}) const;
+  // Like the functions of JobControl. This handle goes on referring to its own job.
+  Result<JobHandle> retry(Millis timeout = Millis{30000}) const;
+  Result<JobHandle> latest(Millis timeout = Millis{30000}) const;
+  Result<WorkflowCounts> workflow_counts(Millis timeout = Millis{30000}) const;
 
   // Blocks until the job has finished, and returns its result. Without a `timeout` the call waits
   // indefinitely, even while the owner node is offline.

@@ -119,6 +119,37 @@ def test_a_tree_names_its_parents_by_line(node, tmp_path, encoding):
     wait_for(lambda: jobs_by_topic(node)["b"]["state"] == "QUEUED")
 
 
+@pytest.mark.parametrize("end", ["\n", "\r\n"])
+def test_an_empty_line_causes_a_warning_unless_the_parents_have_names(node, end):
+    def warning(parent, gap):
+        text = jsonl({"topic": "c", "name": "root"}) + gap + jsonl({"parent": "middle"})
+        text += jsonl({"topic": "b", "name": "middle", "parent": parent}) + "\n"
+        return say(node, "job add a --workflow -", input=text.replace("\n", end)).stderr
+
+    assert "line 2 is empty" in warning(1, " \n")
+    assert warning(1, "") == warning("root", "\n") == ""
+    jobs = jobs_by_topic(node)
+    assert [jobs[topic]["parent"] for topic in "abc"] == [jobs["b"]["id"], jobs["c"]["id"], None]
+
+
+def test_a_failed_part_or_a_deadline_stops_the_workflow(node):
+    root = add(node, "render --lines - --then encode --on-failure stop", frames(3))
+    say(node, "job stop", jobs_by_topic(node)["render"]["id"])
+    assert " ERROR " in say(node, "job wait", root, code=1).stdout
+    assert say(node, "job show --counts", root).stdout.split() == ["STOPPED", "3", "ERROR", "1"]
+    copy = ask(node, "job retry", root)["id"]
+    assert ask(node, "job show --latest", root)["id"] == copy
+    assert ask(node, "job show --counts", root)["states"]["QUEUED"] == 3
+    node.consume("render", lambda job: None)
+    node.consume("encode", lambda job: "movie")
+    assert ask(node, "job wait --latest", root)["result"] == "movie"
+
+    late = say(node, "job add a --then b --on-error alert --deadline 200ms --wait", code=1)
+    assert " STOPPED the deadline" in late.stdout
+    wait_for(lambda: jobs_by_topic(node)["alert"]["state"] == "QUEUED")
+    assert jobs_by_topic(node)["alert"]["deadline"] is None
+
+
 def test_a_bad_input_names_its_line_and_adds_nothing(node):
     tree, lines = "job add a --workflow -", "job add a --lines - --then b"
     for words, text, expected in [
@@ -127,7 +158,9 @@ def test_a_bad_input_names_its_line_and_adds_nothing(node):
         (tree, jsonl({"parent": 2}, {"parent": 1}), "no root"),
         (tree, jsonl({}, {"parent": 1}, {}), "line 3: .*root.*line 1"),
         (tree, jsonl({}, {"parent": 9}), "line 2: .*line 9"),
-        (tree, jsonl({}, {"parent": "one"}), "line 2: .*number"),
+        (tree, jsonl({}, {"parent": "one"}), "line 2: .*no job has that"),
+        (tree, jsonl({"name": "a"}, {"name": "a", "parent": 1}), "line 2: line 1 already"),
+        (tree, jsonl({"name": "a" * 255}, {"name": "a" * 256}), "line 2: .*255 bytes"),
         (tree, jsonl({}, {"parent": 1, "frame": 7}), 'line 2: .*into "params"'),
         (tree, jsonl({}, {"parent": 1, "unique": "u"}), "line 2: only the root"),
         (tree, jsonl({}, *({"parent": n} for n in range(1, 1001))), "line 1001: .*1000 levels"),
@@ -154,7 +187,7 @@ def test_options_that_do_not_fit_a_workflow_are_refused(node):
         ("a --lines - --workflow -", "not both"),
         ("a --lines - --then b --skip 1", "whole or not at all"),
         ("a --on-failure run", "needs --then"),
-        ("a --then b --on-failure go", "fail or run"),
+        ("a --then b --on-failure go", "fail, run or stop"),
         ("a --lines - --on-error b", "needs --then"),
         ("a --then b.*", "option --then"),
         ('a --then {"params":{}}', 'no "topic"'),

@@ -118,6 +118,30 @@ def test_a_workflow_is_shown_stopped_and_retried(ui: Ui, node: headrace.Node) ->
     ui.expect(button(page, "Retry workflow")).to_be_disabled()
 
 
+def test_the_list_of_workflows_shows_stops_and_retries_them(ui: Ui, node: headrace.Node) -> None:
+    node.jobs.add("plain")
+    node.consume("render", lambda job: None)
+    words = "job add render --lines - --then encode --then upload --on-error alert --title"
+    ask(node, words, MARKUP, input="{}\n{}\n")
+    console = ui.console(node.endpoint)
+    page = ui.open(console, "/workflows")
+    ui.shows_as_text(page, MARKUP, "2 of 4 jobs succeeded")
+    button(page, "Stop workflow").click()
+    ui.confirm(page, "Stop the workflow")
+    ui.shows_as_text(page, "2 of 4 jobs succeeded, 2 stopped")
+    node.consume("*", lambda job: None)
+    button(page, "Retry workflow").click()
+    ui.shows_as_text(page, "4 of 4 jobs succeeded")
+    ui.expect(page.locator("tbody tr")).to_have_count(1)
+    page.get_by_role("link", name="Stopped", exact=True).click()
+    ui.shows_as_text(page, "No workflows")
+
+    ask(node, "job add a --then b")
+    first = console.get("/api/workflows?limit=1")
+    second = console.get(f"/api/workflows?limit=1&after={quote(first['cursor'])}")
+    assert [one["workflows"][0]["root"]["topic"] for one in (first, second)] == ["b", "upload"]
+
+
 def test_a_group_changes_only_the_jobs_that_the_dialog_counted(ui: Ui, node: headrace.Node) -> None:
     fail_jobs(node, "disk 1 is full", "disk 2 is full", "no licence")
     page = ui.open(ui.console(node.endpoint), "/failures")

@@ -139,7 +139,7 @@ def test_a_trouble_links_to_its_cause_and_every_section_fits_a_phone(ui, console
     assert page.evaluate("Object.keys(Chart.instances)") == []
 
     sections = ["Overview", "Cluster", "Topics", "Queues", "Jobs", "Durable events", "Schedules"]
-    for section in sections:
+    for section in [*sections, "Workflows"]:
         page.get_by_role("button", name="Menu").click()
         page.get_by_role("navigation", name="Pages").get_by_text(section).click()
         ui.expect(page.locator("h1")).to_have_text(section)

@@ -45,6 +45,13 @@ def test_a_workflow_commits_with_the_transaction_and_has_a_result(tmp_path):
             assert headrace.gather(parts, on_failure="run").then(total).enqueue().result(60) == 4
             result = finished(total.get_result(headrace.gather(parts).then(total).enqueue().id))
             assert result.status == "FAILED" and "unlucky" in result.errors[0].traceback
+
+            later = square.bind(2).using(delay=600)
+            job = headrace.gather(parts[0], later, on_failure="stop").then(total).enqueue()
+            assert finished(total.get_result(job.id)).status == "FAILED"
+            assert job.workflow_counts()["STOPPED"] == 1 and job.retry().id == job.latest().id
+            job = later.then(negate).enqueue(delay=0.1, deadline=0.2)
+            assert "deadline" in finished(negate.get_result(job.id)).errors[0].traceback
         """)
 
 

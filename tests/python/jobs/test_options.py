@@ -38,6 +38,7 @@ FORMS_OF_OPTION = {
     "max_attempts": [(3, [3, "3.0", "+3"]), ("unlimited", ["Unlimited", "forever", math.inf])],
     "level": [("os", ["os", "OS"])],
     "unique_until": [("started", ["started", "Started"])],
+    "key_until": [("done", ["done", "Done"])],
 }
 
 
@@ -53,6 +54,8 @@ SCHEDULE_CASES = [case for case in CASES if case[0] in IN_SCHEDULES and case[2] 
 
 def arguments(name, form):
     """The option, and any other option that it needs."""
+    if name == "key_until":
+        return {name: form, "key": "k"}
     return {name: form} | ({"unique": "u"} if name.startswith("unique_") else {})
 
 
@@ -94,8 +97,8 @@ def whole_jobs(node):
 
 def check_job(job, name, value):
     """JobInfo does not show every option. The tests of schedules see the other values."""
-    if name in ("delay", "not_before", "expires"):
-        shown = job.expires if name == "expires" else job.not_before
+    if name in ("delay", "not_before", "expires", "deadline"):
+        shown = getattr(job, "not_before" if name == "delay" else name)
         assert (shown if value == FAR else round((shown - job.added).total_seconds())) == value
     elif name == "max_attempts":
         assert job.max_attempts == (2**32 - 1 if value == "unlimited" else value)
@@ -228,6 +231,22 @@ def test_a_limit_of_0_is_refused_by_add_and_is_not_set_in_an_outbox(name, node, 
     outbox.add(database, "work", **{name: 0})
     assert relay(node, database) == 2
     assert [job.expires for job in node.jobs.find()] == [None, None]
+
+
+def test_options_that_can_never_work_are_refused(node):
+    for options, message in [
+        ({"deadline": 5, "level": "memory"}, "level memory"),
+        ({"key": "k", "key_until": "done", "level": "memory"}, "level memory"),
+        ({"key_until": "done"}, "needs an ordering key"),
+        ({"key": "k", "key_until": "started"}, "'returned' or 'done'"),
+        ({"deadline": 5, "delay": 5}, "before the delay is over"),
+        ({"deadline": FAR, "not_before": FAR}, "could never start"),
+        ({"deadline": 0}, "more than 0"),
+    ]:
+        with pytest.raises(headrace.Invalid, match=message):
+            node.jobs.add("work", **options)
+    with pytest.raises(headrace.Invalid, match="fixed time"):
+        node.schedules.set("a", NEVER_SOON, job="work", deadline=FAR)
 
 
 def test_a_row_cannot_have_the_level_memory_or_an_id_among_its_options(node, database):

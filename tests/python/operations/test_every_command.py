@@ -45,7 +45,7 @@ JOB = """id topic queue state level priority attempt max_attempts deliveries own
     not_before started finished result error errors traceback params kept payload_bytes added_by
     by_client key unique title tags correlation_id expires progress log log_dropped probation
     crashes stopping retry_of retried_as why worker delivery_log delivery_log_dropped
-    credential tenant workflow parent parts headers kill_at"""
+    credential tenant workflow parent parts headers kill_at deadline"""
 TALLY = "count refused why away"
 FIGURES = """queued delayed active oldest succeeded failed cancelled failed_jobs stopped unhandled
     unconsumed oldest_unconsumed wait run away"""

@@ -7,6 +7,7 @@ import shutil
 
 import headrace
 import pytest
+from headrace import WorkflowSpec
 from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
 from waiting import wait_for
 from workflow_rows import add_workflow, part
@@ -123,6 +124,35 @@ def test_a_parent_is_listed_and_never_added_without_its_parts(tmp_path):
         assert "will not finish" in again.stderr
         with headrace.connect(host.endpoint) as client:
             assert [job.topic for job in client.jobs.find()] == ["shared", "shared.part", "frame"]
+
+
+def test_a_returned_workflow_is_left_to_the_set_that_has_its_job(tmp_path):
+    inner = WorkflowSpec({"topic": "inner"}, on_error={"topic": "alert"})
+    with Cluster(tmp_path) as site:
+        site.start("a")
+        site.create()
+        host, database = site["a"], tmp_path / "a/replica/db"
+        site.wait_healthy()
+        site.run("job", "add", "plan", "--then", "last")
+        host.stop()
+        shutil.copytree(database, tmp_path / "snapshot")
+        host.start()
+        site.wait_healthy()
+        with headrace.Node(join=host.endpoint, cluster=site.name, owner="main") as node:
+            node.consume("plan", lambda job: WorkflowSpec({"topic": "merge"}, [inner]))
+            node.consume("inner", lambda job: WorkflowSpec({"topic": "frame"}))
+            wait_for(lambda: node.jobs.count(topic="frame"), DEADLINE)
+        host.stop()
+        shutil.copytree(database.parent, tmp_path / "kept")
+        for path in database.iterdir():
+            path.unlink()
+        shutil.copytree(tmp_path / "snapshot", database, dirs_exist_ok=True)
+        host.start()
+        site.wait_healthy()
+
+        report = site.json("store", "salvage", "kept")
+        assert (report["added"], report["returned"], report["parents"]) == (2, 4, [])
+        assert [job["topic"] for job in site.json("job", "list")] == ["last", "plan"]
 
 
 def add_with_generated_id(site, topic):

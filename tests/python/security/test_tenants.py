@@ -192,7 +192,10 @@ def test_every_job_of_a_tenants_workflow_must_have_one_of_its_topics(site, nodes
             with pytest.raises(headrace.Forbidden), hall.transaction() as transaction:
                 transaction.add_workflow(wrong)
         assert admin.jobs.count() == before
-        hall.jobs.add_workflow(workflow())
+        root = hall.jobs.add_workflow(workflow(deadline="1h"))
+        assert (root.workflow_counts().total, root.latest().id) == (3, root.id)
+        with pytest.raises(headrace.Forbidden):
+            root.retry()
         added = admin.jobs.find(newest=True, limit=4)
         assert admin.jobs.count() == before + 4
         assert {names(job) for job in added} == {("hall", "hall")}

@@ -136,6 +136,34 @@ async def use_workflows() -> None:
     gather([total])  # wrong
     count.bind().then(mail, to="me")  # wrong
     count.bind().on_error(total)  # wrong
+
+@app.task
+def mixed(values: list[Decimal | int], extra: int = 0) -> str:
+    return ""
+
+@app.task
+def anything(values: list[object]) -> int:
+    return 1
+
+@app.task
+def mixed_tolerant(values: list[Decimal | int | JobFailed]) -> bool:
+    return True
+
+async def use_different_results() -> None:
+    a, b = total.bind(1), count.bind()
+    assert_type(gather(a, b).then(mixed), Workflow[str])
+    assert_type(gather([a, b], on_failure="stop").then(mixed, 1), Workflow[str])
+    assert_type(gather(b, *(total.bind(n) for n in range(9))).then(mixed), Workflow[str])
+    assert_type(gather(a if n else b for n in range(9)).then(mixed), Workflow[str])
+    assert_type(gather(a, b, show.bind(1)).then(anything), Workflow[int])
+    assert_type(gather(a, b, on_failure="run").then(mixed_tolerant), Workflow[bool])
+    job = gather(a, a, on_failure="stop").then(add).enqueue(delay="1h", deadline=7200)
+    assert_type(job.retry().latest(), TaskHandle[Decimal])
+    assert_type((await job.aworkflow_counts())["ACTIVE"], int)
+    gather(b, b).then(add)  # wrong
+    gather(a, b).then(mixed, "1")  # wrong
+    gather(a, b).then(mail, to="me")  # wrong
+    gather(a, total)  # wrong
 """
 
 

@@ -6,10 +6,12 @@ import asyncio
 import sqlite3
 from collections.abc import AsyncIterable, Iterable
 from dataclasses import dataclass
+from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 
 import aiosqlite
 import headrace
+import headrace.aio
 import pytest
 from headrace import JobFailed, Workflow, gather
 from headrace.testing import AppTester
@@ -107,6 +109,16 @@ def unfinished() -> Workflow[Price]:
 @app.task
 def untyped(amount):
     return {"amount": amount}
+
+
+@app.task(key="{tenant}", key_until="done", max_attempts=1)
+def load(tenant: str, n: int, part_key: str | None = None) -> Workflow[Price]:
+    return price.using(key=part_key, delay=0.05).bind(n).then(price.bind(n + 1))
+
+
+@app.task
+def slow() -> Workflow[Decimal]:
+    return gather([price.using(delay=600).bind(1)]).then(total)
 
 
 @other_app.task
@@ -217,6 +229,120 @@ def test_stopping_the_root_stops_the_workflow(settle):
     assert (info.state, info.workflow, info.parts.total) == ("DELAYED", job.id, 3)
     assert app.client.jobs.stop(job.id)
     assert app.client.jobs.count(tag=f"workflow:{job.id}", state="STOPPED") == 4
+
+
+def counted(job):
+    return {state: count for state, count in job.workflow_counts().items() if count}
+
+
+def test_a_handle_counts_and_retries_the_whole_workflow(settle):
+    broken.add(1)
+    job = priced(3).then(total).then(label, unit="EUR").enqueue()
+    assert job.latest().id == job.id
+    for run in job.latest, job.retry:
+        with pytest.raises(JobFailed):
+            run().result(20)
+        assert counted(job) == {"SUCCEEDED": 2, "GIVEN_UP": 1, "ERROR": 2}
+
+    async def retry():
+        copy = await job.aretry()
+        assert await copy == "Decimal('3') EUR" and (await job.alatest()).id == copy.id
+        return await job.aworkflow_counts()
+
+    broken.clear()
+    counts = asyncio.run(retry())
+    assert (counts["SUCCEEDED"], counts.finished, counts.total, counts.away) == (5, 5, 5, [])
+    assert job.info().state == "ERROR"
+    assert app.client.jobs.handle(job.id).latest().info().state == "SUCCEEDED"
+    assert price.enqueue(0).workflow_counts().total == 1
+
+
+def test_the_first_handle_stops_a_retry(settle):
+    job = priced(2).then(total).enqueue(delay=600)
+    assert job.stop()
+    copy = job.retry()
+    assert job.retry().id == copy.id and job.workflow_counts().finished == 0
+    assert job.stop()
+    assert (copy.info().state, counted(job), calls) == ("STOPPED", {"STOPPED": 3}, [])
+
+
+def test_the_first_failure_stops_the_other_parts(settle):
+    broken.add(0)
+    later = price.using(delay=600).bind(1).then(price.bind(2))
+    job = gather(price.bind(0), later, on_failure="stop").then(total).enqueue()
+    with pytest.raises(JobFailed, match="no price for 0"):
+        job.result(20)
+    wait_for(lambda: counted(job) == {"GIVEN_UP": 1, "STOPPED": 2, "ERROR": 1})
+    errors = {one.error for one in app.client.jobs.find(state="STOPPED")}
+    assert (errors, calls) == ({"another part of its workflow did not succeed"}, [0])
+
+
+def test_a_deadline_stops_a_workflow_and_runs_its_error_handler(real):
+    added = slow.bind().then(label, unit="EUR").on_error(alarm, "me").enqueue(deadline=1)
+    for job in added, slow.using(deadline=1).enqueue():
+        with pytest.raises(JobFailed, match="deadline of its workflow"):
+            job.result(20)
+        wait_for(lambda job=job: list(counted(job)) == ["STOPPED"])
+    wait_for(lambda: calls == [("me", added.id, "STOPPED")])
+
+
+def test_a_task_holds_its_key_until_its_workflow_is_done(real):
+    for job in [load.enqueue("ada", n) for n in (0, 2, 4)]:
+        job.result(20)
+    assert calls == [0, 1, 2, 3, 4, 5]
+
+
+def test_a_part_cannot_have_the_key_that_its_task_holds(settle):
+    with pytest.raises(JobFailed, match="key"):
+        load.enqueue("ada", 0, part_key="ada").result(20)
+    assert calls == []
+
+
+@pytest.mark.parametrize("way", ["direct", "outbox"])
+@pytest.mark.parametrize("option", ["delay", "not_before"])
+def test_enqueue_holds_back_every_job_but_the_error_handler(real, tmp_path, way, option):
+    now, hour = datetime.now(timezone.utc), timedelta(hours=1)
+    starts = {}, {"delay": 1}, {"not_before": now}, {"delay": "2h"}, {"not_before": now + 3 * hour}
+    parts = gather((price.using(**start).bind(0) for start in starts), on_failure="stop")
+    db = sqlite3.connect(tmp_path / "app.db")
+    headrace.outbox.create(db)
+    workflow = parts.then(total).on_error(alarm, "me").using(db=db if way == "outbox" else None)
+    job = workflow.enqueue(deadline="9h", **{option: hour if option == "delay" else now + hour})
+    db.commit()
+    db.close()
+    headrace.outbox.Relay(real, f"sqlite:{tmp_path / 'app.db'}").once()
+    found = real.jobs.find(topic="flow.price")
+    assert [round((one.not_before - now) / hour) for one in found] == [1, 1, 1, 2, 3]
+    assert round((real.jobs.get(found[0].id).deadline - now) / hour) == 9
+    assert counted(job) == {"DELAYED": 6}
+    real.jobs.stop(found[0].id)
+    wait_for(lambda: calls == [("me", job.id, "ERROR")])
+
+
+@pytest.mark.filterwarnings("error")
+def test_using_warns_if_it_delays_only_the_last_of_several_jobs(headrace_app):
+    price.bind(1).using(delay=5).then(shown.using(delay=5)).using(priority=1, delay=None)
+    with pytest.warns(RuntimeWarning, match=r"enqueue\(delay=") as warned:
+        priced(1).then(total).using(delay=5).enqueue()
+    priced(1).then(total).enqueue(delay=7)
+    assert warned[0].filename == __file__
+    assert [job.options.get("delay") for job in headrace_app.jobs] == [None, 7, 5, 7]
+
+
+def test_the_plain_async_handle_counts_and_retries(node):
+    async def main():
+        async with headrace.aio.connect(node.endpoint) as client:
+            part = headrace.WorkflowSpec({"topic": "b"})
+            late = headrace.WorkflowSpec({"topic": "a"}, [part], delay=600)
+            job = await client.jobs.add_workflow(
+                headrace.WorkflowSpec({"topic": "r"}, [late, part])
+            )
+            await job.stop()
+            assert (await job.retry()).id == (await job.latest()).id != job.id
+            return await job.workflow_counts()
+
+    counts = asyncio.run(main())
+    assert (counts["DELAYED"], counts["QUEUED"], counts.total) == (3, 1, 4)
 
 
 def test_an_offline_owner_costs_the_parent_no_attempt(headrace_app, monkeypatch):
@@ -339,6 +465,8 @@ def long_chain():
         (lambda: price.bind(1).using(unique="a").then(shown).enqueue(), headrace.Invalid, "last"),
         (lambda: text.bind("x" * 2**21).enqueue(), headrace.Invalid, "pass its path or key"),
         (lambda: alarm.enqueue(JobFailed(), "me"), headrace.Invalid, "only on_error"),
+        (lambda: price.bind(1).enqueue(delay=9, deadline=5), headrace.Invalid, "deadline would"),
+        (lambda: price.bind(1).enqueue(delay="soon"), headrace.Invalid, "delay"),
         (long_chain, headrace.Invalid, "1000 levels"),
     ],
 )

@@ -20,7 +20,9 @@ Value sample_of(const JobOption& option) {
     case JobOptionType::kNumber: return option.high;
     case JobOptionType::kText: return option.name;
     case JobOptionType::kTexts: return Value::Array{"b", "a", "c"};
-    case JobOptionType::kChoice: return option.name == "level" ? "os" : "started";
+    case JobOptionType::kChoice:
+      if (option.name == "key_until") return "done";
+      return option.name == "level" ? "os" : "started";
     case JobOptionType::kTime: return kYear2096;
     case JobOptionType::kId: return "0123456789abcdef0123456789abcdef";
     case JobOptionType::kHeaders: return ParamSet{{"a", "1"}, {"b", ""}};
@@ -178,6 +180,22 @@ TEST_CASE("Every stored job option survives its encoding") {
   restore_options(all, spec);
   store_options(spec, again);
   CHECK((*again == all));
+}
+
+TEST_CASE("An encoded job shows whether it has an option that release 0.4 lacks") {
+  const auto is_marked = [](JobSpec spec) {
+    spec.topic = "a";
+    const auto job = to_new_job(std::move(spec)).value();
+    NewJob read;
+    REQUIRE(call::from_bytes(call::to_bytes(job), read));
+    CHECK((*read.extras == *job.extras));
+    return job_needs_stored_stops(call::to_bytes(job));
+  };
+  CHECK(is_marked({.deadline = kYear2096}));
+  CHECK(is_marked({.payload = "p", .tags = {"t"}, .deadline_in = Millis{1}}));
+  CHECK(is_marked({.key = "k", .key_until = KeyUntil::kDone}));
+  CHECK(!is_marked({.unique = "u", .unique_until = UniqueUntil::kStarted}));
+  CHECK(!is_marked({.fixed_priority = true}));
 }
 
 TEST_CASE("Any stored job option can be sent by name") {

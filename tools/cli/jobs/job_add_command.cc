@@ -204,8 +204,9 @@ int run_job_add(const Arguments& arguments) {
       "The command's options apply to every line. The command stops at the first bad line. The jobs "
       "before that line stay added, and the error says how to continue.\n\n"
       "With --then, --on-error or --workflow, the jobs form a workflow, which is added whole or not at "
-      "all. The command prints the ID of the last job, the root. The options --id, --unique and "
-      "--expires apply to the root. All other options and the parameters apply to every job.");
+      "all. The command prints the ID of the last job, the root. The options --id, --unique, "
+      "--expires and --deadline apply to the root, whose deadline stops the whole workflow. All other "
+      "options, such as --delay, and the parameters apply to every job.");
   declare_add_options(options);
   if (const auto code = options.parse(joined_wait(arguments))) return *code;
   auto words = options.all("word");
@@ -255,6 +256,7 @@ int run_job_wait(const Arguments& arguments) {
   add("tenant", text_value("NAME"),
       "With --tag, wait for the jobs of this credential with topic limits. Without this option, "
       "such jobs count only if no other job has the tag.");
+  add("latest", "If the job was retried, wait for its latest copy.");
   add("timeout", text_value("DURATION"), "Stop waiting after this long. The jobs continue.");
   options.reaches_node();
   options.example("headrace job wait 3fa1c07e --timeout 5m");
@@ -275,7 +277,7 @@ int run_job_wait(const Arguments& arguments) {
   auto client = reach(options);
   if (!client) return ended(options, client.error());
   if (ids.empty()) return wait_for_tag(*client, {tag, *timeout, options.json(), false, tenant});
-  const auto id = resolve_id(*client, ids.front());
+  const auto id = resolve_copy(*client, ids.front(), options.has("latest"));
   if (!id) return ended(options, id.error());
   return wait_for(*client, options, *id, *timeout);
 }

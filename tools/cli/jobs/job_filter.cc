@@ -223,4 +223,10 @@ int tell_tally(const Options& options, const Result<JobTally>& tally, std::strin
   return tally->refused > 0 || !tally->away.empty() ? kFailure : kDone;
 }
 
+Result<JobId> resolve_copy(Client& client, const std::string& text, bool latest) {
+  auto id = resolve_id(client, text);
+  if (!id || !latest) return id;
+  return client.jobs().latest(*id).map([](const JobInfo& copy) { return copy.id; });
+}
+
 }  // namespace headrace::cli

@@ -39,5 +39,7 @@ Json tally_json(const JobTally& tally, bool with_ids);
 // Prints the counts. `done` is a word such as "stopped", or empty for `job count`. Returns the exit
 // code, which is a failure if a job was refused or an owner node was offline.
 int tell_tally(const Options& options, const Result<JobTally>& tally, std::string_view done);
+// Like resolve_id(). With `latest`, returns the newest copy that retries have made of the job.
+Result<JobId> resolve_copy(Client& client, const std::string& text, bool latest);
 
 }  // namespace headrace::cli

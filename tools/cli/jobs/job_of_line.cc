@@ -1,8 +1,11 @@
 #include "tools/cli/jobs/job_of_line.h"
 
+#include <algorithm>
+
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/job/job_options.h"
+#include "nodes/database/workflow_lines.h"
 #include "tools/cli/json.h"
 
 namespace headrace::cli {
@@ -25,8 +28,10 @@ Result<void> set_line_key(JobSpec& job, const std::string& key, const Value& val
     return {};
   }
   if (find_job_option_by_key(key) != nullptr) return set_option(job, key, value);
-  if (key == "parent" || key == "on_failure" || key == "on_error")
-    return fail(Code::kInvalid, "only a line of --workflow can have this key");
+  if (std::ranges::count(database::WorkflowLines::kKeys, key) > 0) {
+    return fail(Code::kInvalid,
+                R"(only a line of --workflow can have this key; put parameters into "params")");
+  }
   std::vector<std::string> known{"topic", "params", "payload"};
   for (const auto& option : job_options()) known.emplace_back(option.name);
   const auto guess = did_you_mean(name, known);

@@ -72,6 +72,7 @@ std::string block(const JobInfo& job, const JobNodeNames& names) {
   if (job.retry_of) row("retry of", job.retry_of->hex());
   if (job.retried_as) row("retried as", job.retried_as->hex());
   time("expires", job.expires);
+  time("deadline", job.deadline);
   time("not before", job.not_before);
   time("started", job.started);
   time("finished", job.finished);
@@ -102,6 +103,24 @@ std::optional<WorkflowSummary> summary_for(const Client& client, const JobInfo& 
   return {};
 }
 
+int show_workflow_counts(const Options& options, const Client& client, const JobId& id) {
+  const auto counts = client.jobs().workflow_counts(id);
+  if (!counts) return ended(options, counts.error());
+  if (options.json()) {
+    std::cout << line({{"states", state_counts_json(counts->by_state)},
+                       {"away", cli::to_json(to_value(counts->away))}})
+              << '\n';
+    return kDone;
+  }
+  std::vector<std::vector<std::string>> rows;
+  for (const auto& [state, count] : counts->by_state) {
+    if (count > 0) rows.push_back({std::string(to_string(state)), std::to_string(count)});
+  }
+  std::cout << table(rows);
+  tell_away(counts->away);
+  return kDone;
+}
+
 }  // namespace
 
 int run_job_show(const Arguments& arguments) {
@@ -112,14 +131,18 @@ int run_job_show(const Arguments& arguments) {
                   "digits of the ID are enough, if no other job shares them.");
   options.positional("id");
   options.add()("payload", "Print only the job's payload. A terminal gets escapes in place of control characters.");
+  options.add()("counts", "Print only the number of jobs in each state, for the job's whole workflow.");
+  options.add()("latest", "If the job was retried, show its latest copy.");
   options.example("headrace job show 3fa1c07e");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
   if (const auto good = check_id_part(options.text("id")); !good) return options.wrong(good.error().message);
+  if (options.has("counts") && options.has("payload")) return options.wrong("give either --counts or --payload");
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  const auto id = resolve_id(*client, options.text("id"));
+  const auto id = resolve_copy(*client, options.text("id"), options.has("latest"));
   if (!id) return ended(options, id.error());
+  if (options.has("counts")) return show_workflow_counts(options, *client, *id);
   if (options.has("payload")) {
     const auto payload = client->jobs().payload(*id);
     if (!payload) return ended(options, payload.error());

@@ -72,7 +72,11 @@ void JsonRecords::take_byte(char byte) {
   // A second object after a complete value shows that the first object lacks its closing brace.
   if (depth_ > 0 && !in_string_ && byte == '{' && !is_among_bytes(last_token_, ":,[")) end_object();
   depth_ > 0 ? take_in_object(byte) : take_between_objects(byte);
-  if (byte == '\r' || (byte == '\n' && !after_return_)) ++line_;
+  if (byte == '\r' || (byte == '\n' && !after_return_)) {
+    if (!std::exchange(line_has_text_, false) && first_empty_line_ == 0) first_empty_line_ = line_;
+    ++line_;
+  }
+  line_has_text_ = line_has_text_ || !is_among_bytes(byte, " \t\r\n\xEF\xBB\xBF");
   after_return_ = byte == '\r';
 }
 
@@ -82,7 +86,7 @@ void JsonRecords::take_between_objects(char byte) {
   if (byte == (in_array_ ? ']' : '[')) {
     in_array_ = !in_array_;
   } else if (byte == '{') {
-    open_ = {.line = line_};
+    open_ = {.line = line_, .empty_line = first_empty_line_};
     take_in_object(byte);
   } else {
     refuse(line_, R"(expected a JSON object, such as {"frame": 7})");

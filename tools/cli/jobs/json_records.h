@@ -17,9 +17,10 @@
 namespace headrace::cli {
 
 struct JsonRecord {
-  std::uint64_t line = 0;  // The line on which the object begins, counted from 1.
-  std::string text{};      // The object in UTF-8. It may be malformed.
-  std::string fault{};     // If this is set, the input cannot be read from `line` on.
+  std::uint64_t line = 0;        // The line on which the object begins, counted from 1.
+  std::string text{};            // The object in UTF-8. It may be malformed.
+  std::string fault{};           // If this is set, the input cannot be read from `line` on.
+  std::uint64_t empty_line = 0;  // The first empty line before the object, or 0.
 };
 
 class JsonRecords final {
@@ -47,7 +48,8 @@ class JsonRecords final {
   Encoding encoding_ = Encoding::kUnknown;
   std::string undecoded_;
   char32_t high_surrogate_ = 0;
-  std::uint64_t line_ = 1;
+  std::uint64_t line_ = 1, first_empty_line_ = 0;
+  bool line_has_text_ = false;
   bool after_return_ = false, in_array_ = false, refused_ = false;
 
   JsonRecord open_;

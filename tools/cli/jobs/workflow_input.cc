@@ -69,7 +69,7 @@ Result<BuiltWorkflow> read_tree_from_lines(const WorkflowOptions& options) {
       return budget.take(std::move(spec));
     });
   });
-  std::uint64_t jobs = 0;
+  std::uint64_t jobs = 0, empty_line = 0;
   const auto take = [&](const JsonRecord& record) -> Result<void> {
     auto object = object_of_line(record, limits::kValueDepth + 2);
     if (!object) return error_at_line(record.line, object.error());
@@ -79,13 +79,18 @@ Result<BuiltWorkflow> read_tree_from_lines(const WorkflowOptions& options) {
     };
     if (has("parent") && (has("id") || has("unique"))) return part_has_identity(record.line);
     ++jobs;
+    empty_line = record.empty_line;
     return lines.add(record.line, std::move(*object));
   };
-  return read_records(options.tree, take)
-      .and_then([&] { return std::move(lines).finish(); })
-      .map([&](Workflow tree) {
-        return BuiltWorkflow{std::move(tree), jobs};
-      });
+  if (auto good = read_records(options.tree, take); !good) return fail(good.error());
+  if (empty_line != 0 && lines.has_numbered_parent()) {
+    print_warning("line " + std::to_string(empty_line) +
+                  R"( is empty, but counts for the line numbers in "parent"; to be safe from )"
+                  R"(such edits, give each parent a "name", and use that name in "parent")");
+  }
+  return std::move(lines).finish().map([&](Workflow tree) {
+    return BuiltWorkflow{std::move(tree), jobs};
+  });
 }
 
 // As for all options, the job's own line overrides the command.
@@ -99,6 +104,10 @@ void apply_root_options(const JobSpec& given, JobSpec& root) {
   if (!root.expires && root.expires_in == Millis{}) {
     root.expires = given.expires;
     root.expires_in = given.expires_in;
+  }
+  if (!root.deadline && root.deadline_in == Millis{}) {
+    root.deadline = given.deadline;
+    root.deadline_in = given.deadline_in;
   }
 }
 

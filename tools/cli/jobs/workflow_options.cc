@@ -4,6 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/call/workflow/item.h"
 #include "headrace/topic.h"
 #include "tools/cli/jobs/job_of_line.h"
 
@@ -49,7 +50,8 @@ JobSpec without_root_options(JobSpec job) {
   job.id.reset();
   job.unique.clear();
   job.unique_until = UniqueUntil::kDone;
-  job.unique_for = job.expires_in = {};
+  job.unique_for = job.expires_in = job.deadline_in = {};
+  job.deadline.reset();
   job.expires.reset();
   return job;
 }
@@ -62,14 +64,16 @@ void declare_workflow_options(Options& options) {
       "Also add a job that waits for the job, or for all jobs of --lines. Each further --then "
       "waits "
       "for the one before it. Instead of TOPIC, you can give a whole job as a JSON object.");
-  add("on-failure", text_value("fail|run"),
-      "What the first --then job does if one of its parts does not succeed. By default, it becomes "
-      "ERROR without running.");
+  add("on-failure", text_value("RULE"),
+      "What the first --then job does if one of its parts does not succeed. With fail (default), "
+      "it becomes ERROR without running. With stop, it also stops its other parts at once. With "
+      "run, it runs anyway.");
   add("on-error", text_value("TOPIC"),
       "Also add a job that runs once if the last job does not succeed. Takes a JSON object too.");
   add("workflow", text_value("FILE"),
-      R"(Add a tree of jobs, with one whole job on each line of FILE. The key "parent" is the line )"
-      R"(number of the job that waits. A line may also have "on_failure" and "on_error".)");
+      R"(Add a tree of jobs, with one whole job on each line of FILE. The key "parent" is the )"
+      R"("name" or the line number of the job that waits. A line may also have "on_failure", )"
+      R"("on_error", "workflow_delay" and "workflow_not_before".)");
 }
 
 bool describes_workflow(const Options& options) {
@@ -94,9 +98,10 @@ Result<WorkflowOptions> read_workflow_options(const Options& options, const JobS
     read.on_error = std::move(*handler);
   }
   const auto mode = options.has("on-failure") ? plain_name(options.text("on-failure")) : "fail";
-  if (mode != "fail" && mode != "run")
-    return fail(Code::kInvalid, "option --on-failure: give fail or run, not " + shown(mode));
-  if (mode == "run") read.on_failure = OnFailure::kRun;
+  const auto rule = parse_on_failure(mode);
+  if (!rule)
+    return fail(Code::kInvalid, "option --on-failure: give fail, run or stop, not " + shown(mode));
+  read.on_failure = *rule;
   return read;
 }
 

@@ -113,13 +113,17 @@ Result<WorkflowSummary> summarize_workflow(control::FanOut& nodes, const JobInfo
   return summary;
 }
 
+Json state_counts_json(const WorkflowSummary::Counts& counts) {
+  Json states = Json::object();
+  for (const auto& [state, count] : counts) states[std::string(to_string(state))] = count;
+  return states;
+}
+
 Json workflow_summary_json(const WorkflowSummary& summary) {
   Json topics = Json::array(), oldest;
   for (const auto& row : summary.topics) {
-    Json states = Json::object();
-    for (const auto& [state, count] : row.jobs) states[std::string(to_string(state))] = count;
-    topics.push_back(
-        {{"topic", row.topic.empty() ? Json() : Json(row.topic)}, {"states", std::move(states)}});
+    topics.push_back({{"topic", row.topic.empty() ? Json() : Json(row.topic)},
+                      {"states", state_counts_json(row.jobs)}});
   }
   if (const auto& part = summary.oldest)
     oldest = {{"id", part->id.hex()}, {"topic", part->topic}, {"state", to_string(part->state)}};

@@ -40,6 +40,7 @@ struct WorkflowSummary {
 Result<WorkflowSummary> summarize_workflow(control::FanOut& nodes, const JobInfo& job,
                                            const JobNodeNames& names);
 
+Json state_counts_json(const WorkflowSummary::Counts& counts);
 Json workflow_summary_json(const WorkflowSummary& summary);
 // Empty if the summary says nothing beyond `root` itself.
 std::string workflow_summary_text(const WorkflowSummary& summary, const JobInfo& root);

@@ -109,15 +109,18 @@ Result<void> KeptReplica::list_work() {
   queues_ = std::move(*queues);
 
   std::vector<std::pair<std::uint64_t, std::uint64_t>> turns;
+  std::vector<std::uint64_t> in_workflows;
   for (const auto segment : stored_segments(*rows_)) {
     reader_->segment(segment).each([&](const job::Standing& job, BytesView) {
       // A running job with `ends_as` has been stopped or removed.
       if (!is_terminal(job.state) && !job.extended->ends_as) turns.push_back(turn_of_kept_job(job));
+      if (job.in_workflow()) in_workflows.push_back(job.number);
     });
     if (auto read = reader_->status(); !read) return read;
   }
   std::ranges::sort(turns);
   for (const auto& [rank, number] : turns) unfinished_.push_back(number);
+  link_workflows(in_workflows);
 
   WriteBatch unused;
   return outbox::find_lines(*rows_, unused).map([this](const auto& lines) {
@@ -126,6 +129,31 @@ Result<void> KeptReplica::list_work() {
       summary_.durable_events += line.head.tail - std::max(line.head.done, line.head.drop_to);
     }
   });
+}
+
+void KeptReplica::link_workflows(const std::vector<std::uint64_t>& numbers) {
+  std::map<JobId, Parent> by_wait_key;
+  std::vector<std::pair<std::uint64_t, WorkflowLink>> links;
+  for (const auto number : numbers) {
+    const auto job = reader_->job(number).value_or(nullptr);
+    if (job && job->link) links.emplace_back(number, *job->link);
+    if (job && job->wait && !is_terminal(job->state))
+      by_wait_key[job->wait->key] = {number, job->wait->mode == PartsMode::kTakeOver};
+  }
+  for (const auto& [number, link] : links) {
+    const auto parent = by_wait_key.find(link.key), handler = by_wait_key.find(link.error_key);
+    if (parent == by_wait_key.end()) continue;
+    parents_[number] = parent->second;
+    if (handler != by_wait_key.end()) parents_[handler->second.number] = parent->second;
+  }
+}
+
+std::optional<std::uint64_t> KeptReplica::returned_by(std::uint64_t number) const {
+  for (auto at = parents_.find(number); at != parents_.end();
+       at = parents_.find(at->second.number)) {
+    if (at->second.has_returned) return at->second.number;
+  }
+  return {};
 }
 
 KeptReplica::UnfinishedJob KeptReplica::read(std::uint64_t number) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -49,12 +50,15 @@ class KeptReplica final {
   // The numbers of the unfinished jobs, sorted so that the jobs of a key keep their order.
   const std::vector<std::uint64_t>& unfinished() const { return unfinished_; }
   UnfinishedJob read(std::uint64_t number);
+  // The nearest unfinished job above this job that has returned a workflow.
+  std::optional<std::uint64_t> returned_by(std::uint64_t number) const;
 
  private:
   KeptReplica(std::filesystem::path work, DirectoryHold hold)
       : work_(std::move(work)), hold_(std::move(hold)) {}
   Result<void> copy_from(const std::filesystem::path& directory);
   Result<void> list_work();
+  void link_workflows(const std::vector<std::uint64_t>& numbers);
 
   const std::filesystem::path work_;  // Holds the copy.
   const DirectoryHold hold_;
@@ -64,6 +68,12 @@ class KeptReplica final {
   job::QueueTablePtr queues_;
   Summary summary_;
   std::vector<std::uint64_t> unfinished_;
+  struct Parent {
+    std::uint64_t number = 0;
+    bool has_returned = false;
+  };
+  // By the number of a part. An error handler has the parent of the job that it watches.
+  std::map<std::uint64_t, Parent> parents_;
 };
 
 }  // namespace headrace::cli

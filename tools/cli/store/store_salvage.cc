@@ -59,8 +59,9 @@ struct SalvageReport {
     std::optional<JobId> id{};
     std::string reason{};
   };
-  std::uint64_t added = 0;    // Includes jobs that the set already had.
-  std::uint64_t earlier = 0;  // An earlier run has dealt with them.
+  std::uint64_t added = 0;     // Includes jobs that the set already had.
+  std::uint64_t earlier = 0;   // An earlier run has dealt with them.
+  std::uint64_t returned = 0;  // The set has the job that has returned their workflow.
   std::vector<Remark> duplicates{}, failed{}, new_ids{}, parents{};
 };
 
@@ -72,8 +73,12 @@ class JobSalvage final {
   Result<SalvageReport> run(KeptReplica& kept) && {
     for (const auto number : kept.unfinished()) {
       auto found = kept.read(number);
+      const auto is_left = is_left_to_set(kept, number);
+      if (!is_left) return fail(is_left.error());
       if (found.job.id && (done_.contains(*found.job.id) || done_.contains(spare_id(found)))) {
         ++report_.earlier;
+      } else if (*is_left) {
+        ++report_.returned;
       } else if (!found.damage.empty()) {
         report_.failed.push_back({found.job.id, found.damage});
       } else if (auto taken =
@@ -111,6 +116,21 @@ class JobSalvage final {
     return ask(target_, std::move(same), kSalvageAnswersWithin).map([](const auto& known) {
       return !known.jobs.empty();
     });
+  }
+
+  // A job that the set has either waits for the workflow that it has returned, or returns that
+  // workflow again. In both cases, the set needs no job below it.
+  Result<bool> is_left_to_set(KeptReplica& kept, std::uint64_t number) {
+    for (auto above = kept.returned_by(number); above; above = kept.returned_by(*above)) {
+      if (!in_set_.contains(*above)) {
+        const auto found = kept.read(*above);
+        auto is_there = found.job.id ? is_in_set(found, *above) : false;
+        if (!is_there) return is_there;
+        in_set_[*above] = *is_there;
+      }
+      if (in_set_[*above]) return true;
+    }
+    return false;
   }
 
   // No call adds a parent together with the outcomes that its parts already have.
@@ -205,6 +225,7 @@ class JobSalvage final {
   std::vector<Found> batch_;
   std::size_t bytes_ = 0;
   std::map<std::string, std::string> refusals_;  // By queue.
+  std::map<std::uint64_t, bool> in_set_;         // For the jobs that have returned workflows.
   SalvageReport report_;
 };
 
@@ -266,6 +287,7 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
     std::cout << line(Json{{"set", kept.name},
                            {"added", report.added},
                            {"earlier", report.earlier},
+                           {"returned", report.returned},
                            {"duplicates", remarks_json(report.duplicates)},
                            {"failed", remarks_json(report.failed)},
                            {"parents", remarks_json(report.parents)},
@@ -279,6 +301,8 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
   std::cout << "Unfinished jobs that were added, or were already there: " << report.added << '\n';
   if (report.earlier > 0)
     std::cout << "Jobs that an earlier run has handled: " << report.earlier << '\n';
+  if (report.returned > 0)
+    std::cout << "Jobs of workflows that the set continues by itself: " << report.returned << '\n';
   print_remarks("Jobs with a new ID", report.new_ids);
   print_remarks("Duplicates that were left out", report.duplicates);
   print_remarks("Parents in workflows that were left out", report.parents);
@@ -302,7 +326,8 @@ int run_store_salvage(const Arguments& arguments) {
       "IDs, unless the set may use such an ID again. Their "
       "attempts and checkpoints start again. In a full queue with drop_oldest, they push newer "
       "jobs out. Finished jobs and durable events are not added. The jobs of a workflow that have "
-      "parts are listed and not added, and its other jobs are added as plain jobs. You can repeat "
+      "parts are listed and not added, and its other jobs are added as plain jobs. A workflow is "
+      "left alone if the set has the job that has returned it. You can repeat "
       "the command, which adds no job twice. The exit code is 1 if a job could not be added, or "
       "if the replica is damaged.");
   options.positional("dir");

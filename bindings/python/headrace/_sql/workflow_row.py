@@ -25,7 +25,11 @@ def make_workflow_row(workflow: WorkflowSpec) -> Row:
         spec, parent = pending.pop()
         more = "" if parent is None else f',"parent":{parent}'
         if spec.on_failure != "fail":
-            more += ',"on_failure":"run"'
+            more += f',"on_failure":"{spec.on_failure}"'
+        if spec.delay or spec.not_before:
+            start = _native._row_options({"delay": spec.delay, "not_before": spec.not_before})
+            for name, value in start.items():
+                more += f',"workflow_{name}":{json.dumps(value, default=option_to_json)}'
         if spec.on_error is not None:
             more += f',"on_error":{{{_members(spec.on_error)}}}'
         lines.append(f"{{{_members(spec.job)}{more}}}")

@@ -73,6 +73,8 @@ class AddedHeaders:
                 [copies[id(part)] for part in spec.parts],
                 on_failure=spec.on_failure,
                 on_error=None if spec.on_error is None else self.to_options(spec.on_error),
+                delay=spec.delay,
+                not_before=spec.not_before,
             )
         return copies[id(root)]
 

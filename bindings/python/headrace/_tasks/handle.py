@@ -12,10 +12,12 @@ from .._types import Seconds
 from .celery_names import missing_attribute
 
 if TYPE_CHECKING:
+    from .._reports import WorkflowCounts
     from .._task_info import TaskInfo
     from .._values import Signature
     from .jobs import JobRef
 
+T = TypeVar("T")
 R_co = TypeVar("R_co", covariant=True)
 
 
@@ -124,7 +126,37 @@ class TaskHandle(Generic[R_co]):
         """The async form of `change()`."""
         return await self._acontrol(self._job.change, timeout, priority, run_now)
 
-    def _control(self, call: Callable[..., bool], *arguments: object) -> bool:
+    def retry(self, timeout: Seconds = 30.0) -> TaskHandle[R_co]:
+        """Retries the job or its workflow like `Jobs.retry()`, and returns the copy's handle."""
+        return TaskHandle(self._control(self._job.retry, timeout), self._signature)
+
+    async def aretry(self, timeout: Seconds = 30.0) -> TaskHandle[R_co]:
+        """The async form of `retry()`."""
+        return TaskHandle(await self._acontrol(self._job.retry, timeout), self._signature)
+
+    def latest(self, timeout: Seconds = 30.0) -> TaskHandle[R_co]:
+        """Returns the handle of the newest copy that retries have made, or else of this job.
+
+        Raises `NotFound` as `stop()` does.
+        """
+        return TaskHandle(self._control(self._job.latest, timeout), self._signature)
+
+    async def alatest(self, timeout: Seconds = 30.0) -> TaskHandle[R_co]:
+        """The async form of `latest()`."""
+        return TaskHandle(await self._acontrol(self._job.latest, timeout), self._signature)
+
+    def workflow_counts(self, timeout: Seconds = 30.0) -> WorkflowCounts:
+        """Counts the jobs of the whole workflow by state, like `JobHandle.workflow_counts()`.
+
+        Raises `NotFound` as `stop()` does.
+        """
+        return self._control(self._job.workflow_counts, timeout)
+
+    async def aworkflow_counts(self, timeout: Seconds = 30.0) -> WorkflowCounts:
+        """The async form of `workflow_counts()`."""
+        return await self._acontrol(self._job.workflow_counts, timeout)
+
+    def _control(self, call: Callable[..., T], *arguments: object) -> T:
         """An outbox row learns only from `info()` that it is the duplicate of another job."""
         try:
             return call(*arguments)
@@ -133,7 +165,7 @@ class TaskHandle(Generic[R_co]):
                 self.info()
         return call(*arguments)
 
-    async def _acontrol(self, call: Callable[..., bool], *arguments: object) -> bool:
+    async def _acontrol(self, call: Callable[..., T], *arguments: object) -> T:
         from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
 
         try:

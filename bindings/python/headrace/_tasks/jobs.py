@@ -12,6 +12,7 @@ from .read_ahead import UNKNOWN, ChainedJob, read_ahead
 
 if TYPE_CHECKING:
     from .._headrace import Client, Node
+    from .._reports import WorkflowCounts
     from .._task_info import TaskInfo
 
 
@@ -34,6 +35,9 @@ class JobRef(Protocol):
     async def ainfo(self, timeout: Seconds) -> TaskInfo: ...
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool: ...
     def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool: ...
+    def retry(self, timeout: Seconds) -> JobRef: ...
+    def latest(self, timeout: Seconds) -> JobRef: ...
+    def workflow_counts(self, timeout: Seconds) -> WorkflowCounts: ...
 
     def locate(self, is_late: bool) -> StoredJob | Literal[True] | None:
         """Returns the job at its node, `True` if it has finished elsewhere, or `None` for not yet.
@@ -98,6 +102,15 @@ class StoredJob(ChainedJob):
         jobs = self._source.client.jobs
         return jobs.change(self.id, timeout, priority=priority, run_now=run_now)
 
+    def retry(self, timeout: Seconds) -> JobRef:
+        return StoredJob(self._source, self.find().retry(timeout).id)
+
+    def latest(self, timeout: Seconds) -> JobRef:
+        return StoredJob(self._source, self.find().latest(timeout).id)
+
+    def workflow_counts(self, timeout: Seconds) -> WorkflowCounts:
+        return self.find().workflow_counts(timeout)
+
     def locate(self, is_late: bool) -> StoredJob:
         self.find()
         return self
@@ -151,6 +164,15 @@ class FollowUpJob:
 
     def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
         return self._job.change(timeout, priority, run_now)
+
+    def retry(self, timeout: Seconds) -> JobRef:
+        return self._job.retry(timeout)
+
+    def latest(self, timeout: Seconds) -> JobRef:
+        return self._job.latest(timeout)
+
+    def workflow_counts(self, timeout: Seconds) -> WorkflowCounts:
+        return self._job.workflow_counts(timeout)
 
     def locate(self, is_late: bool) -> StoredJob | Literal[True] | None:
         self._refuse_wait_in_parent()

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from .._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachable, _to_seconds
+from .._reports import WorkflowCounts
 from .._sql import steps
 from .._sql.connections import _is_async, run, run_async
 from .._sql.row import Row, make_row
@@ -161,6 +162,15 @@ class OutboxJob:
 
     def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
         return StoredJob(self._source, self._stored_id).change(timeout, priority, run_now)
+
+    def retry(self, timeout: Seconds) -> JobRef:
+        return StoredJob(self._source, self._stored_id).retry(timeout)
+
+    def latest(self, timeout: Seconds) -> JobRef:
+        return StoredJob(self._source, self._stored_id).latest(timeout)
+
+    def workflow_counts(self, timeout: Seconds) -> WorkflowCounts:
+        return StoredJob(self._source, self._stored_id).workflow_counts(timeout)
 
     # A wait reads the table only to notice that the job will never arrive. The wait therefore
     # continues if the connection has been closed, or if only one of the two is async.

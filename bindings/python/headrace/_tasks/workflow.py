@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import AsyncIterable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import (
@@ -32,9 +33,11 @@ from .celery_names import missing_attribute
 from .handle import TaskHandle
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from typing_extensions import Unpack
 
-    from .._types import JobOptions, OnFailure
+    from .._types import JobOptions, OnFailure, Seconds
     from .._values import Signature
     from .routes import WorkflowRoute
     from .templates import Templates
@@ -81,6 +84,13 @@ class _HasBind(Protocol[R_co]):
     def bind(self) -> R_co: ...
 
 
+class _Returns(Protocol[R]):
+    """A `Workflow[R]` whose result has exactly the type `R`, and not a subtype."""
+
+    @property
+    def _results(self) -> list[R]: ...
+
+
 class Workflow(Generic[R_co]):
     """Calls of tasks that wait for each other. The type parameter is the type of the last result.
 
@@ -102,7 +112,12 @@ class Workflow(Generic[R_co]):
     def __repr__(self) -> str:
         return f"<headrace.Workflow {self._root.topic} with {len(self._spec.parts)} parts>"
 
-    if not TYPE_CHECKING:  # A type checker must go on reporting unknown attributes.
+    if TYPE_CHECKING:
+
+        @property
+        def _results(self) -> list[R_co]: ...  # For _Returns.
+
+    else:  # A type checker must go on reporting unknown attributes.
 
         def __getattr__(self, name: str) -> Any:
             return missing_attribute(self, "Workflow", name)
@@ -155,22 +170,43 @@ class Workflow(Generic[R_co]):
     ) -> Workflow[R_co]:
         """Returns a copy whose last job has other `JobOptions`.
 
-        `db` and `now` work as in `Task.using()`, and apply to all jobs of the workflow.
+        `db` and `now` work as in `Task.using()`, and apply to all jobs of the workflow. So does
+        `deadline`. `delay` and `not_before` cause a warning if the last job has parts, because the
+        parts start at once. To hold back every job, pass these options to `enqueue()`.
         """
         check_keywords("using", options, USING_KEYWORDS)
         db, now = self._db if db is None else db, self._now if now is None else now
         check_db_or_now(db, now)
         root = self._root._replace(options=merge_job_options(self._root.options, options))
         old = self._spec
+        if old.parts and (options.get("delay") or options.get("not_before")):
+            name = "delay" if options.get("delay") else "not_before"
+            message = (
+                f"using({name}=...) holds back only the last job, {root.topic}, and its parts "
+                f"start at once; call enqueue({name}=...) to hold back every job, or "
+                f"then(task.using({name}=...)) to hold back one step"
+            )
+            warnings.warn(message, RuntimeWarning, stacklevel=2)
         job = root.job(old.job["params"] or {})
         spec = WorkflowSpec(job, old.parts, on_failure=old.on_failure, on_error=old.on_error)
         return Workflow(root, spec, db, now)
 
-    def enqueue(self) -> TaskHandle[R_co]:
+    def enqueue(
+        self,
+        *,
+        delay: Seconds | None = None,
+        not_before: datetime | str | None = None,
+        deadline: datetime | Seconds | None = None,
+    ) -> TaskHandle[R_co]:
         """Stores all jobs in one commit, and returns the handle of the last job, the root.
 
         The jobs go where `Task.enqueue()` would put a job of the root's task. In a running task,
         they are stored only if that task's job succeeds.
+
+        Args:
+            delay: Holds back every job for this long, except error handlers.
+            not_before: Holds back the same jobs until this time, instead of `delay`.
+            deadline: A time, or a duration from now, at which the whole workflow is stopped.
 
         Raises:
             Invalid: The workflow has more than 120,000 jobs, 1,000 levels or 32 MiB, or a job other
@@ -178,15 +214,35 @@ class Workflow(Generic[R_co]):
             Full: A queue has no room for the whole workflow.
             Unreachable: No node listens at the app's endpoint, or that node runs 0.3 or older.
         """
+        spec = self._timed_spec(delay, not_before, deadline)
         with _explaining_size():
-            job = self._root.route(self._db, self._now).add_workflow(self._spec)
+            job = self._root.route(self._db, self._now).add_workflow(spec)
         return TaskHandle(job, self._root.signature)
 
-    async def aenqueue(self) -> TaskHandle[R_co]:
+    async def aenqueue(
+        self,
+        *,
+        delay: Seconds | None = None,
+        not_before: datetime | str | None = None,
+        deadline: datetime | Seconds | None = None,
+    ) -> TaskHandle[R_co]:
         """The async form of `enqueue()`. If you cancel the call, the jobs may still be stored."""
+        spec = self._timed_spec(delay, not_before, deadline)
         with _explaining_size():
-            job = await self._root.route(self._db, self._now).aadd_workflow(self._spec)
+            job = await self._root.route(self._db, self._now).aadd_workflow(spec)
         return TaskHandle(job, self._root.signature)
+
+    def _timed_spec(
+        self,
+        delay: Seconds | None,
+        not_before: datetime | str | None,
+        deadline: datetime | Seconds | None,
+    ) -> WorkflowSpec:
+        spec = WorkflowSpec(**vars(self._spec))
+        spec.delay, spec.not_before = delay, not_before
+        if deadline is not None:
+            spec.job = dict(spec.job, deadline=deadline)
+        return spec
 
     def _nested_spec(self, where: str) -> WorkflowSpec:
         """Returns the jobs for a commit that this workflow does not choose."""
@@ -249,27 +305,42 @@ class Gathered(Generic[R]):
         )
 
 
+# The parent of different types may take a list of their union or of a base class. Lists are
+# invariant, so only Any fits both. mypy infers `object` for a list of such parts.
 @overload
 def gather(
-    parts: Iterable[Workflow[R]], /, *, on_failure: Literal["fail"] = "fail"
+    parts: Iterable[_Returns[object]], /, *, on_failure: OnFailure = "fail"
+) -> Gathered[Any]: ...
+@overload
+def gather(
+    parts: Iterable[_Returns[R]], /, *, on_failure: Literal["fail", "stop"] = "fail"
 ) -> Gathered[R]: ...
 @overload
 def gather(
-    parts: Iterable[Workflow[R]], /, *, on_failure: Literal["run"]
+    parts: Iterable[_Returns[R]], /, *, on_failure: Literal["run"]
 ) -> Gathered[R | JobFailed]: ...
 @overload
-def gather(*parts: Workflow[R], on_failure: Literal["fail"] = "fail") -> Gathered[R]: ...
+def gather(*parts: _Returns[R], on_failure: Literal["fail", "stop"] = "fail") -> Gathered[R]: ...
 @overload
-def gather(*parts: Workflow[R], on_failure: Literal["run"]) -> Gathered[R | JobFailed]: ...
+def gather(*parts: _Returns[R], on_failure: Literal["run"]) -> Gathered[R | JobFailed]: ...
+@overload
+def gather(
+    parts: Iterable[Workflow[Any]], /, *, on_failure: OnFailure = "fail"
+) -> Gathered[Any]: ...
+@overload
+def gather(*parts: Workflow[object], on_failure: OnFailure = "fail") -> Gathered[Any]: ...
 def gather(*parts: Any, on_failure: OnFailure = "fail") -> Gathered[Any]:
     """Runs workflows in parallel, as the parts of the task that you pass to `then()`.
 
     Pass one iterable of workflows, or several workflows. If a part does not succeed, the parent
     becomes `ERROR` without running, once all parts have finished. With `on_failure="run"`, the
-    parent runs anyway, and receives a `JobFailed` in the place of that part's result.
+    parent runs anyway, and receives a `JobFailed` in the place of that part's result. With
+    `on_failure="stop"`, the first unsuccessful part stops the other parts and all jobs below them.
+
+    If the parts have different result types, type checkers accept any list for the parent.
     """
-    if on_failure not in ("fail", "run"):
-        raise Invalid(f'on_failure: expected "fail" or "run", found {on_failure!r}')
+    if on_failure not in ("fail", "run", "stop"):
+        raise Invalid(f'on_failure: expected "fail", "run" or "stop", found {on_failure!r}')
     workflows = list(parts[0] if len(parts) == 1 and isinstance(parts[0], Iterable) else parts)
     for index, part in enumerate(workflows):
         if not isinstance(part, Workflow):

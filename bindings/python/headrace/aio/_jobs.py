@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, overload
 from .. import _headrace
 from .._headrace import Invalid, JobInfo, NotFound, Unreachable
 from .._job_context import job_of_async_task
-from .._reports import Tally
+from .._reports import Tally, WorkflowCounts
 from .._types import JobFilter, JobOptions, JobSpec, Level, Params, Payload, Seconds, StopReason
 from .._workflow_spec import WorkflowSpec
 from ._attempt import Attempt
@@ -176,6 +176,18 @@ class JobHandle:
     ) -> bool:
         """Sets the job's priority or ends its delay, like `headrace.Jobs.change()`."""
         return await blocking(self._sync.change, timeout, priority=priority, run_now=run_now)
+
+    async def retry(self, timeout: Seconds = 30.0) -> JobHandle:
+        """Retries the job or its workflow, like `headrace.JobHandle.retry()`."""
+        return JobHandle(await blocking(self._sync.retry, timeout))
+
+    async def latest(self, timeout: Seconds = 30.0) -> JobHandle:
+        """Returns the handle of the newest copy, like `headrace.JobHandle.latest()`."""
+        return JobHandle(await blocking(self._sync.latest, timeout))
+
+    async def workflow_counts(self, timeout: Seconds = 30.0) -> WorkflowCounts:
+        """Counts the workflow's jobs by state, like `headrace.JobHandle.workflow_counts()`."""
+        return await blocking(self._sync.workflow_counts, timeout)
 
 
 class Jobs:

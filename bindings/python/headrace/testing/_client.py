@@ -140,14 +140,7 @@ class CollectedJobs:
 
     def retry(self, id: str | None = None, timeout: Seconds = 30.0, **filter: Any) -> Any:
         if not filter and (job := self._collected(id)):
-            if job._finished is None or job._retried_as is not None:
-                why = "has not finished" if job._finished is None else "has been retried"
-                raise Invalid(f"cannot retry job {job.id}, because it {why}")
-            if _is_successful_parent(job):
-                raise Invalid(
-                    f"cannot retry job {job.id}, because it is a parent and has succeeded"
-                )
-            return self._handle(self._store.retry(job))
+            return self._handle(self._store.retry_one(job))
         outcome = self._real.retry(id, timeout=timeout, **filter)
         if id is not None:
             return outcome
@@ -166,7 +159,7 @@ class CollectedJobs:
             return None
 
     def _handle(self, job: QueuedJob) -> _Handle:
-        return _Handle(self._find(job.id), lambda: self._info(job))
+        return _Handle(self._find(job.id), lambda: self._info(job), self.handle)
 
     def _info(self, job: QueuedJob) -> Any:
         return _Info(job, self._copy([job]).get(job.id))
@@ -273,14 +266,15 @@ class _Info:
 
 
 class _Handle:
-    """Has the ID, `info()`, `result()`, `stop()` and `change()` of JobHandle."""
+    """Has the ID and the methods of JobHandle, except `future()`."""
 
     existed = False
 
-    def __init__(self, job: JobRef, info: Callable[[], Any]) -> None:
+    def __init__(self, job: JobRef, info: Callable[[], Any], find: Callable[[str], Any]) -> None:
         self.id = job.id
         self._job = job
         self._info = info
+        self._find = find
 
     def info(self, timeout: Seconds = 5.0) -> Any:
         return self._info()
@@ -295,3 +289,12 @@ class _Handle:
         self, timeout: Seconds = 30.0, *, priority: int | None = None, run_now: bool = False
     ) -> bool:
         return self._job.change(timeout, priority, run_now)
+
+    def retry(self, timeout: Seconds = 30.0) -> Any:
+        return self._find(self._job.retry(timeout).id)
+
+    def latest(self, timeout: Seconds = 30.0) -> Any:
+        return self._find(self._job.latest(timeout).id)
+
+    def workflow_counts(self, timeout: Seconds = 30.0) -> Any:
+        return self._job.workflow_counts(timeout)

@@ -11,7 +11,7 @@ class Wait(Generic[Job]):
     """The parts that a job waits for. `mode` is as `PartsMode` in core/call/workflow/step.h."""
 
     def __init__(
-        self, parts: list[Job], mode: Literal["fail", "run", "take_over", "on_error"]
+        self, parts: list[Job], mode: Literal["fail", "run", "stop", "take_over", "on_error"]
     ) -> None:
         self.parts = parts
         self.mode = mode

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, timezone
@@ -12,6 +13,7 @@ from .. import _headrace
 from .._failure import NotRetried, describe, original
 from .._headrace import Invalid, NotFound, _to_seconds
 from .._outcome import Cancel, GiveUp, HandBack, deciding
+from .._reports import WorkflowCounts, workflow_counts
 from .._tasks.app import App, Task
 from .._tasks.failure_hooks import describe_failure
 from .._types import JobState, Seconds
@@ -24,6 +26,7 @@ from ._workflows import make_jobs, parts_first, wait_for
 _native: Any = _headrace
 
 _DEFAULT_ATTEMPTS = 10
+_SIBLING_FAILED = "another part of its workflow did not succeed"
 _TRACEBACK_BYTES = 16_000  # kTracebackBytes in core/wire/job.h
 # These two limits end a test whose jobs would go on for ever.
 _MOST_DELIVERIES = 1000
@@ -76,6 +79,8 @@ class MemoryStore:
         if kill_after is not None:
             _to_seconds(kill_after, "kill_after")  # Refuses what a node would refuse.
         with self._lock:
+            if state == "STOPPED":
+                job = self._current_run(job)
             if job._finished is not None:
                 return job.state == state
             below = [] if job._parent is not None else parts_first(job, _is_unfinished)
@@ -84,6 +89,18 @@ class MemoryStore:
                 if each.state != "ACTIVE" and _is_unfinished(each):
                     self._finish(each, each._stop_as)
             return True
+
+    def latest(self, job: QueuedJob) -> QueuedJob:
+        while job._retried_as is not None and self._exists(job._retried_as):
+            job = self.get(job._retried_as)
+        return job
+
+    def _current_run(self, job: QueuedJob) -> QueuedJob:
+        return self.latest(job) if job._workflow and job._parent is None else job
+
+    def workflow_counts(self, job: QueuedJob) -> WorkflowCounts:
+        jobs = [one for one in self.all() if one._workflow == job._workflow and not one._retried_as]
+        return workflow_counts(Counter(one.state for one in (jobs if job._workflow else [job])), [])
 
     def change(self, job: QueuedJob, priority: int | None, run_now: bool) -> bool:
         """Only records the change, because a test runs its jobs in order and without delays."""
@@ -106,6 +123,18 @@ class MemoryStore:
                 self.stop(job, "DROPPED")
             else:
                 self._forget(job)
+
+    def retry_one(self, named: QueuedJob) -> QueuedJob:
+        """Retries a job that the caller has named, or raises Invalid."""
+        job = self._current_run(named)
+        if job is not named and not _needs_retry(job):
+            return job
+        if job._finished is None or job._retried_as is not None:
+            why = "has not finished" if job._finished is None else "has been retried"
+            raise Invalid(f"cannot retry job {job.id}, because it {why}")
+        if job._wait is not None and job.state == "SUCCEEDED":
+            raise Invalid(f"cannot retry job {job.id}, because it is a parent and has succeeded")
+        return self.retry(job)
 
     def retry(self, job: QueuedJob) -> QueuedJob:
         """Copies `job` and the unsuccessful jobs below it. Each copy takes its original's place."""
@@ -233,9 +262,17 @@ class MemoryStore:
                     self._add_one(job._on_error, None)
                 if job._parent is None or (wait := job._parent._wait) is None:
                     return
+                if wait.mode == "stop" and state != "SUCCEEDED" and job.error != _SIBLING_FAILED:
+                    self._stop_parts(job._parent)
                 job, wait.unfinished = job._parent, wait.unfinished - 1
                 is_ready = job.id in self._waiting and not wait.unfinished
                 state = self._decide(job, wait) if is_ready else None
+
+    def _stop_parts(self, parent: QueuedJob) -> None:
+        for job in reversed(list(parts_first(parent, _is_unfinished))[:-1]):
+            job._stop_as, job.error = "STOPPED", _SIBLING_FAILED
+            if job.state != "ACTIVE":
+                self._finish(job, "STOPPED")
 
     def _add_failure_hooks(self, failed: QueuedJob) -> None:
         if failed.task is None:
@@ -252,7 +289,7 @@ class MemoryStore:
         """Queues a parent whose parts have finished, or returns the state in which it finishes."""
         failed = [part for part in wait.parts if part.state != "SUCCEEDED"]
         if failed and wait.mode != "run":
-            first = failed[0]
+            first = min(failed, key=lambda part: part.error == _SIBLING_FAILED)
             parent._exception = first._exception
             parent.error = (
                 f"{len(failed)} of {len(wait.parts)} parts did not succeed; the first is job "

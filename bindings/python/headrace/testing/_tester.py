@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from .._headrace import JobFailed, Node, RunningJob, Timeout
+from .._reports import WorkflowCounts
 from .._task_info import TaskInfo
 from .._tasks.app import App, Interceptor
 from .._tasks.jobs import JobRef
@@ -33,8 +34,10 @@ _Node = TypeVar("_Node", bound=Node)
 class AppTester:
     """Collects the jobs that any `App` enqueues inside a `with` block, and runs them on request.
 
-    Values are converted and job hooks run as in a worker. Delays, priorities, time limits,
-    schedules and worker hooks have no effect. A job with `db=` is collected at once instead of
+    Values are converted and job hooks run as in a worker. Delays, deadlines, priorities, time
+    limits, schedules and worker hooks have no effect.
+
+    A job with `db=` is collected at once instead of
     being written to the outbox, and a rollback removes it. Waiting for a handle's result runs
     that job, and for a workflow all its jobs.
     """
@@ -167,6 +170,7 @@ class _MemoryJob:
         self.existed = existed
         self._store = interceptor.store
         self._runner = interceptor.runner
+        self._find = interceptor.find
 
     def result(self, timeout: Seconds | None) -> Any:
         job = self._store.get(self.id)
@@ -206,6 +210,15 @@ class _MemoryJob:
 
     def change(self, timeout: Seconds, priority: int | None, run_now: bool) -> bool:
         return self._store.change(self._store.get(self.id), priority, run_now)
+
+    def retry(self, timeout: Seconds) -> JobRef:
+        return self._find(self._store.retry_one(self._store.get(self.id)).id)
+
+    def latest(self, timeout: Seconds) -> JobRef:
+        return self._find(self._store.latest(self._store.get(self.id)).id)
+
+    def workflow_counts(self, timeout: Seconds) -> WorkflowCounts:
+        return self._store.workflow_counts(self._store.get(self.id))
 
 
 def _runnable_jobs(root: QueuedJob) -> Iterator[QueuedJob]:

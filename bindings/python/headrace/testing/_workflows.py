@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from .. import _headrace
+from .._headrace import Invalid
 from .._tasks.app import Task
 from .._workflow_spec import WorkflowSpec
 from ._job import QueuedJob
@@ -28,10 +29,14 @@ def make_jobs(
 
     root = make(workflow.job)
     name = root.id if returned_by is None else returned_by._workflow or returned_by.id
+    start = {"delay": workflow.delay, "not_before": workflow.not_before}
     pending = [(workflow, root)]
     while pending:
         spec, job = pending.pop()
         job._workflow = name
+        if start.keys().isdisjoint(job.options):  # A test can assert on these options.
+            job.options |= {option: value for option, value in start.items() if value}
+        _check_key(job, returned_by)
         if spec.on_error is not None:
             handler = job._on_error = make(spec.on_error)
             handler._workflow, handler._wait = handler.id, Wait([job], "on_error")
@@ -39,6 +44,17 @@ def make_jobs(
             wait_for(job, Wait([make(part.job) for part in spec.parts], spec.on_failure))
             pending += zip(spec.parts, parts_of(job), strict=True)
     return root
+
+
+def _check_key(job: QueuedJob, above: QueuedJob | None) -> None:
+    """Raises Invalid if `above` holds the ordering key of `job` while it waits for that job."""
+    if above is None or str(above.options.get("key_until")).lower() != "done":
+        return
+    if all(job.options.get(name) == above.options.get(name) for name in ("key", "queue")):
+        raise Invalid(
+            f"the job {job.topic} could never start, because {above.topic} holds its ordering key "
+            'with key_until="done"; give the part another key'
+        )
 
 
 def wait_for(parent: QueuedJob, wait: Wait[QueuedJob]) -> None:

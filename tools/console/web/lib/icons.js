@@ -28,6 +28,7 @@ const PATHS = {
   topics: "M2 3h7M4 3v10h3M4 8h3M9.5 8h4.5M9.5 13h4.5",
   queues: "M2.5 4v8M6 4v8M9.5 4h4.5v8h-4.5z",
   jobs: "M3 2h10v12h-10zM5.75 5.5h4.5M5.75 8h4.5M5.75 10.5h2",
+  workflows: "M2 2.5h4v4h-4zM2 9.5h4v4h-4zM10.5 6h4v4h-4zM6 4.5h2.25v7h-2.25M8.25 8h2.25",
   failures: `${RING}M5.9 5.9l4.2 4.2M10.1 5.9l-4.2 4.2`,
   durable: "M2 9l2-6h8l2 6v4h-12zM2 9h3.5l1 1.5h3l1-1.5h3.5",
   schedules: "M2.5 3.5h11v10h-11zM2.5 7h11M5.5 2v3M10.5 2v3",

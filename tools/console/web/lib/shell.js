@@ -29,6 +29,7 @@ export const SECTIONS = [
   { label: "Topics", shape: "topics", paths: ["/topics"] },
   { label: "Queues", shape: "queues", paths: ["/queues", "/queue"] },
   { label: "Jobs", shape: "jobs", paths: ["/jobs", "/job", "/tag"] },
+  { label: "Workflows", shape: "workflows", paths: ["/workflows"] },
   {
     label: "Failures", shape: "failures", paths: ["/failures"],
     alerts: (all) => all.queues.reduce((sum, queue) => sum + queue.unhandled, 0),

@@ -150,6 +150,7 @@ function details(job, names) {
     ["Correlation ID", job.correlation_id && code(job.correlation_id)],
     ["Trace", trace(job)],
     ["Expires", job.expires && exactTime(job.expires)],
+    ["Deadline", job.deadline && exactTime(job.deadline)],
     ["Payload", job.payload_bytes > 0 && size(job.payload_bytes)],
   ]);
 }

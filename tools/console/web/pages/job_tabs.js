@@ -8,7 +8,7 @@ import { FAILED_STATES, JOB_STATES, UNFINISHED_STATES } from "./job_parts.js";
 /** @typedef {{states: Record<string, number>, away: object[]}} Counts From /api/jobs/states. */
 
 // The labels, with the values of the parameter `state`.
-const TABS = {
+export const TABS = {
   All: "", Unfinished: UNFINISHED_STATES.join().toLowerCase(), Queued: "queued",
   Delayed: "delayed", Active: "active", Succeeded: "succeeded", Failed: "failed",
   Stopped: "stopped,dropped",
