@@ -162,6 +162,8 @@ struct ChangedJobs {
   // The workflows whose roots have been ended, but which still have unfinished parts.
   std::vector<JobId> open_workflows{};
   bool knows_kills = false;  // The call had a `kill_after`, and the owner has not ignored it.
+  std::vector<JobId> stored_stops{};  // The workflows whose stops the caller should confirm.
+  std::uint64_t next_run = 0;  // From the check of a RetryStep: the earliest run for the copies.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -172,7 +174,9 @@ struct ChangedJobs {
         .text(why.message, limits::kErrorBytes)
         .later_if(!open_workflows.empty(), [&] { f.ids(open_workflows, limits::kChangedJobs); })
         .later(knows_kills, false)
-        .later(why.reason, {});
+        .later(why.reason, {})
+        .later_if(!stored_stops.empty(), [&] { f.ids(stored_stops, limits::kChangedJobs); })
+        .later(next_run, std::uint64_t{0});
   }
 };
 

@@ -122,10 +122,11 @@ wire::Lane lane_of(const Any& call, BytesView message) {
       std::holds_alternative<PutOutcomes>(call) || std::holds_alternative<KeepIds>(call)) {
     return wire::Lane::kData;
   }
-  const bool may_be_large = std::holds_alternative<ChangeSetting>(call) ||
-                            std::holds_alternative<FindIds>(call) ||
-                            std::holds_alternative<FindAdds>(call) ||
-                            std::holds_alternative<FindWaits>(call) || is_of_schedules(call);
+  const bool may_be_large =
+      std::holds_alternative<ChangeSetting>(call) || std::holds_alternative<FindIds>(call) ||
+      std::holds_alternative<FindAdds>(call) || std::holds_alternative<ExchangeFacts>(call) ||
+      std::holds_alternative<ConfirmStops>(call) || std::holds_alternative<FindWaits>(call) ||
+      is_of_schedules(call);
   return may_be_large ? wire::lane_of(message) : wire::Lane::kControl;
 }
 

@@ -33,7 +33,7 @@
 #include "core/call/report_calls.h"
 #include "core/call/schedule_calls.h"
 #include "core/call/succession_calls.h"
-#include "core/call/workflow/calls.h"
+#include "core/call/workflow/facts.h"
 #include "core/wire/frame.h"
 
 namespace headrace::call {
@@ -47,7 +47,8 @@ using Any =
                  ViewSchedules, FindIds, ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics,
                  Revoke, Reload, PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity,
                  ViewReplica, ChangeReplicas, ReadParts, FindWaits, PutOutcomes, ReadQueueHistory,
-                 FindAdds, KeepIds>;
+                 FindAdds, KeepIds, ExchangeFacts, ConfirmStops, RetryParents, RetryStep,
+                 CountWorkflow>;
 
 // Whether a node of release 0.1 would leave the call unanswered, and the error to return instead.
 bool needs_queues(const Any& call);

@@ -194,6 +194,7 @@ void JobTransfer::send(Turn& turn, Route& route, std::vector<job::PackedJob> job
   label.ahead = ahead;
   const auto first_late = home.node == self_ && home.first_late != 0 ? home.first_late : UINT64_MAX;
   for (const auto& one : jobs) {
+    parts_.owner.workflows().facts().mark_transfer(turn, *one.job, route.aim.to);
     if (parts_.owner.exporter().lacks_key(turn, *one.job, first_late))
       label.keyless.push_back(one.job->number);
   }
@@ -211,6 +212,14 @@ void JobTransfer::send(Turn& turn, Route& route, std::vector<job::PackedJob> job
 // The whole route waits, so that no job overtakes a job of a workflow.
 bool JobTransfer::holds_workflows_back(const Now& now, Route& route,
                                        const job::TransferSelection& packing) {
+  const auto needs_facts = [](const job::PackedJob& one) { return one.job->needs_facts(); };
+  if (std::ranges::any_of(packing.jobs, needs_facts) && !where().stores_facts(route.aim.to)) {
+    put_off(now, route,
+            "node " + where().name_of(route.aim.to) +
+                " runs a release before 0.5, which would ignore options of these jobs: upgrade "
+                "that node");
+    return true;
+  }
   const auto in_workflow = [](const job::PackedJob& one) { return one.job->in_workflow(); };
   if (std::ranges::none_of(packing.jobs, in_workflow) || where().takes_workflows(route.aim.to))
     return false;

@@ -75,6 +75,9 @@ std::string JobTransfer::why_refused(const Now& now, const job::TransferBatch& t
   if (parts_.is_set && std::ranges::any_of(transfer.jobs, &job::Job::in_workflow) &&
       !where().takes_workflows(self_))
     return "one of its hosts runs a release before 0.4, which has no workflows";
+  if (parts_.is_set && std::ranges::any_of(transfer.jobs, &job::Job::needs_facts) &&
+      !where().stores_facts(self_))
+    return "one of its hosts runs a release before 0.5, which would ignore options of these jobs";
   // A set takes the jobs of an earlier attempt back before its dissolution begins.
   const bool is_leaving = leaving_ && (!parts_.is_set || dissolves_);
   if (label.purpose != Purpose::kToHome && label.purpose != Purpose::kMove)

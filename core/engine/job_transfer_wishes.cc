@@ -317,6 +317,9 @@ std::string JobTransfer::what_is_left() const {
   }
   // For a moment after a queue is removed, its jobs are counted in none of the others.
   if (parts_.owner.counts().unfinished > 0) return "jobs are being reassigned to other queues";
+  if (!parts_.owner.workflows().facts().unshared().empty() && !heir().is_zero() &&
+      where().stores_facts(heir()))
+    return "the stops of workflows are being sent to another node";
   const bool has_outcomes = !parts_.owner.workflows().unclaimed_keys().empty();
   return has_outcomes && !where().other_owners().empty()
              ? "the outcomes of finished parts are being sent to a node of release 0.4 or later"

@@ -121,6 +121,7 @@ class PlacementTable final {
     return may_support(node, Feature::kStoreMoves);
   }
   bool takes_workflows(const NodeId& node) const { return may_support(node, Feature::kWorkflows); }
+  bool stores_facts(const NodeId& node) const { return may_support(node, Feature::kStoredStops); }
   bool knows_adds(const NodeId& node) const { return may_support(node, Feature::kKnownAdds); }
   NodeId last_heir(const NodeId& node) const;  // The target of its last hand-over, or zero.
   bool may_inherit(const NodeId& node) const;

@@ -98,7 +98,8 @@ bool StoreEngine::hold(Ticket ticket, call::Any& call) {
 
 template <typename Use>
 void StoreEngine::with_services(const Use& use) {
-  use(settings_, queues_, jobs_, durables_, transfer_, workflows_, schedules_, history_);
+  use(settings_, queues_, jobs_, durables_, transfer_, workflows_, whole_workflows_, schedules_,
+      history_);
 }
 
 void StoreEngine::serve(Ticket ticket, call::Any& call) {
@@ -165,6 +166,7 @@ void StoreEngine::on_member(const NodeId& member, Liveness change) {
   if (!node_.membership.is_leaf(member)) {
     parts_.relay->meet(member, change == Liveness::kUp);
     parts_.job_transfer->reconsider();
+    workflows_.on_member(member, change == Liveness::kUp);
     if (parts_.settings.is_retired(member)) transfer_.follow_placement();
     if (change == Liveness::kUp) remember_peers();
   }
@@ -191,6 +193,7 @@ void StoreEngine::on_advert(const NodeId& member, const NodeAdvert& advert) {
   parts_.owner->consumers().set_consumers(turn_, member, known.life->incarnation, advert.consumers,
                                           {about.name, about.tags, advert.cores, advert.level()});
   parts_.owner->notifier().set_listening(member, advert.hears_jobs);
+  if (about.has_store) workflows_.on_member(member, false);
   if (about.has_store) expect_durables(parts_.settings, turn_.mono, member, advert);
 }
 
@@ -214,6 +217,7 @@ void StoreEngine::held_up(Nanos duration) {
   parts_.generation.held_up(duration);
   parts_.owner->consumers().held_up(duration);
   parts_.settings.held_up(duration);
+  workflows_.held_up(duration);
 }
 
 void StoreEngine::tick() {
@@ -237,9 +241,12 @@ void StoreEngine::end_turn(bool can_send) {
   transfer_.follow_hand_over(*this);
   backlog_.end_turn();
   if (!parts_.scheduler->holds_jobs()) parts_.job_transfer->plan(turn_);
+  workflows_.follow_facts();
+  whole_workflows_.resume_retries();
   // Jobs are dispatched, and everything is written.
   parts_.writer->end_turn(*parts_.job_transfer, *parts_.scheduler);
   workflows_.end_turn();
+  whole_workflows_.answer_confirmations();
   if (parts_.job_transfer->end_first_hand_over(turn_)) node_.renew_advert();
   parts_.for_adds.end_turn(turn_);
   jobs_.end_turn();
@@ -252,8 +259,9 @@ MonoTime StoreEngine::next_timer(const Now& now) const {
       parts_.scheduler->holds_jobs() ? kNever : parts_.job_transfer->next_timer();
   return std::min({parts_.owner->next_timer(now),
                    std::max(std::min(parts_.relay->next_timer(), job_transfer), now.mono),
-                   std::max(workflows_.next_timer(), now.mono), generation_.next_timer(),
-                   schedules_.next_timer(now), parts_.settings.next_timer()});
+                   std::max(workflows_.next_timer(), now.mono), whole_workflows_.next_timer(),
+                   generation_.next_timer(), schedules_.next_timer(now),
+                   parts_.settings.next_timer()});
 }
 
 // --- Closing.

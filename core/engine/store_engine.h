@@ -19,7 +19,7 @@
 #include "core/engine/schedule_service.h"
 #include "core/engine/setting_service.h"
 #include "core/engine/transfer_service.h"
-#include "core/engine/workflow/workflow_service.h"
+#include "core/engine/workflow/whole_workflow_service.h"
 
 namespace headrace {
 
@@ -112,6 +112,7 @@ class StoreEngine final : public StorePort {
   DurableService durables_{parts_};
   TransferService transfer_{parts_};
   WorkflowService workflows_{parts_};
+  WholeWorkflowService whole_workflows_{parts_, workflows_};
   ScheduleService schedules_{parts_};
   HistoryService history_{parts_};
 };

@@ -44,6 +44,7 @@ bool Filter::takes_ended(Kept kind) const {
 
 bool Filter::takes_standing(const Standing& job, const ViewContext& from) const {
   const auto attempt = job.attempts + (job.dispatch ? 1 : 0);
+  if (query_.only_roots && !job.wait) return false;
   if (given_.retried && *given_.retried != job.extended->retried_as.has_value()) return false;
   if (!given_.worker.empty() &&
       !takes_worker(given_, query_, job.dispatch ? job.dispatch->consumer : job.consumer,
@@ -55,8 +56,8 @@ bool Filter::takes_standing(const Standing& job, const ViewContext& from) const 
 }
 
 bool Filter::asks_for_contents() const {
-  return !counts() || topics_ || !where_.selects_all() || given_.since || given_.until ||
-         !given_.queue.empty() || !given_.key.empty() || !given_.tag.empty() ||
+  return !counts() || query_.only_roots || topics_ || !where_.selects_all() || given_.since ||
+         given_.until || !given_.queue.empty() || !given_.key.empty() || !given_.tag.empty() ||
          !given_.id_part.empty() || !query_.queues.empty() || selects_adder(given_, query_);
 }
 
@@ -65,6 +66,7 @@ bool Filter::takes_contents(const Job& job, const ViewContext& from) const {
   if (job.added < given_.since.value_or(WallTime::min()) ||
       job.added >= given_.until.value_or(WallTime::max()))
     return false;
+  if (query_.only_roots && !job.is_root()) return false;
   if (!given_.queue.empty() && queue_of(job, from) != given_.queue) return false;
   if (!query_.queues.empty() && !query_.takes_queue(queue_of(job, from))) return false;
   if (!given_.key.empty() && job.extras->key != given_.key) return false;

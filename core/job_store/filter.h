@@ -13,6 +13,7 @@ class Filter final {
 
   const JobFilter& given() const { return given_; }
   const JobQuery& query() const { return query_; }
+  const std::optional<JobId>& workflow() const { return workflow_; }
   bool counts() const { return query_.detail == JobQuery::Detail::kCount; }
   bool takes_unfinished() const;
   bool takes_waiting() const;  // QUEUED or DELAYED jobs.

@@ -11,6 +11,7 @@ namespace headrace::job {
 bool RetentionCutoff::shows(const Standing& job) const {
   if (!is_terminal(job.state)) return true;
   if (job.purged || job.extended->removed) return false;
+  if (spared && spared->contains(job.number)) return true;
   const auto at = gone.find(job.extended->ended_in);
   return at == gone.end() || Ending{job.stamp, job.number} > at->second[kept_as(job.state)];
 }
@@ -63,7 +64,16 @@ History::Entry& History::handle(Shelf& shelf, const Standing& job) {
   return *at;
 }
 
+std::set<std::uint64_t>& History::edit_spared() {
+  using Numbers = std::set<std::uint64_t>;
+  if (!unshared_)
+    horizon_.spared = unshared_ =
+        std::make_shared<Numbers>(horizon_.spared ? *horizon_.spared : Numbers{});
+  return *unshared_;
+}
+
 void History::remove(const Standing& job) {
+  if (release(job.number)) return;
   Shelf& shelf = shelves_.at(job.extended->ended_in)[kept_as(job.state)];
   handle(shelf, job).removed = true;
   --shelf.kept;
@@ -71,7 +81,8 @@ void History::remove(const Standing& job) {
 }
 
 void History::retried(const Standing& job) {
-  if (horizon_.shows(job)) handle(shelves_.at(job.extended->ended_in)[kept_as(job.state)], job);
+  if (horizon_.shows(job) && !is_spared(job.number))
+    handle(shelves_.at(job.extended->ended_in)[kept_as(job.state)], job);
 }
 
 std::uint64_t History::unhandled(const std::string& queue) const {

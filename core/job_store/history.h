@@ -7,6 +7,8 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
+#include <set>
 
 #include "core/job_store/record.h"
 #include "core/job_store/retention.h"
@@ -26,6 +28,8 @@ struct RetentionCutoff {
 
   std::map<std::string, std::array<Ending, 2>> gone{};  // The last expired job, by queue and Kept.
   StoreTime ids_gone = StoreTime::min();
+  // The jobs that stay past their retention. The History copies the set before it changes a shared one.
+  std::shared_ptr<const std::set<std::uint64_t>> spared{};
 
   bool shows(const Standing& job) const;
 };
@@ -48,8 +52,15 @@ class History final {
   void invariants() const;          // See core/base/invariant.h.
 
   void trim(StoreTime now, const std::function<void(std::uint64_t job, Kept)>& gone);
+  // Keeps a job that trim() has reported, until release(). The job counts for no limit any more.
+  void spare(std::uint64_t job) { edit_spared().insert(job); }
+  bool release(std::uint64_t job) { return is_spared(job) && edit_spared().erase(job) > 0; }
   StoreTime next_trim() const { return next_trim_; }
-  const RetentionCutoff& horizon() const { return horizon_; }
+  const RetentionCutoff& horizon() const { return horizon_; }  // Only for this thread.
+  RetentionCutoff share_horizon() {
+    unshared_.reset();
+    return horizon_;
+  }
 
  private:
   struct Entry {
@@ -71,11 +82,16 @@ class History final {
   void set_limits(const std::string& queue, Shelves& shelves) const;
   // Returns the entry of a retained job, which then no longer counts as unhandled.
   static Entry& handle(Shelf& shelf, const Standing& job);
+  bool is_spared(std::uint64_t job) const {
+    return horizon_.spared && horizon_.spared->contains(job);
+  }
+  std::set<std::uint64_t>& edit_spared();
 
   Retention usual_;
   QueueTablePtr queues_;
   std::map<std::string, Shelves> shelves_;  // By ExtendedState::ended_in.
   RetentionCutoff horizon_;
+  std::shared_ptr<std::set<std::uint64_t>> unshared_;  // `horizon_.spared`, unless it is shared.
   StoreTime next_trim_ = StoreTime::max();
 };
 

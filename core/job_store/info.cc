@@ -11,6 +11,7 @@ namespace {
 
 void tell_workflow(JobInfo& info, const Job& job) {
   info.workflow = job.root();
+  info.deadline = job.link->deadline;
   if (!job.link->key.is_zero())
     info.parent = job.link->parent.is_zero() ? job.root() : job.link->parent;
   if (job.wait) info.parts = {job.wait->parts, job.wait->succeeded, job.wait->unsuccessful};
@@ -30,6 +31,8 @@ void tell_extended(JobInfo& info, const Job& job, const ViewContext& from) {
   info.retry_of = job.extras->retry_of;
   info.retried_as = job.extended->retried_as;
   if (job.in_workflow()) tell_workflow(info, job);
+  if (job.extended->awaits_root && !job.wait && !is_terminal(job.state))
+    info.why = "it waits until the home of its root's queue has accepted the root";
   if (!job.extended->worker.empty())
     info.worker = display_name(job.extended->host, job.extended->worker);
 }

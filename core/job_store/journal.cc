@@ -78,7 +78,7 @@ Result<void> Journal::read_segments(Turn& turn, const Snapshot& snapshot, const 
       ++jobs;
       segments_.add(job);
       if (!is_terminal(job.state)) found.job(job);
-      if (is_terminal(job.state) && job.wait) found.finished_parent(job);
+      if (job.state > JobState::kSucceeded && job.in_workflow()) found.unsuccessful(job);
     });
     if (auto status = cursor->status(); !status) return status;
     if (segment.fault()) {
@@ -138,6 +138,7 @@ void Journal::add(Turn& turn, Job& job) {
   if (job.payload_apart()) put_pieces(turn, keys::payload(job.number), job.payload);
   put_outcome(turn, job);
   put_standing(turn, job);
+  if (job.extras || job.in_workflow()) segments_.add_tags(job);
   segments_.add(job);
 }
 

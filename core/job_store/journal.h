@@ -22,12 +22,12 @@ class Journal final {
  public:
   explicit Journal(Retention retention) : segments_(retention) {}
 
-  // Callbacks for the store's contents: first all lanes, then the unfinished jobs and the finished
-  // parents by number.
+  // Callbacks for the store's contents: first all lanes, then the unfinished jobs and the
+  // unsuccessful jobs of workflows by number.
   struct Found {
     std::function<void(LaneNumber, const LaneName&)> lane;
     std::function<void(const Standing&)> job;
-    std::function<void(const Standing&)> finished_parent = [](const Standing&) {};
+    std::function<void(const Standing&)> unsuccessful = [](const Standing&) {};
   };
   // Call once, first. Jobs in damaged rows are logged and skipped. Fails with kStore.
   Result<void> open(Turn& turn, const Snapshot& snapshot, const NodeId& node, const Found& found);

@@ -99,6 +99,10 @@ struct ExtendedState {
   // Replaces the priority in the job's contents, which cannot be rewritten.
   std::optional<std::uint8_t> priority{};
   bool id_from_tenant = false;  // See JobInfo::id_from_tenant.
+  // Set if the job is stopped together with other jobs of its workflow.
+  FactKind stop_cause = FactKind::kNone;
+  bool awaits_root = false;  // The job must not start until its root's home has accepted the root.
+  std::optional<WallTime> unreached_start{};  // `due` of a workflow's job that finished earlier.
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -124,7 +128,8 @@ struct ExtendedState {
     if (was_tried) f.numbers(tried, limits::kTriedWorkers, UINT64_MAX);
     f.later_if(kill_at.has_value(), [&] { f.time(kill_at); });
     call::later_priority(f, priority);
-    f.later(id_from_tenant, false);
+    f.later(id_from_tenant, false).later(stop_cause, FactKind::kNone).later(awaits_root, false);
+    f.later_if(unreached_start.has_value(), [&] { f.time(unreached_start); });
   }
 };
 
@@ -183,6 +188,9 @@ struct Standing {
   // Whether a delay of this job lies between two runs, so that the job keeps its place in an order.
   bool pauses() const { return (attempts > 0 || extended->hand_backs > 0) && !waits(); }
   bool waits() const { return wait && wait->waits; }  // For its parts.
+  bool holds_key() const { return waits() && wait->holds_key; }
+  // Whether other jobs of its queue wait for this parent, which must therefore move before them.
+  bool moves_first() const { return holds_key() || (waits() && extended->awaits_root); }
   bool in_workflow() const { return linked || wait; }
   bool before_due(WallTime wall, StoreTime time) const {
     return due && (stamp != StoreTime{} ? stamp > time : *due > wall);
@@ -218,6 +226,18 @@ struct Job : Standing {
   LaneName lane_name() const { return {topic, priority, extras->queue, extras->key}; }
   // The root of its workflow, if in_workflow(). A job that has returned a workflow may lack a link.
   const JobId& root() const { return link ? link->root : id; }
+  const JobId& first_root() const {
+    return link->renamed_from.is_zero() ? root() : link->renamed_from;
+  }
+  const JobId& add() const { return wait->key_is_add ? wait->key : link->add; }
+  std::uint64_t run() const { return link->run != 0 ? link->run : run_at(added); }
+  bool is_root() const { return wait && link->key.is_zero() && wait->mode != PartsMode::kOnError; }
+  // Whether an owner of release 0.4 would ignore a rule of this job.
+  bool needs_facts() const {
+    return link->deadline || !link->scope.is_zero() || !link->held_keys.empty() ||
+           wait->stops_on_failure || extended->awaits_root ||
+           extras->key_until != KeyUntil::kReturned;
+  }
   bool stored() const { return level != Level::kMemory; }
   // Whether encode_errors() has anything to write.
   bool has_errors() const {

@@ -16,12 +16,18 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   Searching(SegmentIndex& index, const ViewContext& from, Search search)
       : index_(index),
         from_(from),
-        horizon_(index.horizon(from.time)),
+        horizon_(index.share_horizon(from.time)),
         search_(std::move(search)) {}
 
   void next_page(Turn& turn, Turn::Sees sees) {
+    const auto segments = next_segments();
+    for (const auto segment : segments) {
+      if (search_.filter.workflow() &&
+          index_.tags().by_tag().contains({TagIndex::kUnread, segment}))
+        unread_.insert(segment);
+    }
     ReadTask task = [self = shared_from_this(),
-                     segments = next_segments()](const Snapshot& snapshot) -> Continuation {
+                     segments](const Snapshot& snapshot) -> Continuation {
       auto more = self->read_page(snapshot, segments);
       if (!more) more = self->read_page(snapshot, segments);
       return [self, more](Turn& later) { self->go_on(later, more); };
@@ -36,6 +42,11 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   }
 
   void go_on(Turn& turn, const Result<bool>& more) {
+    for (const auto& [segment, tags] : std::exchange(read_tags_, {})) {
+      if (!index_.has(segment)) continue;
+      for (const auto tag : tags) index_.tags().add(tag, segment);
+      index_.tags().remove(TagIndex::kUnread, segment);
+    }
     if (!more) return search_.done(turn, fail(more.error()));
     if (told_bytes_ > search_.most_bytes) {
       return search_.done(
@@ -54,6 +65,7 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     page_bytes_ = 0;
     const bool newest = search_.filter.given().newest;
     for (const auto segment : segments) {
+      if (unread_.erase(segment) > 0) read_tags(reader, segment);
       for (unsigned i = 0; i < kSegmentJobs; ++i) {
         const auto number = job_at(segment, newest ? kSegmentJobs - 1 - i : i);
         if (seen_ && (newest ? number >= *seen_ : number <= *seen_)) continue;
@@ -67,6 +79,21 @@ class Searching final : public std::enable_shared_from_this<Searching> {
       last_ = segment;
     }
     return segments.size() == kPageSegments;
+  }
+
+  // A segment with an unreadable job stays out of the index.
+  void read_tags(JobReader& reader, std::uint64_t segment) {
+    std::set<TagIndex::Tag> tags;
+    bool good = true;
+    reader.segment(segment).each([&](const Standing& standing, BytesView) {
+      if (standing.purged) return;
+      Job job;
+      static_cast<Standing&>(job) = standing;
+      good &= reader.contents(job).has_value();
+      page_bytes_ += job.params.size();
+      TagIndex::each_tag(job, [&](TagIndex::Tag tag) { tags.insert(tag); });
+    });
+    if (good && reader.status()) read_tags_[segment] = std::move(tags);
   }
 
   // Skips a damaged job, so that the other jobs can be found.
@@ -89,6 +116,7 @@ class Searching final : public std::enable_shared_from_this<Searching> {
       if (auto read = reader.contents(job); !read) return read;
       page_bytes_ += job.params.size();
       if (!filter.takes_contents(job, from_)) return {};
+      if (search_.visit) search_.visit(job, state_of(job, from_));
       if (auto told = filter.counts() ? Result<void>{} : tell(reader, job); !told) return told;
     }
     ++found_.count;
@@ -113,12 +141,14 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     return {};
   }
 
-  const SegmentIndex& index_;
+  SegmentIndex& index_;
   const ViewContext from_;
   const RetentionCutoff horizon_;
   const Search search_;
   std::optional<std::uint64_t> last_;  // The last segment that is done.
   std::optional<std::uint64_t> seen_;  // The last job that was examined.
+  std::set<std::uint64_t> unread_;     // The segments whose tags the index lacks.
+  std::map<std::uint64_t, std::set<TagIndex::Tag>> read_tags_;
   FoundJobs found_;
   std::size_t told_bytes_ = 0, page_bytes_ = 0, detail_bytes_ = 0;
 };

@@ -20,6 +20,8 @@ struct Search {
   std::function<void(Turn&, Result<FoundJobs>)> done;
   std::set<std::uint64_t> active_segments{};      // See SegmentIndex::after(). The owner sets this.
   std::optional<std::set<std::uint64_t>> only{};  // Reads no jobs but those with these numbers.
+  // For a filter with a tag: sees each matching job, on the reading thread.
+  std::function<void(const Job& job, JobState state)> visit{};
 };
 
 void search(Turn& turn, SegmentIndex& segments, const ViewContext& from, Search search);

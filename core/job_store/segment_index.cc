@@ -53,10 +53,21 @@ void SegmentIndex::remove(const Standing& job) {
 
 const RetentionCutoff& SegmentIndex::horizon(StoreTime now) {
   history_.trim(now, [this](std::uint64_t job, Kept kind) {
+    if (kind == kFailed && expired_ && !expired_(job)) return history_.spare(job);
     --make_stale(segment_of(job)).kept[kind];
-    if (kind == kFailed && expired_) expired_(job);
   });
   return history_.horizon();
+}
+
+bool SegmentIndex::release(std::uint64_t job) {
+  if (!history_.release(job)) return false;
+  --make_stale(segment_of(job)).kept[kFailed];
+  return true;
+}
+
+void SegmentIndex::opened() {
+  history_.opened();
+  for (const auto& [number, segment] : segments_) tags_.add(TagIndex::kUnread, number);
 }
 
 SegmentIndex::Summary& SegmentIndex::make_stale(std::uint64_t number) {
@@ -75,25 +86,35 @@ void SegmentIndex::set_oldest_id(std::uint64_t segment, StoreTime stamp) {
 std::vector<std::uint64_t> SegmentIndex::after(std::optional<std::uint64_t> last,
                                                const Filter& filter, std::size_t most,
                                                const std::set<std::uint64_t>& active) const {
-  const auto lowest = segment_of(filter.query().above), highest = segment_of(filter.query().below);
-  std::vector<std::uint64_t> found;
-  const auto walk = [&](auto at, auto end) {
-    for (; at != end && found.size() < most && at->first >= lowest && at->first <= highest; ++at) {
+  const bool newest = filter.given().newest;
+  const auto first = last && !newest ? *last + 1 : segment_of(filter.query().above);
+  const auto end = std::max(first, last && newest ? *last : segment_of(filter.query().below) + 1);
+  std::set<std::uint64_t> found;
+  const auto walk = [&](auto from, auto to, const auto& find) {
+    for (auto left = most; from != to && left > 0;) {
+      const auto at = find(newest ? --to : from++);
       const auto keeps = [&](Kept kind) {
         return at->second.kept[kind] > 0 && filter.takes_ended(kind);
       };
       if ((at->second.unfinished > 0 && filter.takes_waiting()) || keeps(kSucceeded) ||
-          keeps(kFailed) || active.contains(at->first))
-        found.push_back(at->first);
+          keeps(kFailed) || active.contains(at->first)) {
+        found.insert(at->first);
+        --left;
+      }
     }
   };
-  if (filter.given().newest) {
-    walk(std::reverse_iterator(segments_.lower_bound(last.value_or(highest + 1))),
-         segments_.rend());
+  if (const auto& root = filter.workflow()) {
+    for (const auto tag : {TagIndex::kUnread, TagIndex::tag_of(*root)}) {
+      walk(tags_.by_tag().lower_bound({tag, first}), tags_.by_tag().lower_bound({tag, end}),
+           [this](auto at) { return segments_.find(at->second); });
+    }
   } else {
-    walk(segments_.lower_bound(last ? *last + 1 : lowest), segments_.end());
+    walk(segments_.lower_bound(first), segments_.lower_bound(end), [](auto at) { return at; });
   }
-  return found;
+  std::vector sorted(found.begin(), found.end());
+  if (newest) std::ranges::reverse(sorted);
+  sorted.resize(std::min(sorted.size(), most));
+  return sorted;
 }
 
 std::vector<std::uint64_t> SegmentIndex::choose(StoreTime ids_gone) {
@@ -125,17 +146,18 @@ void SegmentIndex::fold_some(Turn& turn, StoreTime now) {
   if (chosen.empty()) return;
   folding_ = true;
   if (chosen.size() < kFoldsAtOnce / 2) fold_at_ = turn.mono + kFoldPause;
-  turn.search([this, chosen, from](const Snapshot& snapshot) -> Continuation {
-    JobReader reader(snapshot);
-    auto results = std::make_shared<std::vector<Result<CompactedRows>>>();
-    for (const auto segment : chosen) results->push_back(fold(reader, segment, from));
-    return [this, chosen, results](Turn& later) {
-      folding_ = false;
-      std::ranges::sort(arrived_);
-      for (std::size_t i = 0; i < chosen.size(); ++i) folded(later, chosen[i], (*results)[i]);
-      arrived_.clear();
-    };
-  });
+  turn.search(
+      [this, chosen, from = history_.share_horizon()](const Snapshot& snapshot) -> Continuation {
+        JobReader reader(snapshot);
+        auto results = std::make_shared<std::vector<Result<CompactedRows>>>();
+        for (const auto segment : chosen) results->push_back(fold(reader, segment, from));
+        return [this, chosen, results](Turn& later) {
+          folding_ = false;
+          std::ranges::sort(arrived_);
+          for (std::size_t i = 0; i < chosen.size(); ++i) folded(later, chosen[i], (*results)[i]);
+          arrived_.clear();
+        };
+      });
 }
 
 void SegmentIndex::folded(Turn& turn, std::uint64_t number, const Result<CompactedRows>& result) {
@@ -159,6 +181,7 @@ void SegmentIndex::folded(Turn& turn, std::uint64_t number, const Result<Compact
   if (segment.rows > 0) return;
   HEADRACE_CHECK(segment.unfinished + segment.kept[kSucceeded] + segment.kept[kFailed] == 0);
   segments_.erase(number);
+  tags_.remove(number);
 }
 
 MonoTime SegmentIndex::next_timer(MonoTime mono, StoreTime now) const {

@@ -8,6 +8,7 @@
 
 #include "core/job_store/filter.h"
 #include "core/job_store/fold.h"
+#include "core/job_store/tag_index.h"
 #include "core/job_store/tombstones.h"
 #include "core/turn/turn.h"
 
@@ -20,17 +21,24 @@ class SegmentIndex final {
   explicit SegmentIndex(Retention retention) : history_(retention) {}
   void follow(QueueTablePtr queues) { history_.follow(std::move(queues)); }
 
-  // `expired` is called for each unsuccessful job whose retention is over.
-  void report_expired_to(std::function<void(std::uint64_t job)> expired) {
+  // `expired` is called for each unsuccessful job whose retention is over. If it returns false, the
+  // job stays until release().
+  void report_expired_to(std::function<bool(std::uint64_t job)> expired) {
     expired_ = std::move(expired);
   }
+  // Returns false if the job is not past its retention.
+  bool release(std::uint64_t job);
 
   // Returns true if these are the segment's first rows.
   bool add_rows(std::uint64_t segment, std::size_t rows);
   // Counts a job that is new to the index, in its current state.
   void add(const Standing& job);
   // Call when all stored jobs have been added.
-  void opened() { history_.opened(); }
+  void opened();
+  void add_tags(const Job& job) {
+    TagIndex::each_tag(job, [&](TagIndex::Tag tag) { tags_.add(tag, segment_of(job.number)); });
+  }
+  TagIndex& tags() { return tags_; }
   // The stamp for a job that finishes at `now`. Stamps increase strictly.
   StoreTime next_stamp(StoreTime now) const { return std::max(now, last_stamp_ + Micros{1}); }
   void ended(const Standing& job);
@@ -42,12 +50,19 @@ class SegmentIndex final {
     if (folding_) arrived_.push_back(id);
   }
   const RetentionCutoff& horizon(StoreTime now);
+  RetentionCutoff share_horizon(StoreTime now) {  // For another thread.
+    horizon(now);
+    return history_.share_horizon();
+  }
   TombstoneTimes& tombstones() { return tombstones_; }
   const TombstoneTimes& tombstones() const { return tombstones_; }
   // The tombstone has become a plain id, which the next fold erases.
   void tombstone_lifted(std::uint64_t job) { make_stale(segment_of(job)); }
 
   bool has(std::uint64_t segment) const { return segments_.contains(segment); }
+  bool has_unfinished(std::uint64_t segment) const {
+    return has(segment) && segments_.at(segment).unfinished > 0;
+  }
   // The next `most` segments that may have jobs for `filter`, in the filter's order. If the filter
   // takes active jobs but no waiting jobs, `active` must hold the segments of the active jobs.
   std::vector<std::uint64_t> after(std::optional<std::uint64_t> last, const Filter& filter,
@@ -74,7 +89,8 @@ class SegmentIndex final {
   void folded(Turn& turn, std::uint64_t segment, const Result<CompactedRows>& result);
 
   History history_;
-  std::function<void(std::uint64_t job)> expired_;
+  std::function<bool(std::uint64_t job)> expired_;
+  TagIndex tags_;
   TombstoneTimes tombstones_;
   std::map<std::uint64_t, Summary> segments_;
   std::set<std::pair<StoreTime, std::uint64_t>> by_oldest_id_;

@@ -59,6 +59,8 @@ struct TransferBatch {
   // from an undone move, or from a failed dissolution of its replica set. Otherwise it is 0.
   std::uint32_t undo_rank = 0;
   Bytes events{};  // Of Purpose::kEvents, as outbox::Relay has packed them.
+  // The receiver sets these: the roots, from here or from the batch, that repeat another add.
+  std::vector<Job> duplicate_roots{};
 };
 std::optional<TransferBatch> read_transfer(BytesView row);
 
@@ -67,7 +69,7 @@ std::optional<TransferBatch> read_transfer(BytesView row);
 struct TransferSelection {
   std::string queue;
   std::uint64_t from = 0, end = 0;
-  bool retries_only = false;  // In that range, only the jobs that wait for a retry.
+  bool retries_only = false;  // In that range, only the jobs that wait for a retry or move first.
   bool failures = false;      // In that range, the unhandled failures of all queues instead.
   std::vector<std::uint64_t> listed{};
   std::size_t most = limits::kParcelJobs;
@@ -81,7 +83,7 @@ struct TransferSelection {
   bool takes(const Standing& job) const {
     const bool wanted = failures ? job.unhandled() && !job.purged : !is_terminal(job.state);
     return wanted && job.number >= from && job.number < end &&
-           (!retries_only || (job.due && job.pauses()));
+           (!retries_only || (job.due && job.pauses()) || job.moves_first());
   }
 };
 

@@ -172,7 +172,8 @@ class ContentCheck final {
 
   Result<void> operator()(const call::Hello& /*call*/) const { return {}; }
   Result<void> operator()(const call::Unsubscribe& /*call*/) const { return {}; }
-  // authorize_job() checks the answers of these two.
+  // authorize_job() checks the job that these three name.
+  Result<void> operator()(const call::CountWorkflow& /*call*/) const { return {}; }
   Result<void> operator()(const call::GetJob& /*call*/) const { return {}; }
   Result<void> operator()(const call::WaitJob& /*call*/) const { return {}; }
 

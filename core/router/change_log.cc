@@ -127,7 +127,9 @@ void ChangeLog::begin(Ticket ticket, const Caller& caller, const call::Any& call
   if (what.empty()) return;
   // Programs may stop and remove jobs all the time.
   const bool routine =
-      caller.kind == Caller::Kind::kNode && std::holds_alternative<call::ChangeJobs>(call);
+      caller.kind == Caller::Kind::kNode && (std::holds_alternative<call::ChangeJobs>(call) ||
+                                             std::holds_alternative<call::ConfirmStops>(call) ||
+                                             std::holds_alternative<call::RetryParents>(call));
   open_.emplace(ticket, Change{who(caller), printable(what), routine});
 }
 

@@ -18,6 +18,8 @@ namespace headrace::keys {
 enum class Space : char {
   kCallerOrder = 'M',  // caller, order: see core/job/owner/tables/caller_order.h
   kErrors = 'E',      // job number
+  kWorkflowFact = 'F',  // root, kind, scope, run: see core/job/owner/tables/fact_table.h
+  kTransferMark = 'G',  // bucket, owner
   kHistory = 'H',     // see core/engine/history
   kContents = 'J',    // number of the first job in the row
   kRetained = 'K',    // topic

@@ -57,7 +57,8 @@ enum class Feature : std::uint8_t {
 
   kKnownAdds =
       5,  // An owner tells other owners about its IDs and unique keys, and keeps their IDs.
-  kStoredStops = 5,  // An owner stores stops, and knows `deadline`, `key_until` and OnFailure::kStop.
+  kStoredStops =
+      5,  // An owner stores stops, and knows `deadline`, `key_until` and OnFailure::kStop.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -6,6 +6,7 @@
 #include <thread>
 #include <unordered_map>
 
+#include "core/base/answer_time.h"
 #include "core/base/utf8.h"
 #include "nodes/control/fan_out_calls.h"
 #include "nodes/control/owners.h"
@@ -16,6 +17,7 @@ namespace headrace {
 namespace {
 
 using control::FanOut;
+using control::Follow;
 using control::How;
 using control::Line;
 
@@ -68,25 +70,35 @@ bool applies_to(const JobInfo& job, const control::ChangeOptions& options) {
 // Asks anew where the job has ended or changed its owner meanwhile, or is about to.
 Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
                                const std::function<How(const JobInfo&)>& how,
-                               const control::ChangeOptions& options = {}) {
+                               const control::ChangeOptions& options = {},
+                               Follow follow = Follow::kNothing) {
   const auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
   for (bool first = true;; first = false) {
-    const auto job = ask(call::GetJob{id});
+    const auto job = control::find_latest(ask, id, follow);
     if (!job && !first && job.error().code == Code::kNotFound) return ChangedJobs{};
     if (!job) return fail(job.error());
     if (!job->added_by)
       return fail(Code::kUnreachable,
                   "cannot change job " + id.hex() +
                       ": the node that reported it runs release 0.1; upgrade that node");
-    if (auto good = control::prepare_workflows(ask, how(*job), {&*job}, options); !good)
-      return fail(good.error());
-    auto changed = control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
+    control::WorkflowStops stops(ask, options);
+    if (how(*job) == How::kErase && control::is_unsuccessful_root(*job)) {
+      auto good = stops.add_finished({&*job}).and_then([&] { return stops.finish(); });
+      if (!good) return fail(good.error());
+    }
+    // A repeated retry finds the copy that the first call has made.
+    if (how(*job) == How::kRetry && job->id != id && job->state <= JobState::kSucceeded)
+      return ChangedJobs{1, {job->id}};
+    auto changed = how(*job) == How::kRetry
+                       ? control::retry_jobs(ask, {&*job}, time_to_answer(ask.timeout) / 3)
+                       : control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
     if (!changed) return changed;
     const bool refused = changed->refused > 0;
-    if (const auto& roots = changed->open_workflows; !roots.empty())
-      return control::stop_workflows(ask, {roots.begin(), roots.end()},
-                                     std::get<StopOptions>(options))
-          .map([&] { return *changed; });
+    if (refused && how(*job) == How::kRetry && job->parts) return fail(changed->why);
+    if (how(*job) < How::kErase) {
+      stops.add({&*job}, *changed);
+      if (auto good = stops.finish(); !good) return fail(good.error());
+    }
     if (changed->count > 0) return changed;
     const bool passes =
         refused ? changed->why.code == Code::kUnreachable : applies_to(*job, options);
@@ -209,6 +221,35 @@ Result<PartReader> JobControl::part_reader(JobId id, Millis timeout) const {
                     {job->owner, job->number, job->parts->total, job->state == JobState::kActive});
 }
 
+Result<JobInfo> JobControl::latest(JobId id, Millis timeout) const {
+  return control::find_latest({target_, timeout}, id, Follow::kAllJobs);
+}
+
+Result<WorkflowCounts> JobControl::workflow_counts(JobId id, Millis timeout) const {
+  const Line ask{target_, timeout};
+  for (unsigned tries = 1;; ++tries) {
+    const auto job = control::find_latest(ask, id, Follow::kRoots);
+    if (!job) return fail(job.error());
+    call::CountWorkflow::Reply reply;
+    if (job->workflow) {
+      const auto body = ask(call::CountWorkflow{job->owner, job->number});
+      if (!body && body.error().code == Code::kNotFound && tries < 3)
+        continue;  // The job has moved.
+      if (!body) return fail(body.error());
+      if (!call::from_bytes(*body, reply) || reply.names.size() != reply.owners.size())
+        return fail(Code::kProtocol, "the owner's answer is malformed");
+    }
+    WorkflowCounts counts;
+    reply.counts.resize(static_cast<std::size_t>(kLastJobState) + 1);
+    for (std::size_t state = 1; state < reply.counts.size(); ++state)
+      counts.by_state[static_cast<JobState>(state)] = reply.counts[state];
+    if (!job->workflow) counts.by_state[job->state] = 1;
+    for (std::size_t i = 0; i < reply.owners.size(); ++i)
+      counts.away.push_back({reply.owners[i], reply.names[i], true});
+    return counts;
+  }
+}
+
 Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant) {
   const auto positions = check_filter(filter).and_then([&] { return read_cursor(filter.after); });
   if (!positions) return fail(positions.error());
@@ -262,9 +303,8 @@ Result<bool> JobControl::stop(JobId id, Millis timeout) { return stop(id, StopOp
 Result<bool> JobControl::stop(JobId id, const StopOptions& options, Millis timeout) {
   if (auto good = check_stop(options); !good) return fail(good.error());
   const auto how = [](const JobInfo&) { return How::kStop; };
-  return change_one({target_, timeout}, id, how, options).map([](const ChangedJobs& changed) {
-    return changed.count > 0;
-  });
+  return change_one({target_, timeout}, id, how, options, Follow::kRoots)
+      .map([](const ChangedJobs& changed) { return changed.count > 0; });
 }
 
 Result<void> JobControl::remove(JobId id, Millis timeout) {
@@ -272,8 +312,8 @@ Result<void> JobControl::remove(JobId id, Millis timeout) {
 }
 
 Result<JobId> JobControl::retry(JobId id, Millis timeout) {
-  const auto changed =
-      change_one({target_, timeout}, id, [](const JobInfo&) { return How::kRetry; });
+  const auto changed = change_one(
+      {target_, timeout}, id, [](const JobInfo&) { return How::kRetry; }, {}, Follow::kRoots);
   if (!changed) return fail(changed.error());
   if (changed->ids.size() != 1)
     return fail(Code::kProtocol, "the node's answer does not contain the new job's id");
@@ -301,7 +341,8 @@ Result<JobTally> JobControl::stop_all(const JobFilter& filter, const StopOptions
       {target_, timeout},
       with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
       [](const JobInfo& job) {
-        return is_terminal(job.state) ? std::nullopt : std::optional(How::kStop);
+        const bool stops = !is_terminal(job.state) || control::is_unsuccessful_root(job);
+        return stops ? std::optional(How::kStop) : std::nullopt;
       },
       control::Scope::kWorkflows, options);
 }

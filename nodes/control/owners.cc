@@ -167,35 +167,47 @@ Result<Uncovered> with_cluster_queues(FanOut& nodes, const OwnerSearch& search, 
   return uncovered;
 }
 
-// A node that is too old for a change gives kUnreachable too, but still answers a search.
-bool answers_searches(const Line& ask, const NodeId& owner) {
-  return ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief, owner}}).has_value();
+// The roots stay while their stops are not confirmed.
+Result<void> stop_before_erasing(const Line& ask, std::vector<const JobInfo*>& jobs,
+                                 JobTally& tally) {
+  const auto is_root = [](const JobInfo* job) { return is_unsuccessful_root(*job); };
+  std::vector<const JobInfo*> roots;
+  std::ranges::copy_if(jobs, std::back_inserter(roots), is_root);
+  WorkflowStops stops(ask, {});
+  auto good = stops.add_finished(roots).and_then([&] { return stops.finish(); });
+  if (good || good.error().code != Code::kUnreachable) return good;
+  tally.refused += std::erase_if(jobs, is_root);
+  if (tally.why.empty()) tally.why = good.error().message;
+  return {};
 }
 
 // What the caller must attend to after it has changed jobs.
 struct Remainder {
-  std::set<JobId> roots;  // The workflows to stop.
+  WorkflowStops stops;
   bool has_moving_jobs = false;
 };
 
 Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally, Remainder& remainder, const ChangeOptions& options) {
+  constexpr Millis kPatienceOfRetries{500};
   std::map<How, std::vector<const JobInfo*>> chosen;
+  std::vector<const JobInfo*> finished_roots;  // A stop does not count them.
   for (const auto& job : jobs) {
-    if (const auto how = choose(job)) chosen[*how].push_back(&job);
+    if (const auto how = choose(job))
+      (how == How::kStop && is_unsuccessful_root(job) ? finished_roots : chosen[*how])
+          .push_back(&job);
   }
+  if (auto good = remainder.stops.add_finished(finished_roots); !good) return good;
   for (auto& [how, those] : chosen) {
-    if (auto good = prepare_workflows(ask, how, those, options); !good) {
-      if (how != How::kErase || good.error().code != Code::kUnreachable) return good;
-      // Another owner is offline. The roots stay, so that a later removal can complete the stop.
-      tally.refused += std::erase_if(those, [](auto* job) { return is_unsuccessful_root(*job); });
-      if (tally.why.empty()) tally.why = good.error().message;
+    if (how == How::kErase) {
+      if (auto good = stop_before_erasing(ask, those, tally); !good) return good;
     }
     call::ChangeJobs call{jobs.front().owner, how};
     for (const JobInfo* job : those) call.numbers.push_back(job->number);
     const bool needs_new_owner = !std::holds_alternative<StopOptions>(options) ||
                                  std::get<StopOptions>(options).kill_after.has_value();
-    auto changed = ask_change(ask, std::move(call), options);
+    auto changed = how == How::kRetry ? retry_jobs(ask, those, kPatienceOfRetries)
+                                      : ask_change(ask, std::move(call), options);
     if (changed) {
       remainder.has_moving_jobs |=
           how == How::kAmend && changed->refused > 0 && changed->why.code == Code::kUnreachable;
@@ -209,12 +221,7 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
     tally.refused += changed->refused;
     if (tally.why.empty()) tally.why = changed->why.message;
-    auto& open = changed->open_workflows;
-    for (const JobInfo* job : those) {
-      const auto root = std::ranges::find(open, job->workflow.value_or(JobId{}));
-      if (root != open.end() && is_false_root(ask, *job)) open.erase(root);
-    }
-    remainder.roots.insert(open.begin(), open.end());
+    if (how < How::kErase) remainder.stops.add(those, *changed);
   }
   return {};
 }
@@ -226,21 +233,22 @@ bool may_have_ended_roots(const JobFilter& filter) {
          std::ranges::count(filter.states, JobState::kDelayed) > 0;
 }
 
-// Completes the stops of those `open` workflows whose roots an earlier call with `filter` may have
-// ended.
+// Stops those `open` workflows again whose roots an earlier call with `filter` may have ended.
+// That call may have left a stop unconfirmed, or a sweep unfinished.
 Result<void> resume_stops(const Line& ask, JobFilter filter, const std::set<JobId>& open,
-                          const StopOptions& options) {
+                          const ChangeOptions& options, std::vector<OwnerInfo>& away) {
   if (open.empty()) return {};
   filter.state.reset();
   filter.states = {JobState::kStopped, JobState::kDropped};
-  std::set<JobId> roots;
+  WorkflowStops stops(ask, options, Kills::kUnlessStopping);
+  Result<void> good;
   const auto note = [&](const JobInfo& job) -> std::optional<How> {
-    if (is_root_with_open_parts(job) && open.contains(*job.workflow) && !is_false_root(ask, job))
-      roots.insert(*job.workflow);
+    if (good && is_root_with_open_parts(job) && open.contains(*job.workflow))
+      good = stops.add_finished({&job});
     return std::nullopt;
   };
   return change_all(ask, std::move(filter), note).and_then([&](const JobTally&) {
-    return stop_workflows(ask, roots, options, Kills::kUnlessStopping);
+    return good ? stops.finish(&away) : good;
   });
 }
 
@@ -285,6 +293,10 @@ Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search) {
   return Uncovered{away_among(std::move(view->owners))};
 }
 
+bool answers_searches(const Line& ask, const NodeId& owner) {
+  return ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief, owner}}).has_value();
+}
+
 Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call,
                                const ChangeOptions& options) {
   if (const auto* change = std::get_if<JobChange>(&options)) {
@@ -306,10 +318,9 @@ Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call,
 
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally, const ChangeOptions& options) {
-  Remainder remainder;
-  const auto* stop = std::get_if<StopOptions>(&options);
+  Remainder remainder{{ask, options}};
   return change_jobs(ask, jobs, choose, tally, remainder, options).and_then([&] {
-    return stop != nullptr ? stop_workflows(ask, remainder.roots, *stop) : Result<void>{};
+    return remainder.stops.finish();
   });
 }
 
@@ -321,13 +332,15 @@ Result<ChangeTally> change_all(const Line& ask, JobFilter filter, const Choose& 
   if (!filter.after.empty())
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   ChangeTally tally;
-  Remainder remainder;
+  Remainder remainder{{ask, options}};
   std::set<JobId> open;
+  std::vector<NodeId> answered;
   // The round only finds where the matching jobs of each owner begin. The jobs are read again just
   // before the change, because the round may have waited long for a silent owner.
   OwnerSearch search{filter, [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; }, {}};
   search.filter.limit = 1;
   search.use = [&](JobQuery& query, const FoundJobs& first) -> Result<void> {
+    answered.push_back(query.owner);
     if (scope == Scope::kWorkflows && may_have_ended_roots(filter)) {
       if (auto found = find_open_workflows(ask, query.owner, open); !found) return found;
     }
@@ -346,11 +359,10 @@ Result<ChangeTally> change_all(const Line& ask, JobFilter filter, const Choose& 
   FanOut nodes(ask.target, ask.timeout);
   auto uncovered = search_owners(nodes, search);
   if (uncovered && scope == Scope::kWorkflows) {
-    const auto& stop = std::get<StopOptions>(options);
-    for (const JobId& root : remainder.roots) open.erase(root);
-    const auto stopped = stop_workflows(ask, remainder.roots, stop).and_then([&] {
-      return resume_stops(ask, filter, open, stop);
-    });
+    auto stopped = remainder.stops.add_tag(filter, answered);
+    std::erase_if(open, [&](const JobId& root) { return remainder.stops.contains(root); });
+    if (stopped) stopped = remainder.stops.finish(&uncovered->away);
+    if (stopped) stopped = resume_stops(ask, filter, open, options, uncovered->away);
     if (!stopped) uncovered = fail(stopped.error());
   }
   if (!uncovered && tally.count == 0) return fail(uncovered.error());

@@ -38,6 +38,9 @@ struct OwnerSearch {
 };
 Result<Uncovered> search_owners(FanOut& nodes, const OwnerSearch& search);
 
+// A node that is too old for a change gives kUnreachable too, but still answers a search.
+bool answers_searches(const Line& ask, const NodeId& owner);
+
 using How = call::ChangeJobs::How;
 using ChangeOptions = std::variant<StopOptions, JobChange>;
 // Sends `call` together with its options. Fails if the owner has ignored the options.

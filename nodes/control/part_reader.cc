@@ -5,7 +5,7 @@
 
 #include "core/base/answer_time.h"
 #include "core/call/fields.h"
-#include "nodes/control/part_page.h"
+#include "nodes/control/call_target.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
@@ -42,10 +42,8 @@ Result<Bytes> ask_for_parts(control::Line ask, const call::ReadParts& read) {
   }
 }
 
-}  // namespace
-
-Result<call::ReadParts::Page> control::read_part_page(const Line& ask,
-                                                      const call::ReadParts& read) {
+Result<call::ReadParts::Page> read_part_page(const control::Line& ask,
+                                             const call::ReadParts& read) {
   const auto body = ask_for_parts(ask, read);
   if (!body) return fail(body.error());
   call::ReadParts::Page page;
@@ -54,11 +52,13 @@ Result<call::ReadParts::Page> control::read_part_page(const Line& ask,
   return page;
 }
 
+}  // namespace
+
 Result<PartPage> PartReader::page(std::size_t from, Millis timeout) const {
   PartPage page{.total = size()};
   if (from >= size()) return page;
-  auto answer = control::read_part_page(
-      {target_, timeout}, {parent_.owner, parent_.number, static_cast<std::uint32_t>(from)});
+  auto answer = read_part_page({target_, timeout},
+                               {parent_.owner, parent_.number, static_cast<std::uint32_t>(from)});
   if (!answer) return fail(answer.error());
   call::ReadParts::Page& read = *answer;
   if (parent_.complete && (read.total != size() || read.outcomes.size() != read.next - from))

@@ -1,211 +1,93 @@
 #include "nodes/control/workflow_changes.h"
 
 #include <algorithm>
-#include <map>
-#include <span>
 #include <thread>
 
-#include "core/base/text.h"
+#include "core/base/answer_time.h"
+#include "core/call/workflow/retry.h"
 #include "headrace/workflow.h"
-#include "nodes/control/part_page.h"
-#include "nodes/control/replica_survey.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
 namespace {
 
-constexpr Millis kLookAtWorkflowAgain{20};
+constexpr Millis kConfirmationRound{500};
 
 // The root of a workflow, or the root's latest copy.
 bool is_root(const JobInfo& job) {
   return job.workflow && !job.parent && !job.retried_as && job.parts;
 }
 
-// Returns false if the time is over, or if the thread was interrupted.
-bool pause_until_next_look(MonoTime deadline) {
-  if (runtime::mono_now() >= deadline || runtime::interrupted()) return false;
-  std::this_thread::sleep_for(kLookAtWorkflowAgain);
-  return true;
-}
-
-// The unsuccessful jobs below some parents. They form trees, which are retried from their leaves.
-class WorkflowRetry final {
- public:
-  explicit WorkflowRetry(const Line& ask) : ask_(ask) {}
-
-  Result<void> run(const std::vector<const JobInfo*>& jobs) {
-    std::vector<JobId> level;
-    for (const JobInfo* job : jobs) {
-      if (is_to_retry(*job) && job->parts) level.push_back(remember(*job));
-    }
-    Result<void> good;
-    while (good && !level.empty()) good = find_parts(level);
-    for (const auto& [id, job] : jobs_) {
-      if (job.open_parts == 0) level.push_back(id);
-    }
-    while (good && !level.empty()) good = retry(level);
-    return good;
-  }
-
- private:
-  struct FailedJob {
-    NodeId owner{};
-    std::uint64_t number = 0;
-    bool has_parts = false;
-    std::optional<JobId> parent{};
-    std::size_t open_parts = 0;  // The parts that have not been retried yet.
-  };
-
-  static bool is_to_retry(const JobInfo& job) {
-    return is_terminal(job.state) && job.state != JobState::kSucceeded && !job.retried_as;
-  }
-
-  JobId remember(const JobInfo& job) {
-    jobs_[job.id] = {job.owner, job.number, job.parts.has_value() && !job.retried_as};
-    return job.id;
-  }
-
-  // Somebody else may have retried the parent meanwhile, which leaves nothing to do.
-  Result<std::vector<JobId>> unsuccessful_parts(const FailedJob& parent) const {
-    std::vector<JobId> ids;
-    for (call::ReadParts read{parent.owner, parent.number, 0, true}; parent.has_parts;) {
-      const auto page = read_part_page(ask_, read);
-      if (!page && page.error().code == Code::kNotFound) break;
-      if (!page) return fail(page.error());
-      for (const PartOutcome& outcome : page->outcomes) {
-        if (!outcome.rank().succeeded && outcome.rank().is_final) ids.push_back(outcome.id);
-      }
-      if (page->next >= page->total) break;
-      read.from = page->next;
-    }
-    return ids;
-  }
-
-  // Replaces `level` with the parts that were not known before.
-  Result<void> find_parts(std::vector<JobId>& level) {
-    std::vector<std::pair<JobId, JobId>> parts;  // Each with its parent.
-    for (const JobId& parent : std::exchange(level, {})) {
-      const auto ids = unsuccessful_parts(jobs_.at(parent));
-      if (!ids) return fail(ids.error());
-      for (const JobId& id : *ids) parts.emplace_back(id, parent);
-      jobs_.at(parent).open_parts = ids->size();
-    }
-    Result<void> good;
-    FanOut nodes(ask_.target, ask_.timeout);
-    for (std::size_t i = 0; i < parts.size() && good; ++i) {
-      const JobId id = parts[i].first;
-      const auto found = [&, id](const Result<JobInfo>& job) {
-        if (job) return level.push_back(remember(*job));
-        if (good)
-          good = fail(job.error().code,
-                      "cannot retry the part " + id.hex() + ": " + job.error().message);
-      };
-      if (!jobs_.contains(id)) nodes.ask({}, call::GetJob{id}, found);
-      if ((i + 1) % limits::kChangedJobs == 0) nodes.wait();
-    }
-    nodes.wait();
-    if (!good) return good;
-    for (const auto& [id, parent] : parts) jobs_.at(id).parent = parent;
+// Further conditions select only some parts, which must not stop the others.
+std::optional<JobId> whole_workflow_of(JobFilter filter) {
+  const std::string tag = std::exchange(filter.tag, {});
+  std::set states(filter.states.begin(), filter.states.end());
+  if (filter.state) states.insert(*filter.state);
+  filter.states.clear();
+  filter.everywhere = false;
+  const std::set unfinished{JobState::kQueued, JobState::kDelayed, JobState::kActive};
+  if (!tag.starts_with(kWorkflowTag) || !filter.topic.empty() || is_beyond_release(filter) ||
+      !(states.empty() || std::ranges::includes(states, unfinished)))
     return {};
-  }
-
-  // Replaces `level` with the parents whose parts have all been retried now.
-  Result<void> retry(std::vector<JobId>& level) {
-    std::map<NodeId, std::vector<std::uint64_t>> by_owner;
-    for (const JobId& id : std::exchange(level, {})) {
-      const FailedJob& job = jobs_.at(id);
-      if (!job.parent) continue;  // The caller retries this job.
-      by_owner[job.owner].push_back(job.number);
-      if (--jobs_.at(*job.parent).open_parts == 0) level.push_back(*job.parent);
-    }
-    for (const auto& [owner, numbers] : by_owner) {
-      for (auto rest = std::span(numbers); !rest.empty();) {
-        const auto page = rest.first(std::min(rest.size(), limits::kChangedJobs));
-        rest = rest.subspan(page.size());
-        const auto changed = ask_(call::ChangeJobs{owner, How::kRetry, {page.begin(), page.end()}});
-        if (!changed) return fail(changed.error());
-        if (changed->refused > 0) return fail(changed->why);
-      }
-    }
-    for (const JobId& parent : level) {
-      if (auto known = await_news_of_copies(parent); !known) return known;
-    }
-    return {};
-  }
-
-  // A parent that was copied before its owner has heard of the parts' copies would fail at once.
-  Result<void> await_news_of_copies(const JobId& parent) const {
-    const auto deadline = runtime::deadline_after(runtime::mono_now(), ask_.timeout);
-    do {
-      const auto ids = unsuccessful_parts(jobs_.at(parent));
-      if (!ids) return fail(ids.error());
-      if (std::ranges::none_of(*ids, [&](const JobId& id) { return jobs_.contains(id); }))
-        return {};
-    } while (pause_until_next_look(deadline));
-    return fail(Code::kTimeout, "the parts of job " + parent.hex() +
-                                    " were retried, but the job's owner has not heard of that yet; "
-                                    "repeat the retry");
-  }
-
-  const Line& ask_;
-  std::map<JobId, FailedJob> jobs_;
-};
-
-Result<void> check_kills(const JobTally& kills) {
-  if (kills.refused == 0) return {};
-  return fail(Code::kOutcomeUnknown, "the workflow was stopped, but " +
-                                         std::to_string(kills.refused) +
-                                         " of its jobs may go on running: " + kills.why);
+  const auto root = JobId::parse(tag.substr(kWorkflowTag.size()));
+  return root ? std::optional(*root) : std::nullopt;
 }
 
-// Those owners in `away` that may have jobs of a workflow. A cluster queue may have brought jobs to
-// an owner after its last report.
-std::vector<OwnerInfo> possible_owners(const Line& ask, std::vector<OwnerInfo> away) {
-  if (away.empty()) return away;
-  const auto view = ask(call::ViewQueues{call::ViewQueues::Part::kQueues});
-  if (view && std::ranges::all_of(view->queues, [](const auto& one) { return one.home.empty(); }))
-    std::erase_if(away, [](const OwnerInfo& owner) { return owner.unfinished == 0U; });
-  return owners_with_hidden_jobs({ask.target, ask.timeout}, std::move(away));
-}
-
-Error offline_owner(const std::string& name, const std::set<JobId>& roots) {
-  constexpr std::size_t kNamedTags = 10;
-  std::vector<std::string> tags;
-  for (const JobId& root : roots) {
-    if (tags.size() < kNamedTags) tags.push_back(workflow_tag(root));
-  }
-  if (roots.size() > tags.size())
-    tags.push_back("and " + std::to_string(roots.size() - tags.size()) + " more");
-  const bool one = roots.size() == 1;
-  return {Code::kUnreachable,
-          (one ? "the workflow was" : std::to_string(roots.size()) + " workflows were") +
-              " stopped, but node " + name + " is offline and may have some of " +
-              (one ? "its" : "their") +
-              " jobs; when that node is back, repeat the call or stop the jobs with the " +
-              (one ? "tag " : "tags ") + join_texts(tags)};
-}
-
-// A finished root shows its parts as they were at its end, and nothing of the levels below them.
-// Only the owners know which of these workflows still have unfinished jobs.
-Result<void> stop_below_finished_roots(const Line& ask, const std::vector<const JobInfo*>& jobs,
-                                       const StopOptions& options) {
-  std::set<JobId> roots, open;
-  for (const JobInfo* job : jobs) {
-    if (is_unsuccessful_root(*job) && !is_false_root(ask, *job)) roots.insert(*job->workflow);
-  }
-  if (roots.empty()) return {};
-  const OwnerSearch search{{.limit = 0, .everywhere = true},
-                           [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; },
-                           [&](const JobQuery& query, const FoundJobs&) {
-                             return find_open_workflows(ask, query.owner, open);
-                           }};
+// An owner of an older release returns a part instead, or nothing.
+std::optional<JobInfo> find_copy_by_tag(const Line& ask, const JobId& root,
+                                        const std::string& tenant) {
+  std::optional<JobInfo> copy;
+  const OwnerSearch search{
+      {.limit = 1, .newest = true, .tag = workflow_tag(root), .everywhere = true, .retried = false},
+      [](JobQuery& query) {
+        query.detail = JobQuery::Detail::kAll;
+        query.only_roots = true;
+      },
+      [&](const JobQuery&, const FoundJobs& found) {
+        for (const JobInfo& job : found.jobs) {
+          if (is_root(job) && job.workflow == root && job.retry_of &&
+              (tenant.empty() || job.tenant == tenant))
+            copy = job;
+        }
+        return Result<void>{};
+      }};
   FanOut nodes(ask.target, ask.timeout);
-  const auto searched = search_owners(nodes, search);
-  if (!searched) return fail(searched.error());
-  if (possible_owners(ask, searched->away).empty())
-    std::erase_if(roots, [&](const JobId& root) { return !open.contains(root); });
-  return stop_workflows(ask, roots, options);
+  return search_owners(nodes, search) ? copy : std::nullopt;
+}
+
+void add_changes(ChangedJobs& sum, const ChangedJobs& more) {
+  if (sum.refused == 0) sum.why = more.why;
+  sum.count += more.count;
+  sum.refused += more.refused;
+  sum.ids.insert(sum.ids.end(), more.ids.begin(), more.ids.end());
+}
+
+Result<ChangedJobs> retry_at_old_owner(const Line& ask, const NodeId& owner, std::uint64_t number) {
+  call::WorkflowRetry retry(owner, number, runtime::mono_now(),
+                            [](const NodeId&) { return false; });
+  for (FanOut nodes(ask.target, ask.timeout);; nodes.wait()) {
+    auto requests = retry.next(runtime::mono_now());
+    if (const auto& run = retry.result()) {
+      if (!*run) return ChangedJobs{.refused = 1, .why = run->error()};
+      return ask(call::ChangeJobs{owner, How::kRetry, {number}});
+    }
+    if (requests.empty()) std::this_thread::sleep_for(call::WorkflowRetry::kPause);
+    for (auto& request : requests) nodes.ask_any({}, std::move(request.call), request.use);
+  }
+}
+
+Result<ChangedJobs> retry_parents(const Line& ask, const call::RetryParents& call) {
+  auto changed = ask(call);
+  if (changed || changed.error().code != Code::kUnreachable || !answers_searches(ask, call.owner))
+    return changed;
+  ChangedJobs sum;
+  for (const auto number : call.numbers) {
+    auto one = retry_at_old_owner(ask, call.owner, number);
+    if (!one) return one;
+    add_changes(sum, *one);
+  }
+  return sum;
 }
 
 }  // namespace
@@ -224,63 +106,159 @@ bool is_false_root(const Line& ask, const JobInfo& job) {
   return named && named->topic != job.topic;
 }
 
-Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
-                            const StopOptions& options, Kills kills) {
-  if (roots.empty()) return {};
-  // One pass over all unfinished jobs costs as much as a search by tag.
-  JobFilter filter{.tag = roots.size() == 1 ? workflow_tag(*roots.begin()) : "",
-                   .everywhere = true};
-  auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
-  const auto stop = [&](bool only_parents) {
-    filter.states = {JobState::kDelayed};
-    if (!only_parents) filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
-    return change_all(ask, filter, [&](const JobInfo& job) {
-      const bool wanted = job.workflow && roots.contains(*job.workflow) && !job.stopping &&
-                          (job.parts || !only_parents);
-      return wanted ? std::optional(How::kStop) : std::nullopt;
-    });
-  };
-  // A job whose kill is refused is left to the stop() that follows.
-  JobTally killed;
-  bool has_found_job = false;
-  const auto kill = [&](const JobTally& parents) -> Result<JobTally> {
-    if (!options.kill_after) return parents;
-    filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
-    const auto choose = [&](const JobInfo& job) {
-      const bool wanted =
-          job.workflow && roots.contains(*job.workflow) && (kills == Kills::kAll || !job.stopping);
-      has_found_job |= wanted && !job.stopping;
-      return wanted ? std::optional(How::kStop) : std::nullopt;
-    };
-    return change_all(ask, filter, choose, Scope::kJobs, options).map([&](const JobTally& tally) {
-      // The next pass would skip the refused jobs, because stop() reaches them in between.
-      if (kills == Kills::kAll || tally.refused > 0) killed = tally;
-      return tally;
-    });
-  };
-  // A pass can miss a job that moves between two owners, so two passes must find nothing.
-  for (unsigned empty_passes = 0;;) {
-    const auto tally =
-        stop(true).and_then(kill).and_then([&](const JobTally&) { return stop(false); });
-    if (!tally) return fail(tally.error());
-    const bool is_empty =
-        !std::exchange(has_found_job, false) && tally->count + tally->refused == 0;
-    empty_passes = is_empty ? empty_passes + 1 : 0;
-    if (tally->count > 0) deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
-    if (tally->refused > 0 && !pause_until_next_look(deadline))
-      return fail(Code::kUnreachable,
-                  "some jobs of the workflow have not been stopped: " + tally->why);
-    if (empty_passes < 2) continue;
-    const auto away = possible_owners(ask, tally->away);
-    return away.empty() ? check_kills(killed) : fail(offline_owner(away.front().name, roots));
+Result<JobInfo> find_latest(const Line& ask, const JobId& id, Follow follow) {
+  auto job = ask(call::GetJob{id});
+  if (follow == Follow::kNothing ||
+      (job && follow == Follow::kRoots && (!job->parts || job->parent)))
+    return job;
+  const JobId root = job && !job->parent ? job->workflow.value_or(id) : id;
+  const std::string tenant = job ? job->tenant : "";
+  auto next = job;
+  while (next && next->retried_as) {
+    job = next;
+    next = ask(call::GetJob{job->retried_as.value_or(id)});
+  }
+  if (next || next.error().code != Code::kNotFound) return next;
+  const auto copy = find_copy_by_tag(ask, root, tenant);
+  return copy ? *copy : follow == Follow::kRoots ? job : next;
+}
+
+// --- Stops.
+
+WorkflowStops::WorkflowStops(const Line& ask, const ChangeOptions& options, Kills kills)
+    : ask_(ask), kills_(kills) {
+  if (const auto* stop = std::get_if<StopOptions>(&options)) options_ = *stop;
+}
+
+void WorkflowStops::add(const std::vector<const JobInfo*>& jobs, const ChangedJobs& changed) {
+  for (const JobId& root : changed.stored_stops) {
+    stored_[jobs.front()->owner].push_back(root);
+    added_.insert(root);
+  }
+  for (const JobInfo* job : jobs) {
+    const JobId root = job->workflow.value_or(job->id);  // It may have returned a workflow since.
+    const bool is_open = std::ranges::count(changed.open_workflows, root) > 0;
+    if (!is_root(*job) && (!is_open || job->parent)) continue;
+    if (is_false_root(ask_, *job)) {
+      false_roots_.insert(root);
+    } else if ((is_open || is_unsuccessful_root(*job)) && added_.insert(root).second) {
+      (is_open ? to_sweep_ : to_sweep_if_open_).insert(root);
+    }
   }
 }
 
-Result<void> prepare_workflows(const Line& ask, How how, const std::vector<const JobInfo*>& jobs,
-                               const ChangeOptions& options) {
-  if (how == How::kRetry) return WorkflowRetry(ask).run(jobs);
-  const auto* stop = std::get_if<StopOptions>(&options);
-  return stop != nullptr ? stop_below_finished_roots(ask, jobs, *stop) : Result<void>{};
+Result<void> WorkflowStops::add_finished(const std::vector<const JobInfo*>& roots) {
+  if (roots.empty()) return {};
+  call::ChangeJobs call{roots.front()->owner, How::kStop};
+  for (const JobInfo* root : roots) call.numbers.push_back(root->number);
+  return ask_(std::move(call)).map([&](const ChangedJobs& changed) { add(roots, changed); });
+}
+
+// A node that is too old for the call gives kUnreachable.
+Result<void> WorkflowStops::add_tag(const JobFilter& filter, const std::vector<NodeId>& owners) {
+  const auto root = whole_workflow_of(filter);
+  if (!root || (contains(*root) && !false_roots_.contains(*root))) return {};
+  for (const NodeId& owner : owners) {
+    call::ConfirmStops call{.owner = owner, .roots = {*root}, .by_tag = true};
+    if (options_.kill_after)
+      call.kill_after = static_cast<std::uint64_t>(options_.kill_after->count());
+    const auto stored = ask_(std::move(call));
+    if (!stored && stored.error().code == Code::kUnreachable) continue;
+    added_.insert(*root);
+    return stored.map([&](const Bytes&) { stored_[owner].push_back(*root); });
+  }
+  return {};
+}
+
+Result<void> WorkflowStops::finish(std::vector<OwnerInfo>* away) {
+  for (const auto& [owner, roots] : stored_) {
+    std::vector<JobId> page;
+    for (const JobId& root : roots) {
+      page.push_back(root);
+      if (page.size() < limits::kChangedJobs && &root != &roots.back()) continue;
+      if (auto asked = confirm(owner, std::exchange(page, {})); !asked) return asked;
+    }
+  }
+  std::erase_if(to_sweep_, [this](const JobId& root) { return false_roots_.contains(root); });
+  auto good = sweep_workflows(ask_, to_sweep_, options_, kills_);
+  if (good) good = sweep_open_workflows(ask_, to_sweep_if_open_, options_, kills_);
+  if (good) good = report_unconfirmed(away);
+  if (!good || refused_kill_.empty()) return good;
+  return fail(Code::kOutcomeUnknown,
+              "the workflow was stopped, but some of its jobs may go on running: " + refused_kill_);
+}
+
+// Once an owner is known to be missing, further waits would not change the outcome.
+Result<void> WorkflowStops::confirm(const NodeId& owner, const std::vector<JobId>& roots) {
+  const auto deadline = runtime::deadline_after(runtime::mono_now(), time_to_answer(ask_.timeout));
+  for (;;) {
+    const auto body = ask_(call::ConfirmStops{owner, roots, kConfirmationRound});
+    if (!body) {
+      return fail(body.error().code == Code::kClosed ? Code::kClosed : Code::kUnreachable,
+                  "the stop is stored and stays in force, but it is not confirmed: " +
+                      body.error().message);
+    }
+    call::ConfirmStops::Reply reply;
+    if (!call::from_bytes(*body, reply))
+      return fail(Code::kProtocol, "the owner's answer is malformed");
+    if (reply.has_old_owners) to_sweep_.insert(roots.begin(), roots.end());
+    if (!reply.refused_kill.empty()) refused_kill_ = reply.refused_kill;
+    unconfirmed_.insert(reply.offline.begin(), reply.offline.end());
+    if (reply.busy.empty() || !unconfirmed_.empty()) return {};
+    if (runtime::mono_now() + kConfirmationRound / 2 < deadline) continue;
+    unconfirmed_.insert(reply.busy.begin(), reply.busy.end());
+    return {};
+  }
+}
+
+Result<void> WorkflowStops::report_unconfirmed(std::vector<OwnerInfo>* away) const {
+  if (unconfirmed_.empty()) return {};
+  const auto owners = ask_(call::ViewQueues{}).value_or(QueueView{}).owners;
+  std::vector<std::string> causes;
+  for (const NodeId& id : unconfirmed_) {
+    const auto known = std::ranges::find(owners, id, &OwnerInfo::id);
+    OwnerInfo owner = known != owners.end() ? *known : OwnerInfo{id, id.hex(), true};
+    causes.push_back("node " + owner.name +
+                     (std::exchange(owner.away, true) ? " is offline" : " has not confirmed it"));
+    if (away != nullptr && std::ranges::count(*away, id, &OwnerInfo::id) == 0)
+      away->push_back(owner);
+  }
+  if (away != nullptr) return {};
+  return fail(Code::kUnreachable,
+              "the stop is stored and stays in force, but " + join_texts(causes) +
+                  "; jobs of the workflow may run there until the stop arrives");
+}
+
+// --- Retries.
+
+// Two parents of one workflow go into different calls, so that their retries do not overlap.
+Result<ChangedJobs> retry_jobs(const Line& ask, const std::vector<const JobInfo*>& jobs,
+                               Millis patience) {
+  const NodeId owner = jobs.front()->owner;
+  call::ChangeJobs others{owner, How::kRetry};
+  std::map<std::optional<JobId>, std::size_t> seen;
+  std::map<std::size_t, std::vector<call::RetryParents>> rounds;
+  for (const JobInfo* job : jobs) {
+    if (!job->parts || job->state <= JobState::kSucceeded || job->retried_as) {
+      others.numbers.push_back(job->number);
+      continue;
+    }
+    auto& calls = rounds[seen[job->workflow]++];
+    if (calls.empty() || calls.back().numbers.size() == call::RetryParents::kMostParents)
+      calls.push_back({owner, {}, patience});
+    calls.back().numbers.push_back(job->number);
+  }
+  ChangedJobs sum;
+  const auto add = [&](const ChangedJobs& changed) { add_changes(sum, changed); };
+  Result<void> good;
+  for (const auto& [round, calls] : rounds) {
+    for (const auto& call : calls) {
+      if (good) good = retry_parents(ask, call).map(add);
+    }
+  }
+  if (good && !others.numbers.empty()) good = ask(std::move(others)).map(add);
+  if (!good && sum.count > 0) good.error().code = Code::kOutcomeUnknown;
+  return good.map([&] { return std::move(sum); });
 }
 
 }  // namespace headrace::control

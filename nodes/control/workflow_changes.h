@@ -1,11 +1,12 @@
-// Extends the stop and the retry of a job to the rest of its workflow. The jobs may be at several
-// owners, so the caller drives these changes. Each function blocks, and can safely be repeated.
+// The caller's side of the stop and the retry of a workflow. The owners carry both out, except for
+// owners of release 0.4. Each function blocks, and can safely be repeated.
 #pragma once
 
+#include <map>
 #include <set>
 #include <vector>
 
-#include "nodes/control/owners.h"
+#include "nodes/control/workflow_sweep.h"
 
 namespace headrace::control {
 
@@ -16,18 +17,44 @@ bool is_root_with_open_parts(const JobInfo& job);
 // Whether a tenant has given this root the ID of another job, whose workflow must not be stopped.
 bool is_false_root(const Line& ask, const JobInfo& job);
 
-// The jobs to which a kill applies. A job that is already stopping has been reached by another call.
-enum class Kills : std::uint8_t { kAll, kUnlessStopping };
-// Stops the waiting parents of these workflows, and then their other jobs, until none is left.
-Result<void> stop_workflows(const Line& ask, const std::set<JobId>& roots,
-                            const StopOptions& options = {}, Kills kills = Kills::kAll);
+enum class Follow : std::uint8_t { kNothing, kRoots, kAllJobs };
+// Returns the job's latest copy, if the job is one to follow. A root is found even if its earlier
+// copies have left the history.
+Result<JobInfo> find_latest(const Line& ask, const JobId& id, Follow follow);
 
-// Does the work that must precede this change of `jobs`.
-// - Before a retry, retries the unsuccessful jobs below `jobs`, each part before its parent. The
-//   copies of `jobs` themselves then wait for the copies of their parts.
-// - Before a finished root is stopped or erased, stops the rest of its workflow. An interrupted
-//   removal can therefore be repeated.
-Result<void> prepare_workflows(const Line& ask, How how, const std::vector<const JobInfo*>& jobs,
-                               const ChangeOptions& options);
+// The workflows that one call stops.
+class WorkflowStops final {
+ public:
+  WorkflowStops(const Line& ask, const ChangeOptions& options, Kills kills = Kills::kAll);
+
+  // An owner has given this answer to a change that ends `jobs`.
+  void add(const std::vector<const JobInfo*>& jobs, const ChangedJobs& changed);
+  // Stops the workflows of finished roots at one owner.
+  Result<void> add_finished(const std::vector<const JobInfo*>& roots);
+  // Stores a stop at one of the `owners`, if the filter selects a whole workflow by its tag.
+  Result<void> add_tag(const JobFilter& filter, const std::vector<NodeId>& owners);
+  bool contains(const JobId& root) const { return added_.contains(root); }
+
+  // Waits for the confirmations. An owner that gives none joins `away`, or else causes kUnreachable.
+  Result<void> finish(std::vector<OwnerInfo>* away = nullptr);
+
+ private:
+  Result<void> confirm(const NodeId& owner, const std::vector<JobId>& roots);
+  Result<void> report_unconfirmed(std::vector<OwnerInfo>* away) const;
+
+  const Line& ask_;
+  const Kills kills_;
+  StopOptions options_;
+  std::set<JobId> added_, false_roots_;
+  std::map<NodeId, std::vector<JobId>> stored_;  // By the owner that has the stop.
+  std::set<JobId> to_sweep_, to_sweep_if_open_;
+  std::set<NodeId> unconfirmed_;
+  std::string refused_kill_;
+};
+
+// Retries jobs of one owner, and each parent together with the unsuccessful jobs below it. The retry
+// waits up to `patience` for jobs that are being stopped.
+Result<ChangedJobs> retry_jobs(const Line& ask, const std::vector<const JobInfo*>& jobs,
+                               Millis patience);
 
 }  // namespace headrace::control

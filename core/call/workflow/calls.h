@@ -76,9 +76,12 @@ struct ReadParts {
   std::uint64_t number = 0;  // The parent's number at `owner`.
   std::uint32_t from = 0;
   bool only_to_retry = false;  // Only the unsuccessful parts that have no unfinished copy.
+  bool with_retried = false;   // With `only_to_retry`: also the parts that have such a copy.
 
   NodeId addressee() const { return owner; }
-  void fields(auto& f) { f.id(owner).number(number).number(from).flag(only_to_retry); }
+  void fields(auto& f) {
+    f.id(owner).number(number).number(from).flag(only_to_retry).later(with_retried, false);
+  }
 };
 
 // Asks an owner what it has of these wait keys.

@@ -1,11 +1,11 @@
-// OtherOwners: what OutcomeCourier and WaitAuditor need to know of the other owners, and how they
+// OtherOwners: what the classes of this folder need to know of the other owners, and how they
 // call them. The WorkflowService implements it.
 #pragma once
 
 #include <functional>
 #include <vector>
 
-#include "core/call/workflow/calls.h"
+#include "core/call/workflow/facts.h"
 #include "core/turn/turn.h"
 
 namespace headrace {
@@ -23,9 +23,15 @@ class OtherOwners {
 
   virtual std::vector<NodeId> list() const = 0;  // Online or offline, but not retired.
   virtual Reach reach_of(const NodeId& owner) const = 0;
+  // Here kTooOld means that the owner stores no facts.
+  virtual Reach reach_for_facts(const NodeId& owner) const = 0;
+  // Whether the owner is offline, and has passed all its jobs on or has been forgotten.
+  virtual bool has_left(const NodeId& owner) const = 0;
   // A successful answer has one element for each key.
   virtual void find_waits(call::FindWaits call, Found then) = 0;
   virtual void put_outcomes(call::PutOutcomes call, Stored then) = 0;
+  using Exchanged = std::function<void(std::optional<call::ExchangeFacts::Reply> reply)>;
+  virtual void exchange_facts(call::ExchangeFacts call, Exchanged then) = 0;
 
  protected:
   ~OtherOwners() = default;

@@ -8,7 +8,8 @@ namespace headrace {
 
 void WaitAuditor::end_turn() {
   if (asking_) return;
-  if (table_.unclaimed_keys().empty() && table_.incomplete_keys().empty()) {
+  if (table_.unclaimed_keys().empty() && table_.incomplete_keys().empty() &&
+      table_.overdue_keys().empty()) {
     suspicions_.clear();
     next_round_ = kNever;
     return;
@@ -49,12 +50,18 @@ std::shared_ptr<WaitAuditor::Round> WaitAuditor::choose_keys() {
   for (auto at = incomplete.upper_bound(last_key_);
        at != incomplete.end() && keys.size() < 2 * kMost; ++at)
     keys.push_back(at->first);
+  const auto& overdue = table_.overdue_keys();
+  for (auto at = overdue.upper_bound(last_key_); at != overdue.end() && keys.size() < 3 * kMost;
+       ++at)
+    keys.push_back(*at);
   std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   keys.resize(std::min(keys.size(), kMost));
   last_key_ = keys.size() == kMost ? keys.back() : JobId{};
   if (last_key_.is_zero()) {
     std::erase_if(suspicions_, [&](const auto& one) {
-      return !unclaimed.contains(one.first) && !incomplete.contains(one.first);
+      return !unclaimed.contains(one.first) && !incomplete.contains(one.first) &&
+             !overdue.contains(one.first);
     });
   }
   for (const JobId& key : keys) round->versions.push_back(table_.find(key)->version);
@@ -97,6 +104,8 @@ void WaitAuditor::judge(const JobId& key, const call::FindWaits::Holding& elsewh
                      " of it any more; stop its workflow, and add the workflow again");
     }
     table_.mark_stuck(key, lost);
+  } else if (entry.has_overdue_parts) {
+    table_.release_parts(key);
   } else if (turn_.mono - suspicion.since >= kDeniedFor &&
              turn_.wall - entry.newest >= kUnclaimedKeptFor) {
     erased_outcomes_ += entry.outcomes.size();

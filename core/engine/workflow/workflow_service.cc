@@ -6,12 +6,51 @@
 #include "core/store/meta.h"
 
 namespace headrace {
+namespace {
+
+constexpr Millis kAskPeersFor{10'000};
+constexpr Millis kMayMissFactsAfter{2'000};
+
+}  // namespace
 
 void WorkflowService::open() {
   OtherOwners& owners = *this;
   courier_.emplace(turn_, table(), owners);
   auditor_.emplace(turn_, table(), owners);
-  parts_.owner->admission().check_workflows_by([this] { return may_store_workflows(); });
+  spreader_.emplace(turn_, table().facts(), owners);
+  const auto has_old_owners = [this] {
+    const PlacementTable& where = parts_.job_transfer->where();
+    return !table().facts().conditions.stores_facts ||
+           !std::ranges::all_of(list(), [&](const NodeId& one) { return where.stores_facts(one); });
+  };
+  parts_.owner->admission().check_workflows_by([this] { return may_store_workflows(); },
+                                               has_old_owners);
+  on_member({}, false);
+  hold_workflows();
+}
+
+void WorkflowService::on_member(const NodeId& member, bool has_returned) {
+  table().facts().conditions.stores_facts =
+      !node_.config.is_replica_set || parts_.job_transfer->where().stores_facts(node_.config.id);
+  spreader_->on_member(member, has_returned && !table().empty());
+}
+
+void WorkflowService::held_up(Nanos duration) { was_paused_ |= duration >= kMayMissFactsAfter; }
+
+void WorkflowService::hold_workflows() {
+  if (table().empty()) return;
+  for (const NodeId& owner : list()) spreader_->on_member(owner, true);
+  held_until_ = turn_.mono + kAskPeersFor;
+  parts_.owner->hold_workflows(turn_, true);
+}
+
+void WorkflowService::follow_facts() {
+  table().facts().conditions.jobs_travel = node_.jobs_travel;
+  if (std::exchange(was_paused_, false)) hold_workflows();
+  if (!parts_.relay->conditions().held) spreader_->end_turn();
+  if (held_until_ == kNever || (turn_.mono < held_until_ && spreader_->awaits_lists())) return;
+  held_until_ = kNever;
+  parts_.owner->hold_workflows(turn_, false);
 }
 
 // An older host could not read the jobs of a workflow if it became the primary.
@@ -36,7 +75,10 @@ void WorkflowService::end_turn() {
 }
 
 MonoTime WorkflowService::next_timer() const {
-  return may_exchange() ? std::min(courier_->next_timer(), auditor_->next_timer()) : kNever;
+  if (parts_.relay->conditions().held) return held_until_;
+  return std::min(
+      {held_until_, spreader_->next_timer(),
+       may_exchange() ? std::min(courier_->next_timer(), auditor_->next_timer()) : kNever});
 }
 
 void WorkflowService::metrics(MetricList& out) const {
@@ -46,6 +88,8 @@ void WorkflowService::metrics(MetricList& out) const {
             "Jobs that this node owns and that wait for parts which no owner has.");
   out.gauge("headrace_workflow_outcomes_unclaimed", table().unclaimed_outcomes(),
             "Outcomes of parts at this node whose parent is not here.");
+  out.gauge("headrace_workflow_facts", table().facts().all().size(),
+            "Stops of workflows, and decisions on their roots, that this node still stores.");
   out.counter("headrace_workflow_outcomes_erased_total", auditor_->erased_outcomes(),
               "Outcomes that were erased because no owner had their parent.");
 }
@@ -90,6 +134,15 @@ void WorkflowService::serve(Ticket ticket, call::PutOutcomes& call) {
   router_.close_call(ticket, Nothing{}, turn_.after(Level::kDisk));
 }
 
+void WorkflowService::serve(Ticket ticket, call::ExchangeFacts& call) {
+  if (parts_.relay->conditions().held || !table().facts().conditions.stores_facts)
+    return router_.close_call(ticket, fail(Code::kUnreachable, "the node cannot store facts now"));
+  auto reply = call::to_bytes(spreader_->answer(call));
+  if (table().facts().all().empty()) return router_.close_call(ticket, std::move(reply));
+  meta::touch(turn_.batch(Level::kDisk));
+  router_.close_call(ticket, std::move(reply), turn_.after(Level::kDisk));
+}
+
 Result<void> WorkflowService::check_outcomes(const call::PutOutcomes::Rows& rows) const {
   if (parts_.relay->conditions().held)
     return fail(Code::kUnreachable, "the node's data directory may be an outdated copy");
@@ -116,6 +169,29 @@ OtherOwners::Reach WorkflowService::reach_of(const NodeId& owner) const {
   return is_known_to_lack(level, Feature::kWorkflows) ? Reach::kTooOld : Reach::kOffline;
 }
 
+OtherOwners::Reach WorkflowService::reach_for_facts(const NodeId& owner) const {
+  const Reach reach = reach_of(owner);
+  return reach == Reach::kOnline && !parts_.job_transfer->where().stores_facts(owner)
+             ? Reach::kTooOld
+             : reach;
+}
+
+bool WorkflowService::has_left(const NodeId& owner) const {
+  const OwnerRole& role = node_.owners.role(owner);
+  return settings_.is_retired(owner) ||
+         (!node_.is_live(owner) && !role.uses.is_zero() && role.handed_over);
+}
+
+void WorkflowService::exchange_facts(call::ExchangeFacts call, Exchanged then) {
+  const auto answered = [then, count = call.facts.size()](const Answer& answer) {
+    call::ExchangeFacts::Reply reply;
+    const bool good =
+        call::from_bytes(std::get<Bytes>(answer), reply) && reply.progress.size() == count;
+    then(good ? std::optional(std::move(reply)) : std::nullopt);
+  };
+  router_.ask_own(std::move(call), answered, [then = std::move(then)](const Error&) { then({}); });
+}
+
 void WorkflowService::find_waits(call::FindWaits call, Found then) {
   const auto answered = [then, count = call.keys.size()](const Answer& answer) {
     call::FindWaits::Found found;
@@ -128,9 +204,14 @@ void WorkflowService::find_waits(call::FindWaits call, Found then) {
 }
 
 void WorkflowService::put_outcomes(call::PutOutcomes call, Stored then) {
-  router_.ask_own(
-      std::move(call), [then](const Answer&) { then(true); },
-      [then](const Error&) { then(false); });
+  const NodeId owner = call.at;
+  spreader_->after_telling(
+      owner, [this, call = std::move(call), then = std::move(then)](bool told) mutable {
+        if (!told) return then(false);
+        router_.ask_own(
+            std::move(call), [then](const Answer&) { then(true); },
+            [then](const Error&) { then(false); });
+      });
 }
 
 }  // namespace headrace

@@ -1,15 +1,16 @@
-// WorkflowService: the calls about the outcomes of parts, and their way to other owners.
+// WorkflowService: the outcomes of parts and the facts about workflows, on their way between owners.
 #pragma once
 
 #include <optional>
 
 #include "core/engine/store_parts.h"
+#include "core/engine/workflow/fact_spreader.h"
 #include "core/engine/workflow/outcome_courier.h"
 #include "core/engine/workflow/wait_auditor.h"
 
 namespace headrace {
 
-class WorkflowService final : public Service, private OtherOwners {
+class WorkflowService final : public Service, public OtherOwners {
  public:
   using Service::Service;
 
@@ -18,10 +19,15 @@ class WorkflowService final : public Service, private OtherOwners {
   void serve(Ticket ticket, call::ReadParts& call);
   void serve(Ticket ticket, call::FindWaits& call);
   void serve(Ticket ticket, call::PutOutcomes& call);
+  void serve(Ticket ticket, call::ExchangeFacts& call);
 
-  void end_turn();  // Call after the owner has ended its turn.
+  void on_member(const NodeId& member, bool has_returned);
+  void held_up(Nanos duration);
+  FactSpreader& spreader() { return *spreader_; }
+  void follow_facts();  // Call before the owner ends its turn.
+  void end_turn();      // Call after the owner has ended its turn.
   MonoTime next_timer() const;
-  bool is_idle() const { return !may_exchange() || courier_->is_idle(); }
+  bool is_idle() const { return !may_exchange() || (courier_->is_idle() && spreader_->is_idle()); }
   void metrics(MetricList& out) const;
 
  private:
@@ -29,6 +35,10 @@ class WorkflowService final : public Service, private OtherOwners {
   Reach reach_of(const NodeId& owner) const override;
   void find_waits(call::FindWaits call, Found then) override;
   void put_outcomes(call::PutOutcomes call, Stored then) override;
+  Reach reach_for_facts(const NodeId& owner) const override;
+  bool has_left(const NodeId& owner) const override;
+  void exchange_facts(call::ExchangeFacts call, Exchanged then) override;
+  void hold_workflows();
 
   bool may_exchange() const;
   Result<void> may_store_workflows() const;
@@ -37,6 +47,9 @@ class WorkflowService final : public Service, private OtherOwners {
 
   std::optional<OutcomeCourier> courier_;
   std::optional<WaitAuditor> auditor_;
+  std::optional<FactSpreader> spreader_;
+  MonoTime held_until_ = kNever;  // While the jobs of workflows wait for the facts of other owners.
+  bool was_paused_ = false;
 };
 
 }  // namespace headrace

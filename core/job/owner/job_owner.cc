@@ -26,7 +26,10 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
                                nameless |= name.topic.empty();
                              },
                              [&](const Standing& job) { restore(turn, reader, job); },
-                             [&](const Standing& job) { workflows().on_found(job); }};
+                             [&](const Standing& job) {
+                               const auto whole = reader.job(job.number).value_or(nullptr);
+                               whole ? workflows().on_added(*whole) : workflows().on_found(job);
+                             }};
   if (auto opened = journal.open(turn, snapshot, config_.self, found); !opened) return opened;
   queues_.restored();
   if (nameless) {
@@ -67,6 +70,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
   }
   if (job.extended) waiting_.timers().watch_expiry(turn, job, true);
   if (job.in_workflow()) whole ? workflows().on_added(*whole) : workflows().on_found(job);
+  if (job.in_workflow() && whole) storage_.journal().segments().add_tags(*whole);
   if (lapsed && whole) {
     whole->drop_bulk();
     active_.leases().remember_lapsed(whole);
@@ -80,6 +84,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     active_.add_detached(turn, whole, place, until).may_run = !job.extended->alone || job.extended->granted;
   } else if (job.waits()) {
     ++lane->unfinished;
+    if (job.holds_key()) ++lane->pausing;
     Queues::add_parent(*lane);
   } else if (job.before_due(turn.wall, time(turn))) {
     ++lane->unfinished;
@@ -113,6 +118,11 @@ void JobOwner::set_queues(Turn& turn, const QueueTablePtr& table) {
   requeuer_.requeue_unsent(turn, [&](const Window* window) { return outdated.contains(window) || window->share->most == 0; });
 }
 
+void JobOwner::hold_workflows(Turn& turn, bool held) {
+  workflows().facts().conditions.unchecked_below = held ? next_number() : 0;
+  if (!held) waiting_.timers().release_all(turn);
+}
+
 void JobOwner::write(Turn& turn, const WriteBatch& rows) {
   storage_.journal().attach(rows);
   storage_.journal().cut(turn);
@@ -139,6 +149,7 @@ void JobOwner::end_turn(Turn& turn) {
   active_.send_orders(turn);
   dispatcher_.end_turn(turn);
   completions_.end_turn(turn);
+  applier_.end_turn(turn);
   decider_.end_turn(turn);
   if (workflows().is_erasing()) workflows().erase_some(turn);
   storage_.unique_keys().forget_old(turn);
@@ -162,7 +173,8 @@ void JobOwner::tick(Turn& turn) {
 MonoTime JobOwner::next_timer(const Now& now) const {
   if (statistics_.is_scanning() || waiting_.rerouted().is_review_due() || storage_.workflows().is_erasing())
     return now.mono;
-  return std::min({decider_.next_timer(now), active_.next_timer(), health_.next_timer(), dispatcher_.next_timer(now.mono), storage_.next_timer(now),
+  return std::min({applier_.next_timer(now), decider_.next_timer(now),
+                   active_.next_timer(), health_.next_timer(), dispatcher_.next_timer(now.mono), storage_.next_timer(now),
                    waiting_.cache().next_timer(), queues_.next_timer(), waiting_.timers().next_timer(now)});
 }
 

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "core/base/metric_list.h"
+#include "core/job/owner/lifecycle/fact_applier.h"
 #include "core/job/owner/lifecycle/failure_hooks.h"
 #include "core/job/owner/lifecycle/job_amender.h"
 #include "core/job/owner/lifecycle/job_changer.h"
@@ -47,6 +48,7 @@ class JobOwner final {
   JobOutcomes& outcomes() { return outcomes_; }
   JobAmender& amender() { return amender_; }
   JobChanger& changer() { return changer_; }
+  JobFetcher& fetcher() { return fetcher_; }
   JobNotifier& notifier() { return notifier_; }
   HealthMonitor& health() { return health_; }
   ReachabilityMonitor& reachability() { return reachability_; }
@@ -69,6 +71,8 @@ class JobOwner final {
   const QueueTable& queues() const { return *queues_.table(); }
   const Queue& queue(const QueueSpec& spec) { return queues_.of(spec); }
   void hold_dispatches(bool held) { queues_.hold(held); }
+  // See FactTable::Conditions::unchecked_below.
+  void hold_workflows(Turn& turn, bool held);
   std::uint64_t next_number() const { return storage_.next_number(); }
   StoreTime time(const Now& now) const { return storage_.time(now); }
   ViewContext viewpoint(const Now& now) const { return storage_.viewpoint(now); }
@@ -116,6 +120,7 @@ class JobOwner final {
   FailureHooks failure_hooks_{storage_, queues_, admission_};
   JobOutcomes outcomes_{random_, storage_, queues_, active_, waiting_, nodes_, notifier_, finisher_, requeuer_, admission_};
   JobChanger changer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_, requeuer_, admission_, nodes_};
+  FactApplier applier_{storage_, queues_, fetcher_, waiting_, finisher_, changer_};
   ParentDecider decider_{storage_, queues_, fetcher_, waiting_, finisher_};
   JobAmender amender_{storage_, queues_, dispatcher_, fetcher_, waiting_};
   PlaceLender lender_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, nodes_, finisher_, sender_};

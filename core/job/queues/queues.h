@@ -97,6 +97,7 @@ class Queues final {
   MonoTime next_timer() const { return settled() ? opens_at_ : now_; }
   // No job starts while the queues are held.
   void hold(bool held);
+  bool is_held() const { return held_; }
   void halt(Queue& queue, std::string why);
   void set_elsewhere(Queue& queue, const PlacesElsewhere& places);
   // How many jobs may start now under the limits of the queue as a whole.

@@ -55,7 +55,9 @@ class JobControl {
 
   // Stops a job. A waiting job becomes STOPPED at once. A running job is asked to stop, and becomes
   // STOPPED when its handler returns. Returns false if the job had finished in another state.
-  // Stopping or removing the root of a workflow also stops the workflow's other jobs.
+  // Stopping or removing the root of a workflow also stops the workflow's other jobs. If the root
+  // was retried, its latest copy is stopped. kUnreachable can then mean that an owner has not
+  // confirmed the stop, which stays in force.
   Result<bool> stop(JobId id, Millis timeout = Millis{30000});
   // A job is not stopped if its kill is requested, but is not possible.
   // - kInvalid: the job's worker cannot kill its work (see ConsumerOptions::kills_work).
@@ -70,7 +72,8 @@ class JobControl {
   // Adds a copy of a finished job and returns the copy's ID. A job is retried at most once, so a
   // second call returns the same ID. kInvalid: the job has not finished, its payload has been
   // deleted, or another job holds its deduplication key. For a parent in a workflow, the
-  // unsuccessful jobs below it are retried first.
+  // unsuccessful jobs below it are retried too, or else nothing is. A root's ID stands for its latest
+  // copy, which is retried in turn if it has finished without success.
   Result<JobId> retry(JobId id, Millis timeout = Millis{30000});
 
   // These apply stop(), remove() or retry() to all matching jobs that exist when the call starts,

@@ -128,6 +128,7 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
   const std::vector<std::pair<call::Any, std::string>> table{
       {call::Hello{}, "nctvar"},
       {call::GetJob{}, "nctva"},
+      {call::CountWorkflow{}, "nctva"},
       {call::WaitJob{}, "nctva"},
       {subscribe("sensor"), "nctva"},
       {call::Unsubscribe{}, "nctva"},
@@ -175,6 +176,11 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::KeepIds{}, ""},
       {call::FindWaits{}, ""},
       {call::PutOutcomes{}, ""},
+      {call::ExchangeFacts{}, ""},
+      {call::RetryStep{}, ""},
+      {call::CountWorkflow{.jobs = call::CountWorkflow::Selection{}}, ""},
+      {call::ConfirmStops{}, "na"},
+      {call::RetryParents{}, "na"},
   };
   std::set<std::size_t> listed;
   for (const auto& row : table) {

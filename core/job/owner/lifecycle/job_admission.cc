@@ -117,7 +117,7 @@ Result<void> check_workflow_fits(std::span<NewJob> jobs, std::size_t index,
 
 void set_times(Job& job, WallTime now, StoreTime time) {
   const JobExtras& extras = *job.extras;
-  if (extras.delay != Millis{}) {
+  if (extras.delay != Millis{} && job.due < now + extras.delay) {
     job.due = now + extras.delay;
     job.stamp = time + extras.delay;
   }
@@ -142,17 +142,16 @@ Result<void> AddRequest::refuse(std::size_t job, Error why) {
 
 void JobAdmission::add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
                        const Origin& from, ExtraRows extra_rows) {
-  Pending add{{std::move(jobs), from.adder, 0, std::move(extra_rows)},
-              std::move(done),
-              may_repeat,
-              from.line};
+  Pending add{{std::move(jobs), from.adder, 0, std::move(extra_rows)}, std::move(done), from.line};
+  add.may_repeat = may_repeat;
   add.label = from.label;
   begin(turn, add);
 }
 
 void JobAdmission::add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
                               const Origin& from) {
-  Pending add{{std::move(jobs), from.adder}, std::move(done), may_repeat, from.line};
+  Pending add{{std::move(jobs), from.adder}, std::move(done), from.line};
+  add.may_repeat = may_repeat;
   add.joined = true;
   add.label = from.label;
   begin(turn, add);
@@ -262,7 +261,7 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
   }
   Added added{.level = weakest_level(add.jobs)};  // A repeat reports the level that it asked for.
   added.ids.reserve(add.jobs.size());
-  WorkflowLinker linker(storage_.numbers(), add.returned_to);
+  WorkflowLinker linker(storage_.numbers(), storage_.workflows().facts(), add.returned_to);
   bool is_new =
       false;  // The last job that is no part. The parts of a workflow exist with their root.
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
@@ -327,14 +326,60 @@ void JobAdmission::check_unused(std::vector<JobId> ids,
   }
 }
 
-Result<void> JobAdmission::check_workflows(const AddRequest& add) const {
-  if (std::ranges::none_of(add.jobs, [](const NewJob& job) { return static_cast<bool>(job.step); }))
-    return {};
+Result<void> JobAdmission::check_workflows(AddRequest& add) const {
+  bool has_steps = false, is_returned = false;
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    NewJob& job = add.jobs[i];
+    if (!job.step && !job.extras) continue;
+    if (!storage_.workflows().facts().conditions.stores_facts &&
+        (job.extras->has_deadline() || job.extras->key_until != KeyUntil::kReturned ||
+         job.step->stops_on_failure)) {
+      auto refused = add.refuse(
+          i, {Code::kUnreachable,
+              "a host of the replica set runs a release before 0.5, which has no deadline, "
+              "key_until or on_failure=stop; upgrade all hosts"});
+      if (!refused) return refused;
+    } else if (job.extras->has_deadline() && job.level != Level::kMemory) {
+      job.step.edit();  // The job's link holds the deadline.
+    }
+    has_steps |= static_cast<bool>(job.step);
+    if (job.step->distance == 0) is_returned = job.step->returned;
+    if (!is_returned || !add.returned_to || add.returned_to->held_keys.empty() ||
+        (job.step->wait && job.step->wait->mode == PartsMode::kOnError))
+      continue;
+    apply_task(job, *queues_.table());
+    if (std::ranges::count(add.returned_to->held_keys, caller_order_.order_of(job)) == 0) continue;
+    return fail(
+        Code::kInvalid,
+        "the part " + job.topic +
+            " could never start, because a job with key_until=done waits for it and holds its "
+            "ordering key or its ordered queue; give the part another key or queue");
+  }
+  if (!has_steps) return {};
   const auto returned =
       std::ranges::count_if(add.jobs, [](const NewJob& job) { return job.step->returned; });
   if (returned != (add.returned_to ? 1 : 0))
     return fail(Code::kInvalid, "only a handler can return a workflow, and only one");
   return check_workflows_ ? check_workflows_() : Result<void>{};
+}
+
+// Whether `job` is a new root that only the home of its queue can recognize as a duplicate.
+bool JobAdmission::must_await_home(const AddRequest& add, const WorkflowStep& step,
+                                   const Job& job) {
+  const bool has_own_id = job.foreign_id && (add.may_repeat || add.parent != 0);
+  if (!step.wait || step.link.copy > 0 || (!has_own_id && job.extras->unique.empty())) return false;
+  const Queue& queue = queues_.of(queues_.table()->of(job.topic, job.extras->queue));
+  return queue.spec.cluster && (!queue.halted.empty() || queue.version == 0) && !has_old_owners_();
+}
+
+// More copies than max_length could never be retried, so they need only an empty queue.
+Result<void> JobAdmission::check_copies(NewJob& copy, std::uint64_t count) {
+  if (refusal_) return fail(*refusal_);
+  if (auto good = check_workflows_ ? check_workflows_() : Result<void>{}; !good) return good;
+  apply_task(copy, *queues_.table());
+  const Queue& queue = queues_.of(queues_.table()->of(copy.topic, copy.extras->queue));
+  if (copy.step->wait) return takes_more(queue, 0, 0, 0);
+  return takes_more(queue, queue.limited_length(), std::min(count, queue.spec.max_length), 0);
 }
 
 // Finds the IDs that occur twice in the add, or that memory knows.
@@ -464,7 +509,6 @@ JobId JobAdmission::create(Turn& turn, AddRequest& add, std::size_t index, Workf
   job.topic = std::move(spec.topic);
   job.adder = add.by;
   if (spec.id && add.by.names->is_tenant) job.extended.edit().id_from_tenant = true;
-  if (spec.step) linker.link(turn, index, *spec.step, job);
   job.level = spec.level;
   job.priority = spec.priority;
   job.max_attempts = spec.has_own_attempts() ? spec.max_attempts : 0;
@@ -478,6 +522,10 @@ JobId JobAdmission::create(Turn& turn, AddRequest& add, std::size_t index, Workf
     set_times(job, turn.wall, storage_.time(turn));
     waiting_.timers().watch_expiry(turn, job, job.stored());
     if (!job.extras->unique.empty()) storage_.unique_keys().hold(turn, job);
+  }
+  if (spec.step) {
+    if (must_await_home(add, *spec.step, job)) job.extended.edit().awaits_root = true;
+    linker.link(turn, index, *spec.step, job);
   }
   Lane& lane = queues_.admit(job.lane_name());
   notifier_.notify(turn, News::kAdded, job);

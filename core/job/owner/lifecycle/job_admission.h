@@ -48,6 +48,7 @@ struct AddRequest {
       returned_to{};  // For the workflow that the job `parent` has returned.
   InquiryPtr inquiry{};
   call::AddLabel label{};
+  bool may_repeat = false;  // The caller may have added the jobs before.
 
   call::AddLabel label_of(std::size_t job) const {
     return {label.caller, label.position + (joined ? job : 0), label.oldest};
@@ -87,10 +88,14 @@ class JobAdmission final {
   void insert(Turn& turn, Job&& job, Lane& lane);
   // While a reason is set, new jobs are refused with it, for example because the disk is full.
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
-  // `check` may refuse each add that has a workflow.
-  void check_workflows_by(std::function<Result<void>()> check) {
+  // `check` may refuse each add that has a workflow. `has_old_owners` is about release 0.4 and earlier.
+  void check_workflows_by(std::function<Result<void>()> check,
+                          std::function<bool()> has_old_owners) {
     check_workflows_ = std::move(check);
+    has_old_owners_ = std::move(has_old_owners);
   }
+  // Whether the queue of `copy` would take `count` such jobs now.
+  Result<void> check_copies(NewJob& copy, std::uint64_t count);
   // `inquire` returns null unless other owners must be asked. The answers come after it has returned.
   using Inquire = std::function<InquiryPtr(const std::vector<NewJob>& jobs, bool about_ids)>;
   void inquire_by(Inquire inquire) { inquire_ = std::move(inquire); }
@@ -102,7 +107,6 @@ class JobAdmission final {
   struct Demand;
   struct Pending : AddRequest {
     Admitted done;
-    bool may_repeat = false;
     std::uint64_t line = 0;
     std::vector<std::size_t> to_look_up{};  // Indexes of jobs.
     std::optional<std::uint64_t> began{};   // CallerIds::now() when the lookups began.
@@ -120,7 +124,8 @@ class JobAdmission final {
   Result<void> find_repeats(AddRequest& add) const;
   std::optional<UniqueKeys::Holder> holder_of(const Now& now, const AddRequest& add,
                                               std::size_t index) const;
-  Result<void> check_workflows(const AddRequest& add) const;
+  Result<void> check_workflows(AddRequest& add) const;
+  bool must_await_home(const AddRequest& add, const WorkflowStep& step, const Job& job);
   bool is_duplicate(const Now& now, const AddRequest& add, std::size_t index,
                     const Demand& demand) const;
   Result<void> check_room(const Now& now, AddRequest& add);
@@ -139,6 +144,7 @@ class JobAdmission final {
   std::optional<Error> refusal_;
   Inquire inquire_;
   std::function<Result<void>()> check_workflows_;
+  std::function<bool()> has_old_owners_ = [] { return false; };
 };
 
 }  // namespace headrace::job

@@ -67,9 +67,9 @@ void JobAmender::set_priority(Turn& turn, const std::vector<JobPtr>& jobs, std::
     if (job->stored() && !std::exchange(to.stored, true))
       Journal::put_lane(turn, to.number, to.name());
     if (job->waits()) {
+      waiting_.remove(*job);
       job->lane = to.number;
-      Queues::remove_parent(from);
-      Queues::add_parent(to);
+      waiting_.add(turn, *job, to);
       storage_.workflows().on_new_lane(*job);
     } else if (!waiting_.timers().set_lane(turn, *job, to)) {
       queued[{from.number, to.number}].insert(job->number);

@@ -1,6 +1,5 @@
 #include "core/job/owner/lifecycle/job_changer.h"
 
-#include "core/job_store/add_again.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::job {
@@ -10,24 +9,8 @@ using How = call::ChangeJobs::How;
 
 constexpr Millis kRecalledWithin{2000};  // A job that comes back later had begun.
 
-NewJob retry_of(const Job& job) {
-  NewJob again = to_add_again(job);
-  JobExtras& extras = again.extras.edit();
-  extras.retry_of = job.id;
-  extras.expires.reset();
-  // The old job still holds a key with a window, so the retry would count as its duplicate.
-  if (std::exchange(extras.unique_for, {}) != Millis{}) extras.unique.clear();
-  return again;
-}
-
-// The copy of an unsuccessful job takes that job's place. An error handler runs only once.
-WorkflowStep step_of_retry(const Job& job) {
-  WorkflowStep step{*job.link};
-  step.link.root = job.root();
-  step.link.error_key = {};
-  ++step.link.copy;
-  if (job.wait) step.wait = PartsWait{job.wait->key, job.wait->parts, job.wait->mode, true};
-  return step;
+tl::unexpected<Error> refuse_frozen(const Job& job) {
+  return fail(Code::kUnreachable, "job " + job.id.hex() + " can't be changed now: " + kIsSent);
 }
 
 bool is_root_of_open_workflow(const WorkflowTable& table, const Job& job) {
@@ -39,29 +22,104 @@ bool is_root_of_open_workflow(const WorkflowTable& table, const Job& job) {
 }  // namespace
 
 void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy& by, Changed done) {
+  std::optional<WallTime> kill_at;
+  if (call.kill_after) kill_at = turn.wall + bounded_millis(*call.kill_after);
+  if (call.numbers.size() == limits::kChangedJobs)
+    storage_.workflows().facts().postpone_release(turn);
+  const auto one = [this, how = call.how, kill_after = call.kill_after, kill_at, by](
+                       Turn& later, const JobPtr& job, ChangedJobs& result) -> Result<bool> {
+    const bool ends_root =
+        how != How::kRetry && is_root_of_open_workflow(storage_.workflows(), *job);
+    const bool is_stored = store_stop(later, job, how, kill_after);
+    if (is_stored) result.stored_stops.push_back(job->first_root());
+    // The stop follows a root that is on its way to another owner.
+    auto changed = is_stored && outgoing_.contains(job->number)
+                       ? true
+                       : change_one(later, job, how, kill_at, by);
+    if (changed && ends_root && (*changed || is_terminal(job->state)))
+      result.open_workflows.push_back(job->root());
+    return changed;
+  };
+  change_each(turn, call.numbers, call.how, one,
+              [kill_at, done = std::move(done)](ChangedJobs result, const After& after) {
+                result.knows_kills = kill_at.has_value();
+                done(std::move(result), after);
+              });
+}
+
+// Returns whether the caller should confirm the stop. A running root that the call leaves alone gets
+// no stop.
+bool JobChanger::store_stop(Turn& turn, const JobPtr& root, How how,
+                            std::optional<std::uint64_t> kill_after) {
+  FactTable& facts = storage_.workflows().facts();
+  if (how == How::kRetry || !root->is_root() || root->extended->retried_as ||
+      !facts.conditions.stores_facts)
+    return false;
+  if (how == How::kErase && (!is_terminal(root->state) || !facts.covering(*root).empty()))
+    return false;
+  if (const ActiveJob* active = active_.find(root->number);
+      active != nullptr && active->may_run &&
+      (how == How::kDropWaiting || (kill_after && !nodes_.check_kill(*root, active->window))))
+    return false;
+  WorkflowFact stop = facts.stop_of(*root);
+  stop.kill_after = kill_after;
+  facts.request_stop(turn, stop);
+  const bool is_open = is_root_of_open_workflow(storage_.workflows(), *root);
+  if (root->extended->stop_cause == FactKind::kNone && is_open &&
+      !outgoing_.contains(root->number)) {
+    root->extended.edit().stop_cause = FactKind::kStopped;  // A retry must wait for the parts.
+    if (is_terminal(root->state)) {
+      storage_.write(turn, *root);
+      fetcher_.on_changed(root);
+    }
+  }
+  return how != How::kErase && root->state != JobState::kSucceeded;
+}
+
+Result<void> JobChanger::obey_stop(Turn& turn, const JobPtr& job,
+                                   std::optional<std::uint64_t> kill_after) {
+  ActiveJob* active = active_.find(job->number);
+  if (active == nullptr) finisher_.end_if_stopped(turn, job);
+  if (active == nullptr || (job->extended->ends_as && !kill_after)) return {};
+  finisher_.mark_if_stopped(turn, *job);
+  const JobState state = job->extended->ends_as.value_or(JobState::kStopped);
+  if (!kill_after) return stop_run(turn, *active, state, {});
+  auto killed = stop_run(turn, *active, state, turn.wall + bounded_millis(*kill_after));
+  return killed ? killed : stop_run(turn, *active, state, {}).and_then([&] { return killed; });
+}
+
+void JobChanger::retry(Turn& turn, const call::RetryStep& call, const AddedBy& by, Changed done) {
+  const auto one = [this, run = call.run, room = call.room, by](
+                       Turn& later, const JobPtr& job, ChangedJobs& result) -> Result<bool> {
+    if (outgoing_.contains_failure(job->number)) return refuse_frozen(*job);
+    if (run != 0) return retrier_.retry(later, job, by, run).map([] { return true; });
+    return retrier_.check(later, *job, room).map([&](std::uint64_t next_run) {
+      result.next_run = std::max(result.next_run, next_run);
+      return true;
+    });
+  };
+  change_each(turn, call.numbers, How::kRetry, one, std::move(done));
+}
+
+void JobChanger::change_each(Turn& turn, const std::vector<std::uint64_t>& numbers, How how,
+                             ChangeOne change, Changed done) {
   struct Change {
     ChangedJobs result;
     std::size_t open;
+    ChangeOne change;
     Changed done;
   };
-  if (call.numbers.empty()) return done({}, {});
-  const auto all = std::make_shared<Change>(Change{{}, call.numbers.size(), std::move(done)});
-  std::optional<WallTime> kill_at;
-  if (call.kill_after) kill_at = turn.wall + bounded_millis(*call.kill_after);
-  all->result.knows_kills = kill_at.has_value();
-  const auto use = [this, all, how = call.how, kill_at, by](Turn& later,
-                                                            const Result<JobPtr>& job) {
-    const bool ends_root =
-        job && how != How::kRetry && is_root_of_open_workflow(storage_.workflows(), **job);
-    const auto changed =
-        job.and_then([&](const JobPtr& one) { return change_one(later, one, how, kill_at, by); });
+  if (numbers.empty()) return done({}, {});
+  const auto all =
+      std::make_shared<Change>(Change{{}, numbers.size(), std::move(change), std::move(done)});
+  const auto use = [this, all, how](Turn& later, const Result<JobPtr>& job) {
     ChangedJobs& result = all->result;
+    const auto changed =
+        job.and_then([&](const JobPtr& one) { return all->change(later, one, result); });
     if (changed) {
       result.count += *changed ? 1U : 0U;
       if (const auto& id = (*job)->extended->retried_as; id && how == How::kRetry)
         result.ids.push_back(*id);
-      if (ends_root && (*changed || is_terminal((*job)->state)))
-        result.open_workflows.push_back((*job)->root());
     } else if (!job && job.error().code == Code::kNotFound && how != How::kRetry) {
       result.count += how == How::kErase ? 1U : 0U;
     } else if (result.refused++ == 0) {
@@ -72,7 +130,7 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
     storage_.journal().touch();
     all->done(std::move(result), later.after(Level::kDisk));
   };
-  for (const auto number : call.numbers) fetcher_.fetch(turn, number, use, call.how == How::kRetry);
+  for (const auto number : numbers) fetcher_.fetch(turn, number, use, how == How::kRetry);
 }
 
 void JobChanger::give_way(const JobId& id, std::function<void()> done) {
@@ -96,17 +154,15 @@ void JobChanger::give_way(const JobId& id, std::function<void()> done) {
 // Returns whether the job is, or will be, in the requested state.
 Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how,
                                     std::optional<WallTime> kill_at, const AddedBy& by) {
-  if (outgoing_.contains_failure(job->number))
-    return fail(Code::kUnreachable, "job " + job->id.hex() + " can't be changed now: " + kIsSent);
-  if (how == How::kRetry) return retry(turn, job, by).map([] { return true; });
+  if (outgoing_.contains_failure(job->number)) return refuse_frozen(*job);
+  if (how == How::kRetry) return retrier_.retry(turn, job, by).map([] { return true; });
   if (how == How::kErase) {
     if (is_terminal(job->state)) erase(turn, job);
     return is_terminal(job->state);
   }
   const auto state = how == How::kStop ? JobState::kStopped : JobState::kDropped;
   if (is_terminal(job->state)) return job->state == state;
-  if (outgoing_.contains(job->number))
-    return fail(Code::kUnreachable, "job " + job->id.hex() + " can't be changed now: " + kIsSent);
+  if (outgoing_.contains(job->number)) return refuse_frozen(*job);
   if (waiting_.contains(*job)) {
     const char* why = how == How::kDropWaiting ? "its queue was purged" : why_ended(state);
     finisher_.cancel_waiting(turn, job, state, why);
@@ -154,40 +210,6 @@ void JobChanger::erase(Turn& turn, const JobPtr& job) {
   job->stored() ? storage_.journal().remove(turn, *job) : storage_.memory_jobs().remove(*job);
   fetcher_.on_changed(job);
   notifier_.notify(turn, News::kRemoved, *job);
-}
-
-Result<void> JobChanger::retry(Turn& turn, const JobPtr& job, const AddedBy& by) {
-  if (job->extended->retried_as) return {};
-  const auto refuse = [&](const std::string& why) {
-    return fail(Code::kInvalid, "cannot retry job " + job->id.hex() + ": " + why);
-  };
-  if (!is_terminal(job->state)) return refuse("it has not finished; wait for it, or stop it first");
-  const bool succeeded = job->state == JobState::kSucceeded;
-  if (succeeded && job->wait)
-    return refuse(
-        "the outcomes of its parts were deleted when it succeeded; add the workflow again");
-  if (job->payload.size() < job->payload_bytes)
-    return refuse(
-        "its payload was deleted when the job finished; add a new job with the same payload");
-  const auto* holder =
-      storage_.unique_keys().find(UniqueKeys::name_of(job->topic, job->extras->unique), turn);
-  if (holder != nullptr && holder->id != job->id)
-    return refuse("job " + holder->id.hex() + " now holds its unique key");
-  std::vector<NewJob> again{retry_of(*job)};
-  if (job->in_workflow() && !succeeded) again.front().step.edit() = step_of_retry(*job);
-  if (queues_.table()->find(job->extras->queue) == nullptr)
-    again.front().extras.edit().queue.clear();
-  if (auto valid = check_new(again); !valid) return valid;
-  const AdderNames& origin = job->adder.names ? *job->adder.names : *by.names;
-  const auto added =
-      admission_.admit(turn, {std::move(again), by.with(origin.credential, origin.tenant)});
-  if (!added) return fail(added.error());
-  job->stored() ? storage_.journal().segments().retried(*job) : storage_.memory_jobs().handle(*job);
-  job->extended.edit().retried_as = added->ids.front();
-  if (job->in_workflow()) storage_.workflows().on_retried(turn, *job, added->ids.front());
-  storage_.write(turn, *job);
-  fetcher_.on_changed(job);
-  return {};
 }
 
 void JobChanger::expire(Turn& turn, std::uint64_t number) {

@@ -4,7 +4,10 @@
 
 namespace headrace::job {
 
-const char* why_ended(JobState state) {
+const char* why_ended(JobState state, FactKind cause) {
+  if (cause == FactKind::kPartFailed) return kAnotherPartFailed;
+  if (cause == FactKind::kDeadline) return "the deadline of its workflow has passed";
+  if (cause == FactKind::kDuplicate) return "its workflow is a duplicate";
   if (state == JobState::kExpired) return "it expired before it could start";
   return state == JobState::kStopped ? "it was stopped" : "it was removed";
 }
@@ -25,6 +28,8 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   Lane& lane = queues_.lane(job->lane);
   job->state = state;
   job->finished = turn.wall;
+  if (job->due && job->in_workflow() && job->deliveries == 0 && waiting_.is_delayed(turn, *job))
+    job->extended.edit().unreached_start = job->due;
   job->due.reset();
   job->dispatch.reset();
   if (job->waits()) storage_.end_wait(*job);
@@ -47,7 +52,7 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   if (is_failure(state)) before_failure_(turn, *job);
   job->stored() ? storage_.journal().end(turn, *job) : storage_.memory_jobs().end(*job, turn.mono);
   fetcher_.on_changed(job);
-  report(turn, *job);
+  if (!job->extended->moved) report(turn, *job);
 }
 
 void JobFinisher::count(const Now& now, Lane& lane, JobState state) {
@@ -80,6 +85,27 @@ void JobFinisher::cancel_waiting(Turn& turn, const JobPtr& job, JobState state, 
   dispatcher_.resume();
 }
 
+bool JobFinisher::mark_if_stopped(const Now& now, Job& job) {
+  if (!job.in_workflow()) return false;
+  const FactKind cause = storage_.workflows().facts().cause_of_stop(now, job);
+  if (cause == FactKind::kNone) return false;
+  if (job.extended->ends_as) return true;
+  ExtendedState& extended = job.extended.edit();
+  extended.stop_cause = cause;
+  extended.ends_as = cause == FactKind::kDuplicate ? JobState::kDropped : JobState::kStopped;
+  // A duplicate that has never been released leaves no trace. Its root's ID belongs to another job.
+  extended.removed = cause == FactKind::kDuplicate && extended.awaits_root;
+  extended.moved = extended.removed && job.is_root();
+  return true;
+}
+
+bool JobFinisher::end_if_stopped(Turn& turn, const JobPtr& job) {
+  if (!mark_if_stopped(turn, *job)) return false;
+  const JobState state = job->extended->ends_as.value_or(JobState::kStopped);
+  cancel_waiting(turn, job, state, why_ended(state, job->extended->stop_cause));
+  return true;
+}
+
 bool JobFinisher::drop_if_key_lost(Turn& turn, const JobPtr& job) {
   const JobExtras& extras = *job->extras;
   if (!queues_.lane(job->lane).queue->spec.cluster || job->deliveries > 0 ||
@@ -88,6 +114,7 @@ bool JobFinisher::drop_if_key_lost(Turn& turn, const JobPtr& job) {
   const auto* holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job->topic, extras.unique), turn);
   if (holder == nullptr || holder->id == job->id) return false;
+  storage_.workflows().on_duplicate(turn, *job);
   cancel_waiting(turn, job, JobState::kDropped, why_key_is_taken(holder->id));
   return true;
 }

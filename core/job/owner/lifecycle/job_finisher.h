@@ -15,7 +15,7 @@ inline constexpr const char* kGaveWay = "another node has made it, too, while th
 using Finished = std::function<void(Turn& turn, const Job& job)>;
 
 // The error of a job that has expired, was stopped or was removed.
-const char* why_ended(JobState state);
+const char* why_ended(JobState state, FactKind cause = FactKind::kNone);
 // The error of a job that is dropped for the holder of its unique key.
 std::string why_key_is_taken(const JobId& holder);
 // For how long the job may still hold its unique key. max() means until the key is released.
@@ -53,7 +53,10 @@ class JobFinisher final {
   // Drops a waiting job of a cluster queue if another job has taken its unique key. Call this just
   // before the job starts or leaves, so that it does not matter where the job lost the key.
   bool drop_if_key_lost(Turn& turn, const JobPtr& job);
-  void report(Turn& turn, const Job& job);  // For a job that is in its final state.
+  // Returns whether a stop of its workflow covers the job, and then sets the job's `ends_as`.
+  bool mark_if_stopped(const Now& now, Job& job);
+  bool end_if_stopped(Turn& turn, const JobPtr& job);  // The same, and finishes a waiting job.
+  void report(Turn& turn, const Job& job);             // For a job that is in its final state.
 
   const Counts& counts() const { return counts_; }
 

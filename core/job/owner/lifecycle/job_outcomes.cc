@@ -23,12 +23,14 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
     return requeuer_.hand_back(turn, job, done.retry_after);
   }
   if (done.cannot_run && kind != JobEnd::Kind::kOk && reroute(turn, job, done.error)) return;
+  finisher_.mark_if_stopped(turn, *job);
   if (job->extended) {
     ExtendedState& extended = job->extended.edit();
     extended.silent_ends = extended.crashes = extended.hand_backs = 0;
     if (extended.ends_as) {
       storage_.log_delivery(turn, *job, DeliveryOutcome::kStopped);
-      return finisher_.cancel(turn, job, *extended.ends_as, why_ended(*extended.ends_as));
+      return finisher_.cancel(turn, job, *extended.ends_as,
+                              why_ended(*extended.ends_as, extended.stop_cause));
     }
   }
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done, inquiry) : Result<void>{};
@@ -90,16 +92,29 @@ Result<WorkflowLink> JobOutcomes::link_to(Turn& turn, const Job& job) {
     return fail(Code::kInvalid,
                 "a job of level memory is never stored, so it cannot return a workflow");
   Numbering& numbers = storage_.numbers();
-  return WorkflowLink{.root = job.root(),
-                      .key = numbers.id_of(numbers.take(turn, Numbering::kJobs)),
-                      .parent = job.id == job.root() ? JobId{} : job.id};
+  const JobId key = numbers.id_of(numbers.take(turn, Numbering::kJobs));
+  WorkflowLink link =
+      WorkflowLinker::link_of_parts(job, {.key = key, .mode = PartsMode::kTakeOver});
+  if (job.extras->key_until != KeyUntil::kDone) return link;
+  if (const auto order =
+          admission_.caller_order().order_of({.topic = job.topic, .extras = job.extras});
+      order != 0)
+    link.held_keys.push_back(order);
+  if (link.held_keys.size() <= limits::kWorkflowLevels) return link;
+  return fail(Code::kInvalid, "more than " + std::to_string(limits::kWorkflowLevels) +
+                                  " nested jobs would hold their ordering keys");
 }
 
 // The job has started in time, so it no longer expires.
 void JobOutcomes::await_workflow(Turn& turn, Job& job, const JobId& key) {
   waiting_.timers().cancel_expiry(job);
   if (job.extended) job.extended.edit().expires.reset();
-  job.wait.edit() = {.key = key, .parts = 1, .mode = PartsMode::kTakeOver, .waits = true};
+  job.wait.edit() = {.key = key,
+                     .parts = 1,
+                     .mode = PartsMode::kTakeOver,
+                     .waits = true,
+                     .holds_key = job.extras->key_until == KeyUntil::kDone,
+                     .key_is_add = !job.link};
   storage_.workflows().on_new_wait(job);
   waiting_.add(turn, job, queues_.lane(job.lane));
   storage_.write(turn, job);

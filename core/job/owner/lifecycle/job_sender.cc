@@ -124,6 +124,13 @@ Window* JobSender::assign(Turn& turn, ReadySet& ready_set, Lane& lane, Window& b
     waiting_.timers().set_aside(turn, number, lane, kAsideUnread);
     return &best;
   }
+  if (job->in_workflow()) {
+    if (finisher_.end_if_stopped(turn, job)) return &best;
+    if (storage_.workflows().facts().holds_back(*job)) {
+      waiting_.timers().hold_back(turn, number, lane);
+      return &best;
+    }
+  }
   if (job->expired(turn.wall)) {
     finisher_.expire(turn, job);
     return &best;
@@ -302,6 +309,8 @@ void JobSender::warn_of_ignored_headers(Turn& turn, const Job& job) {
 
 // The job gets its number in the window only now, because a late number counts as lost.
 void JobSender::send(Turn& turn, ActiveJob& active) {
+  if (finisher_.mark_if_stopped(turn, *active.job))
+    return requeuer_.requeue(turn, active.job->number);
   active_.set_sent(active);
   Window& window = *active.window;
   Job& job = *active.job;

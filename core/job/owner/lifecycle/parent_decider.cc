@@ -60,7 +60,7 @@ void ParentDecider::end_turn(Turn& turn) {
 // The jobs of a halted queue may be leaving, and the transfer would miss a job that changes.
 bool ParentDecider::may_decide(std::uint64_t number) const {
   return queues_.lane(table_.find_parent(number)->lane).queue->halted.empty() &&
-         !waiting_.outgoing().contains(number);
+         !waiting_.outgoing().contains(number) && !table_.unaccepted_roots().contains(number);
 }
 
 ParentDecider::Decision ParentDecider::prepare(std::uint64_t number) const {
@@ -68,8 +68,11 @@ ParentDecider::Decision ParentDecider::prepare(std::uint64_t number) const {
   const auto& entry = *table_.find(parent.key);
   Decision decision{number, parent.key, entry.version};
   if (parent.mode == PartsMode::kTakeOver) decision.index = 0;
-  if (parent.mode == PartsMode::kFail && entry.outcomes.unsuccessful() > 0)
-    decision.index = entry.outcomes.list_unsuccessful(0, 1).front();
+  if (parent.mode == PartsMode::kFail && entry.outcomes.unsuccessful() > 0) {
+    const auto cause =
+        entry.outcomes.list_unsuccessful(parent.stops_on_failure ? entry.cause : 0, 1);
+    decision.index = (cause.empty() ? entry.outcomes.list_unsuccessful(0, 1) : cause).front();
+  }
   return decision;
 }
 
@@ -115,6 +118,7 @@ void ParentDecider::fetch_parents(Turn& turn, std::vector<Decision> decisions) {
 }
 
 void ParentDecider::decide(Turn& turn, const JobPtr& job, const Decision& decision) {
+  if (finisher_.end_if_stopped(turn, job)) return;
   const PartsWait wait = *job->wait;
   const auto unsuccessful = table_.find(decision.key)->outcomes.unsuccessful();
   if (wait.mode == PartsMode::kOnError && unsuccessful == 0) {

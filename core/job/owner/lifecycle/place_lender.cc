@@ -146,6 +146,7 @@ void PlaceLender::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   if (lacks_place || !queues_.may_borrow(lane, job->number, lends_in_group))
     return wait_for_place(run, job, lenders);
   if (waiting_.timers().is_set_aside(job->number) || !active_.has_room()) return;
+  if (finisher_.end_if_stopped(turn, job) || storage_.workflows().facts().holds_back(*job)) return;
   if (job->expired(turn.wall)) return finisher_.expire(turn, job);
   if (job->extras && finisher_.drop_if_key_lost(turn, job)) return;
   Window* window = choose_window(lane, lenders, *job);

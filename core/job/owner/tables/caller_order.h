@@ -32,6 +32,8 @@ class CallerOrder final {
   void on_new_job(Turn& turn, const call::AddLabel& label, const NewJob& job);
   // All jobs of this position exist, so that a repeat would create no job.
   void on_complete(Turn& turn, const call::AddLabel& label);
+  // A hash of the job's queue and key, or 0 if the job has no order.
+  std::uint64_t order_of(const NewJob& job) const;
 
  private:
   struct Caller {
@@ -43,8 +45,6 @@ class CallerOrder final {
     std::map<std::uint64_t, std::uint64_t> marks;  // The highest position, by order_of().
   };
 
-  // A hash of the job's queue and key, or 0 if the job has no order.
-  std::uint64_t order_of(const NewJob& job) const;
   Caller& arrive(Turn& turn, const call::AddLabel& label);
   void prune(Turn& turn, std::uint64_t id, Caller& caller, std::uint64_t up_to);
   void forget_old_callers(Turn& turn);

@@ -15,9 +15,10 @@ class JobStorage final {
  public:
   JobStorage(const NodeId& self, Retention retention, const Queues& queues)
       : self_(self), queues_(queues), journal_(retention) {
+    workflows_.facts().conditions.self = self;
     journal_.segments().follow(queues.table());
     journal_.segments().report_expired_to(
-        [this](std::uint64_t job) { workflows_.on_removed(job); });
+        [this](std::uint64_t job) { return workflows_.on_expired(job); });
   }
 
   Journal& journal() { return journal_; }

@@ -29,6 +29,23 @@ void JobTimers::set_aside(const Now& now, std::uint64_t number, Lane& lane, Mill
   hold_until(now, {storage_.time(now) + pause, number, lane.number, true});
 }
 
+void JobTimers::hold_back(const Now& now, std::uint64_t number, Lane& lane) {
+  queues_.remove(lane, number);
+  set_aside(now, number, lane, std::chrono::minutes{1});
+  held_back_.insert(number);
+}
+
+void JobTimers::release(Turn& turn, std::uint64_t number) {
+  if (!held_back_.contains(number)) return;
+  const DelayedSet::Entry timer = aside_.at(number);
+  by_store_clock_.remove(number, timer.due);
+  wake(turn, timer);
+}
+
+void JobTimers::release_all(Turn& turn) {
+  while (!held_back_.empty()) release(turn, *held_back_.begin());
+}
+
 void JobTimers::hold_until(const Now& now, const DelayedSet::Entry& timer) {
   by_store_clock_.add(aside_[timer.job] = timer, false, storage_.time(now));
 }
@@ -59,6 +76,7 @@ const DelayedSet* JobTimers::most_overdue(const Now& now) const {
 bool JobTimers::cancel(const Standing& job) {
   const auto aside = aside_.extract(job.number);
   if (aside) {
+    held_back_.erase(job.number);
     by_store_clock_.remove(job.number, aside.mapped().due);
   } else if (const auto [set, due] = timer_of(job); !job.due || !set.remove(job.number, due)) {
     return false;
@@ -70,7 +88,9 @@ bool JobTimers::cancel(const Standing& job) {
 bool JobTimers::set_lane(const Now& now, Job& job, Lane& to) {
   const auto at = aside_.find(job.number);
   const auto aside = at != aside_.end() ? std::optional(at->second) : std::nullopt;
+  auto held_back = held_back_.extract(job.number);
   const bool had_timer = cancel(job);
+  held_back_.insert(std::move(held_back));
   job.lane = to.number;
   if (!had_timer) return false;
   if (aside ? aside->pause : job.pauses()) queues_.pause(to);
@@ -99,7 +119,7 @@ void JobTimers::cancel_expiry(const Standing& job) {
 }
 
 void JobTimers::wake(Turn& turn, const DelayedSet::Entry& due) {
-  aside_.erase(due.job);
+  if (aside_.erase(due.job) > 0) held_back_.erase(due.job);
   Lane& lane = queues_.lane(due.lane);
   // Equal places are sorted by job number, between the lanes of one order and when a queue's jobs
   // leave. That would undo the order of the times, so each job of an order uses up a number.

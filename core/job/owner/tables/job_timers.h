@@ -20,6 +20,10 @@ class JobTimers final {
   void delay(const Now& now, const Standing& job, bool stored);
   // Pauses a job that cannot be read just now. Only the jobs of its order wait for it.
   void set_aside(const Now& now, std::uint64_t number, Lane& lane, Millis pause);
+  // Sets a job aside that FactTable::holds_back(), until one of the next two calls.
+  void hold_back(const Now& now, std::uint64_t number, Lane& lane);
+  void release(Turn& turn, std::uint64_t number);
+  void release_all(Turn& turn);
   // Puts a new job into its lane. A job of an order first waits for the overdue jobs.
   void enqueue(const Now& now, const Standing& job, Lane& lane);
   bool cancel(const Standing& job);  // False if the job had no timer.
@@ -61,6 +65,7 @@ class JobTimers final {
   const std::size_t most_timers_;  // For each of the three sets.
   DelayedSet by_wall_{most_timers_}, by_store_clock_{most_timers_}, expiring_{most_timers_};
   std::map<std::uint64_t, DelayedSet::Entry> aside_;
+  std::set<std::uint64_t> held_back_;
 };
 
 }  // namespace headrace::job

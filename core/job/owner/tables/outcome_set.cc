@@ -42,11 +42,11 @@ std::vector<std::uint32_t> OutcomeSet::list(std::uint32_t from, std::size_t most
   return indexes;
 }
 
-std::vector<std::uint32_t> OutcomeSet::list_unsuccessful(std::uint32_t from,
-                                                         std::size_t most) const {
+std::vector<std::uint32_t> OutcomeSet::list_unsuccessful(std::uint32_t from, std::size_t most,
+                                                         bool with_retried) const {
   std::vector<std::uint32_t> indexes;
   for (auto at = others_.lower_bound(from); at != others_.end() && indexes.size() < most; ++at) {
-    if (at->second.is_final) indexes.push_back(at->first);
+    if (at->second.is_final || with_retried) indexes.push_back(at->first);
   }
   return indexes;
 }

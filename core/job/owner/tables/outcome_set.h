@@ -30,7 +30,8 @@ class OutcomeSet final {
 
   // Both list up to `most` indexes, from `from` upwards.
   std::vector<std::uint32_t> list(std::uint32_t from, std::size_t most) const;
-  std::vector<std::uint32_t> list_unsuccessful(std::uint32_t from, std::size_t most) const;
+  std::vector<std::uint32_t> list_unsuccessful(std::uint32_t from, std::size_t most,
+                                               bool with_retried = false) const;
 
  private:
   enum class Kind : std::uint8_t { kNone, kSuccess, kLargeSuccess, kOther };

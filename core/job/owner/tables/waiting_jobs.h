@@ -17,6 +17,7 @@ class WaitingJobs final {
               const OwnerOptions& options)
       : storage_(storage),
         queues_(queues),
+        dispatcher_(dispatcher),
         active_(active),
         cache_(queues, storage.memory_jobs(), options.bytes_at_hand,
                [&dispatcher] { dispatcher.resume(); }),
@@ -44,6 +45,7 @@ class WaitingJobs final {
 
   // Adds a job that `lane` has admitted.
   void add(const Now& now, const Job& job, Lane& lane) {
+    if (job.holds_key()) queues_.pause(lane);
     if (job.waits()) return Queues::add_parent(lane);
     if (job.due) return timers_.delay(now, job, job.stored());
     if (job.extended && job.extended->ahead) return queues_.push_ahead(lane, place_ahead(job));
@@ -58,10 +60,18 @@ class WaitingJobs final {
   }
   // Afterwards call Dispatcher::resume(), because a ready set may be waiting for this job's read.
   void remove(const Standing& job) {
+    if (job.holds_key()) queues_.end_pause(queues_.lane(job.lane));
     if (job.waits()) return Queues::remove_parent(queues_.lane(job.lane));
     cache_.forget(job.number);
     rerouted_.return_to_lane(job.number);
     if (!timers_.cancel(job)) queues_.remove(queues_.lane(job.lane), job.number);
+  }
+  // The job no longer awaits its root, and has been written.
+  void on_accepted(Turn& turn, std::uint64_t number) {
+    cache_.forget(number);
+    cache_.wait_for_commits();
+    timers_.release(turn, number);
+    dispatcher_.resume();
   }
 
   void invariants() const;
@@ -69,6 +79,7 @@ class WaitingJobs final {
  private:
   JobStorage& storage_;
   Queues& queues_;
+  Dispatcher& dispatcher_;
   ActiveJobs& active_;
   ReadAhead cache_;
   JobTimers timers_;

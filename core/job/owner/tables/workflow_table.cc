@@ -26,16 +26,23 @@ bool needs_outcomes(const Standing& job) {
   return job.state != JobState::kSucceeded && !job.extended->removed && !job.extended->retried_as;
 }
 
+void note_outcome(WorkflowTable::Entry& entry, const PartOutcome& outcome, bool has_second_row) {
+  const auto rank = outcome.rank();
+  entry.outcomes.set(outcome.index, rank, has_second_row);
+  entry.newest = std::max(entry.newest, outcome.finished);
+  if (!rank.succeeded && rank.is_final && outcome.body != kAnotherPartFailed)
+    entry.cause = outcome.index;
+}
+
 }  // namespace
 
 Result<void> WorkflowTable::open(Turn& turn, const Snapshot& snapshot) {
+  if (auto opened = facts_.open(turn, snapshot); !opened) return opened;
   std::vector<JobId> keys;
   const auto damaged_rows =
       each_outcome(snapshot, [&](const JobId& key, const PartOutcome& outcome, bool has_second) {
         if (keys.empty() || keys.back() != key) keys.push_back(key);
-        Entry& entry = entries_[key];
-        entry.outcomes.set(outcome.index, outcome.rank(), has_second);
-        entry.newest = std::max(entry.newest, outcome.finished);
+        note_outcome(entries_[key], outcome, has_second);
       });
   if (!damaged_rows) return fail(damaged_rows.error());
   for (const JobId& key : keys) changed(key);
@@ -55,7 +62,10 @@ void WorkflowTable::on_found(const Standing& job) {
 
 void WorkflowTable::on_added(const Job& job) {
   if (needs_outcomes(job)) add_parent(job, job.id);
-  if (is_terminal(job.state)) return;
+  if (is_terminal(job.state)) return keep_part(job);
+  if (const auto& deadline = job.link->deadline) deadlines_.emplace(*deadline, job.number);
+  if (job.extended->awaits_root && job.is_root() && job.waits()) unaccepted_.insert(job.number);
+  for (FactTable::Entry* entry : facts_.covering(job)) facts_.apply_again(*entry);
   for (const JobId& key : {job.link->key, job.link->error_key}) {
     if (key.is_zero()) continue;
     ++entries_[key].unfinished_parts;
@@ -66,21 +76,95 @@ void WorkflowTable::on_added(const Job& job) {
 void WorkflowTable::on_finished(Turn& turn, const Job& job) {
   needs_outcomes(job) ? on_wait_ended(job.number) : remove_parent(job.number, true);
   const WorkflowLink& link = *job.link;
-  if (!link.key.is_zero()) merge(turn, link.key, outcome_of(job));
+  const bool is_duplicate = job.extended->stop_cause == FactKind::kDuplicate;
+  if (!link.key.is_zero() && !is_duplicate) merge(turn, link.key, outcome_of(job));
   if (!link.error_key.is_zero()) {
     // An error handler has one part, and never sees a result.
-    const bool succeeded = job.state == JobState::kSucceeded;
+    const bool succeeded = job.state == JobState::kSucceeded || is_duplicate;
     merge(turn, link.error_key,
           {.id = job.id,
-           .state = job.state,
+           .state = succeeded ? JobState::kSucceeded : job.state,
            .finished = job.finished.value_or(WallTime{}),
            .body = succeeded ? Bytes{} : job.error});
   }
-  leave_parts(link);
+  if (job.state != JobState::kSucceeded && !is_duplicate) declare_consequences(turn, job);
+  keep_part(job);
+  leave_parts(job);
+}
+
+void WorkflowTable::declare_consequences(Turn& turn, const Job& job) {
+  const auto stop_parts = [&](const JobId& key) {
+    WorkflowFact fact = facts_.fact_about(job, FactKind::kPartFailed);
+    fact.key.scope = key;
+    facts_.declare(turn, fact);
+  };
+  const FactKind cause = job.extended->stop_cause;
+  if (job.link->stops_siblings() && (cause == FactKind::kNone || cause == FactKind::kDeadline))
+    stop_parts(job.link->key);
+  if (job.wait->stops_on_failure && cause == FactKind::kPartFailed) stop_parts(job.wait->key);
+  // No home will accept this root any more.
+  if (job.extended->awaits_root && job.is_root() && cause == FactKind::kNone)
+    facts_.declare(turn, facts_.fact_about(job, FactKind::kStopped));
+  // The parent's owner must hear of a stop before the outcome, or the parent could start.
+  for (const FactTable::Entry* entry : facts_.covering(job)) facts_.spread(entry->fact.key);
+}
+
+void WorkflowTable::on_duplicate(Turn& turn, Job& root) {
+  if (root.add().is_zero() || root.link->copy > 0 || !facts_.conditions.stores_facts) return;
+  root.extended.edit().stop_cause = FactKind::kDuplicate;
+  if (root.wait) facts_.declare(turn, facts_.fact_about(root, FactKind::kDuplicate));
+  if (root.link->error_key.is_zero()) return;
+  merge(turn, root.link->error_key, {.id = root.id, .finished = turn.wall});
+  changed(root.link->error_key);
+}
+
+void WorkflowTable::on_accepted(Job& job) {
+  job.extended.edit().awaits_root = false;
+  unaccepted_.erase(job.number);
+}
+
+void WorkflowTable::on_removed(std::uint64_t number) {
+  remove_parent(number, true);
+  release_part(number);
+}
+
+bool WorkflowTable::on_expired(std::uint64_t number) {
+  const auto at = kept_.find(number);
+  if (at == kept_.end()) {
+    remove_parent(number, true);
+    return true;
+  }
+  if (!std::exchange(entries_.at(at->second).has_overdue_parts, true)) changed(at->second);
+  return false;
+}
+
+void WorkflowTable::keep_part(const Job& job) {
+  const JobId& key = job.link->key;
+  if (key.is_zero() || job.state == JobState::kSucceeded || job.extended->removed ||
+      job.extended->retried_as || entries_[key].unwanted)
+    return;
+  entries_[key].kept_parts.insert(job.number);
+  kept_[job.number] = key;
+}
+
+void WorkflowTable::release_part(std::uint64_t number) {
+  const auto kept = kept_.extract(number);
+  if (!kept) return;
+  Entry& entry = entries_.at(kept.mapped());
+  if (entry.has_overdue_parts) released_.push_back(number);
+  entry.kept_parts.erase(number);
+  if (entry.kept_parts.empty()) changed(kept.mapped());
+}
+
+void WorkflowTable::release_parts(const JobId& key) {
+  if (const Entry* entry = find(key)) {
+    for (const auto number : std::set(entry->kept_parts)) release_part(number);
+  }
 }
 
 void WorkflowTable::on_retried(Turn& turn, const Job& job, const JobId& copy) {
   remove_parent(job.number, false);
+  release_part(job.number);
   if (job.link->key.is_zero() || job.state == JobState::kSucceeded) return;
   PartOutcome outcome = outcome_of(job);
   ++outcome.copy;
@@ -91,11 +175,12 @@ void WorkflowTable::on_retried(Turn& turn, const Job& job, const JobId& copy) {
 
 void WorkflowTable::on_moved_away(const Job& job) {
   remove_parent(job.number, false);
-  if (!is_terminal(job.state)) leave_parts(*job.link);
+  is_terminal(job.state) ? release_part(job.number) : leave_parts(job);
 }
 
 void WorkflowTable::on_new_wait(const Job& job) {
   remove_parent(job.number, true);
+  journal_.segments().add_tags(job);
   add_parent(job, job.id);
 }
 
@@ -104,12 +189,14 @@ void WorkflowTable::on_wait_ended(std::uint64_t number) {
   if (at == parents_.end() || !std::exchange(at->second.waits, false)) return;
   waiting_.erase(number);
   complete_.erase(number);
+  unaccepted_.erase(number);
   changed(at->second.key);
 }
 
 void WorkflowTable::add_parent(const Standing& job, const JobId& id) {
   const PartsWait& wait = *job.wait;
-  parents_[job.number] = {id, wait.key, wait.parts, wait.mode, job.lane, wait.waits};
+  parents_[job.number] = {id,       wait.key,   wait.parts,           wait.mode,
+                          job.lane, wait.waits, wait.stops_on_failure};
   if (wait.waits) waiting_.insert(job.number);
   Entry& entry = entries_[wait.key];
   entry.parents.push_back(job.number);
@@ -124,12 +211,15 @@ void WorkflowTable::remove_parent(std::uint64_t number, bool erases_outcomes) {
   const JobId key = parents_.extract(number).mapped().key;
   Entry& entry = entries_.at(key);
   std::erase(entry.parents, number);
-  entry.unwanted = erases_outcomes && entry.parents.empty();
+  const bool unwanted = entry.unwanted = erases_outcomes && entry.parents.empty();
   changed(key);
+  if (unwanted) release_parts(key);
 }
 
 // A part whose record was unreadable at the start has not been counted.
-void WorkflowTable::leave_parts(const WorkflowLink& link) {
+void WorkflowTable::leave_parts(const Job& job) {
+  const WorkflowLink& link = *job.link;
+  if (link.deadline) deadlines_.erase({*link.deadline, job.number});
   for (const JobId& key : {link.key, link.error_key}) {
     if (key.is_zero()) continue;
     if (auto& count = entries_[key].unfinished_parts; count > 0) --count;
@@ -143,8 +233,7 @@ void WorkflowTable::merge(Turn& turn, const JobId& key, const PartOutcome& outco
   Entry& entry = entries_[key];
   if (entry.unwanted || entry.outcomes.rank_of(outcome.index) >= outcome.rank()) return;
   journal_.use_workflow_format(turn);
-  entry.outcomes.set(outcome.index, outcome.rank(), put_outcome_rows(rows_, key, outcome));
-  entry.newest = std::max(entry.newest, outcome.finished);
+  note_outcome(entry, outcome, put_outcome_rows(rows_, key, outcome));
   journal_.attach(rows_);
   rows_.clear();
 }
@@ -174,6 +263,9 @@ void WorkflowTable::erase_unclaimed(const JobId& key) {
 }
 
 void WorkflowTable::erase_some(Turn& turn) {
+  for (const auto number : std::exchange(released_, {})) {
+    if (journal_.segments().release(number)) remove_parent(number, true);
+  }
   for (auto left = kOutcomesErasedInTurn; left > 0 && !unwanted_.empty();) {
     const JobId key = *unwanted_.begin();
     Entry& entry = entries_.at(key);
@@ -200,6 +292,8 @@ void WorkflowTable::changed(const JobId& key) {
   const bool is_unclaimed = has_outcomes && entry.parents.empty() && !entry.unwanted;
   list_if(unclaimed_, is_unclaimed);
   list_if(unwanted_, has_outcomes && entry.unwanted);
+  entry.has_overdue_parts &= !entry.kept_parts.empty();
+  list_if(overdue_, entry.has_overdue_parts && entry.parents.empty());
   if (is_unclaimed) ++unclaimed_news_;
   stuck_.erase(key);
 
@@ -213,7 +307,9 @@ void WorkflowTable::changed(const JobId& key) {
   }
   elsewhere > 0 ? void(incomplete_[key] = elsewhere) : void(incomplete_.erase(key));
   // An unwanted entry stays for its unfinished parts, so that their outcomes are not stored.
-  if (!has_outcomes && entry.parents.empty() && entry.unfinished_parts == 0) entries_.erase(key);
+  if (!has_outcomes && entry.parents.empty() && entry.unfinished_parts == 0 &&
+      entry.kept_parts.empty())
+    entries_.erase(key);
 }
 
 // --- Queries.

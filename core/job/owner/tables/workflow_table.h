@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/job/owner/tables/fact_table.h"
 #include "core/job/owner/tables/outcome_set.h"
 #include "core/job_store/journal.h"
 
@@ -24,12 +25,12 @@ class WorkflowTable final {
   explicit WorkflowTable(Journal& journal) : journal_(journal) {}
 
   struct Parent {
-    JobId id{};  // Zero if the job had finished before the start, or is damaged.
+    JobId id{};  // Zero if the job is damaged.
     JobId key{};
     std::uint32_t parts = 0;
     PartsMode mode = PartsMode::kFail;
     LaneNumber lane = 0;  // Valid while the parent waits.
-    bool waits = false;
+    bool waits = false, stops_on_failure = false;
   };
   struct Entry {
     OutcomeSet outcomes{};
@@ -40,13 +41,17 @@ class WorkflowTable final {
     std::uint64_t version = 0;  // Changes with each change of this entry.
     std::uint64_t arrival = 0;  // The version when the parent or another owner's outcome last came.
     WallTime newest{};          // When the last part finished.
+    // The numbers of the unsuccessful parts, which stay in the history for a retry of the parent.
+    std::set<std::uint64_t> kept_parts{};
+    bool has_overdue_parts = false;  // One of those is past its own retention.
+    std::uint32_t cause = 0;         // The last part that has failed for a reason of its own.
   };
 
   Result<void> open(Turn& turn, const Snapshot& snapshot);
 
   // --- Jobs. No function lets the journal cut its batch, so call them before the job is written.
   void on_added(const Job& job);       // Also for a job that has arrived, or was read at the start.
-  void on_found(const Standing& job);  // At the start, for a job that is finished or unreadable.
+  void on_found(const Standing& job);  // At the start, for a job that is unreadable.
   void on_finished(Turn& turn, const Job& job);
   // `copy` must have been added.
   void on_retried(Turn& turn, const Job& job, const JobId& copy);
@@ -56,7 +61,20 @@ class WorkflowTable final {
   void on_wait_ended(std::uint64_t number);
   void on_new_lane(const Standing& parent) { parents_.at(parent.number).lane = parent.lane; }
   // The job has left the history, so the outcomes of its parts are erased.
-  void on_removed(std::uint64_t number) { remove_parent(number, true); }
+  void on_removed(std::uint64_t number);
+  // The job is past its retention. Returns false if the job must stay for its parent.
+  bool on_expired(std::uint64_t number);
+  void release_parts(const JobId& key);  // No owner has their parent.
+  // The root repeats another add, so its parts and its error handler are deleted.
+  void on_duplicate(Turn& turn, Job& root);
+  void on_accepted(Job& job);  // The caller must write the job.
+
+  // --- Whole workflows.
+  FactTable& facts() { return facts_; }
+  const std::set<std::uint64_t>& unaccepted_roots() const { return unaccepted_; }
+  std::set<std::pair<WallTime, std::uint64_t>>& deadlines() { return deadlines_; }  // By job.
+  // The keys with overdue parts whose parent is not here.
+  const std::set<JobId>& overdue_keys() const { return overdue_; }
 
   // --- Outcomes.
   void receive(Turn& turn, const KeyOutcomes& outcomes);
@@ -65,7 +83,7 @@ class WorkflowTable final {
   void erase_unclaimed(const JobId& key);
   // Erases a limited number of unwanted outcomes. Call it once a turn.
   void erase_some(Turn& turn);
-  bool is_erasing() const { return !unwanted_.empty(); }
+  bool is_erasing() const { return !unwanted_.empty() || !released_.empty(); }
 
   const Entry* find(const JobId& key) const;
   const Parent* find_parent(std::uint64_t number) const;
@@ -95,17 +113,24 @@ class WorkflowTable final {
  private:
   void add_parent(const Standing& job, const JobId& id);
   void remove_parent(std::uint64_t number, bool erases_outcomes);
-  void leave_parts(const WorkflowLink& link);
+  void leave_parts(const Job& job);
+  void keep_part(const Job& job);
+  void release_part(std::uint64_t number);
+  void declare_consequences(Turn& turn, const Job& finished);
   void merge(Turn& turn, const JobId& key, const PartOutcome& outcome);
   void erase_outcome(const JobId& key, Entry& entry, std::uint32_t index);
   // Brings the sets of keys and parents up to date, and forgets an entry that has nothing left.
   void changed(const JobId& key);
 
   Journal& journal_;
+  FactTable facts_{journal_};
+  std::unordered_map<std::uint64_t, JobId> kept_;  // The wait key of each kept part.
+  std::vector<std::uint64_t> released_;            // The parts that the history may erase now.
+  std::set<std::pair<WallTime, std::uint64_t>> deadlines_;
   std::unordered_map<JobId, Entry> entries_;
   std::unordered_map<std::uint64_t, Parent> parents_;
-  std::set<std::uint64_t> waiting_, complete_;
-  std::set<JobId> unclaimed_, unwanted_;
+  std::set<std::uint64_t> waiting_, complete_, unaccepted_;
+  std::set<JobId> unclaimed_, unwanted_, overdue_;
   std::map<JobId, std::uint32_t> incomplete_, stuck_;
   std::uint64_t last_version_ = 0, unclaimed_news_ = 0;
   WriteBatch rows_;  // Reused, to save an allocation for each part.

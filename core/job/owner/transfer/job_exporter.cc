@@ -19,6 +19,7 @@ void JobExporter::halt(Turn& turn, const QueueSpec& spec, std::string why, std::
   queues_.halt(queue, std::move(why));
   if (!ran || queue.halted.empty()) return;
   waiting_.rerouted().return_all_to_lanes();  // Only the jobs in their lanes leave in order.
+  waiting_.timers().release_all(turn);
   if (queue.running == 0) return;
   for (auto& [key, window] : dispatcher_.all()) {
     if (window.queue == &queue) Dispatcher::recall_all(turn, window);
@@ -169,12 +170,13 @@ void JobExporter::drop_outdated(Turn& turn, TransferSelection& packing,
   std::erase_if(packing.jobs, [&](const PackedJob& one) {
     if (changed.contains(one.job->number)) return true;
     if (packing.failures) return !storage_.is_retained(turn, *one.job);
-    return !waiting_.contains(*one.job) ||
-           (packing.retries_only && !queues_.lane(one.job->lane).strict());
+    return !waiting_.contains(*one.job) || (packing.retries_only && !one.job->moves_first() &&
+                                            !queues_.lane(one.job->lane).strict());
   });
   if (packing.failures) return;
-  std::erase_if(packing.jobs,
-                [&](const PackedJob& one) { return finisher_.drop_if_key_lost(turn, one.job); });
+  std::erase_if(packing.jobs, [&](const PackedJob& one) {
+    return finisher_.end_if_stopped(turn, one.job) || finisher_.drop_if_key_lost(turn, one.job);
+  });
   for (const auto number : packing.damaged) {
     fetcher_.fetch(turn, number, [this](Turn& later, const Result<JobPtr>& job) {
       if (!job || !waiting_.contains(**job)) return;
@@ -235,6 +237,7 @@ void JobExporter::settle_failures(Turn& turn, const std::vector<JobPtr>& sent,
   Journal& journal = storage_.journal();
   for (const JobPtr& job : sent) {
     if (!storage_.is_retained(turn, *job)) continue;
+    storage_.workflows().facts().mark_transfer(turn, *job, taker);
     storage_.workflows().on_moved_away(*job);
     job->extended.edit().moved = true;
     job->extended.edit().travel = {taker};

@@ -62,6 +62,17 @@ struct JobImporter::Screening {
   // These two hold the sender's numbers of jobs.
   std::set<std::uint64_t> duplicates{};
   std::set<std::uint64_t> id_is_taken{};
+
+  // Of two adds of one workflow, the add that a home has accepted goes on.
+  void note_twins(const Job& arriving, const Job& here) {
+    const bool is_other_add =
+        arriving.in_workflow() && arriving.link->key.is_zero() && may_merge(arriving) &&
+        (here.purged || !here.linked || !here.add().is_zero()) && arriving.add() != here.add();
+    const bool outranks = is_other_add && here.waits() && here.extended->awaits_root &&
+                          !arriving.extended->awaits_root;
+    if (is_other_add) transfer.duplicate_roots.push_back(outranks ? here : arriving);
+    if (!outranks) duplicates.insert(arriving.number);
+  }
 };
 
 void JobImporter::drop_duplicates(Turn& turn, TransferBatch transfer, MayMerge may_merge,
@@ -80,7 +91,7 @@ void JobImporter::screen(const std::shared_ptr<Screening>& screening) {
     const auto read = [this, screening, &job](Turn& turn, const Result<Lookups::Found>& found) {
       if (found && found->job && is_same_job(job, *found->job) &&
           !screening->sent.contains(found->job->number))
-        screening->duplicates.insert(job.number);
+        screening->note_twins(job, *found->job);
       if (found && found->job && keeps_id(*found->job, job))
         screening->id_is_taken.insert(job.number);
       if (&job == &screening->transfer.jobs.back()) screened(turn, screening);
@@ -111,7 +122,10 @@ void JobImporter::settle_ids(Turn& turn, Screening& screening) {
   const auto rename = [&](Job& job) {
     if (!screening.may_merge(job)) return;
     const JobId old = std::exchange(job.id, replacement_id(turn, job));
-    if (job.link->root == old) job.link.edit().root = job.id;
+    if (job.link->root == old) {
+      job.link.edit().renamed_from = job.first_root();
+      job.link.edit().root = job.id;
+    }
     if (job.extended) job.extended.edit().id_from_tenant = false;
   };
   std::unordered_map<JobId, Job*> holders;
@@ -143,6 +157,10 @@ JobId JobImporter::replacement_id(Turn& turn, const Job& job) {
 // Nothing in here may let the journal cut its batch.
 void JobImporter::receive(Turn& turn, TransferBatch transfer, const WriteBatch& extra_rows) {
   storage_.journal().attach(extra_rows);
+  for (Job& root : transfer.duplicate_roots) {
+    storage_.workflows().facts().mark_transfer(turn, root, transfer.label.from);
+    storage_.workflows().on_duplicate(turn, root);
+  }
   for (Job& job : transfer.jobs) import_job(turn, std::move(job), transfer);
   // Only the keys of a queue's previous home replace the keys of this owner. The target of an
   // undone move was never the home.
@@ -165,6 +183,7 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   // Only the sender knows whether the job has started: a job that was handed back shows no trace.
   const bool freed_key = keyless && job.extras->unique_until == UniqueUntil::kStarted;
   job.number = storage_.numbers().take(turn, Numbering::kJobs);
+  storage_.workflows().facts().mark_transfer(turn, job, label.from);
   job.foreign_id = true;
   job.erred = false;
   if (job.adder.node.is_zero()) job.adder.node = label.from;
@@ -177,10 +196,16 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   if (job.extended) job.extended.edit().lapsed = {};  // Its token was another owner's.
   if (is_terminal(job.state)) {  // The job's first owner has reported the failure already.
     job.result_bytes = 0;
+    if (job.in_workflow()) storage_.workflows().on_added(job);
     return add_finished(turn, job);
   }
   // A parent waits again, until the outcomes of its parts have followed it.
-  if (job.wait) job.wait.edit() = {job.wait->key, job.wait->parts, job.wait->mode, true};
+  if (job.wait) job.wait.edit() = job.wait->renewed();
+  if (finisher_.mark_if_stopped(turn, job)) {
+    const auto state = std::exchange(job.extended.edit().ends_as, {}).value_or(JobState::kStopped);
+    return finish_on_arrival(turn, job, state, why_ended(state, job.extended->stop_cause));
+  }
+  if (!storage_.workflows().facts().covering(job).empty()) storage_.workflows().on_accepted(job);
   if (!freed_key && !take_key(turn, job, held_at_home)) return;
   Lane& lane = queues_.admit(job.lane_name());
   const bool ahead = goes_ahead(job, lane, transfer);
@@ -194,7 +219,6 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
 void JobImporter::add_finished(Turn& turn, Job& job) {
   job.stamp = storage_.journal().segments().next_stamp(storage_.time(turn));
   storage_.caller_ids().added(job.id);
-  if (job.in_workflow()) storage_.workflows().on_added(job);
   storage_.journal().add(turn, job);
 }
 
@@ -217,16 +241,24 @@ bool JobImporter::take_key(Turn& turn, Job& job, bool held_at_home) {
   }
   const QueueSpec& queue = queues_.table()->of(job.topic, job.extras->queue);
   if (!queue.cluster) return true;
-  job.state = JobState::kDropped;
-  job.error = why_key_is_taken(holder->id);
+  storage_.workflows().on_duplicate(turn, job);
+  finish_on_arrival(turn, job, JobState::kDropped, why_key_is_taken(holder->id));
+  return false;
+}
+
+void JobImporter::finish_on_arrival(Turn& turn, Job& job, JobState state, std::string why) {
+  const QueueSpec& queue = queues_.table()->of(job.topic, job.extras->queue);
+  if (job.in_workflow()) storage_.workflows().on_added(job);
+  if (job.in_workflow() && job.deliveries == 0) job.extended.edit().unreached_start = job.due;
+  job.state = state;
+  job.error = std::move(why);
   job.finished = turn.wall;
   job.due.reset();
   if (queue.name != kDefaultQueue) job.extended.edit().ended_in = queue.name;
   if (job.wait) job.wait.edit().waits = false;
   if (job.in_workflow()) storage_.workflows().on_finished(turn, job);
   add_finished(turn, job);
-  finisher_.report(turn, job);
-  return false;
+  if (!job.extended->moved) finisher_.report(turn, job);
 }
 
 }  // namespace headrace::job

@@ -31,6 +31,7 @@ class JobImporter final {
   void settle_ids(Turn& turn, Screening& screening);
   JobId replacement_id(Turn& turn, const Job& job);
   void import_job(Turn& turn, Job job, const TransferBatch& transfer);
+  void finish_on_arrival(Turn& turn, Job& job, JobState state, std::string why);
   void add_finished(Turn& turn, Job& job);
   bool take_key(Turn& turn, Job& job, bool held_at_home);
 

@@ -230,10 +230,12 @@ void QueueStatistics::end_scrape_step(const Now& now, Scrape& scrape) {
 
 void QueueStatistics::explain(JobInfo& info, const Job& job) const {
   const Lane* lane = info.state == JobState::kQueued ? queues_.find(job.lane_name()) : nullptr;
-  if (lane != nullptr)
+  if (lane != nullptr && info.why.empty())
     info.why = waiting_.outgoing().contains(job.number) ? kIsSent : why_waits(*lane);
   if (const auto* rerouted = rerouted_.find(job.number)) info.why = why_rerouted(*rerouted);
   if (info.state == JobState::kActive) info.why = why_active(info);
+  for (const auto* entry : storage_.workflows().facts().covering(job))
+    info.stopping |= !is_terminal(job.state) && entry->fact.key.kind != FactKind::kAccepted;
   explain_parts(storage_.workflows(), info);
 }
 
@@ -242,7 +244,7 @@ void QueueStatistics::explain(std::vector<JobInfo>& jobs) const {
   for (JobInfo& job : jobs) {
     if (job.state == JobState::kActive) job.why = why_active(job);
     explain_parts(storage_.workflows(), job);
-    if (job.state != JobState::kQueued) continue;
+    if (job.state != JobState::kQueued || !job.why.empty()) continue;
     if (const auto* rerouted = rerouted_.find(job.number)) {
       job.why = why_rerouted(*rerouted);
       continue;
@@ -319,6 +321,7 @@ std::string QueueStatistics::why_behind(const Lane& lane) const {
     return "earlier jobs at node " + queue.elsewhere.node + " have not finished";
   if (lane.pausing > 0 || queue.running == 0) {
     const std::string why = "the job ahead waits for its next attempt";
+    if (queue.parents > 0) return why + ", or for its workflow";
     return why + (rerouted_.of(queue) != nullptr ? ", or for a worker that has not tried it" : "");
   }
   if (active_.leases().detached_count() == 0) return "the job ahead has not finished";

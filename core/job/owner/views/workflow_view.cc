@@ -51,7 +51,7 @@ void read_parts(Turn& turn, const WorkflowTable& table, const call::ReadParts& c
   if (!call.only_to_retry) {
     indexes = outcomes.list(call.from, limits::kPartsInPage + 1);
   } else if (parent->mode != PartsMode::kOnError) {
-    indexes = outcomes.list_unsuccessful(call.from, limits::kPartsInPage + 1);
+    indexes = outcomes.list_unsuccessful(call.from, limits::kPartsInPage + 1, call.with_retried);
   }
   turn.read([key = parent->key, total = parent->parts, indexes = std::move(indexes),
              done = std::move(done)](const Snapshot& snapshot) -> Continuation {

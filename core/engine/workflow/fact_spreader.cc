@@ -1,0 +1,215 @@
+#include "core/engine/workflow/fact_spreader.h"
+
+#include <algorithm>
+
+#include "core/store/meta.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::size_t kFactsAtOnce = call::ExchangeFacts::kMostFacts;
+constexpr Millis kShortestFactPause{5}, kLongestFactPause{500};
+constexpr Millis kFactKeptFor{5'000};  // So that its caller can ask for the confirmation.
+constexpr Millis kFactAdoptedAfter{15'000};
+
+}  // namespace
+
+call::ExchangeFacts::Reply FactSpreader::answer(const call::ExchangeFacts& call) {
+  call::ExchangeFacts::Reply reply;
+  for (const FactKey& key : call.obsolete) {
+    if (const auto* entry = facts_.find(key); entry != nullptr && entry->is_applied) erase(key);
+  }
+  for (const WorkflowFact& fact : call.facts) {
+    facts_.receive(turn_, fact);
+    const auto& entry = facts_.all().at(fact.key);
+    reply.progress.push_back(
+        {entry.is_applied, facts_.partners(fact.key.root, fact.since), entry.refused_kill});
+  }
+  if (!call.list_after) return reply;
+  for (auto at = facts_.all().upper_bound(*call.list_after);
+       at != facts_.all().end() && reply.listed.size() < kFactsAtOnce; ++at)
+    reply.listed.push_back(at->second.fact);
+  return reply;
+}
+
+void FactSpreader::on_member(const NodeId& member, bool asks) {
+  if (asks && std::ranges::count(owners_.list(), member) > 0)
+    recipients_[member].list_after = FactKey{};
+  if (!recipients_.empty() || !spreads_.empty()) advance_at_ = turn_.mono;
+}
+
+bool FactSpreader::awaits_lists() const {
+  return std::ranges::any_of(recipients_, [this](const auto& one) {
+    return one.second.list_after && !owners_.has_left(one.first);
+  });
+}
+
+void FactSpreader::after_telling(const NodeId& owner, std::function<void(bool)> then) {
+  take_new_facts();
+  Recipient& recipient = recipients_[owner];
+  if (!has_news(recipient)) return then(true);
+  recipient.waiter = std::move(then);
+  recipient.awaited = last_serial_;
+  advance_at_ = turn_.mono;
+}
+
+// An owner that has left, or that runs release 0.4, cannot say where it has sent jobs.
+void FactSpreader::find_unconfirmed(const FactKey& key, call::ConfirmStops::Reply& reply) const {
+  const auto* entry = facts_.find(key);
+  if (entry == nullptr) return;
+  const auto add = [](std::vector<NodeId>& owners, const NodeId& owner) {
+    if (std::ranges::count(owners, owner) == 0) owners.push_back(owner);
+  };
+  const NodeId& self = facts_.conditions.self;
+  const auto spread = spreads_.find(key);
+  if (!entry->is_applied || spread == spreads_.end()) add(reply.busy, self);
+  if (spread == spreads_.end()) return;
+  for (const auto* why : {&entry->refused_kill, &spread->second.refused_kill}) {
+    if (!why->empty()) reply.refused_kill = *why;
+  }
+  std::set<NodeId> needed = spread->second.partners;
+  for (const NodeId& owner : facts_.partners(key.root, entry->fact.since)) needed.insert(owner);
+  needed.insert(entry->fact.origin);
+  needed.erase(self);
+  const auto is_mute = [this](const NodeId& owner) {
+    return owners_.has_left(owner) || owners_.reach_for_facts(owner) == Reach::kTooOld;
+  };
+  if (entry->fact.everywhere || std::ranges::any_of(needed, is_mute)) {
+    for (const NodeId& owner : owners_.list()) needed.insert(owner);
+  }
+  const auto serial = spread->second.serial;
+  for (const NodeId& owner : needed) {
+    const auto at = recipients_.find(owner);
+    const bool has_confirmed = at != recipients_.end() && at->second.told >= serial &&
+                               !at->second.unapplied.contains(serial);
+    if (has_confirmed || owners_.has_left(owner) || owners_.reach_of(owner) == Reach::kTooOld)
+      continue;
+    const Reach reach = owners_.reach_for_facts(owner);
+    reply.has_old_owners |= reach == Reach::kTooOld;
+    if (reach != Reach::kTooOld) add(reach == Reach::kOnline ? reply.busy : reply.offline, owner);
+  }
+}
+
+bool FactSpreader::is_idle() const {
+  return facts_.to_spread().empty() && std::ranges::none_of(recipients_, [this](const auto& one) {
+           return has_news(one.second) && !one.second.has_failed &&
+                  owners_.reach_for_facts(one.first) == Reach::kOnline;
+         });
+}
+
+MonoTime FactSpreader::next_timer() const {
+  if (!facts_.to_spread().empty()) return turn_.mono;
+  return std::min(advance_at_, facts_.all().empty() ? kNever : review_at_);
+}
+
+void FactSpreader::end_turn() {
+  if (turn_.mono < next_timer()) return;
+  if (review_at_ <= turn_.mono) review();
+  take_new_facts();
+  advance_at_ = kNever;
+  for (const NodeId& owner : owners_.list()) recipients_.try_emplace(owner);
+  for (auto& [owner, recipient] : recipients_) {
+    if (!recipient.under_way) advance(owner, recipient);
+  }
+}
+
+void FactSpreader::take_new_facts() {
+  for (const FactKey& key : std::exchange(facts_.to_spread(), {})) {
+    if (!spreads_.try_emplace(key, Spread{last_serial_ + 1}).second) continue;
+    by_serial_[++last_serial_] = key;
+    advance_at_ = turn_.mono;
+  }
+}
+
+void FactSpreader::advance(const NodeId& owner, Recipient& recipient) {
+  const Reach reach = owners_.reach_for_facts(owner);
+  const bool is_told =
+      reach == Reach::kTooOld || !has_news(recipient) || recipient.told >= recipient.awaited;
+  if (recipient.waiter && (is_told || reach == Reach::kOffline))
+    std::exchange(recipient.waiter, {})(is_told);
+  if (reach == Reach::kTooOld) recipient.list_after.reset();
+  if (reach != Reach::kOnline) return recipient.obsolete.clear();
+  const bool is_urgent = has_news(recipient) || recipient.list_after || !recipient.obsolete.empty();
+  if (!is_urgent && recipient.unapplied.empty()) return;
+  if (turn_.mono < recipient.poll_at && (!is_urgent || recipient.has_failed))
+    return void(advance_at_ = std::min(advance_at_, recipient.poll_at));
+
+  call::ExchangeFacts call{.at = owner, .list_after = recipient.list_after};
+  std::vector<std::uint64_t> serials;
+  auto open = recipient.unapplied.upper_bound(recipient.polled);
+  for (; open != recipient.unapplied.end() && serials.size() < kFactsAtOnce / 2; ++open)
+    serials.push_back(*open);
+  recipient.polled = open != recipient.unapplied.end() ? serials.back() : 0;
+  for (auto at = by_serial_.upper_bound(recipient.told);
+       at != by_serial_.end() && serials.size() < kFactsAtOnce; ++at)
+    serials.push_back(at->first);
+  for (const auto serial : serials) call.facts.push_back(facts_.find(by_serial_.at(serial))->fact);
+  for (auto& keys = recipient.obsolete; !keys.empty() && call.obsolete.size() < kFactsAtOnce;
+       keys.pop_back())
+    call.obsolete.push_back(keys.back());
+
+  const auto replied = [this, &recipient, serials, after = call.list_after](const auto& reply) {
+    recipient.under_way = false;
+    recipient.has_failed = !reply;
+    if (reply) on_reply(recipient, serials, *reply);
+    if (reply && after && recipient.list_after == after) {
+      const bool is_last = reply->listed.size() < kFactsAtOnce;
+      recipient.list_after = is_last ? std::nullopt : std::optional(reply->listed.back().key);
+    }
+    recipient.pause = std::clamp(2 * recipient.pause, kShortestFactPause, kLongestFactPause);
+    recipient.poll_at = turn_.mono + recipient.pause;
+    advance_at_ = turn_.mono;
+  };
+  recipient.under_way = true;
+  // A power loss must not undo a fact that another owner has obeyed.
+  if (has_news(recipient)) meta::touch(turn_.batch(Level::kDisk));
+  turn_.when(has_news(recipient) ? turn_.after(Level::kDisk) : After{},
+             [this, call, replied](Turn&) { owners_.exchange_facts(call, replied); });
+}
+
+void FactSpreader::on_reply(Recipient& recipient, const std::vector<std::uint64_t>& serials,
+                            const call::ExchangeFacts::Reply& reply) {
+  for (const WorkflowFact& fact : reply.listed) facts_.receive(turn_, fact);
+  for (std::size_t i = 0; i < serials.size(); ++i) {
+    const FactProgress& progress = reply.progress[i];
+    if (progress.is_applied || serials[i] > recipient.told) recipient.pause = {};
+    recipient.told = std::max(recipient.told, serials[i]);
+    const auto key = by_serial_.find(serials[i]);
+    if (key == by_serial_.end()) continue;
+    facts_.unshared().erase(key->second);
+    Spread& spread = spreads_.at(key->second);
+    spread.partners.insert(progress.partners.begin(), progress.partners.end());
+    if (!progress.refused_kill.empty()) spread.refused_kill = progress.refused_kill;
+    progress.is_applied ? void(recipient.unapplied.erase(serials[i]))
+                        : void(recipient.unapplied.insert(serials[i]));
+  }
+}
+
+// Successive calls walk through all facts.
+void FactSpreader::review() {
+  review_at_ = turn_.mono + kLongestFactPause;
+  auto at = facts_.all().upper_bound(reviewed_);
+  for (std::size_t i = 0; i < kFactsAtOnce && at != facts_.all().end(); ++i) {
+    reviewed_ = at->first;
+    const auto age = turn_.mono - at++->second.stored_at;
+    if (age < kFactKeptFor) continue;
+    if (age >= kFactAdoptedAfter) facts_.spread(reviewed_);
+    call::ConfirmStops::Reply open;
+    find_unconfirmed(reviewed_, open);
+    if (!open.busy.empty() || !open.offline.empty() || open.has_old_owners) continue;
+    for (auto& [owner, recipient] : recipients_) recipient.obsolete.push_back(reviewed_);
+    erase(reviewed_);
+    review_at_ = turn_.mono + kShortestFactPause;
+  }
+  if (at == facts_.all().end()) reviewed_ = {};
+}
+
+void FactSpreader::erase(const FactKey& key) {
+  facts_.erase(key);
+  const auto spread = spreads_.extract(key);
+  if (!spread) return;
+  by_serial_.erase(spread.mapped().serial);
+  for (auto& [owner, recipient] : recipients_) recipient.unapplied.erase(spread.mapped().serial);
+}
+
+}  // namespace headrace

@@ -1,0 +1,198 @@
+#include "core/engine/workflow/whole_workflow_service.h"
+
+#include "core/router/authorize.h"
+#include "core/store/meta.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kLongestPatience{20'000};  // Less than a forwarding node waits.
+constexpr std::size_t kCountedStates = static_cast<std::size_t>(kLastJobState) + 1;
+
+}  // namespace
+
+MonoTime WholeWorkflowService::next_timer() const {
+  MonoTime next = kNever;
+  for (const Confirmation& one : confirmations_) next = std::min(next, one.until);
+  for (const Retry& one : retries_) {
+    if (one.unanswered == 0) next = std::min(next, one.resume_at);
+  }
+  return next;
+}
+
+// --- Stops.
+
+void WholeWorkflowService::serve(Ticket ticket, call::ConfirmStops& call) {
+  Confirmation& confirmation = confirmations_.emplace_back(
+      Confirmation{ticket, turn_.mono + std::min(call.patience, kLongestPatience)});
+  confirmation.reply.has_old_owners = !facts().conditions.stores_facts;
+  for (const JobId& root : call.roots) {
+    if (call.by_tag)
+      facts().request_stop(turn_,
+                           {{root, FactKind::kStopped}, node_.config.id, 0, true, call.kill_after});
+    if (const auto* stop = facts().newest_stop(root))
+      facts().release(confirmation.stops.emplace_back(stop->fact.key));
+  }
+}
+
+void WholeWorkflowService::answer_confirmations() {
+  confirmations_.remove_if([this](Confirmation& one) { return answer(one); });
+}
+
+// Each stop is examined until no online owner is busy with it, so a turn costs little.
+bool WholeWorkflowService::answer(Confirmation& confirmation) {
+  for (auto& stops = confirmation.stops; !stops.empty(); stops.pop_back()) {
+    auto reply = confirmation.reply;
+    workflows_.spreader().find_unconfirmed(stops.back(), reply);
+    if (!reply.busy.empty() && turn_.mono < confirmation.until) return false;
+    confirmation.reply = std::move(reply);
+  }
+  meta::touch(turn_.batch(Level::kDisk));
+  router_.close_call(confirmation.ticket, call::to_bytes(confirmation.reply),
+                     turn_.after(Level::kDisk));
+  return true;
+}
+
+// --- Retries. A retry goes on when its caller has gone.
+
+void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
+  if (call.numbers.empty()) return router_.close_call(ticket, ChangedJobs{});
+  pending_calls_.set_deadline(ticket, kNever);
+  const auto all = std::make_shared<ChangedJobs>();
+  const auto add = [this, ticket, all, total = call.numbers.size()](const ChangedJobs& one,
+                                                                    const After&) {
+    if (all->refused == 0) all->why = one.why;
+    all->count += one.count;
+    all->refused += one.refused;
+    all->ids.insert(all->ids.end(), one.ids.begin(), one.ids.end());
+    if (all->count + all->refused < total) return;
+    meta::touch(turn_.batch(Level::kDisk));
+    router_.close_call(ticket, std::move(*all), turn_.after(Level::kDisk));
+  };
+  const auto is_new = [this](const NodeId& owner) {
+    return owner == node_.config.id ||
+           !is_known_to_lack(node_.level_of(owner), Feature::kStoredStops);
+  };
+  const MonoTime until = turn_.mono + std::min(call.patience, kLongestPatience);
+  const job::AddedBy by = adder_of(pending_calls_.at(ticket).caller);
+  for (const auto number : call.numbers) {
+    const auto done = [this, number, by, add](const Result<std::uint64_t>& run) {
+      if (!run) return add({.refused = 1, .why = run.error()}, {});
+      parts_.owner->changer().retry(turn_, {{}, {number}, *run}, by, add);
+    };
+    retries_.push_back({{node_.config.id, number, until, is_new}, done, 0, turn_.mono});
+  }
+}
+
+void WholeWorkflowService::serve(Ticket ticket, call::RetryStep& call) {
+  pending_calls_.set_deadline(ticket, kNever);
+  parts_.owner->changer().retry(turn_, call, adder_of(pending_calls_.at(ticket).caller),
+                                [this, ticket](ChangedJobs changed, const After& after) {
+                                  router_.close_call(ticket, std::move(changed), after);
+                                });
+}
+
+void WholeWorkflowService::resume_retries() {
+  retries_.remove_if([this](Retry& one) { return resume(one); });
+}
+
+// Returns true when the retry is over.
+bool WholeWorkflowService::resume(Retry& retry) {
+  if (retry.unanswered > 0 || turn_.mono < retry.resume_at) return false;
+  auto requests = retry.steps.next(turn_.mono);
+  if (const auto& result = retry.steps.result()) {
+    retry.done(*result);
+    return true;
+  }
+  retry.unanswered = requests.size();
+  retry.resume_at = turn_.mono + (requests.empty() ? call::WorkflowRetry::kPause : Millis{});
+  for (auto& request : requests) {
+    const auto use = [&retry, pass_on = std::move(request.use)](const Result<Answer>& answer) {
+      --retry.unanswered;
+      pass_on(answer);
+    };
+    router_.ask_own(std::move(request.call), use, [use](const Error& why) { use(fail(why)); });
+  }
+  return false;
+}
+
+// --- Counts.
+
+struct WholeWorkflowService::Count {
+  Ticket ticket{};
+  call::CountWorkflow::Selection jobs{};
+  call::CountWorkflow::Reply sum{std::vector<std::uint64_t>(kCountedStates)};
+  std::set<NodeId> asked{};
+  std::size_t unanswered = 1;
+};
+
+void WholeWorkflowService::serve(Ticket ticket, call::CountWorkflow& call) {
+  if (call.jobs) return count_here(ticket, *call.jobs);
+  const auto use = [this, ticket](Turn&, const Result<job::JobPtr>& found) {
+    const auto* open = pending_calls_.find(ticket);
+    if (open == nullptr) return;
+    if (!found) return router_.close_call(ticket, fail(found.error()));
+    const job::Job& job = **found;
+    const auto info = job::to_listed(job, parts_.owner->viewpoint(turn_), JobQuery::Detail::kBrief);
+    if (auto allowed = authorize_job(open->caller, info); !allowed)
+      return router_.close_call(ticket, fail(allowed.error()));
+    const WorkflowFact about = facts().fact_about(job, FactKind::kNone);
+    auto owners = about.everywhere ? owners_.list() : std::vector<NodeId>{};
+    owners.push_back(node_.config.id);
+    count_at(std::make_shared<Count>(
+                 Count{ticket, {about.key.root, job.add(), info.tenant, about.since}}),
+             owners);
+  };
+  parts_.owner->fetcher().fetch(turn_, call.number, use);
+}
+
+// Takes one answer into account, which has named `owners`.
+void WholeWorkflowService::count_at(const std::shared_ptr<Count>& count,
+                                    const std::vector<NodeId>& owners) {
+  for (const NodeId& owner : owners) {
+    if (!count->asked.insert(owner).second) continue;
+    const auto failed = [this, count, owner](const Error&) {
+      if (!owners_.has_left(owner)) {
+        count->sum.owners.push_back(owner);
+        count->sum.names.push_back(parts_.job_transfer->where().name_of(owner));
+      }
+      count_at(count, owners_.list());
+    };
+    const auto counted = [this, count, failed](const Answer& answer) {
+      call::CountWorkflow::Reply reply;
+      if (!call::from_bytes(std::get<Bytes>(answer), reply)) return failed({});
+      for (std::size_t i = 0; i < reply.counts.size(); ++i) count->sum.counts[i] += reply.counts[i];
+      count_at(count, reply.owners);
+    };
+    ++count->unanswered;
+    if (owner == node_.config.id || owners_.reach_of(owner) == OtherOwners::Reach::kOnline) {
+      router_.ask_own(call::CountWorkflow{owner, 0, count->jobs}, counted, failed);
+    } else {
+      turn_.when({}, [failed](Turn&) { failed({}); });
+    }
+  }
+  if (--count->unanswered == 0) router_.close_call(count->ticket, call::to_bytes(count->sum));
+}
+
+void WholeWorkflowService::count_here(Ticket ticket, const call::CountWorkflow::Selection& jobs) {
+  const auto counts = std::make_shared<std::vector<std::uint64_t>>(kCountedStates);
+  const auto visit = [counts, jobs](const job::Job& job, JobState state) {
+    const bool is_same_add = job.add().is_zero() || jobs.add.is_zero()
+                                 ? job.adder.names->tenant == jobs.tenant
+                                 : job.add() == jobs.add;
+    if (job.in_workflow() && is_same_add) ++counts->at(static_cast<std::size_t>(state));
+  };
+  const auto done = [this, ticket, counts, jobs](Turn& later, const Result<FoundJobs>& found) {
+    if (!found) return router_.close_call(ticket, fail(found.error()));
+    const call::CountWorkflow::Reply reply{*counts, facts().partners(jobs.root, jobs.since)};
+    router_.close_call(ticket, call::to_bytes(reply), later.visible());
+  };
+  parts_.owner->queries().find(
+      turn_, {.filter = *job::Filter::make({.tag = workflow_tag(jobs.root), .retried = false},
+                                           {JobQuery::Detail::kCount}),
+              .wanted = [this, ticket] { return pending_calls_.find(ticket) != nullptr; },
+              .done = done,
+              .visit = visit});
+}
+
+}  // namespace headrace

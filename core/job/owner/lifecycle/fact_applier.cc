@@ -1,0 +1,146 @@
+#include "core/job/owner/lifecycle/fact_applier.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr std::size_t kAppliedAtOnce = 2'048;  // Facts in a pass, or jobs in a step.
+constexpr Millis kReviewFactsEvery{50};
+constexpr Millis kApplyAgainAfter{1'000};
+
+}  // namespace
+
+MonoTime FactApplier::next_timer(const Now& now) const {
+  if (open_reads_ > 0) return kNever;
+  if (!pass_.empty() || !facts_.to_apply().empty()) return now.mono;
+  MonoTime next = facts_.next_release();
+  if (!blocked_.empty() || !table_.unaccepted_roots().empty()) next = std::min(next, review_at_);
+  if (const auto& deadlines = table_.deadlines(); !deadlines.empty()) {
+    next = std::min(next, wake_time(now.mono, now.wall.time_since_epoch(),
+                                    deadlines.begin()->first.time_since_epoch()));
+  }
+  return std::max(next, now.mono);
+}
+
+void FactApplier::end_turn(Turn& turn) {
+  if (turn.mono < next_timer(turn)) return;
+  if (segments_.empty()) end_pass();
+  facts_.release_overdue(turn);
+  if (review_at_ <= turn.mono) review(turn);
+  auto& deadlines = table_.deadlines();
+  while (open_reads_ < kAppliedAtOnce && !deadlines.empty() &&
+         deadlines.begin()->first <= turn.wall)
+    fetch(turn, deadlines.extract(deadlines.begin()).value().second);
+  if (pass_.empty()) begin_pass();
+  segments_.empty() ? end_pass() : read_segments(turn);
+}
+
+void FactApplier::begin_pass() {
+  const auto& index = storage_.journal().segments().tags().by_tag();
+  for (auto& waiting = facts_.to_apply(); !waiting.empty() && pass_.size() < kAppliedAtOnce;) {
+    const FactKey& key = *pass_.insert(waiting.extract(waiting.begin())).position;
+    const auto tag = TagIndex::tag_of(key.kind == FactKind::kPartFailed ? key.scope : key.root);
+    for (auto at = index.lower_bound({tag, 0}); at != index.end() && at->first == tag; ++at) {
+      if (storage_.journal().segments().has_unfinished(at->second)) segments_.insert(at->second);
+    }
+  }
+}
+
+void FactApplier::read_segments(Turn& turn) {
+  std::vector<std::uint64_t> segments;
+  while (!segments_.empty() && segments.size() < kAppliedAtOnce / kSegmentJobs)
+    segments.push_back(segments_.extract(segments_.begin()).value());
+  ++open_reads_;
+  turn.read([this, segments](const Snapshot& snapshot) -> Continuation {
+    JobReader reader(snapshot);
+    std::vector<std::uint64_t> numbers;
+    bool good = true;
+    for (const auto segment : segments) {
+      reader.segment(segment).each([&](const Standing& job, BytesView) {
+        if (job.in_workflow() && !is_terminal(job.state)) numbers.push_back(job.number);
+      });
+      good &= reader.status().has_value();
+    }
+    return [this, numbers, good](Turn& later) {
+      --open_reads_;
+      for (const auto number : numbers) fetch(later, number);
+      if (good) return;
+      later.found_damage();
+      for (const FactKey& key : pass_) blocked_[key] = 0;
+      review_at_ = later.mono + kApplyAgainAfter;
+    };
+  });
+}
+
+void FactApplier::end_pass() {
+  for (const FactKey& key : std::exchange(pass_, {})) {
+    if (auto* entry = facts_.find(key))
+      entry->is_applied = !blocked_.contains(key) && !facts_.to_apply().contains(key);
+  }
+}
+
+// Many roots can wait during a partition, so the pause grows with their number.
+void FactApplier::review(Turn& turn) {
+  const auto& roots = table_.unaccepted_roots();
+  review_at_ = turn.mono + kReviewFactsEvery + Millis{(roots.size() + blocked_.size()) / 200};
+  std::erase_if(blocked_, [this](const auto& one) {
+    if (waiting_.outgoing().contains(one.second)) return false;
+    if (auto* entry = facts_.find(one.first)) facts_.apply_again(*entry);
+    return true;
+  });
+  for (auto at = roots.begin(); at != roots.end() && open_reads_ < kAppliedAtOnce; ++at) {
+    if (is_at_home(*at)) fetch(turn, *at);
+  }
+}
+
+bool FactApplier::is_at_home(std::uint64_t root) const {
+  return table_.unaccepted_roots().contains(root) && !waiting_.outgoing().contains(root) &&
+         queues_.settled() && !queues_.is_held() && facts_.conditions.stores_facts &&
+         queues_.lane(table_.find_parent(root)->lane).queue->halted.empty();
+}
+
+void FactApplier::fetch(Turn& turn, std::uint64_t number) {
+  ++open_reads_;
+  fetcher_.fetch(turn, number, [this, number](Turn& later, const Result<JobPtr>& job) {
+    --open_reads_;
+    if (job) return is_terminal((*job)->state) ? void() : apply(later, *job);
+    if (job.error().code == Code::kNotFound) return;
+    waiting_.cache().tell(later, job.error());
+    for (const FactKey& key : pass_) blocked_[key] = 0;
+    table_.deadlines().emplace(later.wall + kApplyAgainAfter, number);
+    review_at_ = later.mono + kApplyAgainAfter;
+  });
+}
+
+void FactApplier::apply(Turn& turn, const JobPtr& job) {
+  const FactKind cause = facts_.cause_of_stop(turn, *job);
+  if (cause == FactKind::kNone && is_at_home(job->number)) {
+    if (finisher_.drop_if_key_lost(turn, job)) return;
+    facts_.declare(turn, facts_.fact_about(*job, FactKind::kAccepted));
+  }
+  const auto covering = facts_.covering(*job);
+  const bool is_frozen = waiting_.outgoing().contains(job->number);
+  // The clock may have been set back since the timer fired.
+  if (const auto& deadline = job->link->deadline; deadline && (is_frozen || turn.wall < *deadline))
+    table_.deadlines().emplace(turn.wall < *deadline ? *deadline : turn.wall + kApplyAgainAfter,
+                               job->number);
+  FactTable::Entry* kill = nullptr;
+  for (FactTable::Entry* entry : covering) {
+    const auto& after = entry->fact.kill_after;
+    if (is_frozen) blocked_[entry->fact.key] = job->number;
+    if (after && !entry->is_applied && (kill == nullptr || after <= kill->fact.kill_after))
+      kill = entry;
+  }
+  if (is_frozen) return;
+  if (cause != FactKind::kNone) {
+    const auto killed =
+        changer_.obey_stop(turn, job, kill != nullptr ? kill->fact.kill_after : std::nullopt);
+    if (!killed && kill != nullptr) kill->refused_kill = killed.error().message;
+  } else if (!covering.empty()) {
+    table_.on_accepted(*job);
+    storage_.write(turn, *job);
+    fetcher_.on_amended(job);
+    waiting_.on_accepted(turn, job->number);
+  }
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,95 @@
+#include "core/job/owner/lifecycle/job_retrier.h"
+
+#include "core/job_store/add_again.h"
+
+namespace headrace::job {
+
+// The copy of an unsuccessful job takes that job's place. An error handler runs only once.
+WorkflowStep JobRetrier::step_of_copy(const Now& now, const Job& job) {
+  WorkflowStep step{*job.link};
+  WorkflowLink& link = step.link;
+  link.root = job.root();
+  link.add = job.add();
+  link.error_key = {};
+  ++link.copy;
+  if (link.deadline <= now.wall) link.deadline.reset();
+  if (job.wait) step.wait = job.wait->renewed();
+
+  // A part that has nothing to do with a stop stays in the run of its workflow.
+  const FactKind cause = job.extended->stop_cause;
+  link.run = storage_.workflows().facts().uncovered_run(job);
+  if (link.key.is_zero() || cause == FactKind::kStopped) {
+    const WallTime began = std::max(now.wall, job.finished.value_or(now.wall));
+    link.run = std::max(link.run, run_at(began)) + 1;
+  } else if (cause != FactKind::kNone || link.stops_siblings()) {
+    link.run = std::max(link.run, job.run() + 1);
+  }
+  return step;
+}
+
+Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
+  const auto refuse = [&](const std::string& why) {
+    return fail(Code::kInvalid, "cannot retry job " + job.id.hex() + ": " + why);
+  };
+  if (!is_terminal(job.state)) return refuse("it has not finished; wait for it, or stop it first");
+  const bool succeeded = job.state == JobState::kSucceeded;
+  if (succeeded && job.wait)
+    return refuse(
+        "the outcomes of its parts were deleted when it succeeded; add the workflow again");
+  if (job.wait && job.extended->stop_cause == FactKind::kDuplicate)
+    return refuse("it was a duplicate, so its parts were deleted; add the workflow again");
+  if (job.payload.size() < job.payload_bytes)
+    return refuse(
+        "its payload was deleted when the job finished; add a new job with the same payload");
+  const auto* holder =
+      storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
+  if (holder != nullptr && holder->id != job.id)
+    return refuse("job " + holder->id.hex() + " now holds its unique key");
+  NewJob copy = to_add_again(job);
+  copy.not_before = job.extended->unreached_start;
+  JobExtras& extras = copy.extras.edit();
+  extras.retry_of = job.id;
+  extras.expires = extras.deadline = std::nullopt;
+  extras.deadline_in = {};
+  // The old job still holds a key with a window, so the retry would count as its duplicate.
+  if (std::exchange(extras.unique_for, {}) != Millis{}) extras.unique.clear();
+  if (queues_.table()->find(extras.queue) == nullptr) extras.queue.clear();
+  if (job.in_workflow() && !succeeded) copy.step.edit() = step_of_copy(now, job);
+  return check_new(copy).map([&] { return std::move(copy); });
+}
+
+Result<std::uint64_t> JobRetrier::check(const Now& now, const Job& job, std::uint64_t room) {
+  if (job.extended->retried_as) return 0;
+  auto copy = copy_of(now, job);
+  if (!copy) return fail(copy.error());
+  WorkflowTable& table = storage_.workflows();
+  const auto* parent = table.find_parent(job.number);
+  const bool was_stopped = job.extended->stop_cause != FactKind::kNone ||
+                           table.facts().cause_of_stop(now, job) != FactKind::kNone;
+  // The outcomes of a parent that has failed may still be following the parent to this owner.
+  const auto needed = was_stopped ? job.wait->parts : job.wait->succeeded + job.wait->unsuccessful;
+  if (parent != nullptr && table.find(parent->key)->outcomes.size() < needed)
+    return fail(Code::kTimeout, "parts of job " + job.id.hex() + " are being stopped");
+  return admission_.check_copies(*copy, room).map([&] { return copy->step->link.run; });
+}
+
+Result<void> JobRetrier::retry(Turn& turn, const JobPtr& job, const AddedBy& by,
+                               std::uint64_t run) {
+  if (job->extended->retried_as) return {};
+  auto copy = copy_of(turn, *job);
+  if (!copy) return fail(copy.error());
+  if (run != 0 && copy->step) copy->step.edit().link.run = run;
+  const AdderNames& origin = job->adder.names ? *job->adder.names : *by.names;
+  const auto added = admission_.admit(
+      turn,
+      {{std::move(*copy)}, by.with(origin.credential, origin.tenant), run != 0 ? job->number : 0});
+  if (!added) return fail(added.error());
+  job->stored() ? storage_.journal().segments().retried(*job) : storage_.memory_jobs().handle(*job);
+  job->extended.edit().retried_as = added->ids.front();
+  if (job->in_workflow()) storage_.workflows().on_retried(turn, *job, added->ids.front());
+  storage_.write(turn, *job);
+  fetcher_.on_changed(job);
+  return {};
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,27 @@
+// JobRetrier: checks whether a finished job can be retried, and adds the job's copy.
+#pragma once
+
+#include "core/job/owner/lifecycle/job_admission.h"
+
+namespace headrace::job {
+
+class JobRetrier final {
+ public:
+  JobRetrier(JobStorage& storage, Queues& queues, JobFetcher& fetcher, JobAdmission& admission)
+      : storage_(storage), queues_(queues), fetcher_(fetcher), admission_(admission) {}
+
+  // Returns the earliest run for the copy. `room` and `run` are as in call::RetryStep.
+  Result<std::uint64_t> check(const Now& now, const Job& job, std::uint64_t room);
+  Result<void> retry(Turn& turn, const JobPtr& job, const AddedBy& by, std::uint64_t run = 0);
+
+ private:
+  Result<NewJob> copy_of(const Now& now, const Job& job);
+  WorkflowStep step_of_copy(const Now& now, const Job& job);
+
+  JobStorage& storage_;
+  Queues& queues_;
+  JobFetcher& fetcher_;
+  JobAdmission& admission_;
+};
+
+}  // namespace headrace::job
