@@ -10,7 +10,7 @@ function(headrace_network_checks script)
   endforeach()
 endfunction()
 
-headrace_network_checks(netns.py partition one_way loss delay slow interface killed seed stopped_5_s stopped_60_s)
+headrace_network_checks(netns.py partition one_way loss delay slow interface killed seed stopped_4_s stopped_60_s)
 
 # Secure clusters.
 headrace_network_checks(joining.py pairing outsiders plain_listeners)

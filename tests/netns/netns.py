@@ -226,9 +226,10 @@ def seed(cluster):
     cluster.jobs_end_well()
 
 
-def stopped_5_s(cluster):
+def stopped_4_s(cluster):
+    """A silent node can be dead after 5 s: a probe takes 1 s, and the shortest suspicion 4 s."""
     cluster.daemons[3].pause()
-    stand(5)
+    stand(4)
     cluster.daemons[3].resume()
     say(f"all alive after {cluster.converge(set(), 15):.1f} s")
     say(f"suspicions: {cluster.check_no_flaps(cluster.network.nodes)}")
@@ -248,7 +249,7 @@ def stopped_60_s(cluster):
 
 
 CHECKS = {check.__name__: with_cluster(check)
-          for check in (partition, one_way, loss, interface, killed, seed, stopped_5_s,
+          for check in (partition, one_way, loss, interface, killed, seed, stopped_4_s,
                         stopped_60_s)}
 CHECKS["delay"] = with_cluster(delay, delay_ms=100)
 CHECKS["slow"] = with_cluster(slow, size=12_000)  # ten a second fill the link
