@@ -78,17 +78,21 @@ TEST_CASE_METHOD(ClientAdds, "a client's refused add must have no row and no run
   CHECK(breaks(Check::kAnswers));
 }
 
-TEST_CASE_METHOD(ClientAdds, "the adds of one key keep their order even if owners refuse adds") {
+TEST_CASE_METHOD(ClientAdds, "a full disk excuses the order only of open adds with different keys") {
   const bool owners_refuse = GENERATE(false, true), same_key = GENERATE(false, true);
-  ClientLedger order(ledger, owners_refuse);
+  ledger.set_room(1, false);
+  ledger.set_room(0, false);
+  if (!owners_refuse) ledger.set_room(0, true);
   const Tag first = ask(), second = ask();
+  if (owners_refuse) ledger.set_room(0, true);
   if (!same_key) ledger.job(second).plan.key = "other";
   for (const Tag tag : {second, first}) {
     store(0, tag, id_of(tag));
     ledger.added(tag, id_of(tag), Level::kDisk, true);
-    order.acknowledged(0, tag, id_of(tag));
+    checks.acknowledged(0, tag, id_of(tag));
   }
   CHECK(ledger.broken(Check::kClientOrder).empty() == (owners_refuse && !same_key));
+  CHECK(ledger.exemptions().contains("lost refusal") == (owners_refuse && !same_key));
 }
 
 TEST_CASE_METHOD(ClientAdds, "a second job of a client's add is found under another ID") {

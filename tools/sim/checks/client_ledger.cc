@@ -31,12 +31,15 @@ void ClientLedger::acknowledged(unsigned client, Tag tag, const JobId& id) {
 // An owner numbers its jobs in the order in which it stores them, and runs a key's jobs by number.
 void ClientLedger::check_order(unsigned client, MachineNumber owner, Tag tag,
                                std::uint64_t number) {
+  ledger_.job(tag).met_full_disk = ledger_.was_full_since_add(owner, tag);
   auto& earlier = numbers_[{client, owner}];
   const std::string& key = ledger_.job(tag).plan.key;
   for (const auto& [other_tag, other_number] : earlier) {
-    if (owners_refuse_ && (key.empty() || key != ledger_.job(other_tag).plan.key)) continue;
     ++pairs_compared_;
     if ((other_tag < tag) == (other_number < number)) continue;
+    const bool same_key = !key.empty() && key == ledger_.job(other_tag).plan.key;
+    const bool may_be_refused = ledger_.job(std::min(tag, other_tag)).met_full_disk;
+    if (ledger_.excuses(Exemption::kLostRefusal, may_be_refused && !same_key)) continue;
     ledger_.broken(Check::kClientOrder, client_job(std::max(tag, other_tag)) +
                                             " is stored before the earlier job " +
                                             std::to_string(std::min(tag, other_tag)));

@@ -7,8 +7,7 @@
 //   job for each add, under whichever ID and whatever the answer was. See exemptions.h.
 // - kClientOrder: an owner stores the acknowledged adds of one client in the order of the calls.
 //   There is no order between two owners. A job that has already moved on to a second owner when
-//   the client hears of it is left out. The promise is for jobs with the same key. If owners
-//   refuse no add, all jobs are compared.
+//   the client hears of it is left out. Only a refused add may follow a later add of another key.
 // - kAnswers: an add that the Ledger has as refused has no row and no run.
 //
 // The Ledger tracks these jobs too. Its kOrder compares the runs of the same jobs as kClientOrder,
@@ -25,8 +24,7 @@ namespace headrace::sim {
 
 class ClientLedger final {
  public:
-  explicit ClientLedger(Ledger& ledger, bool owners_refuse = false)
-      : ledger_(ledger), owners_refuse_(owners_refuse) {}
+  explicit ClientLedger(Ledger& ledger) : ledger_(ledger) {}
 
   // The tags of a client's jobs must ascend in the order of its calls.
   void asked(Tag tag) { tags_.push_back(tag); }
@@ -49,7 +47,6 @@ class ClientLedger final {
   void check_order(unsigned client, MachineNumber owner, Tag tag, std::uint64_t number);
 
   Ledger& ledger_;
-  const bool owners_refuse_;
   std::vector<Tag> tags_;
   std::map<JobId, Tag> tag_of_id_;
   // For each client and owner, the number that the owner has given to each job.

@@ -18,6 +18,7 @@ enum class Exemption : std::uint8_t {
   kEarlyStart,
   kForcedMove,
   kOrderAbandoned,
+  kLostRefusal,
   kRepeatElsewhere,
   kSilentSuccessor,
   kRetiredOwner,
@@ -44,6 +45,9 @@ inline constexpr auto kExemptions = std::to_array<ExemptionText>({
      "move."},
     {"order abandoned",
      "Whenever a node stops waiting early, the log has the warning `job.order_abandoned`."},
+    {"lost refusal",
+     "If a refusal is lost with the connection or with a restart of the owner, the repeat can be "
+     "stored after later adds"},
     {"repeat at another owner", "A repeat at another owner can create a second job."},
     {"silent successor",
      "If that owner is silent for 20 s, the add is accepted with the warning "

@@ -90,6 +90,7 @@ class Ledger final {
     Level added_level = Level::kMemory;
     bool may_be_lost = false;  // by the level that was asked for
     std::set<MachineNumber> sent_to{};  // The nodes to which a client has sent this add.
+    bool met_full_disk = false;         // The disk of its owner was full during the client's add.
     bool disturbed = false;    // was in the hands of somebody who ended or was out of touch
     unsigned runs = 0;
     unsigned lone_crashes = 0;
@@ -154,6 +155,8 @@ class Ledger final {
   // A forced move is open until all owners know of it.
   void force_begins() { ++open_forces_; }
   void force_ends();
+  void set_room(MachineNumber at, bool room) { full_until_[at] = room ? ++moments_ : UINT64_MAX; }
+  bool was_full_since_add(MachineNumber at, Tag tag) { return job(tag).asked_as < full_until_[at]; }
   void order_abandoned(MachineNumber machine) { order_abandoned_as_[machine] = ++moments_; }
   void successor_given_up(MachineNumber machine) { successor_given_up_as_[machine] = ++moments_; }
   // Call this function before each attempt to dissolve the set, whose node is machine 0.
@@ -219,7 +222,7 @@ class Ledger final {
   std::uint64_t moments_ = 0;
   unsigned open_forces_ = 0;
   std::uint64_t forces_ended_as_ = 0;
-  std::map<MachineNumber, std::uint64_t> order_abandoned_as_, successor_given_up_as_;
+  std::map<MachineNumber, std::uint64_t> order_abandoned_as_, successor_given_up_as_, full_until_;
   std::vector<Tracked> jobs_;  // by tag
   std::vector<const Shadow*> shadows_;
   std::vector<NodeId> ids_;

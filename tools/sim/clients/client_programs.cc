@@ -45,7 +45,7 @@ ClientPrograms::ClientPrograms(const Surroundings& world, const Scenario& scenar
       scenario_(scenario),
       machines_(machines),
       plan_job_(std::move(plan_job)),
-      ledger_(world.ledger, scenario.full_disks > 0) {
+      ledger_(world.ledger) {
   for (unsigned number = 1; number <= scenario.clients; ++number) {
     const auto site = static_cast<MachineNumber>(
         world.random.between(scenario.first_program(), scenario.nodes - 1));

@@ -18,6 +18,7 @@ void Machine::rows_handled(Nanos took, const std::string& name, std::uint64_t co
 void Machine::set_room(bool room) {
   world_.trace.line(world_.events.now(), named() + (room ? " has room" : " has a full disk"));
   store_->set_room(room);
+  world_.ledger.set_room(plan_.number, room);
   if (up()) input([room](Peer& peer, const Now&) { peer.set_room(room); });
 }
 
