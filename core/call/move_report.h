@@ -19,11 +19,13 @@ struct MoveReport {
   std::string awaited{};  // What the move is busy with, or why it is stalled.
   // What stays on this disk for now, each with the reason or a remedy.
   std::vector<std::string> stays{};
-  std::string named_owner{};  // The store's option `owner`, if that is a name or an ID.
+  std::string named_owner{};   // The store's option `owner`, if that is a name or an ID.
+  std::uint64_t id_pages = 0;  // Grows while the IDs of a long history move.
 
   void fields(auto& f) {
     f.id(to).number(moving).text(awaited, limits::kErrorBytes);
     f.texts(stays, kMostLines, limits::kErrorBytes).text(named_owner, limits::kNameBytes);
+    f.later(id_pages, std::uint64_t{0});
   }
 };
 

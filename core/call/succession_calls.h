@@ -39,8 +39,10 @@ struct FindAdds {
   };
   struct Found {
     std::vector<Match> matches{};  // One for each question.
+    // Only for a call without jobs: a job that may have come with a hand-over holds a unique key.
+    bool has_inherited_keys = false;
 
-    void fields(auto& f) { f.list(matches, kMostJobs); }
+    void fields(auto& f) { f.list(matches, kMostJobs).later(has_inherited_keys, false); }
   };
   NodeId at{};
   std::vector<Question> jobs{};

@@ -287,28 +287,28 @@ std::function<wire::JobDone()> JobService::hold(const NodeId& from, const wire::
 void JobService::inquire_outputs(const NodeId& from, const wire::JobDone& done) {
   if (in_lookup_.contains({from, done.job_number})) return;
   const IdentityPtr worker = router_.node_identities().find(from);
+  Result<std::vector<JobId>> ids;
+  if (is_limited(worker))
+    ids = authorize_outputs(*worker, outputs_of(done), router_.cluster_facts());
+  if (!ids) return refuse_outputs(from, done, ids.error());
   job::InquiryPtr inquiry;
   if (AddInquiries& inquiries = parts_.job_transfer->inquiries(); inquiries.is_active()) {
     if (const auto items = read_items(outputs_of(done), limits::kOutputJobs))
       inquiry = inquiries.inquire(items->jobs, false);
   }
-  if (!inquiry) return check_outputs(from, worker, done, inquiry);
+  if (!inquiry) return check_outputs(from, std::move(*ids), done, inquiry);
   const auto release = hold(from, done);
   if (!release) return;
-  inquiry->on_answered = [this, from, worker, release, answers = std::weak_ptr(inquiry)](Turn&) {
-    check_outputs(from, worker, release(), answers.lock());
+  inquiry->on_answered = [this, from, ids, release, answers = std::weak_ptr(inquiry)](Turn&) {
+    check_outputs(from, *ids, release(), answers.lock());
   };
 }
 
 // The owner adds a handler's jobs without lookups, so a limited worker's new job could take over the
 // ID of a stored job.
-void JobService::check_outputs(const NodeId& from, const IdentityPtr& worker,
+void JobService::check_outputs(const NodeId& from, std::vector<JobId> ids,
                                const wire::JobDone& done, const job::InquiryPtr& inquiry) {
-  Result<std::vector<JobId>> ids;
-  if (is_limited(worker))
-    ids = authorize_outputs(*worker, outputs_of(done), router_.cluster_facts());
-  if (!ids) return refuse_outputs(from, done, ids.error());
-  if (ids->empty()) return parts_.owner->completions().on_done(turn_, from, done, inquiry);
+  if (ids.empty()) return parts_.owner->completions().on_done(turn_, from, done, inquiry);
   const auto release = hold(from, done);
   if (!release) return;
   const auto checked = [this, from, release, inquiry](Turn&, const Result<void>& unused) {
@@ -316,7 +316,7 @@ void JobService::check_outputs(const NodeId& from, const IdentityPtr& worker,
     if (unused) return parts_.owner->completions().on_done(turn_, from, held, inquiry);
     if (unused.error().code == Code::kInvalid) refuse_outputs(from, held, unused.error());
   };
-  parts_.owner->admission().check_unused(std::move(*ids), checked);
+  parts_.owner->admission().check_unused(std::move(ids), checked);
 }
 
 void JobService::refuse_outputs(const NodeId& from, wire::JobDone done, const Error& why) {

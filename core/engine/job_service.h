@@ -40,7 +40,7 @@ class JobService final : public Service {
   // Returns a function that ends the hold and gives the completion back, or nothing without room.
   std::function<wire::JobDone()> hold(const NodeId& from, const wire::JobDone& done);
   void inquire_outputs(const NodeId& from, const wire::JobDone& done);
-  void check_outputs(const NodeId& from, const IdentityPtr& worker, const wire::JobDone& done,
+  void check_outputs(const NodeId& from, std::vector<JobId> ids, const wire::JobDone& done,
                      const job::InquiryPtr& inquiry);
   void refuse_outputs(const NodeId& from, wire::JobDone done, const Error& why);
   void on_fence(const NodeId& from, const job::Fence& fence);

@@ -88,6 +88,9 @@ class JobTransfer final : private outbox::Relay::Carrier {
   }
   Departure departure(const Now& now, const job::Queue& queue) const;
   bool keys_must_follow(const Now& now);
+  bool owes_ids() const;  // A new set still lacks IDs of this store.
+  const IdHandOver& ids() const { return ids_; }
+  std::uint64_t inherited_below() const { return inherited_below_; }
   AddInquiries& inquiries() { return inquiries_; }
   StoreMover& mover() { return mover_; }
 
@@ -121,16 +124,17 @@ class JobTransfer final : private outbox::Relay::Carrier {
   // The permanent hand-over to the owner that keeps this node's jobs, such as a replica set.
   struct StandingHandOver {
     NodeId owner{};
-    bool is_new = false;        // This node did not use `owner` before its start.
+    bool is_new = false;        // The first hand-over to `owner` was not over at the start.
     std::uint64_t records = 0;  // `owner` needs the shared records up to this counter.
     bool shared = false;        // `owner` has those records.
     bool set_is_there = false;  // `owner` is a replica set that takes jobs, and has the records.
     MonoTime shared_at = kNever;
-    MonoTime ids_awaited_until = kNever;
-    bool has_ids = false;    // `owner` has the IDs of the jobs that stay here.
-    bool jobs_left = false;  // The first waiting jobs have left.
-    bool done = false;       // Everything that new jobs must not overtake has left.
-    std::string awaited{};   // What is still here, until `done` is set.
+    MonoTime ids_awaited_until = kNever, ids_expire_at = kNever;
+    std::uint64_t ids_record = 0;  // The counter of the complete StayingIds.
+    bool has_ids = false;          // `owner` has that record, and the IDs of the finished jobs.
+    bool jobs_left = false;        // The first waiting jobs have left.
+    bool done = false;             // Everything that new jobs must not overtake has left.
+    std::string awaited{};         // What is still here, until `done` is set.
   };
   struct UnderWay {
     job::TransferLabel label;
@@ -204,6 +208,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   bool may_pass_runs(const Now& now, Route& route);
   std::string first_jobs_here() const;
   bool send_ids_to_set(Turn& turn);
+  void expire_staying_ids(const Now& now);
   void aim_mover();
   bool may_advance_mover() const;
 
@@ -227,7 +232,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   OrderWaits waits_{self_, parts_.owner, parts_.where, parts_.settings};
   PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings};
   RemotePlaces places_{self_, parts_.owner, parts_.where};
-  AddInquiries inquiries_{self_, parts_.where, places_, parts_.ask};
+  AddInquiries inquiries_{self_, parts_.is_set, parts_.where, places_, parts_.ask};
   IdHandOver ids_{parts_.owner, parts_.ask};
   StoreMover mover_{self_, parts_.is_set, parts_.owner, parts_.relay,
                     [this](Turn& turn, const job::TransferLabel& label, const Bytes& row) {
@@ -247,7 +252,8 @@ class JobTransfer final : private outbox::Relay::Carrier {
   MonoTime resumes_by_ = kNever;  // Unless that hand-over has gone on by then, it is over.
   std::set<std::string> bequeathed_;  // The queues whose moves were begun for a hand-over.
   std::uint64_t handed_over_ = 0;
-  std::string served_;  // The queue that was packed last.
+  std::uint64_t inherited_below_ = parts_.owner.next_number();  // Later jobs were added here.
+  std::string served_;                                          // The queue that was packed last.
   enum class Read : std::uint8_t { kNone, kUnderWay, kOutdated } read_ = Read::kNone;
   MonoTime plan_at_{}, send_at_ = kNever, sweep_at_ = kNever;
 };

@@ -43,6 +43,7 @@ void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& ro
   if (!taken) return;
   const auto queue = taken->label.purpose == Purpose::kBequest ? taken->label.queue : "";
   parts_.owner.importer().receive(turn, std::move(*taken), parts_.relay.seal(turn));
+  inherited_below_ = parts_.owner.next_number();
   if (!queue.empty()) waits_.on_arrival(queue);
 }
 

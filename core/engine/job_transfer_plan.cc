@@ -56,6 +56,7 @@ void JobTransfer::plan(Turn& turn) {
   if (may_write && where().is_full(self_) == conditions.room)
     static_cast<void>(parts_.where.set_full(!conditions.room));
   prepare_standing(turn);
+  if (may_write) expire_staying_ids(turn);
   follow_dissolution(turn);
   aim_mover();
   const auto is_sending_to = [this](const NodeId& to) {

@@ -8,6 +8,8 @@ namespace headrace {
 void JobTransfer::keep_jobs_at(const NodeId& owner) {
   if (owner == standing_.owner) return;
   standing_ = {.owner = owner, .is_new = owner != where().last_heir(self_)};
+  for (const StayingIds& ids : where().staying_ids())
+    standing_.is_new |= ids.holder == self_ && ids.at == owner && ids.hashes.empty();
   reconsider();
 }
 
@@ -37,6 +39,7 @@ void JobTransfer::prepare_standing(Turn& turn) {
   const bool may_send = where().is_there(owner) && conditions.view && !conditions.held;
   if (may_send && !standing_.shared) {
     if (standing_.records == 0) {
+      if (owes_ids()) static_cast<void>(parts_.where.set_staying_ids({self_, owner}));
       // The record tells all nodes that jobs move, so that their lookups ask every owner.
       if (!leaving_) static_cast<void>(parts_.where.set_heir(owner, false));
       standing_.records = parts_.settings.table().top();
@@ -143,18 +146,48 @@ bool JobTransfer::has_handed_over(const NodeId& owner) const {
   return owner == standing_.owner && standing_.done;
 }
 
+bool JobTransfer::owes_ids() const {
+  return standing_.is_new && !standing_.has_ids && where().is_set(standing_.owner);
+}
+
+// The set gets no copy of an unfinished job's ID, because the job could be lost with this disk.
 // Returns true while new adds should wait for the IDs. A long history must not make the adds fail.
 bool JobTransfer::send_ids_to_set(Turn& turn) {
   constexpr Millis kAddsWaitForIds{5'000}, kNextIdsAfter{20};
-  if (!standing_.is_new || standing_.has_ids || !standing_.jobs_left || !standing_.set_is_there ||
-      leaving_)
-    return false;
-  standing_.has_ids =
-      !where().knows_adds(standing_.owner) || ids_.advance(turn, standing_.owner, true);
+  if (!standing_.jobs_left || !standing_.set_is_there || leaving_ || !owes_ids()) return false;
+  const NodeId& set = standing_.owner;
+  if (standing_.ids_record == 0 && (!where().knows_adds(set) || ids_.advance(turn, set, true))) {
+    const StayingIds ids{self_, set, {ids_.unfinished().begin(), ids_.unfinished().end()}};
+    static_cast<void>(parts_.where.set_staying_ids(ids.hashes.empty() ? StayingIds{self_} : ids));
+    standing_.ids_record = parts_.settings.table().top();
+    for (const NodeId& old : where().asked_owners()) {
+      const NodeId node = where().successor(old);
+      if (node == self_ || node == set || std::ranges::count(where().hosts_of(set), node) > 0)
+        continue;
+      turn.note(LogCode::warning("job.duplicates_possible"),
+                "an add may now duplicate the ID or the unique key of a dissolved set's job at " +
+                    where().name_of(node) + ", because that node is not a host of the new set");
+    }
+  }
+  if (standing_.ids_record != 0)
+    standing_.has_ids = parts_.settings.share_with(turn.mono, set, standing_.ids_record);
   standing_.ids_awaited_until =
       std::min<MonoTime>(standing_.ids_awaited_until, turn.mono + kAddsWaitForIds);
   send_at_ = std::min<MonoTime>(send_at_, turn.mono + kNextIdsAfter);
   return !standing_.has_ids && turn.mono < standing_.ids_awaited_until;
+}
+
+// The set asks until kIdKept after the end of this node's last job.
+void JobTransfer::expire_staying_ids(const Now& now) {
+  MonoTime& expires = standing_.ids_expire_at;
+  for (const StayingIds& ids : where().staying_ids()) {
+    if (where().is_retired(ids.holder) || (ids.holder == self_ && now.mono >= expires))
+      static_cast<void>(parts_.where.set_staying_ids({ids.holder}));
+    if (ids.holder != self_) continue;
+    if (!owes_ids() && (ids.at != standing_.owner || parts_.owner.counts().unfinished == 0))
+      expires = std::min<MonoTime>(expires, now.mono + job::kIdKept);
+    plan_at_ = std::min<MonoTime>(plan_at_, now.mono + std::chrono::minutes{1});
+  }
 }
 
 bool JobTransfer::end_first_hand_over(Turn& turn) {

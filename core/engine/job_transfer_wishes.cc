@@ -279,7 +279,7 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
       waits_.stage(self_, leaving.heir) == OrderWait::Stage::kSending)
     left = "it is recording where its ordered jobs are";
   if (call.retire && where().knows_adds(leaving.heir) && !ids_.advance(turn, leaving.heir)) {
-    if (left.empty()) left = "the IDs of its finished jobs are being transferred";
+    if (left.empty()) left = "the IDs of its finished jobs are being transferred" + ids_.trouble();
     holding_helps &= !ids_.is_behind();
   }
   if (left.empty() && call.retire) {

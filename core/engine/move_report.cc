@@ -103,8 +103,10 @@ call::MoveReport report_move(const StoreParts& parts) {
                                 : ", until all hosts of the set run a release after 0.3"));
   }
   add_moving(report, parts.scheduler->homed_here(), "schedules");
-  if (report.moving == 0 && !parts.job_transfer->has_handed_over(report.to))
-    add_moving(report, 1, "its queues and the IDs of its jobs");
+  const JobTransfer& transfer = *parts.job_transfer;
+  report.id_pages = transfer.ids().full_pages();
+  if (report.moving == 0 && (transfer.owes_ids() || !transfer.has_handed_over(report.to)))
+    add_moving(report, 1, "its queues and the IDs of its jobs" + transfer.ids().trouble());
 
   report.awaited = fit_text(report.awaited, limits::kErrorBytes);
   if (const auto most = call::MoveReport::kMostLines; report.stays.size() > most) {

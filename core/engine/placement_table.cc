@@ -16,6 +16,7 @@ constexpr std::string_view kFullRecords = "$full.";  // Followed by the ID of th
 constexpr std::string_view kHoldRecords = "$hold.";  // Followed by two node IDs and a queue's name.
 constexpr std::string_view kWaitRecords = "$wait.";  // Followed by two node IDs.
 constexpr std::string_view kAskRecords = "$ask.";    // Followed by two node IDs.
+constexpr std::string_view kIdsRecords = "$ids.";    // Followed by the ID of the holder.
 
 struct AskedOwner {
   NodeId owner{};
@@ -81,7 +82,8 @@ Result<void> PlacementTable::replace(const std::string& record, const std::optio
 bool PlacementTable::concerns(std::string_view record) {
   return record.starts_with(kHomeRecords) || record.starts_with(kHeirRecords) ||
          record.starts_with(kFullRecords) || record.starts_with(kHoldRecords) ||
-         record.starts_with(kWaitRecords) || record.starts_with(kStoreNames);
+         record.starts_with(kWaitRecords) || record.starts_with(kIdsRecords) ||
+         record.starts_with(kStoreNames);
 }
 
 bool PlacementTable::jobs_travel() const {
@@ -236,6 +238,15 @@ std::vector<NodeId> PlacementTable::asked_owners() const {
 Result<void> PlacementTable::set_asked(const NodeId& owner, bool is_asked) {
   return replace(std::string(kAskRecords) + self_.hex() + '.' + owner.hex(),
                  is_asked ? std::optional(call::to_bytes(AskedOwner{owner})) : std::nullopt);
+}
+
+std::vector<StayingIds> PlacementTable::staying_ids() const {
+  return read_all<StayingIds>(settings_, kIdsRecords);
+}
+
+Result<void> PlacementTable::set_staying_ids(const StayingIds& ids) {
+  return replace(std::string(kIdsRecords) + ids.holder.hex(),
+                 ids.at.is_zero() ? std::nullopt : std::optional(call::to_bytes(ids)));
 }
 
 Result<void> PlacementTable::set_wait(const OrderWait& wait) {

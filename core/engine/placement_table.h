@@ -97,6 +97,16 @@ struct OrderWait {
   }
 };
 
+// The IDs that the replica set `at` does not have, although `holder` has begun to use that set.
+struct StayingIds {
+  static constexpr std::size_t kMost = 10'000;
+  NodeId holder{}, at{};
+  // Of the unfinished jobs, ascending. Empty until the set has the IDs of all finished jobs.
+  std::vector<std::uint32_t> hashes{};
+
+  void fields(auto& f) { f.id(holder).id(at).numbers(hashes, kMost, UINT32_MAX); }
+};
+
 class PlacementTable final {
  public:
   PlacementTable(NodeId self, SharedSettings& settings, const Membership& members,
@@ -138,11 +148,13 @@ class PlacementTable final {
   std::optional<OrderWait> find_wait(const NodeId& at, const NodeId& owner) const;
   std::uint64_t version_of(const OrderWait& wait) const;  // The record must exist.
   std::vector<NodeId> asked_owners() const;               // See succession/add_inquiries.h.
+  std::vector<StayingIds> staying_ids() const;
   // The functions from here to retire() fail with kFull.
   Result<void> set_hold(const Hold& hold);  // A hold without runs is removed.
   Result<void> set_wait(const OrderWait& wait);
   Result<void> end_wait(const OrderWait& wait);
   Result<void> set_asked(const NodeId& owner, bool is_asked);
+  Result<void> set_staying_ids(const StayingIds& ids);  // A record without `at` is removed.
   Result<void> stay();  // This node is no longer leaving.
   Result<void> set_full(bool full);
   Result<void> set_home(const std::string& queue, const Home& home);

@@ -34,9 +34,7 @@ Result<void> TransferService::open(const Snapshot& store) {
   follow_placement();
   parts_.owner->admission().inquire_by([this](const std::vector<NewJob>& jobs, bool about_ids) {
     follow_used_set();  // The adds that have waited for a set come in the turn in which it ends.
-    // A set keeps the ID of each job that has left.
-    return parts_.job_transfer->inquiries().inquire(jobs,
-                                                    about_ids && !node_.config.is_replica_set);
+    return parts_.job_transfer->inquiries().inquire(jobs, about_ids);
   });
   return parts_.job_transfer->open(turn_, store);
 }
@@ -159,13 +157,17 @@ void TransferService::serve(Ticket ticket, call::FindIds& call) {
 
 void TransferService::serve(Ticket ticket, call::FindAdds& call) {
   using Found = call::FindAdds::Found;
-  parts_.owner->known_adds().find(
-      turn_, call.jobs, [this, ticket](Turn& later, const Result<Found>& found) {
-        // The holder of a key may have been added in this turn, whose commit is not visible yet.
-        later.when({}, [this, ticket, body = found.map(call::to_bytes<Found>)](Turn& next) {
-          router_.close_call(ticket, body, next.visible());
-        });
-      });
+  job::KnownAdds& adds = parts_.owner->known_adds();
+  if (call.jobs.empty()) {
+    const bool has_keys = adds.has_keys_below(parts_.job_transfer->inherited_below());
+    return router_.close_call(ticket, call::to_bytes(Found{.has_inherited_keys = has_keys}));
+  }
+  adds.find(turn_, call.jobs, [this, ticket](Turn& later, const Result<Found>& found) {
+    // The holder of a key may have been added in this turn, whose commit is not visible yet.
+    later.when({}, [this, ticket, body = found.map(call::to_bytes<Found>)](Turn& next) {
+      router_.close_call(ticket, body, next.visible());
+    });
+  });
 }
 
 void TransferService::serve(Ticket ticket, call::KeepIds& call) {

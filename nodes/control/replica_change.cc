@@ -202,7 +202,7 @@ ReplicaChange::Pending ReplicaChange::until_replicated(const NodeId& host) const
 
 // The set works by now. A move of any size must fit into the timeout, so progress restarts it.
 Result<ReplicaSetInfo> ReplicaChange::follow_move(const std::vector<NodeId>& hosts, bool wait) {
-  std::uint64_t least = UINT64_MAX;
+  std::uint64_t least = UINT64_MAX, pages = 0;
   const auto step = [&]() -> Step {
     if (auto seen = move_.look({target_, kChangeAnswersWithin}, set_.info, hosts); !seen)
       return Pending(seen.error());
@@ -210,6 +210,7 @@ Result<ReplicaSetInfo> ReplicaChange::follow_move(const std::vector<NodeId>& hos
       started_ = runtime::mono_now();
       least = move_.left();
     }
+    if (std::exchange(pages, move_.id_pages()) < move_.id_pages()) started_ = runtime::mono_now();
     if (!wait) return Pending();
     if (!set_.has_primary()) return Pending(no_primary_error(set_.info));
     return move_.left() > 0 ? waiting_for(move_.awaited()) : Pending();
@@ -262,8 +263,9 @@ Result<std::vector<ReplicaChange::Host>> ReplicaChange::founders(
   };
   if (auto free = ask_owners().and_then(check_name); !free) return fail(free.error());
   if (force) return hosts;
-  const auto silence = find_silent_seed(hosts);
+  auto silence = find_silent_seed(hosts);
   if (!silence) return fail(silence.error());
+  if (!survey_.silent.empty()) silence = "node " + printable(survey_.silent[0]) + " is silent";
   // A node that has answered meanwhile may know the name.
   const auto known = look().and_then(ask_owners);
   if (auto free = known.and_then(check_name); !free) return fail(free.error());

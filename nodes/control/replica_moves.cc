@@ -9,6 +9,7 @@ namespace headrace::control {
 
 Result<void> MoveWatch::look(const Line& ask, const ReplicaSetInfo& set,
                              const std::vector<NodeId>& hosts) {
+  id_pages_ = 0;
   for (const ReplicaInfo& info : set.hosts) {
     if (std::ranges::count(hosts, info.id) == 0) continue;
     const auto answer = ask(call::ReadReport{info.id});
@@ -19,6 +20,7 @@ Result<void> MoveWatch::look(const Line& ask, const ReplicaSetInfo& set,
                                           " yet; start that node, and repeat the call");
     }
     record(set, info, report.move);
+    id_pages_ += hosts_.at(info.id).report.id_pages;
   }
   total_ = std::max(total_, left());
   return {};

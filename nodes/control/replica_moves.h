@@ -26,7 +26,8 @@ class MoveWatch final {
   // These count jobs, durable events, unique keys, schedules and queues.
   std::uint64_t left() const;
   std::uint64_t total() const { return total_; }
-  std::string awaited() const;  // For example "a to move queue mail".
+  std::uint64_t id_pages() const { return id_pages_; }  // See call::MoveReport.
+  std::string awaited() const;                          // For example "a to move queue mail".
   // What is not in the set, as of the last look.
   std::vector<std::string> warnings() const;
 
@@ -39,7 +40,7 @@ class MoveWatch final {
   };
 
   std::map<NodeId, Host> hosts_;
-  std::uint64_t total_ = 0;
+  std::uint64_t total_ = 0, id_pages_ = 0;
 };
 
 }  // namespace headrace::control

@@ -81,6 +81,7 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
   same("call_find_adds", call::FindAdds{kOne, {{kJob, "a k", false}}});
   CHECK(to_hex(call::to_bytes(call::FindAdds::Found{{{true, 7, kJob}}})) ==
         to_hex(golden("found_adds_body")));
+  CHECK(to_hex(call::to_bytes(call::FindAdds::Found{{}, true})) == "9290c3");
   same("call_keep_ids", call::KeepIds{kOne, {{kJob, 7}}});
   same("call_find_ids", call::FindIds{kOne, {kJob}, true});
   CHECK(to_hex(call::to_bytes(call::FindIds::Found{{0, 2}})) == to_hex(golden("found_ids_body")));

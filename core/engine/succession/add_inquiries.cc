@@ -29,20 +29,24 @@ bool AddInquiries::can_answer(const NodeId& owner) const {
 }
 
 job::InquiryPtr AddInquiries::inquire(const std::vector<NewJob>& jobs, bool about_ids) {
-  if (!is_active()) return nullptr;
+  const auto has_key = [](const NewJob& job) { return !job.extras->unique.empty(); };
+  if (!is_active() || (!about_ids && std::ranges::none_of(jobs, has_key))) return nullptr;
   auto inquiry = std::make_shared<job::Inquiry>();
+  std::vector<NodeId> successors;
+  for (const auto& [owner, source] : sources_) {
+    if (source.asked_until != MonoTime::min() && where_.successor(owner) != self_)
+      successors.push_back(owner);
+  }
   for (std::size_t i = 0; i < jobs.size(); ++i) {
     const JobExtras& extras = *jobs[i].extras;
-    const call::FindAdds::Question question{
+    call::FindAdds::Question question{
         about_ids ? jobs[i].id : std::nullopt,
         extras.unique.empty() ? "" : job::UniqueKeys::name_of(jobs[i].topic, extras.unique),
         extras.unique_until == UniqueUntil::kStarted};
     if (jobs[i].step->distance > 0 || (!question.id && question.key.empty())) continue;
-    std::set<NodeId> owners = places_.holders_of(question.key);
-    for (const auto& [owner, source] : sources_) {
-      if (source.asked_until != MonoTime::min() && where_.successor(owner) != self_)
-        owners.insert(owner);
-    }
+    std::set<NodeId> owners = places_.holders_of(question.key, question.id);
+    if (is_set_ && owners.empty()) question.id.reset();  // A set keeps the IDs of jobs that leave.
+    if (question.id || !question.key.empty()) owners.insert(successors.begin(), successors.end());
     for (const NodeId& owner : owners) sources_[owner].waiting.push_back({inquiry, i, question});
     inquiry->open += owners.size();
     if (!owners.empty() && !question.key.empty() && !question.until_started)
@@ -70,6 +74,7 @@ void AddInquiries::advance(Turn& turn, bool may_write) {
   for (auto& [owner, source] : sources_) {
     const NodeId asked = where_.successor(owner);
     review(turn, asked, source);
+    if (is_set_ && turn.mono >= source.asked_until && can_answer(asked)) prolong(turn, owner);
     // The unique keys follow the jobs if the set's successor hands over too.
     if (where_.heir_version(asked) > where_.heir_version(owner) && turn.mono < source.asked_until) {
       if (const NodeId next = where_.last_heir(asked); !next.is_zero() && next != self_)
@@ -79,13 +84,26 @@ void AddInquiries::advance(Turn& turn, bool may_write) {
     if (is_over && may_write && where_.set_asked(owner, false))
       source.asked_until = MonoTime::min();
   }
-  std::erase_if(sources_, [](const auto& one) {
+  std::erase_if(sources_, [&](const auto& one) {
     const Source& source = one.second;
+    if (source.is_given_up && places_.has_keys()) return false;  // Later adds must not wait again.
     return source.asked_until == MonoTime::min() && source.waiting.empty() && !source.is_asked;
   });
   if (turn.mono < prune_at_) return;
   prune_at_ = turn.mono + kReviewInquiriesEvery;
   std::erase_if(by_key_, [](const auto& one) { return one.second.first.expired(); });
+}
+
+void AddInquiries::prolong(const Now& now, const NodeId& owner) {
+  Source& source = sources_.at(owner);
+  if (source.asked_until <= source.keyless_at) return;
+  const MonoTime until = source.asked_until = now.mono + std::chrono::minutes{1};
+  const auto then = [this, owner, until](Turn&, const Result<Bytes>& answer) {
+    call::FindAdds::Found found;
+    if (answer && call::from_bytes(*answer, found) && !found.has_inherited_keys)
+      sources_[owner].keyless_at = until;
+  };
+  ask_(call::FindAdds{where_.successor(owner)}, then);
 }
 
 void AddInquiries::review(Turn& turn, const NodeId& owner, Source& source) {

@@ -2,8 +2,9 @@
 // replica set are at two owners.
 //
 // - A set that is being dissolved, and each store that has used the set, ask the set's successor.
-//   A shared record carries this duty across a restart. The duty ends after kIdKept.
-// - A set asks a new host about the keys of the jobs that still run at that host (place_holds.h).
+//   A shared record carries this duty across a restart. The duty ends after kIdKept. After a
+//   failed dissolution, the set goes on until its jobs at the successor have released their keys.
+// - A set asks a new host about the keys and the IDs of the jobs that still run at that host.
 //
 // A copy of a key would be released too late, and an add after the job's end would be dropped as a
 // duplicate. An answer is always right, because it describes a moment during the add.
@@ -23,8 +24,9 @@ namespace headrace {
 
 class AddInquiries final {
  public:
-  AddInquiries(NodeId self, PlacementTable& where, const RemotePlaces& places, AskOwner ask)
-      : self_(self), where_(where), places_(places), ask_(std::move(ask)) {}
+  AddInquiries(NodeId self, bool is_set, PlacementTable& where, const RemotePlaces& places,
+               AskOwner ask)
+      : self_(self), is_set_(is_set), where_(where), places_(places), ask_(std::move(ask)) {}
 
   void open(const Now& now);
   // From now on, adds ask `owner` or its successor.
@@ -51,13 +53,16 @@ class AddInquiries final {
     std::vector<Item> sent{};
     bool is_asked = false, is_given_up = false;
     MonoTime silent_since = kNever, retry_at{};
+    MonoTime keyless_at{};  // The `asked_until` at which the owner has had no keys of this set.
   };
 
   bool can_answer(const NodeId& owner) const;
+  void prolong(const Now& now, const NodeId& owner);
   void review(Turn& turn, const NodeId& owner, Source& source);
   void on_answer(Turn& turn, Source& source, const Result<Bytes>& answer);
 
   const NodeId self_;
+  const bool is_set_;
   PlacementTable& where_;
   const RemotePlaces& places_;
   const AskOwner ask_;

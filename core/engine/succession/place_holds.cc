@@ -55,6 +55,8 @@ void PlaceHolds::review(Own& own, const NodeId& heir) {
 bool PlaceHolds::cover(const Now& now, const job::Queue& queue, const NodeId& at) {
   const Name name{queue.spec.name, at};
   const auto known = own_.find(name);
+  if (known == own_.end() && !job::is_limited(queue) && !owner_.known_adds().has_keys())
+    return true;
   Hold hold = known != own_.end() ? known->second.hold : Hold{self_, at, queue.spec.name};
   const auto held = hold.runs.size();
   for (const job::RunningJob& run : owner_.exporter().running_jobs(queue)) {

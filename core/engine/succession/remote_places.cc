@@ -14,6 +14,11 @@ MonoTime RemotePlaces::plan(Turn& turn, const std::vector<OrderWait>& waits, boo
   next_ = kNever;
   absent_before_ = std::exchange(absent_, {});
   keys_.clear();
+  ids_ = where_.staying_ids();
+  std::erase_if(ids_, [&](const StayingIds& ids) {
+    return ids.holder == self_ ||
+           (where_.successor(ids.at) != self_ && where_.last_heir(self_) != ids.at);
+  });
   for (const OrderWait& wait : waits) {
     if (!apply(turn, wait) && may_write) static_cast<void>(where_.end_wait(wait));
   }
@@ -82,9 +87,15 @@ bool RemotePlaces::apply(Turn& turn, const OrderWait& wait) {
   return holds;
 }
 
-std::set<NodeId> RemotePlaces::holders_of(const std::string& key) const {
+std::set<NodeId> RemotePlaces::holders_of(const std::string& key,
+                                          const std::optional<JobId>& id) const {
   const auto at = key.empty() ? keys_.end() : keys_.find(job::hash_of_key(key));
-  return at != keys_.end() ? at->second : std::set<NodeId>{};
+  auto holders = at != keys_.end() ? at->second : std::set<NodeId>{};
+  for (const StayingIds& ids : ids_) {
+    if (id && std::ranges::binary_search(ids.hashes, job::hash_of_key(id->raw())))
+      holders.insert(ids.holder);
+  }
+  return holders;
 }
 
 }  // namespace headrace

@@ -34,9 +34,9 @@ class RemotePlaces final {
   // waits of this node. Records change only with `may_write`.
   MonoTime plan(Turn& turn, const std::vector<OrderWait>& waits, bool may_write);
 
-  bool has_keys() const { return !keys_.empty(); }
-  // The nodes at which a held job may have this unique key.
-  std::set<NodeId> holders_of(const std::string& key) const;
+  bool has_keys() const { return !keys_.empty() || !ids_.empty(); }
+  // The nodes at which a held job may have this unique key or this ID.
+  std::set<NodeId> holders_of(const std::string& key, const std::optional<JobId>& id) const;
 
  private:
   struct Absence {
@@ -52,6 +52,7 @@ class RemotePlaces final {
   job::JobOwner& owner_;
   PlacementTable& where_;
   std::map<std::uint32_t, std::set<NodeId>> keys_;  // By job::hash_of_key().
+  std::vector<StayingIds> ids_;
   std::map<NodeId, Absence> absent_;
   // These three are used during plan().
   std::map<NodeId, Absence> absent_before_;

@@ -116,3 +116,12 @@ def test_a_unique_key_is_held_while_a_set_is_created_and_dissolved(cluster):  # 
             assert client.jobs.add("sync", unique="once").id != first.id
         second = client.jobs.add("later", unique="once")
         assert holders_during("later", *DISSOLVE) == {second.id}
+
+
+def test_a_small_set_is_not_created_beside_a_silent_store(cluster):  # noqa: F811
+    cluster["c"].process.pause()
+    try:
+        refused = cluster.run("replicas", "create", "main", "a", code=1)
+    finally:
+        cluster["c"].process.resume()
+    assert "node c is silent" in refused.stderr

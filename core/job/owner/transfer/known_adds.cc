@@ -30,7 +30,9 @@ Result<void> list_ids_of(JobReader& reader, std::uint64_t segment, std::uint64_t
     if (job.purged) return page.ids.push_back({JobId::from_raw(tail), fingerprint(job)});
     if (!job.foreign_id) return;
     if (const auto topic = reader.topic(job); !topic) good = fail(topic.error());
-    if (good && reader.contents(job)) page.ids.push_back({job.id, fingerprint(job)});
+    if (!good || !reader.contents(job)) return;
+    if (!is_terminal(job.state)) return page.unfinished.push_back(hash_of_key(job.id.raw()));
+    page.ids.push_back({job.id, fingerprint(job)});
   });
   return good ? reader.status() : good;
 }
@@ -119,6 +121,12 @@ void KnownAdds::keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<
         });
   }
   round->close_one(turn);
+}
+
+bool KnownAdds::has_keys_below(std::uint64_t number) const {
+  return std::ranges::any_of(storage_.unique_keys().all(), [&](const auto& key) {
+    return key.second.number < number && key.second.until == StoreTime::max();
+  });
 }
 
 // The record is a tombstone that names no node. So a failed job can still arrive under its ID.

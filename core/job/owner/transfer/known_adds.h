@@ -13,6 +13,7 @@ class KnownAdds final {
   using Entries = std::vector<call::KeepIds::Entry>;
   struct Page {
     Entries ids{};
+    std::vector<std::uint32_t> unfinished{};  // The hash_of_key() of each unfinished job's ID.
     std::uint64_t next = 0;  // The first job number that the page does not cover.
     bool has_more = false;   // The page has ended because of its size.
   };
@@ -26,11 +27,13 @@ class KnownAdds final {
   void find(Turn& turn, const std::vector<call::FindAdds::Question>& jobs,
             Done<call::FindAdds::Found> done);
   // Lists the IDs that callers have chosen, from the job number `from` up to the first unfinished
-  // job. The jobs that have moved to `successor` are left out. `with_unfinished` lists unfinished jobs too.
+  // job. The jobs that have moved to `successor` are left out. `with_unfinished` goes on past unfinished jobs.
   void list(Turn& turn, std::uint64_t from, const NodeId& successor, bool with_unfinished,
             Done<Page> done);
   // Remembers the IDs of another owner's jobs for kIdKept. The turn of `done` syncs them.
   void keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<void> done);
+  bool has_keys() const { return !storage_.unique_keys().all().empty(); }
+  bool has_keys_below(std::uint64_t number) const;  // Keys with a window do not count.
 
  private:
   void store_id(Turn& turn, const call::KeepIds::Entry& entry);

@@ -103,5 +103,76 @@ TEST_CASE_METHOD(SplitKey, "A hand-over leaves no wait behind once its jobs have
   CHECK(third.peer->store()->job_transfer->where().waits().empty());
 }
 
+// Writes the record that an interrupted hand-over from `at` to `owner` leaves behind.
+void record_wait(TestPeer& at, const TestPeer& owner) {
+  PlacementTable where = at.peer->store()->job_transfer->where();
+  REQUIRE(where.set_wait({at.id(), owner.id(), OrderWait::Stage::kAllQueues, {"default"}, true}));
+}
+
+TEST_CASE("One node of a circle of waits gives way, unless the waits are for different keys") {
+  SetWorld w;
+  const bool same_key = GENERATE(false, true);
+  w.add_at(w.host, job_of_key("account"));
+  w.add_at(w.other, job_of_key(same_key ? "account" : "other"));
+  // After a restart, each job counts as handed over.
+  for (TestPeer* one : {&w.host, &w.other}) w.start_again(*one);
+  record_wait(w.host, w.other);
+  record_wait(w.other, w.host);
+  w.advance(Millis{5000});
+  auto& worker = w.worker(4);
+  w.advance(Millis{3000});
+  CHECK(worker.started.size() == (same_key ? 1U : 2U));
+  CHECK(w.run(worker, 2).size() == 2);
+  CHECK(SplitKey::warnings(w.host) + SplitKey::warnings(w.other) == (same_key ? 1 : 0));
+}
+
+TEST_CASE_METHOD(SplitKey, "A second hand-over warns only if the successor waits for the sender") {
+  const bool crosses = GENERATE(false, true);
+  start_again(host);
+  if (crosses) record_wait(other, host);
+  advance(Millis{500});
+  hand_over(host, other);
+  CHECK(std::ranges::any_of(host.notes, [](const std::string& note) {
+          return note.find("node-2 wait for each other") != std::string::npos;
+        }) == crosses);
+}
+
+TEST_CASE("A cluster queue keeps its order through a hand-over while its home is offline") {
+  SetWorld w;
+  TestPeer& successor = w.node(true);
+  w.share();
+  w.host.cut = true;
+  w.advance(Millis{15'000});
+  const JobId first = w.add_at(w.other, job_of_key("account"));
+  w.hand_over(w.other);
+  REQUIRE(w.unfinished(successor) == 1);
+  const JobId second = w.add_at(w.other, job_of_key("account"));
+  w.blocks = [&](const TestPeer& from, const TestPeer& to, wire::Lane lane) {
+    return &from == &successor && &to == &w.host && lane == wire::Lane::kData;
+  };
+  w.host.cut = false;
+  w.meet();
+  w.advance(Millis{5000});
+  CHECK(w.unfinished(w.host) == 0);
+  w.blocks = {};
+  CHECK(w.run(w.worker(), 2) == std::vector{first, second});
+  CHECK(SplitKey::warnings(w.other) == 0);
+}
+
+TEST_CASE("A node waits for a successor of release 0.4, and warns of an older successor") {
+  SetWorld w;
+  const ProtocolLevel level = GENERATE(3U, 4U);
+  w.reopen(w.other, [&](PeerConfig& config) { config.advertised_level = level; });
+  w.advance(Millis{3000});
+  w.add_at(w.host, job_of_key("account"));
+  w.hand_over(w.host);
+  w.add_at(w.host, job_of_key("account"));
+  auto& worker = w.worker(4);
+  w.advance(Millis{5000});
+  CHECK(worker.started.size() == (level == 4 ? 1U : 2U));
+  CHECK(w.run(worker, 2).size() == 2);
+  CHECK(SplitKey::warnings(w.host) == (level == 4 ? 0 : 1));
+}
+
 }  // namespace
 }  // namespace headrace

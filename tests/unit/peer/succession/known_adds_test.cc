@@ -1,4 +1,5 @@
 // IDs, unique keys and queues stay known while a replica set is created or dissolved.
+#include "core/wire/call.h"
 #include "tests/unit/peer/set_world.h"
 
 namespace headrace {
@@ -15,6 +16,14 @@ NewJob singular_job() {
   job.extras.edit().unique = "once";
   return job;
 }
+
+bool warns_of_duplicates(const TestPeer& at) {
+  return std::ranges::any_of(at.notes, [](const std::string& note) {
+    return note.find("may now duplicate") != std::string::npos;
+  });
+}
+
+bool carries_ids(BytesView message) { return kind_of(message) == call::KeepIds::kKind; }
 
 // The set has finished job 1, and its successor `host` has the unfinished job 2.
 struct DissolvedSet : SetWorld {
@@ -53,9 +62,7 @@ TEST_CASE_METHOD(DissolvedSet, "A repeat waits for a silent successor for a limi
   advance(Millis{20'000});
   CHECK(other.answers.at(repeat).has_value());
   CHECK(unfinished(other) == (stays_away ? 1U : 0U));
-  CHECK(std::ranges::any_of(other.notes, [](const std::string& note) {
-          return note.find("may now duplicate") != std::string::npos;
-        }) == stays_away);
+  CHECK(warns_of_duplicates(other) == stays_away);
 }
 
 TEST_CASE_METHOD(DissolvedSet, "A former host stops asking the successor after ten minutes") {
@@ -120,6 +127,121 @@ TEST_CASE("A new set knows the IDs of the finished and the running jobs of its h
   w.start();
   for (const auto number : {1U, 2U}) w.add_at(w.other, job_under_id(number));
   CHECK(w.unfinished(*w.set) == 0);
+}
+
+TEST_CASE("A set waits only once for a lost host, and then accepts the job that has run there") {
+  SetWorld w;
+  const NewJob job = GENERATE(job_under_id(1), singular_job());
+  w.TravelWorld::set({{"lease", "10m"}});
+  w.add_at(w.host, job);
+  auto& worker = w.worker();
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  w.start();
+  w.advance(Millis{3000});
+  w.host.cut = worker.cut = true;
+  const auto waits = [&](const NewJob& added) {
+    const auto began = w.now.mono;
+    w.add_at(w.other, added);
+    return w.now.mono - began > Millis{1000};
+  };
+  CHECK(!waits(job_under_id(2)));
+  CHECK(waits(job));
+  CHECK(w.unfinished(*w.set) == 2);
+  CHECK(warns_of_duplicates(*w.set));
+  w.advance(Millis{1000});
+  CHECK(!waits(job));
+}
+
+TEST_CASE("A set asks about the ID of a host's job until ten minutes after the job's end") {
+  SetWorld w;
+  w.add_at(w.host, job_under_id(1));
+  auto& worker = w.worker();
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  w.start();
+  w.advance(std::chrono::minutes{3});
+  w.finish(worker, 0);
+  w.fail_over();
+  w.advance(std::chrono::minutes{9});
+  w.add_at(w.other, job_under_id(1));
+  CHECK(w.unfinished(*w.set) == 0);
+  w.advance(std::chrono::minutes{3});
+  CHECK(w.set->peer->store()->job_transfer->where().staying_ids().empty());
+}
+
+TEST_CASE("A host's move into a set is not over before its IDs have arrived") {
+  SetWorld w;
+  w.add_at(w.host, job_under_id(1));
+  w.run(w.worker(), 1);
+  w.loses = carries_ids;
+  w.start();
+  w.advance(Millis{8000});
+  if (GENERATE(false, true)) w.start_again(w.host);
+  CHECK(w.report(w.host).moving == 1);
+  w.loses = {};
+  REQUIRE(w.until([&] { return w.report(w.host).moving == 0; }));
+  w.host.cut = true;
+  w.add_at(w.other, job_under_id(1));
+  CHECK(w.unfinished(*w.set) == 0);
+}
+
+TEST_CASE("A failed transfer of IDs names its cause, and is repeated once a second") {
+  SetWorld w;
+  w.add_at(w.host, job_under_id(1));
+  w.run(w.worker(), 1);
+  std::set<std::uint64_t> calls;
+  w.alters = [&](Bytes& message) {
+    wire::Reader in(message);
+    in.array(UINT32_MAX);
+    in.u64();
+    if (carries_ids(message)) calls.insert(in.u64());
+    wire::AnswerMessage reply;
+    if (kind_of(message) != wire::Kind::kAnswer || !decode(in, reply)) return;
+    if (!calls.contains(reply.call)) return;
+    message.clear();
+    encode(message, wire::AnswerMessage{
+                        reply.call, static_cast<std::uint8_t>(Code::kStore), "bad block", {}});
+  };
+  const bool retires = GENERATE(false, true);
+  const call::HandOver retire{call::HandOver::Step::kGo, {}, true};
+  const auto awaited = [&] {
+    return retires ? w.headway(w.host, retire)->awaited : w.report(w.host).awaited;
+  };
+  if (!retires) w.start();
+  CHECK(w.until([&] { return awaited().ends_with("bad block"); }));
+  const auto before = calls.size();
+  w.advance(Millis{3000});
+  CHECK(calls.size() <= before + 3);
+  w.alters = {};
+  CHECK(w.until([&] { return awaited().empty(); }));
+}
+
+TEST_CASE("After a failed dissolution, a set asks for as long as the successor has its keys") {
+  SetWorld w;
+  w.start();
+  const JobId holder = w.add_at(w.other, singular_job());
+  const call::HandOver to_outsider{call::HandOver::Step::kGo, w.node(true).id().hex()};
+  REQUIRE(w.until([&] { return w.headway(*w.set, to_outsider)->awaited.empty(); }));
+  w.headway(*w.set, call::HandOver{call::HandOver::Step::kStay}).value();
+  w.advance(std::chrono::minutes{12});
+  CHECK(w.add_at(w.other, singular_job()) == holder);
+  w.run(w.worker(), 1);
+  w.advance(Millis{130'000});
+  CHECK(w.set->peer->store()->job_transfer->where().asked_owners().empty());
+}
+
+TEST_CASE_METHOD(DissolvedSet, "A former host warns if it joins a new set without the successor") {
+  const HostedSet next{NodeId::from_halves(7, 8), "next"};
+  configure = [&](PeerConfig& config) {
+    config.id = next.id;
+    config.name = next.name;
+    config.is_replica_set = true;
+  };
+  PeerWorld::add(101, true);
+  const bool with_successor = GENERATE(false, true);
+  if (with_successor) host.peer->set_hosted(now, next);
+  other.peer->set_hosted(now, next);
+  advance(Millis{10'000});
+  CHECK(warns_of_duplicates(other) != with_successor);
 }
 
 TEST_CASE("A handler at a new set cannot add the unique key of a job that runs at a host") {
