@@ -43,6 +43,7 @@ void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& ro
   if (!taken) return;
   const auto queue = taken->label.purpose == Purpose::kBequest ? taken->label.queue : "";
   parts_.owner.importer().receive(turn, std::move(*taken), parts_.relay.seal(turn));
+  inherited_below_ = parts_.owner.next_number();
   if (!queue.empty()) waits_.on_arrival(queue);
 }
 
@@ -75,6 +76,9 @@ std::string JobTransfer::why_refused(const Now& now, const job::TransferBatch& t
   if (parts_.is_set && std::ranges::any_of(transfer.jobs, &job::Job::in_workflow) &&
       !where().takes_workflows(self_))
     return "one of its hosts runs a release before 0.4, which has no workflows";
+  if (parts_.is_set && std::ranges::any_of(transfer.jobs, &job::Job::needs_facts) &&
+      !where().stores_facts(self_))
+    return "one of its hosts runs a release before 0.5, which would ignore options of these jobs";
   // A set takes the jobs of an earlier attempt back before its dissolution begins.
   const bool is_leaving = leaving_ && (!parts_.is_set || dissolves_);
   if (label.purpose != Purpose::kToHome && label.purpose != Purpose::kMove)

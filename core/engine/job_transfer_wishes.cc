@@ -279,7 +279,7 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
       waits_.stage(self_, leaving.heir) == OrderWait::Stage::kSending)
     left = "it is recording where its ordered jobs are";
   if (call.retire && where().knows_adds(leaving.heir) && !ids_.advance(turn, leaving.heir)) {
-    if (left.empty()) left = "the IDs of its finished jobs are being transferred";
+    if (left.empty()) left = "the IDs of its finished jobs are being transferred" + ids_.trouble();
     holding_helps &= !ids_.is_behind();
   }
   if (left.empty() && call.retire) {
@@ -317,6 +317,9 @@ std::string JobTransfer::what_is_left() const {
   }
   // For a moment after a queue is removed, its jobs are counted in none of the others.
   if (parts_.owner.counts().unfinished > 0) return "jobs are being reassigned to other queues";
+  if (!parts_.owner.workflows().facts().unshared().empty() && !heir().is_zero() &&
+      where().stores_facts(heir()))
+    return "the stops of workflows are being sent to another node";
   const bool has_outcomes = !parts_.owner.workflows().unclaimed_keys().empty();
   return has_outcomes && !where().other_owners().empty()
              ? "the outcomes of finished parts are being sent to a node of release 0.4 or later"
