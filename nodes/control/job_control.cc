@@ -250,7 +250,8 @@ Result<WorkflowCounts> JobControl::workflow_counts(JobId id, Millis timeout) con
   }
 }
 
-Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant) {
+Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter, bool without_tenant,
+                                     bool only_roots) {
   const auto positions = check_filter(filter).and_then([&] { return read_cursor(filter.after); });
   if (!positions) return fail(positions.error());
   if (!positions->empty() && positions->contains(0) == filter.everywhere) {
@@ -262,6 +263,7 @@ Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter, boo
   const auto prepare = [&](JobQuery& query) {
     query.detail = JobQuery::Detail::kAll;
     query.without_tenant = without_tenant;
+    query.only_roots = only_roots;
     if (const auto at = positions->find(query.owner.high()); at != positions->end())
       (filter.newest ? query.below : query.above) = at->second;
   };

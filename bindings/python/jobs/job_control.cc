@@ -189,6 +189,10 @@ py::object handle_of_job(const JobsObject& self, const py::object& id, const py:
   }));
 }
 
+py::object unchecked_handle(const JobsObject& self, const py::object& id) {
+  return to_job_handle(*self.host, JobHandle(nullptr, to_job_id(id), Level::kDisk));
+}
+
 py::object payload_of_job(const JobsObject& self, const py::object& id, const py::object& timeout) {
   return from_bytes(
       waiting([jobs = self.host->jobs(), job = to_job_id(id),
@@ -221,6 +225,7 @@ py::object to_tally(const JobTally& tally) {
 void bind_job_control(py::class_<JobsObject>& jobs) {
   const auto id = py::arg("id") = py::none(), timeout = py::arg("timeout") = 30.0;
   jobs.def("handle", handle_of_job, py::arg("id"), py::arg("timeout") = py::none())
+      .def("_unchecked_handle", unchecked_handle, py::arg("id"))
       .def("payload", payload_of_job, py::arg("id"), timeout)
       .def("find", find_jobs, py::arg("state") = py::none(), py::arg("topic") = py::none(),
            py::arg("limit") = 100, py::arg("timeout") = 5.0, py::kw_only(),

@@ -27,8 +27,6 @@ const char* fault_of(const JobExtras& of, Level level) {
   if (of.deadline_in != Millis{} && of.deadline_in <= of.delay)
     return "the deadline would pass before the delay is over: both count from the time the job is "
            "added";
-  if (of.key.empty() && of.key_until != KeyUntil::kReturned)
-    return "key_until needs an ordering key; set the option key";
   if (of.expires && of.expires_in != Millis{})
     return "give expires as a time or as a duration, not both";
   if (of.expires_in != Millis{} && of.expires_in <= of.delay)

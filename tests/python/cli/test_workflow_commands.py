@@ -258,9 +258,11 @@ def test_a_stop_and_a_retry_of_the_root_cover_the_workflow(node):
     assert node.jobs.count(state="STOPPED") == 4
     assert "3 unfinished when this job ended" in say(node, "job show", root).stdout
     copy = say(node, "job retry", root).stdout.strip()
-    assert f"pass the ID {copy}" in say(node, "job stop", root, code=1).stderr
     assert f"pass the ID {copy}" in say(node, "job wait", root, code=1).stderr
     assert f"its copy {copy}" in say(node, "job parts", root, code=1).stderr
+    say(node, "job stop", root)
+    assert node.jobs.count(state="STOPPED") == 8
+    copy = say(node, "job retry", root).stdout.strip()
 
     broken = {1}
     tried = render_all_but(node, broken)

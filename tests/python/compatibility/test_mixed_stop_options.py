@@ -51,9 +51,11 @@ def test_an_older_owner_gets_no_job_with_a_newer_option(old, guest):
             assert [bool(add.exception(DEADLINE)) for add in adds] == [False, True] * 10
 
 
-def test_an_older_owner_holds_back_a_workflow_whose_handle_counts_its_jobs(guest):
+def test_an_older_owner_holds_back_a_workflow_and_retries_it(guest):
     job = guest.jobs.add_workflow(WorkflowSpec({"topic": "root"}, [PART], delay=600))
-    assert job.workflow_counts()["DELAYED"] == 2
+    assert guest.jobs.count(state="DELAYED") == 2
+    with pytest.raises(headrace.Unreachable, match="upgrade"):
+        job.workflow_counts()
     job.stop()
     assert job.retry().id == job.latest().id
 

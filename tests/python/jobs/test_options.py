@@ -54,8 +54,6 @@ SCHEDULE_CASES = [case for case in CASES if case[0] in IN_SCHEDULES and case[2] 
 
 def arguments(name, form):
     """The option, and any other option that it needs."""
-    if name == "key_until":
-        return {name: form, "key": "k"}
     return {name: form} | ({"unique": "u"} if name.startswith("unique_") else {})
 
 
@@ -237,7 +235,6 @@ def test_options_that_can_never_work_are_refused(node):
     for options, message in [
         ({"deadline": 5, "level": "memory"}, "level memory"),
         ({"key": "k", "key_until": "done", "level": "memory"}, "level memory"),
-        ({"key_until": "done"}, "needs an ordering key"),
         ({"key": "k", "key_until": "started"}, "'returned' or 'done'"),
         ({"deadline": 5, "delay": 5}, "before the delay is over"),
         ({"deadline": FAR, "not_before": FAR}, "could never start"),

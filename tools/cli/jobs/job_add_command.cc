@@ -153,7 +153,7 @@ int wait_for(Client& client, const Options& options, const JobId& id,
     if (!succeeded) std::cout << ' ' << printable(job->error);
     std::cout << '\n' << std::flush;
     if (!succeeded && is_workflow_root(*job)) {
-      print_hint(job->retried_as ? "the workflow was retried; to wait for it, pass the ID " + job->retried_as->hex()
+      print_hint(job->retried_as ? "the workflow was retried; to wait for it, add --latest or pass the ID " + job->retried_as->hex()
                                  : "`headrace job retry " + id.hex() + "` repeats only the jobs that did not succeed");
     }
   }

@@ -106,26 +106,10 @@ int run_change(const Arguments& arguments, const ChangeCommand& change) {
   return change_by_filter(options, *client, change, std::move(*filter));
 }
 
-// Follows the retries of a job to its latest copy.
-Result<JobInfo> latest_copy_of(Client& client, const JobId& id) {
-  auto job = client.get(id);
-  while (job && job->retried_as) job = client.get(*job->retried_as);
-  return job;
-}
-
 Result<JobId> stop_one(Client& client, JobId id, const StopOptions& how) {
   const auto stopped = client.jobs().stop(id, how, kOwnersAnswer);
   if (!stopped) return fail(stopped.error());
-  const auto job = client.get(id);
-  // The first root's ID names the workflow, so users also pass it after a retry.
-  if (job && is_workflow_root(*job) && job->retried_as) {
-    if (const auto copy = latest_copy_of(client, id); copy && !is_terminal(copy->state)) {
-      return fail(Code::kJobFailed, "job " + id.hex() +
-                                        " had already finished, and its workflow was retried; to "
-                                        "stop the workflow, pass the ID " +
-                                        copy->id.hex());
-    }
-  }
+  const auto job = client.jobs().latest(id);
   // A root that has expired leaves its parts running, and the stop has ended those.
   if (*stopped || (job && control::is_root_with_open_parts(*job))) return id;
   return fail(Code::kJobFailed, "job " + id.hex() + " had already finished");
@@ -135,9 +119,9 @@ Result<JobId> retry_one(Client& client, JobId id) {
   auto copy = client.jobs().retry(id);
   const auto job = copy.and_then([&](const JobId& made) { return client.get(made); });
   if (!job || !job->parent || !job->workflow) return copy;
-  const auto parent = latest_copy_of(client, *job->parent);
+  const auto parent = client.jobs().latest(*job->parent);
   if (!parent || !is_terminal(parent->state) || parent->state == JobState::kSucceeded) return copy;
-  if (const auto root = latest_copy_of(client, *job->workflow); root && is_terminal(root->state)) {
+  if (const auto root = client.jobs().latest(*job->workflow); root && is_terminal(root->state)) {
     print_hint("the job's parent has already finished; `headrace job retry " + root->id.hex() +
                "` continues the workflow");
   }
@@ -177,7 +161,7 @@ int run_job_stop(const Arguments& arguments) {
        "stopped",
        "Stop jobs. A waiting job becomes STOPPED at once. A running job is asked to stop, and "
        "becomes STOPPED when its handler returns. Stopping the root of a workflow stops all "
-       "unfinished jobs of the workflow, on all owner nodes.\n\n"
+       "unfinished jobs of the workflow, on all owner nodes, also after a retry.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        [&how](Client& client, JobId id) { return stop_one(client, id, how); },
        [&how](JobControl jobs, const JobFilter& filter) {
@@ -217,7 +201,8 @@ int run_job_retry(const Arguments& arguments) {
        "A job is copied only once. With options instead of IDs, the command "
        "prints a count, and adds the IDs in a terminal or with --json.\n\n"
        "To continue a workflow, retry its root. This also retries the workflow's other jobs that "
-       "did not succeed, and repeats no successful job.\n\n"
+       "did not succeed, and repeats no successful job. The first ID stands for the latest "
+       "copy.\n\n"
        "Without --failed or --state, the options select GIVEN_UP jobs. "
        "--all is the same as --failed. The options cover the jobs that "
        "this node owns and the jobs of all cluster queues.",

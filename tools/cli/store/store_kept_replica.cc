@@ -32,10 +32,11 @@ NewJob kept_job_to_add(const job::Job& stored) {
   job.id = stored.id;
   // With its backoff as a delay, a job would lose its place before the later jobs of its key.
   if (!stored.pauses()) job.not_before = stored.due;
-  if (job.extras) {
-    // This duration counts from the first add.
+  if (job.extras || stored.link->deadline) {
+    // These durations count from the first add.
     JobExtras& extras = job.extras.edit();
-    extras.expires_in = {};
+    extras.expires_in = extras.deadline_in = {};
+    extras.deadline = stored.link->deadline;
     extras.expires = stored.extended->expires;
   }
   return job;

@@ -103,13 +103,17 @@ class StoredJob(ChainedJob):
         return jobs.change(self.id, timeout, priority=priority, run_now=run_now)
 
     def retry(self, timeout: Seconds) -> JobRef:
-        return StoredJob(self._source, self.find().retry(timeout).id)
+        return StoredJob(self._source, self._named().retry(timeout).id)
 
     def latest(self, timeout: Seconds) -> JobRef:
-        return StoredJob(self._source, self.find().latest(timeout).id)
+        return StoredJob(self._source, self._named().latest(timeout).id)
 
     def workflow_counts(self, timeout: Seconds) -> WorkflowCounts:
-        return self.find().workflow_counts(timeout)
+        return self._named().workflow_counts(timeout)
+
+    def _named(self) -> JobHandle:
+        """A root's ID still names its workflow after that root has left the history."""
+        return self._source.client.jobs._unchecked_handle(self.id)
 
     def locate(self, is_late: bool) -> StoredJob:
         self.find()

@@ -50,7 +50,8 @@ def _check_key(job: QueuedJob, above: QueuedJob | None) -> None:
     """Raises Invalid if `above` holds the ordering key of `job` while it waits for that job."""
     if above is None or str(above.options.get("key_until")).lower() != "done":
         return
-    if all(job.options.get(name) == above.options.get(name) for name in ("key", "queue")):
+    is_same = all(job.options.get(name) == above.options.get(name) for name in ("key", "queue"))
+    if is_same and job.options.get("key"):
         raise Invalid(
             f"the job {job.topic} could never start, because {above.topic} holds its ordering key "
             'with key_until="done"; give the part another key'
