@@ -147,12 +147,13 @@ void WorkflowRetry::find_part(const JobId& parent, const PartOutcome& outcome) {
 
 void WorkflowRetry::give_up(const Error& why) {
   if (result_) return;
-  if (step_ < Step::kCopy) {
-    result_ = fail(why.code == Code::kOutcomeUnknown ? Code::kUnreachable : why.code, why.message);
-    return;
-  }
-  result_ = fail(Code::kOutcomeUnknown,
-                 "the retry was interrupted, so repeat it to copy the rest: " + why.message);
+  const Code code = why.code == Code::kOutcomeUnknown ? Code::kUnreachable : why.code;
+  result_ = fail(step_ < Step::kCopy ? Error{code, why.message} : interrupted_retry(why));
+}
+
+Error interrupted_retry(const Error& why) {
+  return {Code::kOutcomeUnknown,
+          "the retry was interrupted, so repeat it to copy the rest: " + why.message};
 }
 
 }  // namespace headrace::call

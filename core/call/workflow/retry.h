@@ -13,6 +13,9 @@
 
 namespace headrace::call {
 
+// The error for a refusal that comes after some jobs may have been copied.
+Error interrupted_retry(const Error& why);
+
 class WorkflowRetry final {
  public:
   static constexpr Millis kPause{20};

@@ -59,8 +59,7 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
   if (call.numbers.empty()) return router_.close_call(ticket, ChangedJobs{});
   pending_calls_.set_deadline(ticket, kNever);
   const auto all = std::make_shared<ChangedJobs>();
-  const auto add = [this, ticket, all, total = call.numbers.size()](const ChangedJobs& one,
-                                                                    const After&) {
+  const auto add = [this, ticket, all, total = call.numbers.size()](const ChangedJobs& one) {
     if (all->refused == 0) all->why = one.why;
     all->count += one.count;
     all->refused += one.refused;
@@ -77,8 +76,13 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
   const job::AddedBy by = adder_of(pending_calls_.at(ticket).caller);
   for (const auto number : call.numbers) {
     const auto done = [this, number, by, add](const Result<std::uint64_t>& run) {
-      if (!run) return add({.refused = 1, .why = run.error()}, {});
-      parts_.owner->changer().retry(turn_, {{}, {number}, *run}, by, add);
+      if (!run) return add({.refused = 1, .why = run.error()});
+      parts_.owner->changer().retry(turn_, {{}, {number}, *run}, by,
+                                    [add](ChangedJobs top, const After&) {
+                                      if (top.refused > 0)
+                                        top.why = call::interrupted_retry(top.why);
+                                      add(top);
+                                    });
     };
     retries_.push_back({{node_.config.id, number, until, is_new}, done, 0, turn_.mono});
   }
