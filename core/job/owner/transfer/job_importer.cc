@@ -70,6 +70,9 @@ struct JobImporter::Screening {
         (here.purged || !here.linked || !here.add().is_zero()) && arriving.add() != here.add();
     const bool outranks = is_other_add && here.waits() && here.extended->awaits_root &&
                           !arriving.extended->awaits_root;
+    if (sent.contains(here.number) &&
+        (!is_other_add || here.extended->awaits_root == arriving.extended->awaits_root))
+      return;
     if (is_other_add) transfer.duplicate_roots.push_back(outranks ? here : arriving);
     if (!outranks) duplicates.insert(arriving.number);
   }
@@ -89,8 +92,7 @@ void JobImporter::screen(const std::shared_ptr<Screening>& screening) {
     storage_.caller_ids().begin_lookup(job.id);
     // A job whose lookup fails is taken, because a second run is better than none.
     const auto read = [this, screening, &job](Turn& turn, const Result<Lookups::Found>& found) {
-      if (found && found->job && is_same_job(job, *found->job) &&
-          !screening->sent.contains(found->job->number))
+      if (found && found->job && is_same_job(job, *found->job))
         screening->note_twins(job, *found->job);
       if (found && found->job && keeps_id(*found->job, job))
         screening->id_is_taken.insert(job.number);
