@@ -38,6 +38,16 @@ void FactSpreader::on_member(const NodeId& member, bool asks) {
   if (!recipients_.empty() || !spreads_.empty()) advance_at_ = turn_.mono;
 }
 
+void FactSpreader::set_successor(const NodeId& successor) {
+  const Recipient* next = successor.is_zero() ? nullptr : &recipients_[successor];
+  if (std::exchange(successor_, next) == next || next == nullptr) return;
+  for (const auto& [key, entry] : facts_.all()) {
+    facts_.spread(key);
+    if (!spreads_.contains(key) || spreads_.at(key).serial > next->told)
+      facts_.unshared().insert(key);
+  }
+}
+
 bool FactSpreader::awaits_lists() const {
   return std::ranges::any_of(recipients_, [this](const auto& one) {
     return one.second.list_after && !owners_.has_left(one.first);
@@ -176,7 +186,7 @@ void FactSpreader::on_reply(Recipient& recipient, const std::vector<std::uint64_
     recipient.told = std::max(recipient.told, serials[i]);
     const auto key = by_serial_.find(serials[i]);
     if (key == by_serial_.end()) continue;
-    facts_.unshared().erase(key->second);
+    if (successor_ == nullptr || successor_ == &recipient) facts_.unshared().erase(key->second);
     Spread& spread = spreads_.at(key->second);
     spread.partners.insert(progress.partners.begin(), progress.partners.end());
     if (!progress.refused_kill.empty()) spread.refused_kill = progress.refused_kill;
@@ -205,7 +215,7 @@ void FactSpreader::review() {
 }
 
 void FactSpreader::erase(const FactKey& key) {
-  facts_.erase(key);
+  facts_.erase(turn_, key);
   const auto spread = spreads_.extract(key);
   if (!spread) return;
   by_serial_.erase(spread.mapped().serial);

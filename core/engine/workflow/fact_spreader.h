@@ -24,6 +24,8 @@ class FactSpreader final {
   call::ExchangeFacts::Reply answer(const call::ExchangeFacts& call);
   // With `asks`, this owner asks for all facts of the member.
   void on_member(const NodeId& member, bool asks);
+  // An owner that leaves must give all its facts to its successor. Zero means that it stays.
+  void set_successor(const NodeId& successor);
   bool awaits_lists() const;
   // Calls `then` once the owner has the facts that are being spread now, or cannot get them.
   void after_telling(const NodeId& owner, std::function<void(bool told)> then);
@@ -71,6 +73,7 @@ class FactSpreader final {
   std::map<std::uint64_t, FactKey> by_serial_;
   std::uint64_t last_serial_ = 0;
   std::map<NodeId, Recipient> recipients_;
+  const Recipient* successor_ = nullptr;
   FactKey reviewed_{};
   MonoTime advance_at_ = kNever, review_at_{};
 };

@@ -46,6 +46,7 @@ void WorkflowService::hold_workflows() {
 
 void WorkflowService::follow_facts() {
   table().facts().conditions.jobs_travel = node_.jobs_travel;
+  spreader_->set_successor(parts_.job_transfer->leaves_to());
   if (std::exchange(was_paused_, false)) hold_workflows();
   if (!parts_.relay->conditions().held) spreader_->end_turn();
   if (held_until_ == kNever || (turn_.mono < held_until_ && spreader_->awaits_lists())) return;

@@ -17,10 +17,11 @@ WorkflowStep JobRetrier::step_of_copy(const Now& now, const Job& job) {
 
   // A part that has nothing to do with a stop stays in the run of its workflow.
   const FactKind cause = job.extended->stop_cause;
-  link.run = storage_.workflows().facts().uncovered_run(job);
+  FactTable& facts = storage_.workflows().facts();
+  link.run = facts.uncovered_run(job);
   if (link.key.is_zero() || cause == FactKind::kStopped) {
-    const WallTime began = std::max(now.wall, job.finished.value_or(now.wall));
-    link.run = std::max(link.run, run_at(began)) + 1;
+    const auto finished = run_at(job.finished.value_or(now.wall));
+    link.run = std::max({link.run, finished, facts.current_run(now, job.first_root())}) + 1;
   } else if (cause != FactKind::kNone || link.stops_siblings()) {
     link.run = std::max(link.run, job.run() + 1);
   }

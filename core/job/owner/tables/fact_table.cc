@@ -92,7 +92,7 @@ void FactTable::request_stop(Turn& turn, WorkflowFact stop) {
   auto& through = stop.key.through;
   if (const Entry* last = newest_stop(stop.key.root))
     through = std::max(through, last->fact.key.through);
-  through = std::max(through + kRunsOfParts, run_at(turn.wall));
+  through = std::max(through + kRunsOfParts, current_run(turn, stop.key.root));
   if (!store(turn, stop)) return;
   if (unreleased_.empty()) postpone_release(turn);
   unreleased_.insert(stop.key);
@@ -114,7 +114,9 @@ void FactTable::receive(Turn& turn, const WorkflowFact& fact) {
   if (store(turn, fact)) to_apply_.insert(fact.key);
 }
 
-void FactTable::erase(const FactKey& key) {
+// Other owners may still have the fact, so a retry must come after it even if this clock is behind.
+void FactTable::erase(Turn& turn, const FactKey& key) {
+  if (key.through > run_at(turn.wall)) mark(turn, key.root, conditions.self, key.through);
   journal_.erase(fact_row_key(key));
   journal_.touch();
   for (auto* keys : {&unreleased_, &to_apply_, &to_spread_, &unshared_}) keys->erase(key);
@@ -127,11 +129,14 @@ void FactTable::apply_again(Entry& entry) {
 }
 
 void FactTable::mark_transfer(Turn& turn, const Job& job, const NodeId& owner) {
-  if (!job.in_workflow()) return;
-  const auto bucket = mark_bucket(job.first_root());
+  if (job.in_workflow()) mark(turn, job.first_root(), owner, job.run());
+}
+
+void FactTable::mark(Turn& turn, const JobId& root, const NodeId& owner, std::uint64_t run) {
+  const auto bucket = mark_bucket(root);
   auto& newest = marks_[{bucket, owner}];
-  if (newest >= job.run()) return;
-  newest = job.run();
+  if (newest >= run) return;
+  newest = run;
   put_number(turn.batch(Level::kOs),
              keys::Key(keys::Space::kTransferMark).u32(bucket).raw(owner.raw()), newest);
 }
@@ -174,6 +179,15 @@ bool FactTable::holds_back(const Job& job) {
 std::uint64_t FactTable::uncovered_run(const Job& job) {
   auto run = job.run();
   for (const Entry* entry : covering(job)) run = std::max(run, entry->fact.key.through + 1);
+  return run;
+}
+
+std::uint64_t FactTable::current_run(const Now& now, const JobId& root) const {
+  auto run = run_at(now.wall);
+  for (const NodeId& owner : partners(root, run)) {
+    const auto marked = marks_.at({mark_bucket(root), owner});
+    if (marked != UINT64_MAX) run = std::max(run, marked);  // That value stands for a damaged row.
+  }
   return run;
 }
 

@@ -49,7 +49,7 @@ class FactTable final {
   void release_overdue(const Now& now);
   MonoTime next_release() const { return unreleased_.empty() ? kNever : release_at_; }
   void receive(Turn& turn, const WorkflowFact& fact);
-  void erase(const FactKey& key);
+  void erase(Turn& turn, const FactKey& key);
 
   // The facts that cover a job of a workflow.
   std::vector<Entry*> covering(const Job& job);
@@ -59,6 +59,8 @@ class FactTable final {
   bool holds_back(const Job& job);
   // The first run, from the job's own on, that no stop covers.
   std::uint64_t uncovered_run(const Job& job);
+  // The time as a run, raised to the newest mark, which another owner's clock may have set.
+  std::uint64_t current_run(const Now& now, const JobId& root) const;
   void apply_again(Entry& entry);
   void spread(const FactKey& key) {
     if (!unreleased_.contains(key)) to_spread_.insert(key);
@@ -73,11 +75,12 @@ class FactTable final {
   const Entry* newest_stop(const JobId& root) const;
   std::set<FactKey>& to_apply() { return to_apply_; }
   std::set<FactKey>& to_spread() { return to_spread_; }
-  // The facts of which no other owner is known to have a copy.
+  // The facts that could be lost if this owner left now.
   std::set<FactKey>& unshared() { return unshared_; }
 
  private:
   bool store(Turn& turn, const WorkflowFact& fact);
+  void mark(Turn& turn, const JobId& root, const NodeId& owner, std::uint64_t run);
 
   Journal& journal_;
   std::map<FactKey, Entry> entries_;
