@@ -19,7 +19,8 @@ TEST_CASE("simulated workflows fail, are stopped and retried, and span several o
          {"workflows succeeded", "workflows failed", "workflows succeeded after a retry",
           "workflows returned", "results read", "failures read", "parents failed by a part",
           "parents stopped", "parts stopped", "parents retried", "parts retried",
-          "error handlers kept", "error handlers discarded"}) {
+          "error handlers kept", "error handlers discarded", "stops confirmed",
+          "stops by tag confirmed", "jobs stopped by a deadline", "jobs stopped by a failure"}) {
       INFO(what);
       CHECK(seen[what] > 0);
     }
@@ -46,6 +47,18 @@ TEST_CASE("outcomes that miss their parent are caught, and the parent's owner re
 
 TEST_CASE("outcomes that outlive their parent are caught") {
   CHECK(caught("workflows", Plant::kKeepsOutcomes, Check::kOutcomesErased));
+}
+
+TEST_CASE("a job that starts after a confirmed stop is caught") {
+  CHECK(caught("workflows-homes", Plant::kMisdirectsStops, Check::kStopsHold));
+}
+
+TEST_CASE("facts that are never deleted are caught") {
+  CHECK(caught("workflows", Plant::kKeepsOutcomes, Check::kStopsHold));
+}
+
+TEST_CASE("a duplicate workflow that no home recognizes is caught") {
+  CHECK(caught("workflows-homes", Plant::kForgetsScope, Check::kOneOutcome));
 }
 
 TEST_CASE("a store whose format does not say whether it has had a workflow is caught") {

@@ -68,7 +68,8 @@ const char* name_of(Check check) {
                                                               "a farm works again after a failover",
                                                               "each worker gets jobs again",
                                                               "leases end during an absence",
-                                                              "slow links carry no copies"};
+                                                              "slow links carry no copies",
+                                                              "stops and retries cover whole workflows"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -264,7 +265,7 @@ void Ledger::holds(MachineNumber machine, std::uint64_t occupancy, std::uint64_t
 void Ledger::row_put(MachineNumber machine, const Shadow::Row* before, const Shadow::Row& now) {
   if (before == nullptr || !is_terminal(before->state) || before->body == now.body) return;
   if (now.moved && !before->moved && now.state == before->state && is_failure(now.state)) return;
-  if (now.retried && !before->retried && now.state == before->state) return;
+  if ((now.retried > before->retried || now.stopped > before->stopped) && now.state == before->state) return;
   broken(Check::kOneOutcome, "machine " + std::to_string(machine) + ": " + now.id.hex() + " was " +
                                  std::string(to_string(before->state)) +
                                  " and is written again as " + std::string(to_string(now.state)));

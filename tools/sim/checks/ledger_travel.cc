@@ -23,9 +23,11 @@ bool Ledger::meets_force(const Tracked& tracked) const {
   return is_shared(tracked) && (open_forces_ > 0 || tracked.asked_as < forces_ended_as_);
 }
 
+// The WorkflowLedger judges the copies of a root.
 bool Ledger::excuses_copies(const JobId& id) {
-  return std::ranges::any_of(
-      jobs_, [&](const Tracked& tracked) { return tracked.id == id && excuses_copies(tracked); });
+  return std::ranges::any_of(jobs_, [&](const Tracked& tracked) {
+    return tracked.id == id && (tracked.plan.repeats || excuses_copies(tracked));
+  });
 }
 
 // A warning covers the jobs that existed then, if a hand-over has separated the two jobs and the

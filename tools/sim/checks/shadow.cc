@@ -75,7 +75,7 @@ void Shadow::put(Image& image, BytesView key, BytesView value, const OnRow& on_r
     if (before != image.jobs.end() && before->second.serial > at->serial) return;
     if (job.purged) image.contents[number] = {0, JobId::from_raw(tail)};
     Row row{image.contents.at(number).second, job.state, at->serial, Bytes(entry), job.extended->moved,
-            job.extended->retried_as.has_value()};
+            job.extended->retried_as.has_value(), job.extended->stop_cause == FactKind::kStopped};
     if (on_row && !job.purged) on_row(before == image.jobs.end() ? nullptr : &before->second, number, row);
     image.active.erase(number);
     if (job.dispatch) image.active[number] = job.dispatch->token;

@@ -25,7 +25,7 @@ class Shadow final {
     std::uint64_t serial = 0;  // of the row that has its standing
     Bytes body;
     bool moved = false;  // to another owner
-    bool retried = false;
+    bool retried = false, stopped = false;  // A finished root notes the stop of its parts.
   };
   struct Image {
     std::unordered_map<std::uint64_t, Row> jobs;            // by number

@@ -86,7 +86,8 @@ enum class Plant : std::uint8_t {
   kSwapsParts,            // The parts of a parent are added in the opposite order.
   kForgetsErrorHandlers,  // Workflows are added without their error handlers.
   kMisdirectsOutcomes,    // Outcomes reach another owner under a wrong wait key.
-  kKeepsOutcomes,         // The disk does not erase outcomes.
+  kKeepsOutcomes,         // The disk does not erase outcomes or facts.
+  kMisdirectsStops,       // Facts reach another owner under a wrong root.
   kRaisesFormat,          // Each commit writes the format of a store with workflows.
   kLowersFormat,          // Each commit writes the format of a store without workflows.
   kBlocksLeafData,        // No leaf can open a data connection.

@@ -18,6 +18,7 @@ std::vector<StoredCopy> stored_copies(const Ledger& ledger, Tag tag, Level level
       BytesView result;
       HEADRACE_CHECK(job::decode_standing(row.body, copy.standing, result));
       if (copy.standing.purged || copy.standing.extended->removed) continue;
+      if (copy.standing.extended->stop_cause == FactKind::kDuplicate) continue;
       copy.standing.number = number;
       copy.small_result = result;
       copies.push_back(std::move(copy));

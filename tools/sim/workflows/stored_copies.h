@@ -20,7 +20,7 @@ struct StoredCopy {
   bool is_newest() const { return !standing.extended->retried_as; }
 };
 
-// Leaves out the copies that have moved away or were removed. A copy that is on its way between two
+// Leaves out the copies that have moved, were removed or were duplicates. A copy between two
 // owners may be listed twice. `level` is kOs for what is written, or kDisk for what is synced.
 std::vector<StoredCopy> stored_copies(const Ledger& ledger, Tag tag, Level level = Level::kOs);
 

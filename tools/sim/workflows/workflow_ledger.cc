@@ -22,6 +22,18 @@ bool releases_parent(const std::vector<StoredCopy>& part, PartsMode mode) {
 
 // --- Runs.
 
+// The ID of a finished job stays at its owner, so a later home accepts a repeat.
+void WorkflowLedger::dispatched(Tag tag, const JobId& add) {
+  const Tag root = plans_.at(tag).root;
+  if (adds_.try_emplace(root, add).first->second == add || !repeated_.insert(root).second) return;
+  auto roots = copies(root);
+  std::erase_if(roots, [&](const StoredCopy& one) { return one.id != ledger_.job(root).plan.id; });
+  if (!ledger_.excuses(Exemption::kRepeatElsewhere,
+                       std::ranges::any_of(roots, &StoredCopy::has_finished) &&
+                           roots.front().machine != roots.back().machine))
+    ledger_.broken(Check::kOneOutcome, job_name(tag) + " starts in a second add");
+}
+
 void WorkflowLedger::run_begins(const Machine& worker, const job::HeldJob& held) {
   const WorkflowJob& job = plans_.at(tag_of(held.params));
   for (const Tag part : job.parts) {
@@ -39,7 +51,7 @@ void WorkflowLedger::run_begins(const Machine& worker, const job::HeldJob& held)
 void WorkflowLedger::parts_read(const job::HeldJob& held,
                                 const std::vector<PartOutcome>& outcomes) {
   const WorkflowJob& job = plans_.at(tag_of(held.params));
-  for (std::size_t i = 0; i < job.parts.size(); ++i) {
+  for (std::size_t i = 0; i < job.parts.size() && !repeated_.contains(job.root); ++i) {
     const PartOutcome& outcome = outcomes.at(i);
     const bool succeeded = outcome.state == JobState::kSucceeded;
     auto wrong = outcome.index == i ? difference(job.parts[i], outcome) : "another index";
@@ -96,6 +108,7 @@ bool WorkflowLedger::has_failed_copy(Tag tag) const {
 }
 
 void WorkflowLedger::check_workflow(Tag root, bool must_exist) {
+  if (repeated_.contains(root)) return;
   const bool exists = !copies(root).empty();
   if (must_exist && !exists)
     ledger_.broken(Check::kNothingLost, "the workflow of " + job_name(root) + " is gone");

@@ -24,6 +24,7 @@ class WorkflowLedger final {
   WorkflowLedger(Ledger& ledger, const WorkflowPlans& plans, Counts& seen)
       : ledger_(ledger), plans_(plans), seen_(seen) {}
 
+  void dispatched(Tag tag, const JobId& add);
   void run_begins(const Machine& worker, const job::HeldJob& held);
   void parts_read(const job::HeldJob& held, const std::vector<PartOutcome>& outcomes);
   // The run fails because its owner lacks some outcomes, which may happen only to an outdated run.
@@ -48,6 +49,9 @@ class WorkflowLedger final {
   const WorkflowPlans& plans_;
   Counts& seen_;
   std::map<wire::Token, JobEnd> ends_;
+  std::map<Tag, JobId> adds_;  // By root: the add whose jobs have started.
+  std::set<Tag>
+      repeated_;  // The roots with two such adds, whose jobs the ledger cannot tell apart.
   std::map<wire::Token, Tag> runs_without_parts_;
 };
 

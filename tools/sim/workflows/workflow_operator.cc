@@ -1,52 +1,73 @@
 #include "tools/sim/workflows/workflow_operator.h"
 
-#include "core/base/check.h"
-
 namespace headrace::sim {
 
 void WorkflowOperator::stop_job(Tag tag) {
   const auto copy = newest_copy(world_.ledger, tag);
-  if (copy && !copy->has_finished()) change(*copy, call::ChangeJobs::How::kStop);
+  if (!copy) return;
+  const NodeId owner = machines_[copy->machine]->id();
+  ask(call::ChangeJobs{owner, call::ChangeJobs::How::kStop, {copy->standing.number}},
+      [=, this, asked = world_.events.now()](const Result<Answer>& answer) {
+        if (!answer) return;
+        const auto& changed = std::get<ChangedJobs>(*answer);
+        seen_[copy->standing.wait ? "parents stopped" : "parts stopped"] += changed.count;
+        if (!changed.stored_stops.empty() && world_.random.chance(0.8))
+          confirm({owner, changed.stored_stops}, asked);
+      });
 }
 
-void WorkflowOperator::stop_workflow(Tag root) {
-  for (const Tag tag : plans_.members(root)) {
-    const WorkflowJob& job = plans_.at(tag);
-    if (job.mode != PartsMode::kOnError) stop_job(tag);
-    if (job.returned != 0) stop_workflow(job.returned);
-  }
+void WorkflowOperator::confirm(call::ConfirmStops call, MonoTime asked) {
+  call.patience = std::chrono::seconds{4};
+  ask(call, [=, this](const Result<Answer>& answer) {
+    call::ConfirmStops::Reply reply;
+    if (!answer || !call::from_bytes(std::get<Bytes>(*answer), reply)) return;
+    if (!reply.busy.empty() || !reply.offline.empty()) return;
+    ++seen_[call.by_tag ? "stops by tag confirmed" : "stops confirmed"];
+    stops_.stop_confirmed(call.roots.front(), asked, call.by_tag);
+  });
 }
 
-void WorkflowOperator::retry_job(Tag tag) {
-  const auto copy = newest_copy(world_.ledger, tag);
-  if (copy && copy->has_failed()) change(*copy, call::ChangeJobs::How::kRetry);
-}
-
-void WorkflowOperator::retry_from_leaves(Tag tag) {
+void WorkflowOperator::retry_job(Tag tag, bool with_parts) {
   const auto copy = newest_copy(world_.ledger, tag);
   if (!copy || !copy->has_failed()) return;
-  if (!copy->standing.wait) return change(*copy, call::ChangeJobs::How::kRetry);
-  const auto answered = [this, tag, parent = *copy](const Result<Answer>& answer) {
+  const NodeId owner = machines_[copy->machine]->id();
+  const std::vector numbers{copy->standing.number};
+  const JobId root = stops_.contents(copy->machine, numbers.front()).root();
+  stops_.retry_asked(copy->id);
+  Retries& retries = retries_[root];
+  retries.overlap = retries.open++ > 0;
+  const bool must_be_whole = with_parts && copy->id == root &&
+                             stops_.last_copy(root) == MonoTime{} &&
+                             copy->standing.extended->stop_cause != FactKind::kNone;
+  const auto answered = [=, this, &retries, asked = world_.events.now()](const auto& answer) {
     if (!answer) return;
-    call::ReadParts::Page page;
-    HEADRACE_CHECK(call::from_bytes(std::get<Bytes>(*answer), page));
-    if (page.outcomes.empty()) return change(parent, call::ChangeJobs::How::kRetry);
-    const WorkflowJob& job = plans_.at(tag);
-    const bool has_returned = parent.standing.wait->mode == PartsMode::kTakeOver;
-    for (const PartOutcome& outcome : page.outcomes)
-      retry_from_leaves(has_returned ? job.returned : job.parts.at(outcome.index));
+    const auto& changed = std::get<ChangedJobs>(*answer);
+    seen_[copy->standing.wait ? "parents retried" : "parts retried"] += changed.count;
+    if (changed.refused > 0 && changed.why.code == Code::kOutcomeUnknown) return;
+    --retries.open;
+    if (must_be_whole && changed.count > 0 && !retries.overlap) check_retried(tag);
+    seen_["retries refused"] += changed.refused;
+    if (changed.refused > 0 && !retries.overlap && stops_.last_copy(root) > asked)
+      world_.ledger.broken(Check::kStopsHold,
+                           "a refused retry has copied jobs: " + changed.why.message);
   };
-  ask(call::ReadParts{machines_[copy->machine]->id(), copy->standing.number, 0, true}, answered);
+  if (with_parts && copy->standing.wait)
+    return ask(call::RetryParents{owner, numbers, Millis{world_.random.below(1000)}}, answered);
+  ask(call::ChangeJobs{owner, call::ChangeJobs::How::kRetry, numbers}, answered);
 }
 
-void WorkflowOperator::change(const StoredCopy& copy, call::ChangeJobs::How how) {
-  const std::string what = std::string(copy.standing.wait ? "parents " : "parts ") +
-                           (how == call::ChangeJobs::How::kStop ? "stopped" : "retried");
-  world_.trace.detail(world_.events.now(), "to be among the " + what + ": " + copy.id.hex());
-  ask(call::ChangeJobs{machines_[copy.machine]->id(), how, {copy.standing.number}},
-      [this, what](const Result<Answer>& answer) {
-        if (answer) seen_[what] += std::get<ChangedJobs>(*answer).count;
-      });
+// The first retry after a stop leaves out only the jobs that have succeeded, and their parts.
+void WorkflowOperator::check_retried(Tag tag) {
+  const auto copies = stored_copies(world_.ledger, tag);
+  const auto first = std::ranges::find_if_not(copies, &StoredCopy::is_newest);
+  if (first == copies.end()) {
+    if (std::ranges::none_of(copies, &StoredCopy::has_succeeded))
+      world_.ledger.broken(Check::kStopsHold, "a retry has skipped job " + std::to_string(tag));
+  } else if (first->standing.wait->mode == PartsMode::kTakeOver) {
+    check_retried(plans_.at(tag).returned);
+  } else if (first->standing.wait->mode != PartsMode::kOnError) {
+    for (const Tag part : plans_.at(tag).parts) check_retried(part);
+  }
 }
 
 // The last machine never has a store, so it does not retire.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "tools/sim/workflows/stop_ledger.h"
 #include "tools/sim/workflows/workflow_ledger.h"
 
 namespace headrace::sim {
@@ -13,24 +14,27 @@ class WorkflowOperator final {
  public:
   // The arguments must outlive the operator.
   WorkflowOperator(const Surroundings& world, const std::vector<std::unique_ptr<Machine>>& machines,
-                   const WorkflowPlans& plans, Counts& seen)
-      : world_(world), machines_(machines), plans_(plans), seen_(seen) {}
+                   const WorkflowPlans& plans, StopLedger& stops, Counts& seen)
+      : world_(world), machines_(machines), plans_(plans), stops_(stops), seen_(seen) {}
 
   void stop_job(Tag tag);
-  void stop_workflow(Tag root);
-  void retry_job(Tag tag);  // The job alone, whatever its parts and its parent do.
-  // Retries the unsuccessful jobs below `tag` that have no unsuccessful parts, or else that job.
-  // So a retry of a workflow takes one call of this function for each level.
-  void retry_from_leaves(Tag tag);
+  void confirm(call::ConfirmStops call, MonoTime asked);
+  void retry_job(Tag tag, bool with_parts);
 
  private:
-  void change(const StoredCopy& copy, call::ChangeJobs::How how);
+  struct Retries {
+    unsigned open = 0;  // A retry with an unknown outcome stays open.
+    bool overlap = false;
+  };
+  void check_retried(Tag tag);
   void ask(call::Any call, Machine::Answered answered);
 
   Surroundings world_;
   const std::vector<std::unique_ptr<Machine>>& machines_;
   const WorkflowPlans& plans_;
+  StopLedger& stops_;
   Counts& seen_;
+  std::map<JobId, Retries> retries_;  // By root.
 };
 
 }  // namespace headrace::sim

@@ -15,9 +15,21 @@ constexpr std::array kWorkflowTopics{"work.a", "work.b", "work.b.c"};
 
 }  // namespace
 
-Tag WorkflowPlans::plan_workflow() {
+Tag WorkflowPlans::plan_workflow(bool is_added_twice, bool may_hold_keys) {
   const Tag root = plan_tree(1 + static_cast<unsigned>(world_.random.below(3)), false);
-  world_.ledger.job(root).plan.id = random_id<JobId>(world_.random);
+  JobPlan& plan = world_.ledger.job(root).plan;
+  plan.id = random_id<JobId>(world_.random);
+  for (auto at = jobs_.find(root); at != jobs_.end(); ++at) at->second.root = root;
+  for (const Tag tag : members(root)) {
+    WorkflowJob& job = jobs_.at(tag);
+    job.holds_key = may_hold_keys && world_.random.chance(job.returned != 0 ? 0.5 : 0.1);
+    if (job.holds_key) job.key = "held";
+    // A job that finishes before the home has seen its root would finish in both adds.
+    if (is_added_twice) world_.ledger.job(tag).plan.expires = job.deadline = {};
+  }
+  if (is_added_twice) plan.topic = kWorkflowTopics.front();
+  if (is_added_twice && world_.random.chance(0.5))
+    jobs_.at(root).unique = std::exchange(plan.id, {})->hex();
   return root;
 }
 
@@ -26,6 +38,9 @@ Tag WorkflowPlans::plan_tree(unsigned levels, bool may_use_os_level) {
   Random& random = world_.random;
   WorkflowJob& job = plan_job();
   if (random.chance(0.3)) job.mode = PartsMode::kRun;
+  job.stops_on_failure = job.mode == PartsMode::kFail && random.chance(0.3);
+  if (random.chance(0.04))
+    job.deadline = world_.ledger.job(job.tag).plan.not_before + Millis{random.between(1, 5000)};
   const auto parts = levels == 0 ? 0 : random.chance(0.3) ? 1 : random.below(5);
   while (job.parts.size() < parts) {
     const unsigned below = random.chance(parts == 1 ? 0.9 : 0.3) ? levels - 1 : 0;
@@ -93,13 +108,18 @@ JobSpec WorkflowPlans::spec_of(Tag tag) const {
           .id = plan.id,
           .key = at(tag).key,
           .delay = plan.not_before,
-          .expires_in = plan.expires};
+          .expires_in = plan.expires,
+          .unique = at(tag).unique,
+          .unique_for = std::chrono::hours{at(tag).unique.empty() ? 0 : 24},
+          .deadline_in = at(tag).deadline,
+          .key_until = at(tag).holds_key ? KeyUntil::kDone : KeyUntil::kReturned};
 }
 
 Workflow WorkflowPlans::workflow_of(Tag tag) const {
   const WorkflowJob& job = at(tag);
   Workflow workflow{.job = spec_of(tag)};
   if (job.mode == PartsMode::kRun) workflow.on_failure = OnFailure::kRun;
+  if (job.stops_on_failure) workflow.on_failure = OnFailure::kStop;
   if (job.error_handler != 0) workflow.on_error = spec_of(job.error_handler);
   for (const Tag part : job.parts) workflow.parts.push_back(workflow_of(part));
   if (world_.plant == Plant::kIgnoresFailedParts) workflow.on_failure = OnFailure::kRun;

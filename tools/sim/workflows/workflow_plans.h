@@ -13,21 +13,24 @@
 namespace headrace::sim {
 
 struct WorkflowJob {
-  Tag tag = 0;
+  Tag tag = 0, root = 0;     // The root of the add.
   std::vector<Tag> parts{};  // The only part of an error handler is the job that it watches.
   PartsMode mode = PartsMode::kFail;
   Tag error_handler = 0;
   Tag returned = 0;   // The root of the workflow that the job's handler returns.
   std::string key{};  // The Ledger would expect a parent to run before later jobs of its key.
   std::size_t result_padding = 0;
-  bool fails_until_retried = false;
+  bool fails_until_retried = false, stops_on_failure = false, holds_key = false;
+  Millis deadline{};
+  std::string unique{};
 };
 
 class WorkflowPlans final {
  public:
   explicit WorkflowPlans(const Surroundings& world) : world_(world) {}
 
-  Tag plan_workflow();  // Returns the root.
+  // Returns the root. A queue that becomes ordered later would deadlock a job that holds its key.
+  Tag plan_workflow(bool is_added_twice, bool may_hold_keys);
 
   const WorkflowJob* find(Tag tag) const;
   const WorkflowJob& at(Tag tag) const { return jobs_.at(tag); }

@@ -26,22 +26,30 @@ bool run_until_holds(EventQueue& events, Nanos patience, const std::function<boo
 WorkflowPrograms::WorkflowPrograms(const Surroundings& world, const Scenario& scenario,
                                    const std::vector<std::unique_ptr<Machine>>& machines)
     : world_(world), scenario_(scenario), machines_(machines) {
-  for (const auto& one : machines_) one->set_program(*this);
+  const bool clocks_agree = world_.random.chance(0.5);
+  stops_.skew = Millis{clocks_agree ? 5 : 10'005};
+  for (const auto& one : machines_) {
+    one->set_program(*this);
+    if (clocks_agree) one->set_clock(-one->plan().clock_offset);
+  }
 }
 
 // --- The programs that add workflows.
 
 void WorkflowPrograms::plan() {
   Random& random = world_.random;
-  workflows_.resize(scenario_.workflows);
-  for (Submission& workflow : workflows_) {
-    workflow = {.root = plans_.plan_workflow(),
-                .adder = choose_adder(),
-                .retry_steps = random.chance(0.7) ? 15U : 0U};
+  for (unsigned i = 0; i < scenario_.workflows; ++i) {
+    const bool twice = scenario_.moves > 0 && random.chance(0.25);
+    const Tag root = plans_.plan_workflow(twice, scenario_.operations == 0);
     const MonoTime added =
         world_.events.now() + Millis{random.between(0, Millis{scenario_.span}.count() * 4 / 5)};
-    world_.events.at(added, [this, &workflow] { attend(workflow); });
-    while (random.chance(0.5)) plan_operation(workflow, added);
+    for (unsigned add = 0; add < (twice ? 2 : 1); ++add) {
+      Submission& workflow = workflows_.emplace_back(Submission{root, choose_adder()});
+      workflow.retry_steps = random.chance(0.7) ? 8 : 0;
+      world_.events.at(added + Millis{add * random.below(random.chance(0.5) ? 10 : 3000)},
+                       [this, &workflow] { attend(workflow); });
+    }
+    while (!twice && random.chance(0.6)) plan_operation(workflows_.back(), added);
   }
 }
 
@@ -60,15 +68,17 @@ void WorkflowPrograms::plan_operation(const Submission& workflow, MonoTime added
   const auto members = plans_.members(workflow.root);
   const Tag one = members[random.below(members.size())];
   const MonoTime when = added + Millis{random.between(0, random.chance(0.5) ? 500 : 4000)};
-  switch (random.below(4)) {
-    case 0:
-      return world_.events.at(when,
-                              [this, root = workflow.root] { operator_.stop_workflow(root); });
+  const call::ConfirmStops by_tag{.owner = machines_[random.below(scenario_.owners)]->id(),
+                                  .roots = {*world_.ledger.job(workflow.root).plan.id},
+                                  .by_tag = true};
+  switch (random.below(5)) {
+    case 0: return world_.events.at(when, [=, this] { operator_.stop_job(members.front()); });
     case 1: return world_.events.at(when, [this, one] { operator_.stop_job(one); });
+    case 2: return world_.events.at(when, [=, this] { operator_.confirm(by_tag, when); });
     default:
       world_.events.at(when, [this, members] {
         for (const Tag tag : members) {
-          if (world_.random.chance(0.7)) operator_.retry_job(tag);
+          if (world_.random.chance(0.7)) operator_.retry_job(tag, world_.random.chance(0.5));
         }
       });
   }
@@ -86,7 +96,7 @@ void WorkflowPrograms::attend(Submission& workflow) {
     workflow.at_rest = workflow.retry_steps == 0 || !root || root->has_succeeded();
     if (!workflow.at_rest && root->has_failed()) {
       --workflow.retry_steps;
-      operator_.retry_from_leaves(workflow.root);
+      operator_.retry_job(workflow.root, true);
     }
   }
   workflow.at_rest |= workflow.state == State::kAbandoned;
@@ -110,13 +120,13 @@ void WorkflowPrograms::add(Submission& workflow) {
       return;
     }
     workflow.state = State::kAdded;
-    const JobId id = *world_.ledger.job(workflow.root).plan.id;
-    if (std::get<Committed>(*answer).jobs != std::vector{id})
+    const auto& id = world_.ledger.job(workflow.root).plan.id;
+    if (id && std::get<Committed>(*answer).jobs != std::vector{*id})
       world_.ledger.broken(Check::kAnswers, "a workflow is acknowledged under another ID");
   };
-  adder.request(call::Transact{.repeat = repeats,
-                               .items = plans_.encode(workflow.root, WorkflowOrigin::kAdded)},
-                answered, std::chrono::seconds{10});
+  adder.request(
+      call::Transact{.repeat = true, .items = plans_.encode(workflow.root, WorkflowOrigin::kAdded)},
+      answered, std::chrono::seconds{10});
 }
 
 // --- The handlers.
@@ -174,12 +184,31 @@ Bytes WorkflowPrograms::outputs(const job::HeldJob& held, bool succeeds) {
 
 void WorkflowPrograms::submitted(MachineNumber at, const Commit& commit) {
   outcomes_.submitted(at, commit.batch);
+  stops_.submitted(at, commit.batch);
 }
 
-bool WorkflowPrograms::sends(MachineNumber, Send& send) {
+void WorkflowPrograms::check_dispatch(MachineNumber owner, const wire::JobItem& item) {
+  const Tag tag = tag_of(item.params);
+  if (plans_.find(tag) == nullptr) return;
+  stops_.dispatched(*machines_[owner], item.job_number);
+  // Without a cluster queue, a job may start before its add is synced, and a crash undoes that add.
+  if (scenario_.moves > 0 && plans_.at(tag).mode != PartsMode::kOnError)
+    ledger_.dispatched(tag, stops_.contents(owner, item.job_number).add());
+}
+
+bool WorkflowPrograms::sends(MachineNumber from, Send& send) {
   wire::Reader in(send.message);
   in.array(UINT32_MAX);
-  if (in.u64() != static_cast<std::uint64_t>(call::PutOutcomes::kKind)) return true;
+  const auto kind = static_cast<wire::Kind>(in.u64());
+  if (wire::JobItem item; kind == wire::Kind::kJobItem && decode(in, item))
+    check_dispatch(from, item);
+  if (kind == call::ExchangeFacts::kKind && world_.plant == Plant::kMisdirectsStops) {
+    for (const WorkflowFact& fact : stored_facts(*machines_[from])) {
+      const auto at = send.message.find(fact.key.root.raw());
+      if (at != Bytes::npos && fact.key.kind == FactKind::kStopped) send.message[at] = 0;
+    }
+  }
+  if (kind != call::PutOutcomes::kKind) return true;
   ++seen_["shipments of outcomes"];
   if (world_.plant != Plant::kMisdirectsOutcomes) return true;
   for (const auto& [key, places] : outcomes_.places()) {
@@ -215,6 +244,21 @@ void WorkflowPrograms::finish() {
                                 : "workflows succeeded"];
   }
   ledger_.check_missing_parts();
+  for (const auto& [tag, job] : plans_.jobs()) {
+    for (const StoredCopy& copy : stored_copies(world_.ledger, tag)) {
+      const FactKind cause = copy.standing.extended->stop_cause;
+      seen_["jobs stopped by a deadline"] += cause == FactKind::kDeadline ? 1 : 0;
+      seen_["jobs stopped by a failure"] += cause == FactKind::kPartFailed ? 1 : 0;
+      if (cause == FactKind::kStopped)
+        stops_.check_stopped(stops_.contents(copy.machine, copy.standing.number));
+    }
+  }
+  const auto is_clean = [](const auto& one) {
+    return stored_facts(*one).empty() || has_retired(*one);
+  };
+  if (!run_until_holds(world_.events, 2 * kOutcomesArriveWithin,
+                       [&] { return std::ranges::all_of(machines_, is_clean); }))
+    world_.ledger.broken(Check::kStopsHold, "a fact is never confirmed or never deleted");
   OutcomeLedger::Leftovers leftovers;
   run_until_holds(world_.events, kOutcomesArriveWithin, [&] {
     leftovers = outcomes_.find_leftovers();

@@ -53,6 +53,7 @@ class WorkflowPrograms final : public Program {
   void attend(Submission& workflow);
   void add(Submission& workflow);
   void on_parts(const job::HeldJob& held, const Result<Answer>& answer);
+  void check_dispatch(MachineNumber owner, const wire::JobItem& item);
   void check_outcomes_expire();
 
   Surroundings world_;
@@ -62,8 +63,9 @@ class WorkflowPrograms final : public Program {
   WorkflowPlans plans_{world_};
   WorkflowLedger ledger_{world_.ledger, plans_, seen_};
   OutcomeLedger outcomes_{machines_};
-  WorkflowOperator operator_{world_, machines_, plans_, seen_};
-  std::vector<Submission> workflows_;
+  StopLedger stops_{world_};
+  WorkflowOperator operator_{world_, machines_, plans_, stops_, seen_};
+  std::deque<Submission> workflows_;
   std::map<Tag, JobId> first_copies_;         // The first copy of each job that has run.
   std::map<wire::Token, Error> read_errors_;  // Of the runs that could not read their parts.
   std::uint64_t last_run_ = 0;
