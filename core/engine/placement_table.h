@@ -156,7 +156,7 @@ class PlacementTable final {
   Result<void> end_wait(const OrderWait& wait);
   Result<void> set_asked(const NodeId& owner, bool is_asked);
   Result<void> set_staying_ids(const StayingIds& ids);  // A record without `at` is removed.
-  Result<void> stay();  // This node is no longer leaving.
+  Result<void> stay();                                  // This node is no longer leaving.
   Result<void> set_full(bool full);
   Result<void> set_home(const std::string& queue, const Home& home);
   Result<void> set_heir(const NodeId& heir, bool leaving);

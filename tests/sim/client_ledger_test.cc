@@ -78,7 +78,8 @@ TEST_CASE_METHOD(ClientAdds, "a client's refused add must have no row and no run
   CHECK(breaks(Check::kAnswers));
 }
 
-TEST_CASE_METHOD(ClientAdds, "a full disk excuses the order only of open adds with different keys") {
+TEST_CASE_METHOD(ClientAdds,
+                 "a full disk excuses the order only of open adds with different keys") {
   const bool owners_refuse = GENERATE(false, true), same_key = GENERATE(false, true);
   ledger.set_room(1, false);
   ledger.set_room(0, false);

@@ -101,6 +101,22 @@ def test_a_half_finished_workflow_goes_on_at_another_owner(owner, join, tmp_path
     assert other.ask(f"node.jobs.get('{root}').owner == node.id")
 
 
+@pytest.mark.parametrize("caller", ["owner", "other"])
+def test_a_stop_and_a_retry_reach_the_parts_at_the_other_build(owner, join, tmp_path, caller):
+    other = join(data=str(tmp_path / "other"))
+    other.do("node.queues['steps'].set(topics='step.3', scope='cluster')")
+    wait_for(lambda: owner.ask("len(node.settings.items('$home.'))"), DEADLINE)
+    root = owner.ask(f"node.jobs.add_workflow({SQUARES}).id")
+    wait_for(lambda: other.ask("int(node.jobs.count())") == 1, DEADLINE)
+    node = {"owner": owner, "other": other}[caller]
+    assert node.ask(f"node.jobs.stop('{root}')")
+    assert node.ask("int(node.jobs.count(state='STOPPED', everywhere=True))") == 3
+    wait_for(lambda: owner.ask(f"len(list(node.jobs.parts('{root}')))") == 2, DEADLINE)
+    for topic, handler in {"step.2": SQUARE, "step.3": SQUARE, "step.sum": ADD_UP}.items():
+        node.do(f"node.consume('{topic}', {handler})")
+    assert node.ask(f"node.jobs.retry('{root}').result(30)") == 13
+
+
 def test_a_change_a_kill_and_a_search_by_tenant_pass_through_the_other_build(builds, owner, join):
     command = "job", "run", "hang", "--node", owner.endpoint, "--", "sh", "-c"
     with (

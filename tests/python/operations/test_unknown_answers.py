@@ -66,13 +66,23 @@ def test_an_offline_owner_counts_until_it_is_forgotten(pair, tmp_path):
         say(anvil, "register remove shop")
 
 
+def add_part_at(home, client):
+    """Adds a workflow through `client`, and waits until its part has reached `home`."""
+    with headrace.connect(home.endpoint) as at_home:
+        at_home.queues["parts"].set(topics="b", scope="cluster")
+        wait_for(lambda: client.settings.items("$home."))
+        root = client.jobs.add_workflow(
+            WorkflowSpec({"topic": "a"}, [WorkflowSpec({"topic": "b"})])
+        )
+        wait_for(lambda: at_home.jobs.count(topic="b") == 1)
+    return root
+
+
 def test_the_stop_of_a_workflow_stays_unconfirmed_while_an_owner_is_offline(pair):
     anvil, birch, _ = pair
     with headrace.Node(join=anvil.endpoint) as node, headrace.connect(anvil.endpoint) as client:
         wait_for(lambda: len(node.members()) == 3)
-        root = client.jobs.add_workflow(
-            WorkflowSpec({"topic": "a"}, [WorkflowSpec({"topic": "b"})])
-        )
+        root = add_part_at(birch, client)
         birch.stop()
         for _ in range(2):
             with pytest.raises(headrace.Unreachable, match="birch is offline"):
@@ -85,13 +95,8 @@ def test_the_stop_of_a_workflow_stays_unconfirmed_while_an_owner_is_offline(pair
 
 def test_an_offline_home_may_have_got_parts_after_it_reported_no_jobs(pair):
     anvil, birch, _ = pair
-    with headrace.connect(birch.endpoint) as client:
-        client.queues["parts"].set(topics="b", scope="cluster")
     with headrace.connect(anvil.endpoint) as client:
-        wait_for(lambda: client.settings.items("$home."))
-        root = client.jobs.add_workflow(
-            WorkflowSpec({"topic": "a"}, [WorkflowSpec({"topic": "b"})])
-        )
+        root = add_part_at(birch, client)
         birch.stop()
         name, _ = report_of(client, "birch")
         client.settings[name] = {"name": "birch", "unfinished": 0}

@@ -165,7 +165,7 @@ def test_a_handler_that_cannot_be_killed_is_refused(tmp_path):
             WorkflowSpec({"topic": "other"}, [WorkflowSpec({"topic": "work"})])
         )
         wait_for(lambda: len(started) == 2)
-        with pytest.raises(headrace.OutcomeUnknown, match="1 of its jobs may go on running"):
+        with pytest.raises(headrace.OutcomeUnknown, match="some of its jobs may go on running"):
             root.stop(kill_after=0)
         released.set()
         stopped(job)

@@ -14,8 +14,8 @@ class KnownAdds final {
   struct Page {
     Entries ids{};
     std::vector<std::uint32_t> unfinished{};  // The hash_of_key() of each unfinished job's ID.
-    std::uint64_t next = 0;  // The first job number that the page does not cover.
-    bool has_more = false;   // The page has ended because of its size.
+    std::uint64_t next = 0;                   // The first job number that the page does not cover.
+    bool has_more = false;                    // The page has ended because of its size.
   };
   // Each callback may run in a later turn, and gets kStore if the store cannot be read.
   template <typename T>
