@@ -348,6 +348,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_fields<call::FindAdds::Found>(input);
   check_fields<call::FindWaits::Found>(input);
   check_fields<call::PutOutcomes::Rows>(input);
+  check_fields<call::ExchangeFacts::Reply>(input);
+  check_fields<call::ConfirmStops::Reply>(input);
+  check_fields<call::CountWorkflow::Reply>(input);
+  check_fields<WorkflowLink>(input);
+  check_fields<PartsWait>(input);
   extras(input);
   value(input);
   events(input);

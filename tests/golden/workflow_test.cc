@@ -89,6 +89,32 @@ TEST_CASE("The calls about outcomes and their answers have the bytes of the spec
   check_both_ways("put_outcomes_body", call::PutOutcomes::Rows{{{kWaitKey, {success}}}});
 }
 
+TEST_CASE("The calls and records of whole workflows have the bytes of the specification") {
+  const WorkflowFact fact{{kJob, FactKind::kStopped, kWaitKey, 9}, kOne, 8, true};
+  CHECK(to_hex(test::encoded(5, call::ExchangeFacts{kOne, {fact}, {fact.key}, fact.key})) ==
+        to_hex(golden("call_exchange_facts")));
+  CHECK(to_hex(test::encoded(5, call::ConfirmStops{kOne, {kJob}, Millis{100}, true, 0})) ==
+        to_hex(golden("call_confirm_stops")));
+  CHECK(to_hex(test::encoded(5, call::RetryParents{kOne, {300}, Millis{100}})) ==
+        to_hex(golden("call_retry_parents")));
+  CHECK(to_hex(test::encoded(5, call::RetryStep{kOne, {300}, 9, 2})) ==
+        to_hex(golden("call_retry_step")));
+  CHECK(to_hex(test::encoded(
+            5, call::CountWorkflow{kOne, 0,
+                                   call::CountWorkflow::Selection{kJob, kWaitKey, "t", 8}})) ==
+        to_hex(golden("call_count_workflow")));
+  check_both_ways("exchanged_facts_body",
+                  call::ExchangeFacts::Reply{{{true, {kOne}, "no"}}, {fact}});
+  check_both_ways("confirmed_stops_body", call::ConfirmStops::Reply{{kOne}, {}, true, "no"});
+  check_both_ways("workflow_counts_body", call::CountWorkflow::Reply{{0, 2}, {kOne}, {"a"}});
+  check_both_ways(
+      "whole_link_body",
+      WorkflowLink{
+          kJob, kWaitKey, 2, 1, kOtherJob, kErrorKey, kOtherJob, 9, kWaitKey, kTime, {7}, kJob});
+  check_both_ways("whole_wait_body",
+                  PartsWait{kWaitKey, 1, PartsMode::kTakeOver, true, 0, 0, false, true, true});
+}
+
 TEST_CASE("What workers and users learn of a parent has the bytes of the specification") {
   job::Terms terms;
   REQUIRE(call::from_bytes(golden("job_terms_body"), terms));

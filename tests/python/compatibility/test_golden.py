@@ -39,6 +39,7 @@ CONFIG_ENTRY = b"\xc4\x10".join(
 )
 
 PART, WAIT_KEY, ERROR_KEY, OTHER_JOB = JOB[:15] + b"\x34", b"\x55" * 16, b"\x66" * 16, b"\x77" * 16
+FACT = [[JOB, 1, WAIT_KEY, 9], ONE, 8, True, None]
 SUCCESS = [0, 0, PART, 4, TIME, b"\x2a"]
 
 
@@ -479,6 +480,16 @@ EXPECTED = {
     "parts_page_body": [[4, 3, [SUCCESS, [2, 1, JOB, 7, TIME, b"nope", OTHER_JOB]]]],
     "call_find_waits": [[153, 5, ONE, [WAIT_KEY]]],
     "found_waits_body": [[[[True, 0], [False, 3]]]],
+    "call_exchange_facts": [[157, 5, ONE, [FACT], [FACT[0]], FACT[0]]],
+    "call_confirm_stops": [[158, 5, ONE, [JOB], 100, True, 0]],
+    "call_retry_parents": [[159, 5, ONE, [300], 100]],
+    "call_retry_step": [[160, 5, ONE, [300], 9, 2]],
+    "call_count_workflow": [[161, 5, ONE, 0, [JOB, WAIT_KEY, "t", 8]]],
+    "exchanged_facts_body": [[[[True, [ONE], "no"]], [FACT]]],
+    "confirmed_stops_body": [[[ONE], [], True, "no"]],
+    "workflow_counts_body": [[[0, 2], [ONE], ["a"]]],
+    "whole_link_body": [[JOB, WAIT_KEY, 2, 1, OTHER_JOB, ERROR_KEY, OTHER_JOB, 9, WAIT_KEY, TIME, [7], JOB]],
+    "whole_wait_body": [[WAIT_KEY, 1, 2, True, 0, 0, False, True, True]],
     "call_put_outcomes": [[154, 5, ONE, b"x", 0]],
     "put_outcomes_body": [[[[WAIT_KEY, [SUCCESS]]]]],
     "job_terms_parts_body": [

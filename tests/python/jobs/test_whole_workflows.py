@@ -4,6 +4,7 @@ import contextlib
 import threading
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
 import headrace
@@ -63,7 +64,7 @@ def states(client, **options):
 
 
 def facts(client):
-    return client.metrics()["headrace_workflow_facts"]
+    return client.metrics()["headrace_workflow_facts"].value
 
 
 def fail(job):
@@ -240,10 +241,8 @@ def test_the_search_by_tag_finds_all_jobs_after_a_restart(tmp_path):
 @pytest.mark.timeout(600)
 def test_many_stops_leave_neither_facts_nor_settings(site):
     anvil, birch = site.with_home("w.part")
-    for _ in range(100):
-        with anvil.transaction() as transaction:
-            for _ in range(1000):
-                transaction.add_workflow(fan_in(1))
+    with ThreadPoolExecutor(32) as pool:
+        list(pool.map(anvil.jobs.add_workflow, [fan_in(1)] * 100_000))
     settings = len(anvil.settings.items("$"))
     began = time.monotonic()
     assert anvil.jobs.stop(topic="w.root") == 100_000

@@ -167,8 +167,8 @@ int run_replicas_create(const Arguments& arguments) {
   options.rest("hosts");
   declare_move(options);
   options.add()("force",
-                "Create the set although a node that the hosts join has never answered. If that "
-                "node hosts a set with this name, you get two sets.");
+                "Create the set although a store is silent, or a node that the hosts join has "
+                "never answered. If that node hosts a set with this name, you get two sets.");
   declare_replica_change(options, "1m");
   options.example("headrace replicas create main anvil birch cedar");
   if (const auto code = options.parse(arguments)) return *code;

@@ -3,7 +3,9 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kAppliedAtOnce = 2'048;  // Facts in a pass, or jobs in a step.
+constexpr std::size_t kAppliedAtOnce = 2'048;  // Jobs in a step.
+// Each pass may read the same segments, so many facts must share a pass.
+constexpr std::size_t kFactsInPass = 32'768;
 constexpr Millis kReviewFactsEvery{50};
 constexpr Millis kApplyAgainAfter{1'000};
 
@@ -36,7 +38,7 @@ void FactApplier::end_turn(Turn& turn) {
 
 void FactApplier::begin_pass() {
   const auto& index = storage_.journal().segments().tags().by_tag();
-  for (auto& waiting = facts_.to_apply(); !waiting.empty() && pass_.size() < kAppliedAtOnce;) {
+  for (auto& waiting = facts_.to_apply(); !waiting.empty() && pass_.size() < kFactsInPass;) {
     const FactKey& key = *pass_.insert(waiting.extract(waiting.begin())).position;
     const auto tag = TagIndex::tag_of(key.kind == FactKind::kPartFailed ? key.scope : key.root);
     for (auto at = index.lower_bound({tag, 0}); at != index.end() && at->first == tag; ++at) {
