@@ -26,7 +26,8 @@ bool Ledger::meets_force(const Tracked& tracked) const {
 // The WorkflowLedger judges the copies of a root.
 bool Ledger::excuses_copies(const JobId& id) {
   return std::ranges::any_of(jobs_, [&](const Tracked& tracked) {
-    return tracked.id == id && (tracked.plan.repeats || excuses_copies(tracked));
+    return tracked.plan.repeats ? tracked.plan.id == id
+                                : tracked.id == id && excuses_copies(tracked);
   });
 }
 

@@ -17,6 +17,7 @@ constexpr std::array kWorkflowTopics{"work.a", "work.b", "work.b.c"};
 
 Tag WorkflowPlans::plan_workflow(bool is_added_twice, bool may_hold_keys) {
   const Tag root = plan_tree(1 + static_cast<unsigned>(world_.random.below(3)), false);
+  if (is_added_twice && at(root).parts.empty()) jobs_.at(root).parts = {plan_job().tag};
   JobPlan& plan = world_.ledger.job(root).plan;
   plan.id = random_id<JobId>(world_.random);
   for (auto at = jobs_.find(root); at != jobs_.end(); ++at) at->second.root = root;

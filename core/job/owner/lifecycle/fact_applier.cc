@@ -90,8 +90,30 @@ void FactApplier::review(Turn& turn) {
     return true;
   });
   for (auto at = roots.begin(); at != roots.end() && open_reads_ < kAppliedAtOnce; ++at) {
-    if (is_at_home(*at)) fetch(turn, *at);
+    if (!is_at_home(*at)) continue;
+    ++open_reads_;
+    storage_.look_up(table_.find_parent(*at)->id,
+                     [this, number = *at](Turn& later, const auto& found) {
+                       judge_root(later, number, found ? found->job : nullptr);
+                     });
   }
+}
+
+// Another add can have brought the same root while this root was on its way to another owner.
+void FactApplier::judge_root(Turn& turn, std::uint64_t number, const JobPtr& holder_of_id) {
+  fetcher_.fetch(
+      turn, number, [this, other = holder_of_id](Turn& later, const Result<JobPtr>& found) {
+        --open_reads_;
+        if (!found || !is_at_home((*found)->number)) return;
+        const JobPtr& root = *found;
+        if (other && other->add() != root->add() && !other->extended->moved &&
+            fingerprint(*other) == fingerprint(*root))
+          table_.on_duplicate(later, *root);
+        if (finisher_.end_if_stopped(later, root) || finisher_.drop_if_key_lost(later, root))
+          return;
+        facts_.declare(later, facts_.fact_about(*root, FactKind::kAccepted));
+        apply(later, root);
+      });
 }
 
 bool FactApplier::is_at_home(std::uint64_t root) const {
@@ -115,10 +137,6 @@ void FactApplier::fetch(Turn& turn, std::uint64_t number) {
 
 void FactApplier::apply(Turn& turn, const JobPtr& job) {
   const FactKind cause = facts_.cause_of_stop(turn, *job);
-  if (cause == FactKind::kNone && is_at_home(job->number)) {
-    if (finisher_.drop_if_key_lost(turn, job)) return;
-    facts_.declare(turn, facts_.fact_about(*job, FactKind::kAccepted));
-  }
   const auto covering = facts_.covering(*job);
   const bool is_frozen = waiting_.outgoing().contains(job->number);
   // The clock may have been set back since the timer fired.

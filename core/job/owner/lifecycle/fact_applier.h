@@ -30,6 +30,7 @@ class FactApplier final {
   void review(Turn& turn);
   void fetch(Turn& turn, std::uint64_t number);
   void apply(Turn& turn, const JobPtr& job);
+  void judge_root(Turn& turn, std::uint64_t number, const JobPtr& holder_of_id);
   bool is_at_home(std::uint64_t root) const;
 
   JobStorage& storage_;
