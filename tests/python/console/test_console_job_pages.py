@@ -137,8 +137,8 @@ def test_the_list_of_workflows_shows_stops_and_retries_them(ui: Ui, node: headra
     ui.shows_as_text(page, "No workflows")
 
     ask(node, "job add a --then b")
-    first = console.get("/api/workflows?limit=1")
-    second = console.get(f"/api/workflows?limit=1&after={quote(first['cursor'])}")
+    first = console.get("workflows", limit=1)
+    second = console.get("workflows", limit=1, after=first["cursor"])
     assert [one["workflows"][0]["root"]["topic"] for one in (first, second)] == ["b", "upload"]
 
 
