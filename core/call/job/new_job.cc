@@ -140,16 +140,10 @@ Result<void> hold_back(NewJob& job, Millis delay, std::optional<WallTime> not_be
 
 bool job_needs_stored_stops(BytesView encoded) {
   wire::Reader in(encoded);
-  const auto skip = [&in](int fields) {
-    while (fields-- > 0) in.skip();
-  };
-  if (in.array(limits::kValueElements) == 0) return false;
-  skip(5);  // The fields before the level.
-  if (in.u64() < NewJob::kLevels) return false;
-  skip(3);  // The parameters and the payload.
-  in.array(limits::kValueElements);
-  skip(5);  // The extras before `unique_until`.
-  return in.u64() >= JobExtras::kStopsMark;
+  constexpr std::size_t kFieldsBeforeLevel = 5;
+  if (in.array(limits::kValueElements) <= kFieldsBeforeLevel) return false;
+  for (std::size_t field = 0; field < kFieldsBeforeLevel; ++field) in.skip();
+  return in.u64() / NewJob::kLevels == 2;
 }
 
 Level weakest_level(const std::vector<NewJob>& jobs) {

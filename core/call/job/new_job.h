@@ -22,9 +22,6 @@ namespace headrace {
 // The rarely used options of JobSpec, in the form that is sent and stored. A new option needs a
 // member at the end, and no change of fields(): see job_options_sent_by_name().
 struct JobExtras {
-  // Makes `unique_until` invalid for release 0.4 and older, which would ignore the newer options.
-  static constexpr unsigned kStopsMark = 2;
-
   std::string queue{}, key{}, unique{}, title{};
   std::vector<std::string> tags{};
   UniqueUntil unique_until = UniqueUntil::kDone;
@@ -48,11 +45,9 @@ struct JobExtras {
     f.text(queue, limits::kQueueNameBytes)
         .text(key, limits::kJobKeyBytes)
         .text(unique, limits::kJobKeyBytes);
-    f.text(title, limits::kJobKeyBytes).texts(tags, limits::kJobTags, limits::kNameBytes);
-    unsigned form = static_cast<unsigned>(unique_until) + (needs_stored_stops() ? kStopsMark : 0);
-    f.number(form, kStopsMark + 1);
-    if (const auto until = static_cast<UniqueUntil>(form % kStopsMark); until != unique_until)
-      unique_until = until;
+    f.text(title, limits::kJobKeyBytes)
+        .texts(tags, limits::kJobTags, limits::kNameBytes)
+        .number(unique_until, 1);
     f.millis(unique_for)
         .millis(delay)
         .millis(expires_in)
@@ -95,7 +90,8 @@ struct NewJob {
     f.id(*id).text(topic, limits::kTopicBytes).number(priority, 9).time(not_before);
     // Extras make the level invalid for release 0.1, which would ignore them and run the job early.
     unsigned form = static_cast<unsigned>(level) + (extras ? kLevels : 0);
-    f.number(max_attempts).number(form, 2 * kLevels - 1);
+    if (needs_stored_stops()) form += kLevels;  // Release 0.4 would ignore the newer options.
+    f.number(max_attempts).number(form, 3 * kLevels - 1);
     level = static_cast<Level>(form % kLevels);
     f.bin(params, limits::kParamsBytes).payload(payload);
     if (form >= kLevels) f.one(extras.edit());

@@ -87,3 +87,12 @@ def test_an_older_store_does_not_fire_a_schedule_with_a_deadline(old, tmp_path):
         wait_for(lambda: new.jobs.count(topic="limited"), DEADLINE)
     wait_for(lambda: old.ask("node.jobs.count(topic='plain')") > 1, 100)
     assert old.ask("node.jobs.count(topic='limited')") == 0
+
+
+def test_the_release_reads_a_store_in_which_such_jobs_have_finished(tmp_path):
+    with headrace.Node(data=tmp_path / "data") as new:
+        new.consume("*", lambda job: None)
+        for add in ADDS:
+            add(new.jobs).result(DEADLINE)
+    with Elsewhere(OLD, {"data": str(tmp_path / "data")}) as old:
+        assert old.ask("[job.state for job in node.jobs.find()]") == ["SUCCEEDED"] * 8

@@ -85,7 +85,9 @@ export function assignments(values) {
  * @param {Job} job
  */
 export function jobCell(job) {
-  const details = assignments(job.params ?? {}) || `ID …${job.id.slice(-10)}`;
+  const params = { ...job.params };
+  delete params.$parts; // It is the same for all calls of a task, and would hide the arguments.
+  const details = assignments(params) || `ID …${job.id.slice(-10)}`;
   return [
     link(job.title ?? job.topic, "/job", { id: job.id }),
     h("div.muted.small", null, clipped(details)),
