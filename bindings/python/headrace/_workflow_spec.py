@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
+from ._headrace import _to_seconds
 from ._types import JobSpec, OnFailure, Seconds
 
 
@@ -40,6 +41,8 @@ class WorkflowSpec:
         delay: Seconds | None = None,
         not_before: datetime | str | None = None,
     ) -> None:
+        if delay is not None:
+            _to_seconds(delay, "delay")  # Raises Invalid where the mistake is made.
         self.job = job
         self.parts = tuple(parts)
         self.on_failure = on_failure

@@ -112,12 +112,12 @@ class Workflow(Generic[R_co]):
     def __repr__(self) -> str:
         return f"<headrace.Workflow {self._root.topic} with {len(self._spec.parts)} parts>"
 
-    if TYPE_CHECKING:
+    @property
+    def _results(self) -> list[R_co]:
+        """Exists only for its type, which `_Returns` compares."""
+        return []
 
-        @property
-        def _results(self) -> list[R_co]: ...  # For _Returns.
-
-    else:  # A type checker must go on reporting unknown attributes.
+    if not TYPE_CHECKING:  # A type checker must go on reporting unknown attributes.
 
         def __getattr__(self, name: str) -> Any:
             return missing_attribute(self, "Workflow", name)
