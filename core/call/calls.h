@@ -33,7 +33,7 @@
 #include "core/call/report_calls.h"
 #include "core/call/schedule_calls.h"
 #include "core/call/succession_calls.h"
-#include "core/call/workflow/facts.h"
+#include "core/call/workflow/fact_calls.h"
 #include "core/wire/frame.h"
 
 namespace headrace::call {

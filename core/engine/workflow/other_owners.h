@@ -5,7 +5,7 @@
 #include <functional>
 #include <vector>
 
-#include "core/call/workflow/facts.h"
+#include "core/call/workflow/fact_calls.h"
 #include "core/turn/turn.h"
 
 namespace headrace {

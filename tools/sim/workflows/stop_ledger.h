@@ -5,7 +5,7 @@
 // that only the clocks of two machines can order count as concurrent within the clocks' difference.
 #pragma once
 
-#include "core/call/workflow/facts.h"
+#include "core/call/workflow/fact_calls.h"
 #include "tools/sim/machine/machine.h"
 
 namespace headrace::sim {

@@ -8,7 +8,7 @@
 #include <map>
 #include <set>
 
-#include "core/call/workflow/facts.h"
+#include "core/call/workflow/fact_calls.h"
 #include "core/job_store/journal.h"
 
 namespace headrace::job {
