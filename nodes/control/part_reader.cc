@@ -57,8 +57,9 @@ Result<call::ReadParts::Page> read_part_page(const control::Line& ask,
 Result<PartPage> PartReader::page(std::size_t from, Millis timeout) const {
   PartPage page{.total = size()};
   if (from >= size()) return page;
-  auto answer = read_part_page({target_, timeout},
-                               {parent_.owner, parent_.number, static_cast<std::uint32_t>(from)});
+  call::ReadParts call{parent_.owner, parent_.number, static_cast<std::uint32_t>(from)};
+  call.for_run = parent_.complete;
+  auto answer = read_part_page({target_, timeout}, call);
   if (!answer) return fail(answer.error());
   call::ReadParts::Page& read = *answer;
   if (parent_.complete && (read.total != size() || read.outcomes.size() != read.next - from))

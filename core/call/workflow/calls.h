@@ -77,10 +77,12 @@ struct ReadParts {
   std::uint32_t from = 0;
   bool only_to_retry = false;  // Only the unsuccessful parts that have no unfinished copy.
   bool with_retried = false;   // With `only_to_retry`: also the parts that have such a copy.
+  bool for_run = false;        // Fails with kNotFound if another run has returned a workflow since.
 
   NodeId addressee() const { return owner; }
   void fields(auto& f) {
     f.id(owner).number(number).number(from).flag(only_to_retry).later(with_retried, false);
+    f.later(for_run, false);
   }
 };
 

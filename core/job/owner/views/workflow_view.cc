@@ -40,7 +40,7 @@ void explain_parts(const WorkflowTable& table, JobInfo& info) {
 void read_parts(Turn& turn, const WorkflowTable& table, const call::ReadParts& call,
                 std::function<void(Turn& turn, Result<Bytes> page)> done) {
   const auto* parent = table.find_parent(call.number);
-  if (parent == nullptr) {
+  if (parent == nullptr || (call.for_run && parent->mode == PartsMode::kTakeOver)) {
     return done(turn, fail(Code::kNotFound,
                            "the owner node keeps no outcomes for this job: the job has succeeded, "
                            "was retried or removed, or has moved to another node"));
