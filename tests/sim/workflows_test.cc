@@ -53,10 +53,6 @@ TEST_CASE("a job that starts after a confirmed stop is caught") {
   CHECK(caught("workflows-homes", Plant::kMisdirectsStops, Check::kStopsHold));
 }
 
-TEST_CASE("facts that are never deleted are caught") {
-  CHECK(caught("workflows", Plant::kKeepsOutcomes, Check::kStopsHold));
-}
-
 TEST_CASE("a duplicate workflow that no home recognizes is caught") {
   CHECK(caught("workflows-homes", Plant::kForgetsScope, Check::kOneOutcome));
 }

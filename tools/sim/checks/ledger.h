@@ -73,7 +73,7 @@ enum class Check : unsigned {
   kEachWorkerWorks,  // After the faults, each running consumer gets a job of each store.
   kLeasesEnd,        // After a long absence, a run under an order stops even without a network.
   kNoCopies,         // A result crosses a slow link once.
-  kStopsHold,        // See stop_ledger.h.
+  kStopsHold,        // See workflow_ledger.h.
 };
 inline constexpr std::size_t kChecks = 53;
 const char* name_of(Check check);

@@ -17,7 +17,6 @@ WriteBatch without_erased_outcomes(const WriteBatch& batch) {
   batch.each([&](BytesView key, BytesView value) { rest.put(key, value); },
              [&](BytesView key) {
                if (!keys::in_space(key, keys::Space::kPartOutcome) &&
-                   !keys::in_space(key, keys::Space::kWorkflowFact) &&
                    !keys::in_space(key, keys::Space::kPartResult))
                  rest.erase(key);
              });

@@ -86,7 +86,7 @@ enum class Plant : std::uint8_t {
   kSwapsParts,            // The parts of a parent are added in the opposite order.
   kForgetsErrorHandlers,  // Workflows are added without their error handlers.
   kMisdirectsOutcomes,    // Outcomes reach another owner under a wrong wait key.
-  kKeepsOutcomes,         // The disk does not erase outcomes or facts.
+  kKeepsOutcomes,         // The disk does not erase outcomes.
   kMisdirectsStops,       // Facts reach another owner under a wrong root.
   kRaisesFormat,          // Each commit writes the format of a store with workflows.
   kLowersFormat,          // Each commit writes the format of a store without workflows.

@@ -17,15 +17,15 @@ class Program {
  public:
   virtual ~Program() = default;
 
-  virtual void started(MachineNumber at) = 0;
-  virtual void ended(MachineNumber at, bool power) = 0;
+  virtual void started(MachineNumber /*at*/) {}
+  virtual void ended(MachineNumber /*at*/, bool /*power*/) {}
   virtual void submitted(MachineNumber at, const Commit& commit) = 0;
   // A write or a sync is over, and the Peer has not heard of it yet.
-  virtual void wrote(MachineNumber at, CommitNumber synced) = 0;
+  virtual void wrote(MachineNumber /*at*/, CommitNumber /*synced*/) {}
   // Returns false if the message is to be lost.
   virtual bool sends(MachineNumber at, Send& send) = 0;
-  virtual void handle(MachineNumber at, const HandleRows& rows) = 0;
-  virtual void removed(MachineNumber at, const std::string& name) = 0;
+  virtual void handle(MachineNumber /*at*/, const HandleRows& /*rows*/) {}
+  virtual void removed(MachineNumber /*at*/, const std::string& /*name*/) {}
   virtual void begins(const job::HeldJob&) {}
   // The handler's time begins with the call of `run`, which must come from the same process.
   virtual void prepare_run(MachineNumber, const job::HeldJob&, const std::function<void()>& run) {

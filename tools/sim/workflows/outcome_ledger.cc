@@ -8,11 +8,11 @@
 namespace headrace::sim {
 namespace {
 
-std::uint64_t count_large_results(const Snapshot& rows) {
+std::uint64_t count_rows(const Snapshot& rows, keys::Space space) {
   std::uint64_t count = 0;
   const auto cursor = rows.cursor();
-  cursor->seek(keys::space(keys::Space::kPartResult));
-  for (; cursor->valid() && keys::in_space(cursor->key(), keys::Space::kPartResult); cursor->next())
+  for (cursor->seek(keys::space(space)); cursor->valid() && keys::in_space(cursor->key(), space);
+       cursor->next())
     ++count;
   return count;
 }
@@ -71,7 +71,8 @@ OutcomeLedger::Leftovers OutcomeLedger::find_leftovers() const {
       }
     };
     HEADRACE_CHECK(job::each_outcome(*rows, judge) == 0U);
-    if (count_large_results(*rows) != large_results)
+    if (count_rows(*rows, keys::Space::kWorkflowFact) > 0) found.faults.push_back(keeps + "a fact");
+    if (count_rows(*rows, keys::Space::kPartResult) != large_results)
       found.faults.push_back(keeps + "another number of large results than its outcomes need");
   }
   return found;

@@ -1,4 +1,4 @@
-// OutcomeLedger: the check kOutcomesErased, that no outcome stays on a disk without a reason.
+// OutcomeLedger: the check kOutcomesErased, that no outcome or fact stays without a reason.
 //
 // A store keeps the outcomes for its parents that have failed and were not retried. Other outcomes
 // may stay for a day, but only if no owner has their parent and they can have come too late.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/base/check.h"
+#include "core/job_store/rows.h"
 
 namespace headrace::sim {
 
@@ -28,6 +28,17 @@ std::vector<StoredCopy> stored_copies(const Ledger& ledger, Tag tag, Level level
     return std::pair(copy.machine, copy.standing.number);
   });
   return copies;
+}
+
+std::vector<WorkflowFact> stored_facts(const Machine& machine) {
+  std::vector<WorkflowFact> facts;
+  const auto read = [&](BytesView, BytesView row) {
+    HEADRACE_CHECK(call::from_bytes(job::body_of(row).rest(), facts.emplace_back()));
+    return Result<void>{};
+  };
+  const auto rows = machine.snapshot();
+  HEADRACE_CHECK(!rows || job::each_row(*rows, keys::space(keys::Space::kWorkflowFact), read));
+  return facts;
 }
 
 std::optional<StoredCopy> newest_copy(const Ledger& ledger, Tag tag) {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "tools/sim/checks/ledger.h"
+#include "tools/sim/machine/machine.h"
 
 namespace headrace::sim {
 
@@ -26,5 +26,6 @@ std::vector<StoredCopy> stored_copies(const Ledger& ledger, Tag tag, Level level
 
 // The copy that has not been retried. It is synced, so its number will never name another job.
 std::optional<StoredCopy> newest_copy(const Ledger& ledger, Tag tag);
+std::vector<WorkflowFact> stored_facts(const Machine& machine);
 
 }  // namespace headrace::sim

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "core/job_store/rows.h"
+#include "core/job_store/segment.h"
+
 namespace headrace::sim {
 namespace {
 
@@ -22,8 +25,68 @@ bool releases_parent(const std::vector<StoredCopy>& part, PartsMode mode) {
 
 // --- Runs.
 
+void WorkflowLedger::submitted(MachineNumber at, const WriteBatch& batch) {
+  const auto put = [&](BytesView key, BytesView value) {
+    auto in = job::body_of(value);
+    if (const auto first = keys::parse_contents(key)) {
+      job::each_entry(in, [&](unsigned slot, BytesView entry) {
+        job::Job& job = jobs_[{at, job::job_at(job::segment_of(*first), slot)}] = {};
+        if (job::decode_contents(entry, job)) job_stored(job);
+      });
+    } else if (WorkflowFact fact; keys::in_space(key, keys::Space::kWorkflowFact) &&
+                                  call::from_bytes(in.rest(), fact)) {
+      const Nanos doubt = fact.everywhere ? skew : Nanos{};
+      MonoTime& last = workflows_[fact.key.root].last_stop;
+      if (fact.key.kind == FactKind::kStopped &&
+          stops_.try_emplace(fact.key, events_.now() - doubt).second)
+        last = std::max(last, events_.now() + doubt);
+    }
+  };
+  batch.each(put, [](BytesView) {});
+}
+
+void WorkflowLedger::job_stored(const job::Job& job) {
+  const MonoTime now = events_.now();
+  Timeline& workflow = workflows_[job.root()];
+  const auto [created, is_new] = workflow.created.try_emplace({job.add(), job.id}, now);
+  if (!is_new) return;
+  const auto& original = job.extras->retry_of;
+  if (original) workflow.last_copy = now;
+  if (job.link->key.is_zero()) {
+    workflow.root_stored[job.run()] = now;
+    if (original) workflow.retry_asked[job.run()] = retries_.at(*original);
+  } else if (!original) {
+    const JobId& parent = job.link->parent;
+    created->second = workflow.created.at({job.add(), parent.is_zero() ? job.root() : parent});
+  }
+}
+
+void WorkflowLedger::dispatched(const Machine& owner, std::uint64_t number) {
+  const job::Job& job = contents(owner.plan().number, number);
+  if (!job.link) return;
+  const Tag tag = tag_of(job.params);
+  const auto broken = [&](auto what) { ledger_.broken(Check::kStopsHold, job_name(tag) + what); };
+  if (plans_.at(tag).root != 0 && plans_.at(tag).mode != PartsMode::kOnError)
+    check_add(tag, job.add());
+  const Timeline& workflow = workflows_.at(job.root());
+  MonoTime created = workflow.created.at({job.add(), job.id});
+  const auto root = workflow.root_stored.find(job.run());
+  created = std::clamp(root != workflow.root_stored.end() ? root->second : kNever, created,
+                       created + skew);
+  if (created < workflow.confirmed) broken(" starts after a confirmed stop");
+  if (job.link->deadline && job.link->deadline < owner.now().wall) broken(" starts too late");
+  for (const WorkflowFact& fact : stored_facts(owner)) {
+    const auto& [stopped, kind, scope, run] = fact.key;
+    if (kind == FactKind::kPartFailed && scope == job.link->scope && run == job.run())
+      broken(" starts although its owner knows that another part has failed");
+    if (kind == FactKind::kStopped && stopped == job.root() && created < stops_.at(fact.key) &&
+        (scope.is_zero() || (scope == job.add() && run == job.run())))
+      broken(" starts although its owner knows of its stop");
+  }
+}
+
 // The ID of a finished job stays at its owner, so a later home accepts a repeat.
-void WorkflowLedger::dispatched(Tag tag, const JobId& add) {
+void WorkflowLedger::check_add(Tag tag, const JobId& add) {
   const Tag root = plans_.at(tag).root;
   if (adds_.try_emplace(root, add).first->second == add || !repeated_.insert(root).second) return;
   auto roots = copies(root);
@@ -148,6 +211,13 @@ void WorkflowLedger::check_fate(const WorkflowJob& job, const StoredCopy& copy) 
       ledger_.broken(Check::kPartsSeen, fate + " with a result that is not its own");
     return;
   }
+  const job::Job& whole = contents(copy.machine, standing.number);
+  const FactKind cause = standing.extended->stop_cause;
+  if (Timeline& times = workflows_.at(whole.root());
+      cause == FactKind::kStopped && times.last_stop < times.retry_asked[whole.run()])
+    ledger_.broken(Check::kStopsHold, fate + " by a stop from before its retry");
+  seen_["jobs stopped by a deadline"] += cause == FactKind::kDeadline ? 1 : 0;
+  seen_["jobs stopped by a failure"] += cause == FactKind::kPartFailed ? 1 : 0;
   const auto end = ends_.find(standing.answered);
   const bool by_handler = end != ends_.end() && end->second.kind == JobEnd::Kind::kCancel;
   if (standing.state != JobState::kError || by_handler) return;

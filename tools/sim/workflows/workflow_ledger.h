@@ -3,6 +3,8 @@
 // kParentsWait: a job starts only after its parts have finished, in a way that its mode allows.
 // kPartsSeen: a parent reads the recorded outcome of each part, in the order of the parts.
 // kWorkflowsFinish: every stored job finishes, and fails for its parts only if a part has failed.
+// kStopsHold: no job starts after its stop is confirmed or known at its owner, or after its deadline.
+// No earlier stop ends a retry. Events that only two clocks can order are concurrent within `skew`.
 //
 // Each run returns a result of its own, so the token in a job's record tells which result counts.
 #pragma once
@@ -21,10 +23,17 @@ using Counts = std::map<std::string, std::uint64_t>;
 class WorkflowLedger final {
  public:
   // The arguments must outlive the ledger.
-  WorkflowLedger(Ledger& ledger, const WorkflowPlans& plans, Counts& seen)
-      : ledger_(ledger), plans_(plans), seen_(seen) {}
+  WorkflowLedger(const Surroundings& world, const WorkflowPlans& plans, Counts& seen)
+      : ledger_(world.ledger), events_(world.events), plans_(plans), seen_(seen) {}
 
-  void dispatched(Tag tag, const JobId& add);
+  Nanos skew{};  // The greatest difference between two clocks.
+
+  void submitted(MachineNumber at, const WriteBatch& batch);
+  void dispatched(const Machine& owner, std::uint64_t number);
+  void stop_confirmed(const JobId& root, MonoTime asked) { workflows_[root].confirmed = asked; }
+  void retry_asked(const JobId& job) { retries_.try_emplace(job, events_.now()); }
+  MonoTime last_copy(const JobId& root) { return workflows_[root].last_copy; }
+  const job::Job& contents(MachineNumber at, std::uint64_t number) { return jobs_[{at, number}]; }
   void run_begins(const Machine& worker, const job::HeldJob& held);
   void parts_read(const job::HeldJob& held, const std::vector<PartOutcome>& outcomes);
   // The run fails because its owner lacks some outcomes, which may happen only to an outdated run.
@@ -37,6 +46,14 @@ class WorkflowLedger final {
   void check_missing_parts();
 
  private:
+  struct Timeline {
+    MonoTime confirmed{}, last_stop{}, last_copy{};
+    std::map<std::uint64_t, MonoTime> root_stored{}, retry_asked{};  // By run.
+    // By add and ID. A part is as old as its parent, unless a retry has made the part.
+    std::map<std::pair<JobId, JobId>, MonoTime> created{};
+  };
+  void job_stored(const job::Job& job);
+  void check_add(Tag tag, const JobId& add);
   std::vector<StoredCopy> copies(Tag tag) const { return stored_copies(ledger_, tag); }
   bool has_failed_copy(Tag tag) const;
   Bytes recorded_result(Tag tag) const;
@@ -46,8 +63,13 @@ class WorkflowLedger final {
   void check_error_handler(const WorkflowJob& handler);
 
   Ledger& ledger_;
+  EventQueue& events_;
   const WorkflowPlans& plans_;
   Counts& seen_;
+  std::map<std::pair<MachineNumber, std::uint64_t>, job::Job> jobs_;
+  std::map<JobId, Timeline> workflows_;
+  std::map<FactKey, MonoTime> stops_;
+  std::map<JobId, MonoTime> retries_;
   std::map<wire::Token, JobEnd> ends_;
   std::map<Tag, JobId> adds_;  // By root: the add whose jobs have started.
   std::set<Tag>

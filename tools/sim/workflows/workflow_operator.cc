@@ -23,7 +23,7 @@ void WorkflowOperator::confirm(call::ConfirmStops call, MonoTime asked) {
     if (!answer || !call::from_bytes(std::get<Bytes>(*answer), reply)) return;
     if (!reply.busy.empty() || !reply.offline.empty()) return;
     ++seen_[call.by_tag ? "stops by tag confirmed" : "stops confirmed"];
-    stops_.stop_confirmed(call.roots.front(), asked, call.by_tag);
+    ledger_.stop_confirmed(call.roots.front(), call.by_tag ? asked - ledger_.skew : asked);
   });
 }
 
@@ -32,12 +32,12 @@ void WorkflowOperator::retry_job(Tag tag, bool with_parts) {
   if (!copy || !copy->has_failed()) return;
   const NodeId owner = machines_[copy->machine]->id();
   const std::vector numbers{copy->standing.number};
-  const JobId root = stops_.contents(copy->machine, numbers.front()).root();
-  stops_.retry_asked(copy->id);
+  const JobId root = ledger_.contents(copy->machine, numbers.front()).root();
+  ledger_.retry_asked(copy->id);
   Retries& retries = retries_[root];
   retries.overlap = retries.open++ > 0;
   const bool must_be_whole = with_parts && copy->id == root &&
-                             stops_.last_copy(root) == MonoTime{} &&
+                             ledger_.last_copy(root) == MonoTime{} &&
                              copy->standing.extended->stop_cause != FactKind::kNone;
   const auto answered = [=, this, &retries, asked = world_.events.now()](const auto& answer) {
     if (!answer) return;
@@ -47,7 +47,7 @@ void WorkflowOperator::retry_job(Tag tag, bool with_parts) {
     --retries.open;
     if (must_be_whole && changed.count > 0 && !retries.overlap) check_retried(tag);
     seen_["retries refused"] += changed.refused;
-    if (changed.refused > 0 && !retries.overlap && stops_.last_copy(root) > asked)
+    if (changed.refused > 0 && !retries.overlap && ledger_.last_copy(root) > asked)
       world_.ledger.broken(Check::kStopsHold,
                            "a refused retry has copied jobs: " + changed.why.message);
   };

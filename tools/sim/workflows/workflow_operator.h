@@ -5,7 +5,6 @@
 #include <memory>
 #include <vector>
 
-#include "tools/sim/workflows/stop_ledger.h"
 #include "tools/sim/workflows/workflow_ledger.h"
 
 namespace headrace::sim {
@@ -14,8 +13,8 @@ class WorkflowOperator final {
  public:
   // The arguments must outlive the operator.
   WorkflowOperator(const Surroundings& world, const std::vector<std::unique_ptr<Machine>>& machines,
-                   const WorkflowPlans& plans, StopLedger& stops, Counts& seen)
-      : world_(world), machines_(machines), plans_(plans), stops_(stops), seen_(seen) {}
+                   const WorkflowPlans& plans, WorkflowLedger& ledger, Counts& seen)
+      : world_(world), machines_(machines), plans_(plans), ledger_(ledger), seen_(seen) {}
 
   void stop_job(Tag tag);
   void confirm(call::ConfirmStops call, MonoTime asked);
@@ -32,7 +31,7 @@ class WorkflowOperator final {
   Surroundings world_;
   const std::vector<std::unique_ptr<Machine>>& machines_;
   const WorkflowPlans& plans_;
-  StopLedger& stops_;
+  WorkflowLedger& ledger_;
   Counts& seen_;
   std::map<JobId, Retries> retries_;  // By root.
 };

@@ -20,7 +20,6 @@ Tag WorkflowPlans::plan_workflow(bool is_added_twice, bool may_hold_keys) {
   if (is_added_twice && at(root).parts.empty()) jobs_.at(root).parts = {plan_job().tag};
   JobPlan& plan = world_.ledger.job(root).plan;
   plan.id = random_id<JobId>(world_.random);
-  for (auto at = jobs_.find(root); at != jobs_.end(); ++at) at->second.root = root;
   for (const Tag tag : members(root)) {
     WorkflowJob& job = jobs_.at(tag);
     job.holds_key = may_hold_keys && world_.random.chance(job.returned != 0 ? 0.5 : 0.1);
@@ -28,9 +27,10 @@ Tag WorkflowPlans::plan_workflow(bool is_added_twice, bool may_hold_keys) {
     // A job that finishes before the home has seen its root would finish in both adds.
     if (is_added_twice) world_.ledger.job(tag).plan.expires = job.deadline = {};
   }
-  if (is_added_twice) plan.topic = kWorkflowTopics.front();
-  if (is_added_twice && world_.random.chance(0.5))
-    jobs_.at(root).unique = std::exchange(plan.id, {})->hex();
+  if (!is_added_twice) return root;
+  for (auto at = jobs_.find(root); at != jobs_.end(); ++at) at->second.root = root;
+  plan.topic = kWorkflowTopics.front();
+  if (world_.random.chance(0.5)) jobs_.at(root).unique = std::exchange(plan.id, {})->hex();
   return root;
 }
 

@@ -13,7 +13,7 @@
 namespace headrace::sim {
 
 struct WorkflowJob {
-  Tag tag = 0, root = 0;     // The root of the add.
+  Tag tag = 0, root = 0;     // `root` is set only if the workflow is added twice.
   std::vector<Tag> parts{};  // The only part of an error handler is the job that it watches.
   PartsMode mode = PartsMode::kFail;
   Tag error_handler = 0;

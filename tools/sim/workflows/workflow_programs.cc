@@ -27,7 +27,7 @@ WorkflowPrograms::WorkflowPrograms(const Surroundings& world, const Scenario& sc
                                    const std::vector<std::unique_ptr<Machine>>& machines)
     : world_(world), scenario_(scenario), machines_(machines) {
   const bool clocks_agree = world_.random.chance(0.5);
-  stops_.skew = Millis{clocks_agree ? 5 : 10'005};
+  ledger_.skew = Millis{clocks_agree ? 5 : 10'005};
   for (const auto& one : machines_) {
     one->set_program(*this);
     if (clocks_agree) one->set_clock(-one->plan().clock_offset);
@@ -142,8 +142,9 @@ void WorkflowPrograms::prepare_run(MachineNumber at, const job::HeldJob& held,
     on_parts(held, answer);
     run();
   };
-  machines_[at]->request(call::ReadParts{held.from.node, held.number}, answered,
-                         std::chrono::seconds{10});
+  machines_[at]->request(
+      call::ReadParts{.owner = held.from.node, .number = held.number, .for_run = true}, answered,
+      std::chrono::seconds{10});
 }
 
 // One page holds all outcomes of these small workflows.
@@ -184,16 +185,7 @@ Bytes WorkflowPrograms::outputs(const job::HeldJob& held, bool succeeds) {
 
 void WorkflowPrograms::submitted(MachineNumber at, const Commit& commit) {
   outcomes_.submitted(at, commit.batch);
-  stops_.submitted(at, commit.batch);
-}
-
-void WorkflowPrograms::check_dispatch(MachineNumber owner, const wire::JobItem& item) {
-  const Tag tag = tag_of(item.params);
-  if (plans_.find(tag) == nullptr) return;
-  stops_.dispatched(*machines_[owner], item.job_number);
-  // Without a cluster queue, a job may start before its add is synced, and a crash undoes that add.
-  if (scenario_.moves > 0 && plans_.at(tag).mode != PartsMode::kOnError)
-    ledger_.dispatched(tag, stops_.contents(owner, item.job_number).add());
+  ledger_.submitted(at, commit.batch);
 }
 
 bool WorkflowPrograms::sends(MachineNumber from, Send& send) {
@@ -201,7 +193,7 @@ bool WorkflowPrograms::sends(MachineNumber from, Send& send) {
   in.array(UINT32_MAX);
   const auto kind = static_cast<wire::Kind>(in.u64());
   if (wire::JobItem item; kind == wire::Kind::kJobItem && decode(in, item))
-    check_dispatch(from, item);
+    ledger_.dispatched(*machines_[from], item.job_number);
   if (kind == call::ExchangeFacts::kKind && world_.plant == Plant::kMisdirectsStops) {
     for (const WorkflowFact& fact : stored_facts(*machines_[from])) {
       const auto at = send.message.find(fact.key.root.raw());
@@ -244,21 +236,6 @@ void WorkflowPrograms::finish() {
                                 : "workflows succeeded"];
   }
   ledger_.check_missing_parts();
-  for (const auto& [tag, job] : plans_.jobs()) {
-    for (const StoredCopy& copy : stored_copies(world_.ledger, tag)) {
-      const FactKind cause = copy.standing.extended->stop_cause;
-      seen_["jobs stopped by a deadline"] += cause == FactKind::kDeadline ? 1 : 0;
-      seen_["jobs stopped by a failure"] += cause == FactKind::kPartFailed ? 1 : 0;
-      if (cause == FactKind::kStopped)
-        stops_.check_stopped(stops_.contents(copy.machine, copy.standing.number));
-    }
-  }
-  const auto is_clean = [](const auto& one) {
-    return stored_facts(*one).empty() || has_retired(*one);
-  };
-  if (!run_until_holds(world_.events, 2 * kOutcomesArriveWithin,
-                       [&] { return std::ranges::all_of(machines_, is_clean); }))
-    world_.ledger.broken(Check::kStopsHold, "a fact is never confirmed or never deleted");
   OutcomeLedger::Leftovers leftovers;
   run_until_holds(world_.events, kOutcomesArriveWithin, [&] {
     leftovers = outcomes_.find_leftovers();

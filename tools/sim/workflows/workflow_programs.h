@@ -36,13 +36,8 @@ class WorkflowPrograms final : public Program {
     bool at_rest = false;
   };
 
-  void started(MachineNumber) override {}
-  void ended(MachineNumber, bool) override {}
   void submitted(MachineNumber at, const Commit& commit) override;
-  void wrote(MachineNumber, CommitNumber) override {}
   bool sends(MachineNumber at, Send& send) override;
-  void handle(MachineNumber, const HandleRows&) override {}
-  void removed(MachineNumber, const std::string&) override {}
   void prepare_run(MachineNumber at, const job::HeldJob& held,
                    const std::function<void()>& run) override;
   void adjust_end(const job::HeldJob& held, JobEnd& end) override;
@@ -53,7 +48,6 @@ class WorkflowPrograms final : public Program {
   void attend(Submission& workflow);
   void add(Submission& workflow);
   void on_parts(const job::HeldJob& held, const Result<Answer>& answer);
-  void check_dispatch(MachineNumber owner, const wire::JobItem& item);
   void check_outcomes_expire();
 
   Surroundings world_;
@@ -61,10 +55,9 @@ class WorkflowPrograms final : public Program {
   const std::vector<std::unique_ptr<Machine>>& machines_;
   Counts seen_;
   WorkflowPlans plans_{world_};
-  WorkflowLedger ledger_{world_.ledger, plans_, seen_};
+  WorkflowLedger ledger_{world_, plans_, seen_};
   OutcomeLedger outcomes_{machines_};
-  StopLedger stops_{world_};
-  WorkflowOperator operator_{world_, machines_, plans_, stops_, seen_};
+  WorkflowOperator operator_{world_, machines_, plans_, ledger_, seen_};
   std::deque<Submission> workflows_;
   std::map<Tag, JobId> first_copies_;         // The first copy of each job that has run.
   std::map<wire::Token, Error> read_errors_;  // Of the runs that could not read their parts.
