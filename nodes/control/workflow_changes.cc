@@ -79,6 +79,10 @@ Result<ChangedJobs> retry_at_old_owner(const Line& ask, const NodeId& owner, std
 
 Result<ChangedJobs> retry_parents(const Line& ask, const call::RetryParents& call) {
   auto changed = ask(call);
+  // The timeout is for an answer, and the retry of a large workflow can take longer.
+  while (!changed && changed.error().code == Code::kOutcomeUnknown && !runtime::interrupted() &&
+         answers_searches(ask, call.owner))
+    changed = ask(call);
   if (changed || changed.error().code != Code::kUnreachable || !answers_searches(ask, call.owner))
     return changed;
   ChangedJobs sum;

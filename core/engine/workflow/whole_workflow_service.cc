@@ -14,7 +14,7 @@ constexpr std::size_t kCountedStates = static_cast<std::size_t>(kLastJobState) +
 MonoTime WholeWorkflowService::next_timer() const {
   MonoTime next = kNever;
   for (const Confirmation& one : confirmations_) next = std::min(next, one.until);
-  for (const Retry& one : retries_) {
+  for (const auto& [number, one] : retries_) {
     if (one.unanswered == 0) next = std::min(next, one.resume_at);
   }
   return next;
@@ -53,7 +53,7 @@ bool WholeWorkflowService::answer(Confirmation& confirmation) {
   return true;
 }
 
-// --- Retries. A retry goes on when its caller has gone.
+// --- Retries. A retry goes on when its caller has gone, and a repeated call joins it.
 
 void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
   if (call.numbers.empty()) return router_.close_call(ticket, ChangedJobs{});
@@ -84,7 +84,8 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
                                       add(top);
                                     });
     };
-    retries_.push_back({{node_.config.id, number, until, is_new}, done, 0, turn_.mono});
+    retries_.try_emplace(number, Retry{{node_.config.id, number, until, is_new}, {}, 0, turn_.mono})
+        .first->second.callers.emplace_back(done);
   }
 }
 
@@ -97,7 +98,8 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryStep& call) {
 }
 
 void WholeWorkflowService::resume_retries() {
-  retries_.remove_if([this](Retry& one) { return resume(one); });
+  for (auto at = retries_.begin(); at != retries_.end();)
+    at = resume(at->second) ? retries_.erase(at) : std::next(at);
 }
 
 // Returns true when the retry is over.
@@ -105,7 +107,7 @@ bool WholeWorkflowService::resume(Retry& retry) {
   if (retry.unanswered > 0 || turn_.mono < retry.resume_at) return false;
   auto requests = retry.steps.next(turn_.mono);
   if (const auto& result = retry.steps.result()) {
-    retry.done(*result);
+    for (const auto& done : retry.callers) done(*result);
     return true;
   }
   retry.unanswered = requests.size();

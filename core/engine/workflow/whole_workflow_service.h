@@ -31,7 +31,7 @@ class WholeWorkflowService final : public Service {
   };
   struct Retry {
     call::WorkflowRetry steps;
-    std::function<void(const Result<std::uint64_t>& run)> done;
+    std::vector<std::function<void(const Result<std::uint64_t>& run)>> callers{};
     std::size_t unanswered = 0;
     MonoTime resume_at{};
   };
@@ -46,7 +46,7 @@ class WholeWorkflowService final : public Service {
   WorkflowService& workflows_;
   OtherOwners& owners_ = workflows_;
   std::list<Confirmation> confirmations_;
-  std::list<Retry> retries_;
+  std::map<std::uint64_t, Retry> retries_;  // By the parent's number.
 };
 
 }  // namespace headrace

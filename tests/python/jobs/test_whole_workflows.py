@@ -171,6 +171,18 @@ def test_a_refused_retry_copies_no_part_and_blocks_no_other_job(node, cause):
     assert [job.topic for job in node.jobs.find() if job.retry_of] == ["plain"]
 
 
+def test_a_retry_may_take_longer_than_its_timeout(site):
+    anvil, birch = site.with_home("w.part")
+    root = anvil.jobs.add_workflow(fan_in())
+    wait_for(lambda: birch.jobs.count() == 4)
+    root.stop()
+    wait_for(lambda: len(list(anvil.jobs.parts(root.id))) == 4)
+    site.daemons["birch"].pause()
+    threading.Timer(1.5, site.daemons["birch"].resume).start()
+    anvil.jobs.retry(root.id, timeout=1)
+    assert states(anvil) == {"STOPPED": 5, "QUEUED": 4, "DELAYED": 1}
+
+
 def test_the_first_id_stands_for_the_latest_copy(node):
     tomorrow = datetime.now(timezone.utc) + timedelta(days=1)
     root = node.jobs.add_workflow(fan_in(not_before=tomorrow))
