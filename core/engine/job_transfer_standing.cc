@@ -80,12 +80,16 @@ void JobTransfer::aim_mover() {
   if (parts_.is_set) {
     const NodeId to = leaves_to();
     const bool takes_failures = !to.is_zero() && where().takes_whole_stores(to);
-    return mover_.aim_at({.node = to, .takes_failures = takes_failures});
+    return mover_.aim_at(
+        {.node = to, .takes_failures = takes_failures, .stores_facts = where().stores_facts(to)});
   }
   const NodeId owner = standing_heir();
   if (!where().is_set(owner)) return mover_.aim_at({});
   const bool takes_all = where().takes_whole_stores(owner);
-  mover_.aim_at({.node = owner, .takes_failures = takes_all, .takes_events = takes_all});
+  mover_.aim_at({.node = owner,
+                 .takes_failures = takes_all,
+                 .takes_events = takes_all,
+                 .stores_facts = where().stores_facts(owner)});
 }
 
 bool JobTransfer::may_advance_mover() const {

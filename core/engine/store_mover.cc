@@ -92,6 +92,10 @@ void StoreMover::pack_failures(Turn& turn) {
     reading_ = false;
     if (target != target_) return;
     if (!packing) return put_off(later, packing.error().message);
+    const auto needs_facts = [](const job::PackedJob& one) { return one.job->needs_facts(); };
+    if (!target.stores_facts && std::ranges::any_of(packing->jobs, needs_facts))
+      return put_off(later,
+                     "failed jobs have options of release 0.5; upgrade the node that takes them");
     pass_from_ = packing->end;
     if (packing->jobs.empty()) return;
     for (const job::PackedJob& one : packing->jobs) {

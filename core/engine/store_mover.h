@@ -24,6 +24,7 @@ class StoreMover final {
     NodeId node{};  // Zero if nothing is to move.
     bool takes_failures = false;
     bool takes_events = false;
+    bool stores_facts = true;
 
     bool operator==(const Target&) const = default;
   };
