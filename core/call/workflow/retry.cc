@@ -87,6 +87,9 @@ void WorkflowRetry::change_level() {
     if (!answer) return give_up(answer.error());
     const auto& changed = std::get<ChangedJobs>(*answer);
     run_ = std::max(run_, changed.next_run);
+    // A parent that had finished before the stop may not know that its parts are being stopped.
+    if (jobs_.size() == 1) top_was_stopped_ |= !changed.stored_stops.empty();
+    must_wait_ |= top_was_stopped_ && !changed.open_workflows.empty();
     if (changed.refused == 0) return;
     changed.why.code == Code::kTimeout ? void(must_wait_ = true) : give_up(changed.why);
   };

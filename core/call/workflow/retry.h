@@ -62,7 +62,7 @@ class WorkflowRetry final {
   std::vector<JobId> level_;
   std::map<std::pair<NodeId, std::string>, std::uint64_t> room_;  // By owner and queue.
   std::uint64_t run_ = 1;
-  bool must_wait_ = false;
+  bool must_wait_ = false, top_was_stopped_ = false;
   std::optional<Result<std::uint64_t>> result_;
 };
 

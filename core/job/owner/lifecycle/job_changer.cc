@@ -93,10 +93,7 @@ void JobChanger::retry(Turn& turn, const call::RetryStep& call, const AddedBy& b
                        Turn& later, const JobPtr& job, ChangedJobs& result) -> Result<bool> {
     if (outgoing_.contains_failure(job->number)) return refuse_frozen(*job);
     if (run != 0) return retrier_.retry(later, job, by, run).map([] { return true; });
-    return retrier_.check(later, *job, room).map([&](std::uint64_t next_run) {
-      result.next_run = std::max(result.next_run, next_run);
-      return true;
-    });
+    return retrier_.check(later, *job, room, result).map([] { return true; });
   };
   change_each(turn, call.numbers, How::kRetry, one, std::move(done));
 }

@@ -59,19 +59,26 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   return check_new(copy).map([&] { return std::move(copy); });
 }
 
-Result<std::uint64_t> JobRetrier::check(const Now& now, const Job& job, std::uint64_t room) {
-  if (job.extended->retried_as) return 0;
+Result<void> JobRetrier::check(const Now& now, const Job& job, std::uint64_t room,
+                               ChangedJobs& result) {
+  if (job.extended->retried_as) return {};
   auto copy = copy_of(now, job);
   if (!copy) return fail(copy.error());
   WorkflowTable& table = storage_.workflows();
   const auto* parent = table.find_parent(job.number);
-  const bool was_stopped = job.extended->stop_cause != FactKind::kNone ||
-                           table.facts().cause_of_stop(now, job) != FactKind::kNone;
+  const FactKind past = job.extended->stop_cause, present = table.facts().cause_of_stop(now, job);
+  const bool was_stopped = past != FactKind::kNone || present != FactKind::kNone;
+  const auto outcomes =
+      parent != nullptr ? table.find(parent->key)->outcomes.size() : job.wait->parts;
   // The outcomes of a parent that has failed may still be following the parent to this owner.
   const auto needed = was_stopped ? job.wait->parts : job.wait->succeeded + job.wait->unsuccessful;
-  if (parent != nullptr && table.find(parent->key)->outcomes.size() < needed)
+  if (outcomes < needed)
     return fail(Code::kTimeout, "parts of job " + job.id.hex() + " are being stopped");
-  return admission_.check_copies(*copy, room).map([&] { return copy->step->link.run; });
+  if (past == FactKind::kStopped || present == FactKind::kStopped)
+    result.stored_stops = {job.root()};
+  if (outcomes < job.wait->parts) result.open_workflows = {job.root()};
+  result.next_run = std::max(result.next_run, copy->step->link.run);
+  return admission_.check_copies(*copy, room);
 }
 
 Result<void> JobRetrier::retry(Turn& turn, const JobPtr& job, const AddedBy& by,

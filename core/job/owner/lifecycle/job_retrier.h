@@ -10,8 +10,8 @@ class JobRetrier final {
   JobRetrier(JobStorage& storage, Queues& queues, JobFetcher& fetcher, JobAdmission& admission)
       : storage_(storage), queues_(queues), fetcher_(fetcher), admission_(admission) {}
 
-  // Returns the earliest run for the copy. `room` and `run` are as in call::RetryStep.
-  Result<std::uint64_t> check(const Now& now, const Job& job, std::uint64_t room);
+  // Adds its findings to `result`. `room` and `run` are as in call::RetryStep.
+  Result<void> check(const Now& now, const Job& job, std::uint64_t room, ChangedJobs& result);
   Result<void> retry(Turn& turn, const JobPtr& job, const AddedBy& by, std::uint64_t run = 0);
 
  private:
