@@ -39,9 +39,9 @@ Tag WorkflowPlans::plan_tree(unsigned levels, bool may_use_os_level) {
   Random& random = world_.random;
   WorkflowJob& job = plan_job();
   if (random.chance(0.3)) job.mode = PartsMode::kRun;
-  job.stops_on_failure = job.mode == PartsMode::kFail && random.chance(0.3);
-  if (random.chance(0.04))
-    job.deadline = world_.ledger.job(job.tag).plan.not_before + Millis{random.between(1, 5000)};
+  job.stops_on_failure = job.mode == PartsMode::kFail && random.chance(0.5);
+  if (random.chance(0.08))
+    job.deadline = world_.ledger.job(job.tag).plan.not_before + Millis{random.between(1, 1500)};
   const auto parts = levels == 0 ? 0 : random.chance(0.3) ? 1 : random.below(5);
   while (job.parts.size() < parts) {
     const unsigned below = random.chance(parts == 1 ? 0.9 : 0.3) ? levels - 1 : 0;

@@ -49,7 +49,7 @@ void WorkflowPrograms::plan() {
       world_.events.at(added + Millis{add * random.below(random.chance(0.5) ? 10 : 3000)},
                        [this, &workflow] { attend(workflow); });
     }
-    while (!twice && random.chance(0.6)) plan_operation(workflows_.back(), added);
+    while (!twice && random.chance(0.7)) plan_operation(workflows_.back(), added);
   }
 }
 
@@ -71,10 +71,11 @@ void WorkflowPrograms::plan_operation(const Submission& workflow, MonoTime added
   const call::ConfirmStops by_tag{.owner = machines_[random.below(scenario_.owners)]->id(),
                                   .roots = {*world_.ledger.job(workflow.root).plan.id},
                                   .by_tag = true};
-  switch (random.below(5)) {
+  switch (random.below(6)) {
     case 0: return world_.events.at(when, [=, this] { operator_.stop_job(members.front()); });
-    case 1: return world_.events.at(when, [this, one] { operator_.stop_job(one); });
-    case 2: return world_.events.at(when, [=, this] { operator_.confirm(by_tag, when); });
+    case 1:
+    case 2: return world_.events.at(when, [this, one] { operator_.stop_job(one); });
+    case 3: return world_.events.at(when, [=, this] { operator_.confirm(by_tag, when); });
     default:
       world_.events.at(when, [this, members] {
         for (const Tag tag : members) {

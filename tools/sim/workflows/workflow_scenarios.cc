@@ -8,7 +8,7 @@ namespace {
 
 Scenario with_workflows(const std::vector<Scenario>& others, std::string_view base) {
   Scenario s = *std::ranges::find(others, base, &Scenario::name);
-  s.workflows = 8;
+  s.workflows = 12;
   s.jobs = 8;
   s.clients = 0;
   s.span = std::chrono::seconds{20};
