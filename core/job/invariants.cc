@@ -43,9 +43,10 @@ void lane_invariants(const Lane& lane, bool regrouped) {
                      "A group knows the head of each of its lanes.");
   if (!regrouped) return;
   HEADRACE_INVARIANT(group.queue == lane.queue, "A lane's group belongs to the lane's queue.");
-  HEADRACE_INVARIANT(lane.in->busy == lane.running + (lane.strict() ? lane.pausing : 0) &&
-                         lane.in->busy <= group.busy,
-                     "A group counts the running jobs of a lane, and in an order its pauses too.");
+  HEADRACE_INVARIANT(
+      lane.in->busy == lane.running + lane.holding + (lane.strict() ? lane.pausing : 0) &&
+          lane.in->busy <= group.busy,
+      "A group counts the running jobs of a lane, and in an order its pauses too.");
   const auto most = std::max<std::uint64_t>(lane.queue->spec.shape.per_key, 1);
   HEADRACE_INVARIANT(lane.offered == 0 || group.busy + lane.offered <= most,
                      "A group offers no more jobs than it has free places.");

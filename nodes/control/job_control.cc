@@ -76,6 +76,8 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
   for (bool first = true;; first = false) {
     const auto job = control::find_latest(ask, id, follow);
     if (!job && !first && job.error().code == Code::kNotFound) return ChangedJobs{};
+    if (!job && job.error().code == Code::kUnreachable && how({}) == How::kStop)
+      return fail(control::stop_without_root(ask, id, options, job.error()));
     if (!job) return fail(job.error());
     if (!job->added_by)
       return fail(Code::kUnreachable,
@@ -87,11 +89,14 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
       if (!good) return fail(good.error());
     }
     // A repeated retry finds the copy that the first call has made.
-    if (how(*job) == How::kRetry && job->id != id && job->state <= JobState::kSucceeded)
+    if (how(*job) == How::kRetry && job->id != id && job->state <= JobState::kSucceeded &&
+        !job->stopping)
       return ChangedJobs{1, {job->id}};
-    auto changed = how(*job) == How::kRetry
-                       ? control::retry_jobs(ask, {&*job}, time_to_answer(ask.timeout) / 3)
-                       : control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
+    std::set<JobId> refused_roots;
+    auto changed =
+        how(*job) == How::kRetry
+            ? control::retry_jobs(ask, {&*job}, time_to_answer(ask.timeout) / 3, refused_roots)
+            : control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
     if (!changed) return changed;
     const bool refused = changed->refused > 0;
     if (refused && how(*job) == How::kRetry && job->parts) return fail(changed->why);

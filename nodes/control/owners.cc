@@ -185,6 +185,7 @@ Result<void> stop_before_erasing(const Line& ask, std::vector<const JobInfo*>& j
 struct Remainder {
   WorkflowStops stops;
   bool has_moving_jobs = false;
+  std::set<JobId> refused_retries{};
 };
 
 Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
@@ -206,8 +207,9 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     for (const JobInfo* job : those) call.numbers.push_back(job->number);
     const bool needs_new_owner = !std::holds_alternative<StopOptions>(options) ||
                                  std::get<StopOptions>(options).kill_after.has_value();
-    auto changed = how == How::kRetry ? retry_jobs(ask, those, kPatienceOfRetries)
-                                      : ask_change(ask, std::move(call), options);
+    auto changed = how == How::kRetry
+                       ? retry_jobs(ask, those, kPatienceOfRetries, remainder.refused_retries)
+                       : ask_change(ask, std::move(call), options);
     if (changed) {
       remainder.has_moving_jobs |=
           how == How::kAmend && changed->refused > 0 && changed->why.code == Code::kUnreachable;

@@ -111,23 +111,34 @@ bool is_false_root(const Line& ask, const JobInfo& job) {
 }
 
 Result<JobInfo> find_latest(const Line& ask, const JobId& id, Follow follow) {
-  auto job = ask(call::GetJob{id});
-  if (follow == Follow::kNothing ||
-      (job && follow == Follow::kRoots && (!job->parts || job->parent)))
-    return job;
-  const JobId root = job && !job->parent ? job->workflow.value_or(id) : id;
-  const std::string tenant = job ? job->tenant : "";
-  auto next = job;
+  auto first = ask(call::GetJob{id});
+  if (follow == Follow::kNothing || (first && follow == Follow::kRoots && first->parent))
+    return first;
+  auto last = first, next = first;
   while (next && next->retried_as) {
-    job = next;
-    next = ask(call::GetJob{job->retried_as.value_or(id)});
+    last = next;
+    next = ask(call::GetJob{last->retried_as.value_or(id)});
   }
+  // A job becomes a root only when it returns a workflow, which may happen first in a copy.
+  if (next) last = next;
+  if (follow == Follow::kRoots && last && !last->workflow) return first;
   if (next || next.error().code != Code::kNotFound) return next;
-  const auto copy = find_copy_by_tag(ask, root, tenant);
-  return copy ? *copy : follow == Follow::kRoots ? job : next;
+  const auto copy = find_copy_by_tag(ask, last && !last->parent ? last->workflow.value_or(id) : id,
+                                     last ? last->tenant : "");
+  return copy ? *copy : follow == Follow::kRoots ? last : next;
 }
 
 // --- Stops.
+
+Error stop_without_root(const Line& ask, const JobId& id, const ChangeOptions& options,
+                        const Error& why) {
+  const JobFilter filter{.limit = 1, .tag = workflow_tag(id), .everywhere = true};
+  const auto page = JobControl(ask.target).search(filter, kLeastAnswerTime);
+  if (!page || page->jobs.empty()) return why;
+  WorkflowStops stops(ask, options);
+  if (!stops.add_tag(filter, {page->jobs.front().owner}) || !stops.contains(id)) return why;
+  return {why.code, "the stop is stored and stays in force, but " + why.message};
+}
 
 WorkflowStops::WorkflowStops(const Line& ask, const ChangeOptions& options, Kills kills)
     : ask_(ask), kills_(kills) {
@@ -237,27 +248,32 @@ Result<void> WorkflowStops::report_unconfirmed(std::vector<OwnerInfo>* away) con
 
 // Two parents of one workflow go into different calls, so that their retries do not overlap.
 Result<ChangedJobs> retry_jobs(const Line& ask, const std::vector<const JobInfo*>& jobs,
-                               Millis patience) {
+                               Millis patience, std::set<JobId>& refused) {
   const NodeId owner = jobs.front()->owner;
-  call::ChangeJobs others{owner, How::kRetry};
   std::map<std::optional<JobId>, std::size_t> seen;
-  std::map<std::size_t, std::vector<call::RetryParents>> rounds;
+  std::map<std::size_t, std::vector<const JobInfo*>> rounds;
   for (const JobInfo* job : jobs) {
-    if (!job->parts || job->state <= JobState::kSucceeded || job->retried_as) {
-      others.numbers.push_back(job->number);
-      continue;
-    }
-    auto& calls = rounds[seen[job->workflow]++];
-    if (calls.empty() || calls.back().numbers.size() == call::RetryParents::kMostParents)
-      calls.push_back({owner, {}, patience});
-    calls.back().numbers.push_back(job->number);
+    const bool is_parent =
+        job->parts && (job->state > JobState::kSucceeded || job->stopping) && !job->retried_as;
+    rounds[!is_parent ? SIZE_MAX : job->parent ? ++seen[job->workflow] : 0].push_back(job);
   }
+  call::ChangeJobs others{owner, How::kRetry};
   ChangedJobs sum;
-  const auto add = [&](const ChangedJobs& changed) { add_changes(sum, changed); };
+  const auto add = [&](const ChangedJobs& changed) {
+    add_changes(sum, changed);
+    refused.insert(changed.open_workflows.begin(), changed.open_workflows.end());
+  };
   Result<void> good;
-  for (const auto& [round, calls] : rounds) {
-    for (const auto& call : calls) {
-      if (good) good = retry_parents(ask, call).map(add);
+  for (auto& [round, those] : rounds) {
+    sum.refused += std::erase_if(those, [&](const JobInfo* job) {
+      return job->parent && refused.contains(job->workflow.value_or(JobId{}));
+    });
+    std::vector<std::uint64_t> page;
+    for (const JobInfo* job : those) {
+      (round == SIZE_MAX ? others.numbers : page).push_back(job->number);
+      if (good && !page.empty() &&
+          (page.size() == call::RetryParents::kMostParents || job == those.back()))
+        good = retry_parents(ask, {owner, std::exchange(page, {}), patience}).map(add);
     }
   }
   if (good && !others.numbers.empty()) good = ask(std::move(others)).map(add);

@@ -22,6 +22,10 @@ enum class Follow : std::uint8_t { kNothing, kRoots, kAllJobs };
 // copies have left the history.
 Result<JobInfo> find_latest(const Line& ask, const JobId& id, Follow follow);
 
+// Stores a stop if other jobs show that the unreachable job `id` is a root. Returns the error to report.
+Error stop_without_root(const Line& ask, const JobId& id, const ChangeOptions& options,
+                        const Error& why);
+
 // The workflows that one call stops.
 class WorkflowStops final {
  public:
@@ -53,8 +57,9 @@ class WorkflowStops final {
 };
 
 // Retries jobs of one owner, and each parent together with the unsuccessful jobs below it. The retry
-// waits up to `patience` for jobs that are being stopped.
+// waits up to `patience` for jobs that are being stopped. `refused` collects the workflows whose roots
+// are refused, and whose other jobs are then left alone.
 Result<ChangedJobs> retry_jobs(const Line& ask, const std::vector<const JobInfo*>& jobs,
-                               Millis patience);
+                               Millis patience, std::set<JobId>& refused);
 
 }  // namespace headrace::control

@@ -111,7 +111,8 @@ struct ConfirmStops {
   }
 };
 
-// Retries parents, each together with the unsuccessful jobs below it.
+// Retries parents, each together with the unsuccessful jobs below it. In the answer,
+// `open_workflows` names the refused roots.
 struct RetryParents {
   static constexpr Kind kKind{159};
   static constexpr Server kServer = Server::kOwner;

@@ -34,6 +34,7 @@ class WorkflowRetry final {
   std::vector<Request> next(MonoTime now);
   // The run of the copies. Any error but kOutcomeUnknown means that nothing has changed.
   const std::optional<Result<std::uint64_t>>& result() const { return result_; }
+  void give_up(const Error& why);
 
  private:
   enum class Step : std::uint8_t { kBegin, kCheck, kFindParts, kCopy, kAwaitNews };
@@ -51,7 +52,6 @@ class WorkflowRetry final {
   void copy_level(MonoTime now);
   void read_parts(const JobId& parent, std::uint32_t from);
   void find_part(const JobId& parent, const PartOutcome& outcome);
-  void give_up(const Error& why);
 
   const FailedJob top_;
   MonoTime until_;

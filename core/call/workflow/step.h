@@ -45,6 +45,7 @@ struct WorkflowLink {
   std::optional<WallTime> deadline{};
   std::vector<std::uint64_t> held_keys{};  // Hashes of the ordering keys that ancestors hold.
   JobId renamed_from{};  // If the root's ID was replaced: the ID that its parts still have.
+  std::vector<std::uint64_t> later_deadlines{};  // Those of ancestors, descending, as in run_at().
 
   bool stops_siblings() const { return !scope.is_zero() && scope == key; }
   void fields(auto& f) {
@@ -55,6 +56,8 @@ struct WorkflowLink {
     f.later_if(!held_keys.empty(),
                [&] { f.numbers(held_keys, limits::kWorkflowLevels, UINT64_MAX); });
     f.later(renamed_from, JobId{});
+    f.later_if(!later_deadlines.empty(),
+               [&] { f.numbers(later_deadlines, limits::kWorkflowLevels, INT64_MAX); });
   }
 };
 

@@ -75,7 +75,9 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
   const MonoTime until = turn_.mono + std::min(call.patience, kLongestPatience);
   const job::AddedBy by = adder_of(pending_calls_.at(ticket).caller);
   for (const auto number : call.numbers) {
-    const auto done = [this, number, by, add](const Result<std::uint64_t>& run) {
+    const auto done = [this, number, by, all, add](const Result<std::uint64_t>& run) {
+      if (const auto& root = retries_.at(number).root; root && !run)
+        all->open_workflows.push_back(*root);
       if (!run) return add({.refused = 1, .why = run.error()});
       parts_.owner->changer().retry(turn_, {{}, {number}, *run}, by,
                                     [add](ChangedJobs top, const After&) {
@@ -84,9 +86,52 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
                                       add(top);
                                     });
     };
-    retries_.try_emplace(number, Retry{{node_.config.id, number, until, is_new}, {}, 0, turn_.mono})
-        .first->second.callers.emplace_back(done);
+    Retry& retry =
+        retries_
+            .try_emplace(number, Retry{{node_.config.id, number, until, is_new}, {}, 1, turn_.mono})
+            .first->second;
+    retry.callers.emplace_back(done);
+    if (retry.callers.size() > 1) continue;
+    parts_.owner->fetcher().fetch(turn_, number, [this, &retry](Turn&, const auto& parent) {
+      --retry.unanswered;
+      if (parent && (*parent)->is_root()) retry.root = (*parent)->root();
+      if (parent && !(*parent)->extended->retried_as) check_other_owners(retry, **parent);
+    });
   }
+}
+
+// An offline owner may have stopped parts, and the parent's unique key may be at another home now.
+void WholeWorkflowService::check_other_owners(Retry& retry, const job::Job& parent) {
+  const PlacementTable& where = parts_.job_transfer->where();
+  const auto refuse = [&retry, id = parent.id](Code code, const std::string& why) {
+    retry.steps.give_up({code, "cannot retry job " + id.hex() + ": " + why});
+  };
+  call::ConfirmStops::Reply open;
+  if (const auto* stop = facts().newest_stop(parent.first_root()))
+    workflows_.spreader().find_unconfirmed(stop->fact.key, open);
+  const auto* entry = parts_.owner->workflows().find(parent.wait->key);
+  if (!open.offline.empty() && entry != nullptr && entry->outcomes.size() < parent.wait->parts)
+    return refuse(Code::kUnreachable, "node " + where.name_of(open.offline.front()) +
+                                          " is offline, and may have parts");
+  const job::QueueSpec& queue = parts_.owner->queues().of(parent.topic, parent.extras->queue);
+  if (!queue.cluster || parent.extras->unique.empty()) return;
+  const NodeId home = where.successor(where.home(queue.name).node);
+  if (!where.knows_adds(home)) return;
+  ++retry.unanswered;
+  router_.ask_own(
+      call::FindAdds{home,
+                     {{.key = job::UniqueKeys::name_of(parent.topic, parent.extras->unique)}}},
+      [&retry, refuse, id = parent.id](const Answer& answer) {
+        --retry.unanswered;
+        call::FindAdds::Found found;
+        if (!call::from_bytes(std::get<Bytes>(answer), found) || found.matches.empty()) return;
+        if (const JobId holder = found.matches.front().key_holder.value_or(id); holder != id)
+          refuse(Code::kInvalid, "job " + holder.hex() + " now holds its unique key");
+      },
+      [&retry, refuse](const Error& why) {
+        --retry.unanswered;
+        refuse(Code::kUnreachable, why.message);
+      });
 }
 
 void WholeWorkflowService::serve(Ticket ticket, call::RetryStep& call) {

@@ -34,10 +34,12 @@ class WholeWorkflowService final : public Service {
     std::vector<std::function<void(const Result<std::uint64_t>& run)>> callers{};
     std::size_t unanswered = 0;
     MonoTime resume_at{};
+    std::optional<JobId> root{};  // Set if the parent is a root.
   };
   struct Count;
 
   bool answer(Confirmation& confirmation);
+  void check_other_owners(Retry& retry, const job::Job& parent);
   bool resume(Retry& retry);
   void count_here(Ticket ticket, const call::CountWorkflow::Selection& jobs);
   void count_at(const std::shared_ptr<Count>& count, const std::vector<NodeId>& owners);

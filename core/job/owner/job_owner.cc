@@ -84,7 +84,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     active_.add_detached(turn, whole, place, until).may_run = !job.extended->alone || job.extended->granted;
   } else if (job.waits()) {
     ++lane->unfinished;
-    if (job.holds_key()) ++lane->pausing;
+    if (job.holds_key()) ++lane->holding;
     Queues::add_parent(*lane);
   } else if (job.before_due(turn.wall, time(turn))) {
     ++lane->unfinished;

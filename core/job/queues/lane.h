@@ -191,7 +191,8 @@ struct Lane {
   std::uint8_t priority = 0;
   bool stored = false;  // The lane has a row in the store.
   std::uint32_t running = 0;
-  std::uint32_t pausing = 0;     // Jobs that are between two attempts.
+  std::uint32_t pausing = 0;  // Jobs that are between two attempts.
+  std::uint32_t holding = 0;  // Jobs that keep their ordering key while they wait for a workflow.
   std::uint64_t unfinished = 0;  // Includes the jobs that are not due yet.
   PlaceList waiting;
 

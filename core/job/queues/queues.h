@@ -82,6 +82,8 @@ class Queues final {
   // These two count the admitted jobs that wait for their parts.
   static void add_parent(Lane& lane) { ++lane.lane_set.parents, ++lane.queue->parents; }
   static void remove_parent(Lane& lane) { --lane.lane_set.parents, --lane.queue->parents; }
+  void hold_key(Lane& lane) { ++lane.holding, changed(lane); }
+  void release_key(Lane& lane) { --lane.holding, changed(lane); }
   void forget_idle(const std::function<void(const Lane&)>& forgotten);
   std::uint64_t waiting() const { return waiting_; }
   static JobFigures& figures_of(Lane& lane);

@@ -115,7 +115,7 @@ void Queues::changed(Lane& lane) {
   if (!lane.in) return offer(lane, lane.waiting.size());
   auto& [group, head, busy] = *lane.in;
   group->busy -= busy;
-  group->busy += busy = lane.running + (lane.strict() ? lane.pausing : 0);
+  group->busy += busy = lane.running + lane.holding + (lane.strict() ? lane.pausing : 0);
   if (const auto first = lane.waiting.empty() ? std::nullopt : std::optional(lane.head);
       first != head) {
     if (head) group->heads.erase(*head);

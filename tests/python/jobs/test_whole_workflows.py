@@ -105,6 +105,8 @@ def test_only_the_owners_that_got_jobs_must_confirm_also_after_a_restart(site):
     assert [owner.name for owner in anvil.jobs.stop(topic="w.root").away] == ["birch"]
     with pytest.raises(headrace.Unreachable, match="birch is offline"):
         anvil.jobs.stop(spread.id)
+    with pytest.raises(headrace.Unreachable, match="birch is offline"):
+        anvil.jobs.retry(spread.id)
 
 
 def test_a_stop_by_tag_needs_no_job_and_spares_a_later_retry(site):
@@ -166,8 +168,8 @@ def test_a_refused_retry_copies_no_part_and_blocks_no_other_job(node, cause):
         node.jobs.add("w.part")
     else:
         node.jobs.remove(where="n = 3")
-    tally = node.jobs.retry(state="STOPPED", where="n is null")
-    assert (tally, tally.refused) == (1, 1)
+    tally = node.jobs.retry(state="STOPPED")
+    assert (tally, tally.refused) == (1, 4 if cause == "removed" else 5)
     assert [job.topic for job in node.jobs.find() if job.retry_of] == ["plain"]
 
 
@@ -198,6 +200,63 @@ def test_the_first_id_stands_for_the_latest_copy(node):
             node.jobs.remove(state="STOPPED")
         assert node.jobs.count(state=UNFINISHED) == 5
     assert len(copies) == 3
+
+
+def test_the_first_id_reaches_the_workflow_that_a_copy_has_returned(node):
+    first = node.jobs.add("plan")
+    first.stop()
+    first.retry()
+    node.consume("plan", lambda job: fan_in())
+    wait_for(lambda: node.jobs.count(topic="w.part"))
+    assert first.stop()
+    assert states(node) == {"STOPPED": 7}
+
+
+def test_a_copy_whose_own_deadline_has_passed_inherits_the_next_one(node):
+    part = WorkflowSpec({"topic": "w.part", "deadline": "1ms"})
+    root = node.jobs.add_workflow(WorkflowSpec({"topic": "w.root", "deadline": "1h"}, [part]))
+    wait_for(lambda: root.info().state == "ERROR")
+    root.retry()
+    assert [job.deadline for job in node.jobs.find(state=UNFINISHED)] == [root.info().deadline] * 2
+
+
+@pytest.mark.parametrize("queue", [{}, {"per_key": 1}], ids=["order", "per_key"])
+def test_neither_a_stop_nor_a_retry_lets_the_workflows_of_one_key_overlap(node, queue):
+    node.queues["plans"].set(topics="plan", **queue)
+    started, may_end = threading.Event(), threading.Event()
+    node.consume("w.part", lambda job: started.set() or may_end.wait(DEADLINE))
+    node.consume("plan", lambda job: fan_in(1))
+    first, second = (node.jobs.add("plan", key="k", key_until="done") for _ in range(2))
+    assert started.wait(DEADLINE)
+    assert first.stop()
+    assert (first.info().stopping, second.info().state) == (True, "QUEUED")
+    may_end.set()
+    wait_for(lambda: second.info().parts)
+    assert first.info().state == "STOPPED"
+    with pytest.raises(headrace.Invalid, match="holds its ordering key"):
+        first.retry()
+    second.stop()
+    copy = second.retry()
+    node.consume("w.root", lambda job: "done")
+    assert copy.result(DEADLINE) == "done"
+
+
+def test_a_retry_asks_the_new_home_and_a_stop_needs_no_reachable_root(site):
+    anvil, birch = site.with_home("w.root")
+    root = anvil.jobs.add_workflow(fan_in(unique="may"))
+    wait_for(lambda: birch.jobs.count() == 1 and anvil.jobs.count() == 4)
+    root.stop()
+    birch.queues["shared"].move("anvil")
+    holder = anvil.jobs.add("w.root", unique="may")
+    with pytest.raises(headrace.Invalid, match="holds its unique key"):
+        root.retry()
+    holder.stop()
+    root.retry()
+    wait_for(lambda: anvil.jobs.count(state=UNFINISHED) == 5)
+    site.daemons["birch"].stop()
+    with pytest.raises(headrace.Unreachable, match="stays in force"):
+        root.stop()
+    wait_for(lambda: anvil.jobs.count(state=UNFINISHED) == 0)
 
 
 def test_a_failed_part_stays_as_long_as_its_root(tmp_path):

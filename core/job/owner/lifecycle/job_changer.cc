@@ -32,6 +32,8 @@ void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy&
         how != How::kRetry && is_root_of_open_workflow(storage_.workflows(), *job);
     const bool is_stored = store_stop(later, job, how, kill_after);
     if (is_stored) result.stored_stops.push_back(job->first_root());
+    if (is_stored && how == How::kStop && job->holds_key() && !outgoing_.contains(job->number))
+      return obey_stop(later, job, {}).map([] { return true; });
     // The stop follows a root that is on its way to another owner.
     auto changed = is_stored && outgoing_.contains(job->number)
                        ? true
@@ -79,7 +81,10 @@ bool JobChanger::store_stop(Turn& turn, const JobPtr& root, How how,
 Result<void> JobChanger::obey_stop(Turn& turn, const JobPtr& job,
                                    std::optional<std::uint64_t> kill_after) {
   ActiveJob* active = active_.find(job->number);
-  if (active == nullptr) finisher_.end_if_stopped(turn, job);
+  if (active == nullptr && !finisher_.end_if_stopped(turn, job)) {
+    storage_.write(turn, *job);
+    fetcher_.on_amended(job);
+  }
   if (active == nullptr || (job->extended->ends_as && !kill_after)) return {};
   finisher_.mark_if_stopped(turn, *job);
   const JobState state = job->extended->ends_as.value_or(JobState::kStopped);

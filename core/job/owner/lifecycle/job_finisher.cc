@@ -88,7 +88,7 @@ void JobFinisher::cancel_waiting(Turn& turn, const JobPtr& job, JobState state, 
 bool JobFinisher::mark_if_stopped(const Now& now, Job& job) {
   if (!job.in_workflow()) return false;
   const FactKind cause = storage_.workflows().facts().cause_of_stop(now, job);
-  if (cause == FactKind::kNone) return false;
+  if (cause == FactKind::kNone) return job.waits() && job.extended->ends_as;
   if (job.extended->ends_as) return true;
   ExtendedState& extended = job.extended.edit();
   extended.stop_cause = cause;
@@ -99,8 +99,17 @@ bool JobFinisher::mark_if_stopped(const Now& now, Job& job) {
   return true;
 }
 
+// A parent with OnFailure::kStop passes the failure of a sibling on to its parts only by its end.
+bool JobFinisher::outlasts_parts(const Job& job) const {
+  const WorkflowTable& table = storage_.workflows();
+  return job.waits() && (job.wait->holds_key || !job.link->held_keys.empty()) &&
+         !(job.wait->stops_on_failure && job.extended->stop_cause == FactKind::kPartFailed) &&
+         job.extended->stop_cause != FactKind::kDuplicate && !table.is_complete(job.number) &&
+         !table.stuck_keys().contains(job.wait->key);
+}
+
 bool JobFinisher::end_if_stopped(Turn& turn, const JobPtr& job) {
-  if (!mark_if_stopped(turn, *job)) return false;
+  if (!mark_if_stopped(turn, *job) || outlasts_parts(*job)) return false;
   const JobState state = job->extended->ends_as.value_or(JobState::kStopped);
   cancel_waiting(turn, job, state, why_ended(state, job->extended->stop_cause));
   return true;

@@ -56,7 +56,9 @@ class JobFinisher final {
   // Returns whether a stop of its workflow covers the job, and then sets the job's `ends_as`.
   bool mark_if_stopped(const Now& now, Job& job);
   bool end_if_stopped(Turn& turn, const JobPtr& job);  // The same, and finishes a waiting job.
-  void report(Turn& turn, const Job& job);             // For a job that is in its final state.
+  // Whether a stopped parent goes on waiting, so that no ordering key is released while parts run.
+  bool outlasts_parts(const Job& job) const;
+  void report(Turn& turn, const Job& job);  // For a job that is in its final state.
 
   const Counts& counts() const { return counts_; }
 

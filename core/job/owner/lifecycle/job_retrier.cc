@@ -12,6 +12,9 @@ WorkflowStep JobRetrier::step_of_copy(const Now& now, const Job& job) {
   link.add = job.add();
   link.error_key = {};
   ++link.copy;
+  for (auto& later = link.later_deadlines; !later.empty() && link.deadline <= now.wall;
+       later.pop_back())
+    link.deadline = WallTime{Micros{later.back()}};
   if (link.deadline <= now.wall) link.deadline.reset();
   if (job.wait) step.wait = job.wait->renewed();
 
@@ -59,9 +62,18 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   return check_new(copy).map([&] { return std::move(copy); });
 }
 
+bool JobRetrier::is_key_taken(const Job& job) {
+  const Queue& queue = queues_.of(queues_.table()->of(job.topic, job.extras->queue));
+  const auto name = group_name(queue.spec.shape.type, job.topic, job.extras->key);
+  const auto group = name ? queue.groups.find(*name) : queue.groups.end();
+  return group != queue.groups.end() &&
+         group->second.busy >= std::max<std::uint64_t>(queue.spec.shape.per_key, 1);
+}
+
 Result<void> JobRetrier::check(const Now& now, const Job& job, std::uint64_t room,
                                ChangedJobs& result) {
   if (job.extended->retried_as) return {};
+  if (job.waits() && job.extended->ends_as) return fail(Code::kTimeout, "the job is being stopped");
   auto copy = copy_of(now, job);
   if (!copy) return fail(copy.error());
   WorkflowTable& table = storage_.workflows();
@@ -74,6 +86,12 @@ Result<void> JobRetrier::check(const Now& now, const Job& job, std::uint64_t roo
   const auto needed = was_stopped ? job.wait->parts : job.wait->succeeded + job.wait->unsuccessful;
   if (outcomes < needed)
     return fail(Code::kTimeout, "parts of job " + job.id.hex() + " are being stopped");
+  if (job.wait->holds_key && is_key_taken(job)) {
+    return fail(
+        Code::kInvalid,
+        "cannot retry job " + job.id.hex() +
+            " while another job holds its ordering key; wait for that job, or add this job again");
+  }
   if (past == FactKind::kStopped || present == FactKind::kStopped)
     result.stored_stops = {job.root()};
   if (outcomes < job.wait->parts) result.open_workflows = {job.root()};

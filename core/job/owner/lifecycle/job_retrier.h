@@ -15,6 +15,7 @@ class JobRetrier final {
   Result<void> retry(Turn& turn, const JobPtr& job, const AddedBy& by, std::uint64_t run = 0);
 
  private:
+  bool is_key_taken(const Job& job);
   Result<NewJob> copy_of(const Now& now, const Job& job);
   WorkflowStep step_of_copy(const Now& now, const Job& job);
 

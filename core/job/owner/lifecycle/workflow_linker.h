@@ -36,6 +36,9 @@ class WorkflowLinker final {
     }
     if (job.extras->has_deadline()) {
       const WallTime own = job.extras->deadline.value_or(job.added + job.extras->deadline_in);
+      if (link.deadline && own < *link.deadline &&
+          link.later_deadlines.size() < limits::kWorkflowLevels)
+        link.later_deadlines.push_back(run_at(*link.deadline));
       link.deadline = std::min(own, link.deadline.value_or(own));
     }
     if (job.wait && job.wait->key.is_zero()) {
@@ -58,7 +61,8 @@ class WorkflowLinker final {
             .run = wait.mode == PartsMode::kTakeOver ? job.run() : job.link->run,
             .scope = wait.stops_on_failure ? wait.key : job.link->scope,
             .deadline = job.link->deadline,
-            .held_keys = job.link->held_keys};
+            .held_keys = job.link->held_keys,
+            .later_deadlines = job.link->later_deadlines};
   }
 
  private:

@@ -45,7 +45,7 @@ class WaitingJobs final {
 
   // Adds a job that `lane` has admitted.
   void add(const Now& now, const Job& job, Lane& lane) {
-    if (job.holds_key()) queues_.pause(lane);
+    if (job.holds_key()) queues_.hold_key(lane);
     if (job.waits()) return Queues::add_parent(lane);
     if (job.due) return timers_.delay(now, job, job.stored());
     if (job.extended && job.extended->ahead) return queues_.push_ahead(lane, place_ahead(job));
@@ -60,7 +60,7 @@ class WaitingJobs final {
   }
   // Afterwards call Dispatcher::resume(), because a ready set may be waiting for this job's read.
   void remove(const Standing& job) {
-    if (job.holds_key()) queues_.end_pause(queues_.lane(job.lane));
+    if (job.holds_key()) queues_.release_key(queues_.lane(job.lane));
     if (job.waits()) return Queues::remove_parent(queues_.lane(job.lane));
     cache_.forget(job.number);
     rerouted_.return_to_lane(job.number);

@@ -203,7 +203,7 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   }
   // A parent waits again, until the outcomes of its parts have followed it.
   if (job.wait) job.wait.edit() = job.wait->renewed();
-  if (finisher_.mark_if_stopped(turn, job)) {
+  if (finisher_.mark_if_stopped(turn, job) && !finisher_.outlasts_parts(job)) {
     const auto state = std::exchange(job.extended.edit().ends_as, {}).value_or(JobState::kStopped);
     return finish_on_arrival(turn, job, state, why_ended(state, job.extended->stop_cause));
   }

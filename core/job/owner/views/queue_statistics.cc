@@ -319,6 +319,7 @@ std::string QueueStatistics::why_behind(const Lane& lane) const {
   if (group.next != nullptr) return why_waits(*group.next);
   if (queue.elsewhere.in_group(group.name) > 0)
     return "earlier jobs at node " + queue.elsewhere.node + " have not finished";
+  if (lane.holding > 0) return "the job ahead keeps the key until its workflow has finished";
   if (lane.pausing > 0 || queue.running == 0) {
     const std::string why = "the job ahead waits for its next attempt";
     if (queue.parents > 0) return why + ", or for its workflow";
