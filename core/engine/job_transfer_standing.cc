@@ -168,9 +168,8 @@ bool JobTransfer::send_ids_to_set(Turn& turn) {
       const NodeId node = where().successor(old);
       if (node == self_ || node == set || std::ranges::count(where().hosts_of(set), node) > 0)
         continue;
-      turn.note(LogCode::warning("job.duplicates_possible"),
-                "an add may now duplicate the ID or the unique key of a dissolved set's job at " +
-                    where().name_of(node) + ", because that node is not a host of the new set");
+      warn_of_duplicates(turn, where().name_of(node),
+                         "has the jobs of a dissolved set, and is not a host of the new set");
     }
   }
   if (standing_.ids_record != 0)

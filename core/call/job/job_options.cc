@@ -135,7 +135,7 @@ constexpr auto kOptionRows = std::to_array<OptionRow>({
                 .type = JobOptionType::kNumber,
                 .high = 9,
                 .placeholder = "N",
-                .help = "0 to 9, and 9 runs first. Default: the queue's, or 4."},
+                .help = "0 to 9; 9 runs first. Default: the queue's, or 4."},
      .read = read_priority,
      .write = write_priority},
     {.option = {.name = "max_attempts",

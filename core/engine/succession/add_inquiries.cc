@@ -106,6 +106,12 @@ void AddInquiries::prolong(const Now& now, const NodeId& owner) {
   ask_(call::FindAdds{where_.successor(owner)}, then);
 }
 
+void warn_of_duplicates(Turn& turn, const std::string& node, const char* why) {
+  turn.note(LogCode::warning("job.duplicates_possible"),
+            "an add may now duplicate the ID or the unique key of a job at node " + node +
+                ", because that node " + why);
+}
+
 void AddInquiries::review(Turn& turn, const NodeId& owner, Source& source) {
   const bool is_able = can_answer(owner), is_there = where_.is_there(owner);
   const bool has_work = !source.waiting.empty() || !source.sent.empty();
@@ -114,9 +120,7 @@ void AddInquiries::review(Turn& turn, const NodeId& owner, Source& source) {
   const bool is_overdue =
       source.silent_since != kNever && turn.mono >= source.silent_since + kSilentOwnerWait;
   if (is_able && is_overdue && has_work && !std::exchange(source.is_given_up, true)) {
-    turn.note(LogCode::warning("job.duplicates_possible"),
-              "an add may now duplicate the ID or the unique key of a job at node " +
-                  where_.name_of(owner) + ", because that node has been silent for 20 s");
+    warn_of_duplicates(turn, where_.name_of(owner), "has been silent for 20 s");
   }
   if (!is_able || is_overdue) {
     for (const Item& item : std::exchange(source.sent, {})) close_question(turn, *item.inquiry);

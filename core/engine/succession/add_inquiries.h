@@ -22,6 +22,8 @@
 
 namespace headrace {
 
+void warn_of_duplicates(Turn& turn, const std::string& node, const char* why);
+
 class AddInquiries final {
  public:
   AddInquiries(NodeId self, bool is_set, PlacementTable& where, const RemotePlaces& places,

@@ -39,6 +39,7 @@ CONFIG_ENTRY = b"\xc4\x10".join(
 )
 
 PART, WAIT_KEY, ERROR_KEY, OTHER_JOB = JOB[:15] + b"\x34", b"\x55" * 16, b"\x66" * 16, b"\x77" * 16
+ONLY_DEADLINE = ["", "", "", "", [], 0, 0, 0, 0, 0, 0, None, None, b"", b"", TIME]
 FACT = [[JOB, 1, WAIT_KEY, 9], ONE, 8, True, None]
 SUCCESS = [0, 0, PART, 4, TIME, b"\x2a"]
 
@@ -476,6 +477,9 @@ EXPECTED = {
     ],
     "workflow_item_body": [{0: [step(0, 1, "r", JOB), step(1, 3, "e"), step(2, 0, "p"), step(1, 0, "q")]}],
     "returned_workflow_item_body": [{1: [step(0, 0, "r")]}],
+    "stopping_workflow_item_body": [
+        {0: [[0, 4, [bytes(16), "r", 4, None, 10, 6, b"", b"", 0, ONLY_DEADLINE]], step(1, 0, "p")]}
+    ],
     "call_read_parts": [[152, 5, ONE, 300, 2, True]],
     "parts_page_body": [[4, 3, [SUCCESS, [2, 1, JOB, 7, TIME, b"nope", OTHER_JOB]]]],
     "call_find_waits": [[153, 5, ONE, [WAIT_KEY]]],
