@@ -87,6 +87,9 @@ Result<void> JobRetrier::retry(Turn& turn, const JobPtr& job, const AddedBy& by,
   auto copy = copy_of(turn, *job);
   if (!copy) return fail(copy.error());
   if (run != 0 && copy->step) copy->step.edit().link.run = run;
+  // A checked retry passes the limits, but the owner may have retired since the check.
+  auto accepted = run != 0 ? admission_.check_copies(*copy, 0) : Result<void>{};
+  if (!accepted && accepted.error().code != Code::kFull) return accepted;
   const AdderNames& origin = job->adder.names ? *job->adder.names : *by.names;
   const auto added = admission_.admit(
       turn,
