@@ -33,6 +33,7 @@ bool needs_identity(const IdentityPtr& identity, const call::Any& call, Protocol
   if (is_limited(identity)) return true;
   return !credential_of(identity).empty() && !is_known_to_lack(owner, Feature::kJobCredentials) &&
          (call::adds(call) || std::holds_alternative<call::ChangeJobs>(call) ||
+          std::holds_alternative<call::RetryParents>(call) ||
           std::holds_alternative<call::ChangeSchedule>(call));
 }
 

@@ -9,6 +9,13 @@ namespace {
 constexpr Millis kLongestPatience{20'000};  // Less than a forwarding node waits.
 constexpr std::size_t kCountedStates = static_cast<std::size_t>(kLastJobState) + 1;
 
+// Also knows an owner that has been offline since this node started.
+std::string name_of_owner(const CallRouter& router, const NodeId& id) {
+  const auto owners = router.owners();
+  const auto at = std::ranges::find(owners, id, &OwnerInfo::id);
+  return at != owners.end() ? at->name : id.hex();
+}
+
 }  // namespace
 
 MonoTime WholeWorkflowService::next_timer() const {
@@ -111,7 +118,7 @@ void WholeWorkflowService::check_other_owners(Retry& retry, const job::Job& pare
     workflows_.spreader().find_unconfirmed(stop->fact.key, open);
   const auto* entry = parts_.owner->workflows().find(parent.wait->key);
   if (!open.offline.empty() && entry != nullptr && entry->outcomes.size() < parent.wait->parts)
-    return refuse(Code::kUnreachable, "node " + where.name_of(open.offline.front()) +
+    return refuse(Code::kUnreachable, "node " + name_of_owner(router_, open.offline.front()) +
                                           " is offline, and may have parts");
   const job::QueueSpec& queue = parts_.owner->queues().of(parent.topic, parent.extras->queue);
   if (!queue.cluster || parent.extras->unique.empty()) return;
@@ -205,7 +212,7 @@ void WholeWorkflowService::count_at(const std::shared_ptr<Count>& count,
     const auto failed = [this, count, owner](const Error&) {
       if (!owners_.has_left(owner)) {
         count->sum.owners.push_back(owner);
-        count->sum.names.push_back(parts_.job_transfer->where().name_of(owner));
+        count->sum.names.push_back(name_of_owner(router_, owner));
       }
       count_at(count, owners_.list());
     };
