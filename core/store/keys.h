@@ -18,8 +18,9 @@ namespace headrace::keys {
 enum class Space : char {
   kCallerOrder = 'M',  // caller, order: see core/job/owner/tables/caller_order.h
   kErrors = 'E',      // job number
-  kWorkflowFact = 'F',  // root, kind, scope, run: see core/job/owner/tables/fact_table.h
-  kTransferMark = 'G',  // bucket, owner
+  // A walk of these two must not end in a block of jobs, whose damage would prevent the opening.
+  kWorkflowFact = 'X',  // root, kind, scope, run: see core/job/owner/tables/fact_table.h
+  kTransferMark = 'Y',  // bucket, owner
   kHistory = 'H',     // see core/engine/history
   kContents = 'J',    // number of the first job in the row
   kRetained = 'K',    // topic

@@ -25,7 +25,7 @@ struct Interceptor {
   // Lets the node carry out `count` more changes. Then the connection seems to be closed.
   void interrupt_after(int count) {
     replace = [count](call::Any& call) mutable -> std::optional<Result<Answer>> {
-      if (!std::holds_alternative<call::ChangeJobs>(call) || count-- > 0) return std::nullopt;
+      if (!call::changes(call) || count-- > 0) return std::nullopt;
       return fail(Code::kClosed, "interrupted");
     };
   }
@@ -75,7 +75,9 @@ auto count_kills(Node& node) {
                                [](const JobInfo& job) { return job.kill_at.has_value(); });
 }
 
-void add_offline_owner(const call::Any&, Answer& answer) {
+void add_offline_owner(const call::Any& call, Answer& answer) {
+  if (std::holds_alternative<call::ConfirmStops>(call))
+    answer = call::to_bytes(call::ConfirmStops::Reply{.offline = {NodeId::from_halves(1, 1)}});
   if (auto* view = std::get_if<QueueView>(&answer))
     view->owners.push_back({.id = NodeId::from_halves(1, 1), .name = "birch", .away = true});
 }
@@ -100,19 +102,15 @@ TEST_CASE("A kill by filter spares a workflow that was stopped before, and a kil
   CHECK(count_kills(node) == 2);
 }
 
-TEST_CASE("Repeating an interrupted kill reaches all levels of the workflow") {
+TEST_CASE("An interrupted kill reaches all levels of the workflow, and can be repeated") {
   const TemporaryDirectory data;
   auto node = open_owner(data);
   const auto root = add_three_levels(node);
   const DeafWorker worker(node);
   Interceptor caller(node);
-  caller.interrupt_after(GENERATE(1, 2));
+  caller.interrupt_after(1);
   REQUIRE_FALSE(caller.jobs.stop_all({.topic = "top"}, kKillLater, kLong));
-
-  // Neither filter would have selected the waiting root.
-  must(node.jobs().stop_all({.state = JobState::kQueued}, kKillLater, kLong));
-  must(node.jobs().stop_all({.topic = "other"}, kKillLater, kLong));
-  CHECK(count_kills(node) == 0);
+  CHECK(eventually([&] { return count_kills(node) == 2; }));
   SECTION("By filter") { must(node.jobs().stop_all({.topic = "top"}, kKillLater, kLong)); }
   SECTION("By ID") { must(node.jobs().stop(root.id(), kKillLater, kLong)); }
   CHECK(count_kills(node) == 2);
@@ -151,16 +149,15 @@ TEST_CASE("An interrupted removal of a finished root can be repeated") {
   CHECK(count_in_state(node, JobState::kStopped) == 3);
 }
 
-TEST_CASE("The error about an offline owner names each stopped workflow") {
+TEST_CASE("A stop by filter lists the owners that have not confirmed") {
   const TemporaryDirectory data;
   auto node = open_owner(data);
   const std::array roots{add_three_levels(node), add_three_levels(node)};
   Interceptor caller(node);
   caller.edit = add_offline_owner;
   const auto stopped = caller.jobs.stop_all({.topic = "top"});
-  REQUIRE_FALSE(stopped);
-  for (const JobHandle& root : roots)
-    CHECK_THAT(stopped.error().message, Catch::Contains(workflow_tag(root.id())));
+  REQUIRE((stopped && stopped->away.size() == 1));
+  CHECK((stopped->count == roots.size() && stopped->away.front().name == "birch"));
 }
 
 TEST_CASE("A removal keeps the root of a workflow that an offline owner may still run") {

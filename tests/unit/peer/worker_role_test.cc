@@ -246,6 +246,8 @@ TEST_CASE("A worker may make exactly the calls in this table") {
       {event("pay"), ""},
       {call::GetJob{own}, "lc"},
       {call::GetJob{foreign}, ""},
+      {call::CountWorkflow{.number = w.info(own).number}, "lc"},
+      {call::CountWorkflow{.number = w.info(foreign).number}, ""},
       {call::WaitJob{own, Millis{0}}, "lc"},
       {call::WaitJob{foreign}, ""},
       {call::Publish{"shop"}, "c"},

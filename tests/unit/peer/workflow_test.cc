@@ -173,7 +173,7 @@ TEST_CASE("The outcomes of a failed parent are erased when the parent leaves the
   REQUIRE(w.answer_to(owner, stop));
   REQUIRE(w.restart(owner));
   w.advance(Millis{1'000});
-  CHECK(outcome_keys(owner).size() == 1);
+  CHECK(outcome_keys(owner).size() == 2);  // The stored stop has ended the second part.
   SECTION("The job is removed") {
     REQUIRE(w.answer_to(owner, call::ChangeJobs{{}, call::ChangeJobs::How::kErase, stop.numbers}));
   }
