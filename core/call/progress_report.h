@@ -20,10 +20,10 @@ struct WaitingWork {
   enum class Cause : std::uint8_t {
     kUnfinishedWrite = 0,
     kEndedRuns = 1,  // Runs hold slots of a consumer, although they have ended for their owner.
-    // The jobs of a queue.
+    // The jobs of a topic in a queue.
     kNotStarting = 2,      // Nothing explains why they wait.
     kHandedBack = 3,       // Handlers return them again and again, and state no delay.
-    kWorkersStuck = 4,     // Their consumers take none of them, and run no other job either.
+    kWorkersStuck = 4,     // Their consumers run no job that may succeed.
     kDeadlock = 5,         // The runs that fill the queue's limit wait for each other's queues.
     kScheduleAhead = 6,    // The schedule has fired times that the clock has not reached yet.
     kScheduleOverdue = 7,  // Its next time has passed.
@@ -31,12 +31,17 @@ struct WaitingWork {
     kUnrelayed = 9,        // The rows of an outbox table.
     kStranded = 10,        // Jobs that must start at another node do not get there.
     kWrittenOff = 11,      // The other stores ignore this store.
-    // From here on, the wait is intended, or the lack of a worker is reported in another way.
+    // These four are excuses, which no report contains.
     kBusyWorkers = 12,
-    kLimited = 13,  // By a concurrency or a rate.
+    kLimited = 13,  // By a running job, a workflow, a rate or a stated delay.
     kSuspended = 14,
-    kMoving = 15,    // The queue moves when its running jobs have finished.
-    kNoWorker = 16,  // No consumer may take a job now, perhaps because of an order.
+    kMoving = 15,  // The queue moves when its running jobs have finished.
+    // Nodes report the following causes from level 5.
+    kNoWorker = 16,        // No consumer may take the jobs.
+    kFailing = 17,         // The runs of the topic fail.
+    kBehindFailures = 18,  // Failing jobs hold the order or the limit that the jobs need.
+    kScheduleSkips = 19,   // An earlier job of the schedule does not finish.
+    kUnreachable = 20,     // No job gets through to a live worker.
   };
 
   Cause cause = Cause::kUnfinishedWrite;
@@ -45,10 +50,16 @@ struct WaitingWork {
   std::uint64_t count = 0;  // Jobs, durable events or slots.
   std::uint64_t total = 0;  // For kEndedRuns, all slots of the consumer.
   std::string detail{};     // What else is known about the cause, as a clause.
+  std::string topic{};      // For the jobs of a queue.
+  JobId job{};              // The job that causes the wait, or zero.
+  std::string error{};      // The last error of that job.
+  bool loses_jobs = false;  // `age` is the time for which jobs have been dropped or have expired.
 
   void fields(auto& f) {
     f.number(cause).text(subject, kSubjectBytes).span(age).number(count).number(total);
-    f.text(detail, kDetailBytes);
+    f.text(detail, kDetailBytes).later_if(!topic.empty(), [&] { f.text(topic, kSubjectBytes); });
+    f.later(job, JobId{}).later_if(!error.empty(), [&] { f.text(error, kDetailBytes); });
+    f.later(loses_jobs, false);
   }
 };
 
@@ -56,7 +67,7 @@ struct ProgressReport {
   static constexpr std::size_t kMostWaits = 512;
 
   std::vector<WaitingWork> waits{};
-  // The numbers of the consumers that work on no job, although an owner may think that they do.
+  // The numbers of the consumers that run no job which may succeed.
   std::vector<std::uint32_t> idle_consumers{};
   std::optional<Micros> last_sync{};  // Its age. Empty without a store, and before the first sync.
   // These two are filled in only for ReadReport::Probe::kAdd.

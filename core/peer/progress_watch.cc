@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/words.h"
+#include "core/peer/topic_watch.h"
 
 namespace headrace::progress {
 namespace {
@@ -10,7 +11,9 @@ namespace {
 using Work = call::WaitingWork;
 
 constexpr Millis kLookAtProgress{1'000};
-constexpr Millis kAskWorkersAfter{3'000};
+constexpr Millis kLookAtNextTopics{20};
+constexpr std::uint64_t kSkipsOfAStall = 10;
+constexpr std::size_t kSureWaitsOfACause = 16;
 
 const char* noun_of(Part part) {
   switch (part) {
@@ -20,26 +23,57 @@ const char* noun_of(Part part) {
     case Part::kSchedule: return "schedule ";
     case Part::kDurable: return "the delivery to ";
     case Part::kRelay: return "the relay of table ";
+    case Part::kWorker: return "worker ";
     case Part::kHost: break;
   }
   return "the transfer of jobs";
+}
+
+// Whether a schedule's job runs within a time limit, and has not failed repeatedly.
+bool excuses_skips(const JobInfo& run, const ScheduleDefinition& schedule,
+                   const job::QueueTable& queues, WallTime now) {
+  const auto own = to_spec(schedule).job;
+  if (!own || run.state != JobState::kActive || run.attempt > 2) return false;
+  const job::TaskOptions* found = queues.tasks().find(run.topic, run.tags);
+  const auto task = found != nullptr ? *found : job::TaskOptions{};
+  const job::QueueSpec& queue = queues.of(run.topic, run.queue);
+  for (const Millis limit : {own->time_limit, task.time_limit, queue.time_limit,
+                             own->soft_time_limit, task.soft_time_limit, queue.soft_time_limit}) {
+    if (limit != Millis{}) return now - run.started.value_or(now) <= limit;
+  }
+  return false;
 }
 
 }  // namespace
 
 ProgressWatch::ProgressWatch(NodeContext& node, CallRouter& router, const job::JobIntake& intake,
                              StoreParts* store)
-    : node_(node),
-      intake_(intake),
-      store_(store),
-      workers_(router, [this] { look_at_ = node_.turn.mono; }) {}
+    : node_(node), router_(router), intake_(intake), store_(store) {
+  if (store == nullptr) return;
+  topics_ = std::make_unique<TopicWatch>(*store->owner, node.turn, WorkerPoll(router, [this] {
+    look_at_topics_at_ = node_.turn.mono;
+  }));
+}
+
+ProgressWatch::~ProgressWatch() = default;
 
 void ProgressWatch::end_turn(CommitNumber synced) {
+  const MonoTime now = node_.turn.mono;
   writes_.follow(time(), submitted_, synced);
-  if (node_.turn.mono < look_at_) return;
-  look_at_ = node_.turn.mono + kLookAtProgress;
+  if (topics_ && now >= look_at_topics_at_) {
+    topics_->look(time(), has_hung_disk());
+    look_at_topics_at_ = now + (topics_->is_in_pass() ? kLookAtNextTopics : kLookAtProgress);
+  }
+  if (now < look_at_) return;
+  look_at_ = now + kLookAtProgress;
   if (store_ != nullptr) look();
   log_stalls();
+}
+
+MonoTime ProgressWatch::next_look() const {
+  if (topics_ && (topics_->is_in_pass() || !topics_->is_idle()))
+    return std::min(look_at_, look_at_topics_at_);
+  return clocks_.empty() && logged_.empty() ? kNever : look_at_;
 }
 
 // A write could fail on a full disk, which is reported anyway.
@@ -49,59 +83,39 @@ void ProgressWatch::probe_store(Level level) {
 
 // --- A look at the parts of the store.
 
+// All parts need the disk, so the time of a hung disk does not count against them.
+bool ProgressWatch::has_hung_disk() const {
+  const auto since = writes_.waiting_since();
+  return since && time() - *since >= kShortestStall;
+}
+
 void ProgressWatch::look() {
   earlier_clocks_ = std::exchange(clocks_, {});
   waits_.clear();
-  // All parts need the disk, so the time of a hung disk does not count against them.
-  if (const auto since = writes_.waiting_since(); since && time() - *since >= kShortestStall)
-    earlier_clocks_.clear();
-  workers_.forget_old_answers(time());
-  if (store_->settings.freshness().written_off()) {
-    measure(Part::kHost,
-            {.cause = Work::Cause::kWrittenOff, .count = store_->owner->counts().unfinished}, {});
+  if (has_hung_disk()) earlier_clocks_.clear();
+  job::JobOwner& owner = *store_->owner;
+  if (store_->settings.freshness().written_off())
+    measure({.cause = Work::Cause::kWrittenOff, .count = owner.counts().unfinished});
+  for (const auto& [name, spec] : owner.queues().all()) {
+    const job::Queue& queue = owner.queue(spec);
+    if (queue.halted.empty() || queue.waiting == 0 || spec.suspended || is_halted_on_request(queue))
+      continue;
+    measure({Work::Cause::kStranded, name, {}, queue.unfinished, 0, queue.halted}, queue.departed);
   }
-  for (auto& wait : store_->owner->inspector().waits(node_.turn)) look_at_queue(std::move(wait));
+  for (Work& worker : owner.reachability().cut_off_workers()) measure(std::move(worker));
   look_at_destinations();
   look_at_schedules();
+  look_at_skips();
   earlier_clocks_.clear();
 }
 
-void ProgressWatch::measure(Part part, Work work, Counters counters, Micros at_most) {
-  const Key key{part, work.subject};
-  Clock clock{counters, time(), work.cause};
-  if (const auto earlier = earlier_clocks_.find(key); earlier != earlier_clocks_.end()) {
-    const Clock& last = earlier->second;
-    const bool moved = counters.done != last.counters.done || counters.begun > last.counters.begun;
-    // A wait that somebody has asked for does not count towards a later stall.
-    const bool has_begun = stalled_part(work.cause) && !stalled_part(last.cause);
-    if (!moved && !has_begun) clock = {last.counters, last.since, work.cause};
-  }
-  clocks_[key] = clock;
-  work.age = std::min(std::chrono::floor<Micros>(time() - clock.since), at_most);
+void ProgressWatch::measure(Work work, std::uint64_t done) {
+  const std::pair key{work.cause, work.subject};
+  const auto earlier = earlier_clocks_.find(key);
+  const bool goes_on = earlier != earlier_clocks_.end() && earlier->second.done == done;
+  const Clock& clock = clocks_[key] = goes_on ? earlier->second : Clock{done, time()};
+  work.age = std::chrono::floor<Micros>(time() - clock.since);
   waits_.push_back(std::move(work));
-}
-
-void ProgressWatch::look_at_queue(job::QueueWait wait) {
-  const job::Queue& queue = *wait.queue;
-  Work work{.cause = wait.cause,
-            .subject = queue.spec.name,
-            .count = queue.unfinished,
-            .detail = std::move(wait.detail)};
-  if (work.cause == Work::Cause::kStranded) {
-    if (is_halted_on_request(queue)) work.cause = Work::Cause::kMoving;
-    return measure(Part::kHost, std::move(work), {queue.departed});
-  }
-  const auto last = earlier_clocks_.find({Part::kQueue, work.subject});
-  const bool stands_still =
-      last != earlier_clocks_.end() && time() - last->second.since >= kAskWorkersAfter;
-  const bool was_stuck =
-      last != earlier_clocks_.end() && last->second.cause == Work::Cause::kWorkersStuck;
-  if (work.cause == Work::Cause::kBusyWorkers && (stands_still || was_stuck) &&
-      workers_.are_all_idle(time(), wait.consumers)) {
-    work.cause = Work::Cause::kWorkersStuck;
-    work.detail = "one of them is " + node_.owners.name_of(wait.consumers.front().node);
-  }
-  measure(Part::kQueue, std::move(work), {queue.ended_runs(), wait.running});
 }
 
 // A move waits for running jobs and for leases. If a move is stuck, the queue's home reports that.
@@ -118,22 +132,19 @@ bool ProgressWatch::is_halted_on_request(const job::Queue& queue) const {
 void ProgressWatch::look_at_destinations() {
   const OutboxInfo outbox = store_->relay->info(node_.turn.mono);
   if (outbox.unrouted > 0) {
-    measure(Part::kDurable,
-            {.cause = Work::Cause::kUndelivered,
+    measure({.cause = Work::Cause::kUndelivered,
              .subject = "unknown destinations",
              .count = outbox.unrouted,
-             .detail = store_->settings.why_incomplete()},
-            {});
+             .detail = store_->settings.why_incomplete()});
   }
   for (const DestinationInfo& to : outbox.destinations) {
     if (to.pending == 0 || to.paused || (!outbox.running && !to.inbox)) continue;
     const bool is_in_callback = to.inbox && to.why.empty();
-    measure(Part::kDurable,
-            {.cause = Work::Cause::kUndelivered,
+    measure({.cause = Work::Cause::kUndelivered,
              .subject = to.label(),
              .count = to.pending,
              .detail = is_in_callback ? "its callback or action has not returned" : to.why},
-            {to.sent}, to.oldest.value_or(Micros::max()));
+            to.sent);
   }
 }
 
@@ -143,10 +154,31 @@ void ProgressWatch::look_at_schedules() {
     if (reached > now) {
       waits_.push_back({Work::Cause::kScheduleAhead, std::move(name), reached - now});
     } else {
-      measure(Part::kSchedule, {Work::Cause::kScheduleOverdue, std::move(name)},
-              {static_cast<std::uint64_t>(reached.time_since_epoch().count())});
+      measure({Work::Cause::kScheduleOverdue, std::move(name)},
+              static_cast<std::uint64_t>(reached.time_since_epoch().count()));
     }
   }
+}
+
+// The clock runs from the first skip. The job may be at another owner, so a call reads it.
+void ProgressWatch::look_at_skips() {
+  auto known = std::exchange(skipped_for_, {});
+  store_->scheduler->for_each_skipping([&](const auto& name, const auto& skips, const auto& of) {
+    measure({Work::Cause::kScheduleSkips, name, {}, skips.times}, skips.job.low());
+    Work& work = waits_.back();
+    if (skips.times < kSkipsOfAStall) return waits_.pop_back();
+    const std::optional<JobInfo>& job = skipped_for_[skips.job] = known[skips.job];
+    if (job && is_terminal(job->state)) return waits_.pop_back();
+    router_.ask_own(
+        call::GetJob{skips.job},
+        [this, id = skips.job](const Answer& info) { skipped_for_[id] = std::get<JobInfo>(info); },
+        [this, id = skips.job](const Error&) { skipped_for_.erase(id); });
+    if (!job || excuses_skips(*job, of, store_->owner->queues(), node_.turn.wall))
+      return waits_.pop_back();
+    work.job = job->id;
+    work.error = job->error;
+    work.detail = job->why.empty() ? "the job is " + std::string(to_string(job->state)) : job->why;
+  });
 }
 
 // --- What the node reports.
@@ -159,22 +191,30 @@ call::ProgressReport ProgressWatch::report() const {
   intake_.report_progress(node_.turn.mono, report);
   if (node_.config.other_progress) node_.config.other_progress(report);
   report.waits.insert(report.waits.end(), waits_.begin(), waits_.end());
+  if (topics_) std::ranges::copy(topics_->waits(), std::back_inserter(report.waits));
   if (const auto since = writes_.waiting_since())
     report.waits.push_back({Work::Cause::kUnfinishedWrite, {}, age_of(*since)});
   if (const auto at = writes_.synced_at()) report.last_sync = age_of(*at);
 
+  // `status` applies a shorter limit only to these two causes.
   std::erase_if(report.waits, [](const Work& work) {
-    return !stalled_part(work.cause) || work.age < kShortestStall;
+    const bool is_plain =
+        work.cause == Work::Cause::kNoWorker || work.cause == Work::Cause::kUndelivered;
+    return work.age < (is_plain ? kLookAtProgress : kShortestStall);
   });
-  // Only schedules and destinations can be many, so they must not displace the other parts.
-  std::ranges::stable_partition(report.waits, [](const Work& work) {
-    const auto part = stalled_part(work.cause);
-    return part != Part::kSchedule && part != Part::kDurable;
-  });
+  // Each cause keeps its longest waits, however many waits the other causes have.
+  std::ranges::stable_sort(report.waits, std::greater(), &Work::age);
+  std::map<Work::Cause, std::size_t> counts;
+  std::vector<Work> others;
+  for (Work& work : std::exchange(report.waits, {}))
+    (++counts[work.cause] <= kSureWaitsOfACause ? report.waits : others).push_back(std::move(work));
+  std::ranges::move(others, std::back_inserter(report.waits));
   report.waits.resize(std::min(report.waits.size(), call::ProgressReport::kMostWaits));
   for (Work& work : report.waits) {
     work.subject = fit_text(work.subject, Work::kSubjectBytes);
     work.detail = fit_text(work.detail, Work::kDetailBytes);
+    work.topic = fit_text(work.topic, Work::kSubjectBytes);
+    work.error = fit_text(work.error, Work::kDetailBytes);
   }
   return report;
 }
@@ -190,9 +230,10 @@ void ProgressWatch::metrics(MetricList& out) const {
   out.gauge("headrace_stalled_consumer_seconds", longest[Part::kConsumer],
             "How long a handler has held its slot since its job timed out or was taken back.");
   out.gauge("headrace_stalled_queue_seconds", longest[Part::kQueue],
-            "How long a queue with ready jobs has made no progress.");
+            "How long a topic with due jobs and workers has had no success.");
   out.gauge("headrace_stalled_schedule_seconds", longest[Part::kSchedule],
-            "How long a schedule has been overdue, or will wait for a clock that went back.");
+            "How long a schedule has been overdue or has skipped, or will wait for a clock that "
+            "went back.");
   out.gauge("headrace_stalled_durable_seconds", longest[Part::kDurable],
             "How long a destination with waiting durable events has taken none.");
   out.gauge("headrace_stalled_relay_seconds", longest[Part::kRelay],
@@ -213,7 +254,8 @@ void ProgressWatch::log_stalls() {
   }
   std::set<Key> waiting;
   for (const Work& work : facts.waits) {
-    if (const auto part = stalled_part(work.cause)) waiting.insert(key_of({*part, work}));
+    if (const auto part = stalled_part(work.cause); part && work.age >= kShortestStall)
+      waiting.insert(key_of({*part, work}));
   }
   std::erase_if(logged_, [&](const Key& key) {
     if (waiting.contains(key)) return false;

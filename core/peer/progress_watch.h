@@ -1,33 +1,36 @@
 // ProgressWatch: collects the facts about a node's progress, and logs the node's stalls.
 //
 // About once a second, it asks each part what waits there, and compares the part's counters with
-// those of the last look. So the parts keep no clocks, and the path of a job does no work for this.
+// those of the last look. The TopicWatch does that for the jobs.
 // No look visits a waiting job or event. stalls.h has the rule that judges the facts.
 //
 // Owned by the Peer. One thread. The arguments of the constructor must outlive the watch.
 #pragma once
 
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "core/engine/store_parts.h"
 #include "core/peer/stalls.h"
-#include "core/peer/worker_poll.h"
 #include "core/peer/write_watch.h"
 
 namespace headrace::job {
-struct QueueWait;
+struct Queue;
 }
 
 namespace headrace::progress {
+
+class TopicWatch;
 
 class ProgressWatch final {
  public:
   // `store` is null for a node without one.
   ProgressWatch(NodeContext& node, CallRouter& router, const job::JobIntake& intake,
                 StoreParts* store);
+  ~ProgressWatch();
 
   // After the other parts have ended the turn. `synced`: the last commit that is on disk.
   void end_turn(CommitNumber synced);
@@ -37,7 +40,7 @@ class ProgressWatch final {
   }
   // Call when the loop was stalled. That time does not count against the parts.
   void held_up(Nanos duration) { held_up_ += duration; }
-  MonoTime next_look() const { return clocks_.empty() && logged_.empty() ? kNever : look_at_; }
+  MonoTime next_look() const;
 
   void probe_store(Level level);
   // Leaves out the waits that are too short or can never be a stall, so that the report is small.
@@ -46,37 +49,35 @@ class ProgressWatch final {
 
  private:
   using Key = std::pair<Part, std::string>;
-  // The counters of a part. Its work has moved if `done` has changed or `begun` has a new maximum.
-  struct Counters {
-    std::uint64_t done = 0, begun = 0;
-  };
   struct Clock {
-    Counters counters{};
+    std::uint64_t done = 0;
     MonoTime since{};
-    call::WaitingWork::Cause cause{};
   };
 
   MonoTime time() const { return node_.turn.mono - held_up_; }
   void look();
-  void look_at_queue(job::QueueWait wait);
+  bool has_hung_disk() const;
   bool is_halted_on_request(const job::Queue& queue) const;
   void look_at_destinations();
   void look_at_schedules();
-  // Sets the age of `work` to the time for which the counters have not changed, up to `at_most`.
-  void measure(Part part, call::WaitingWork work, Counters counters,
-               Micros at_most = Micros::max());
+  void look_at_skips();
+  // Sets the age of `work` to the time for which the counter `done` has not changed.
+  void measure(call::WaitingWork work, std::uint64_t done = 0);
   void log_stalls();
 
   NodeContext& node_;
+  CallRouter& router_;
   const job::JobIntake& intake_;
   StoreParts* const store_;
   WriteWatch writes_;
-  WorkerPoll workers_;
+  std::unique_ptr<TopicWatch> topics_;
   CommitNumber submitted_ = 0;
   Nanos held_up_{};
-  MonoTime look_at_{};
-  std::map<Key, Clock> clocks_, earlier_clocks_;  // The second is filled only during a look.
-  std::vector<call::WaitingWork> waits_;          // As of the last look.
+  MonoTime look_at_{}, look_at_topics_at_{};
+  // By cause and subject. The second map is filled only during a look.
+  std::map<std::pair<call::WaitingWork::Cause, std::string>, Clock> clocks_, earlier_clocks_;
+  std::vector<call::WaitingWork> waits_;                 // As of the last look.
+  std::map<JobId, std::optional<JobInfo>> skipped_for_;  // The jobs that hold up schedules.
   std::set<Key> logged_;
 };
 

@@ -12,8 +12,10 @@ using Cause = call::WaitingWork::Cause;
 
 std::string first_sentence(const call::WaitingWork& work, const std::string& node) {
   const std::string age = format_age(work.age);
-  std::string queue = "Queue " + work.subject + " has made no progress at " + node + " for " + age +
-                      ", with " + count_of(work.count, "unfinished job");
+  std::string queue = (work.topic.empty() ? "Queue " : "Topic " + work.topic + " of queue ") +
+                      work.subject + " has made no progress at " + node + " for " + age +
+                      (work.loses_jobs ? ", and its jobs are dropped or expire"
+                                       : ", with " + count_of(work.count, "unfinished job"));
   switch (work.cause) {
     case Cause::kUnfinishedWrite:
       return "The store of " + node + " has not finished a write for " + age;
@@ -23,7 +25,15 @@ std::string first_sentence(const call::WaitingWork& work, const std::string& nod
              work.subject + " at " + node + ", for up to " + age;
     case Cause::kNotStarting: return queue;
     case Cause::kHandedBack: return queue + ". Its handlers hand jobs back again and again";
-    case Cause::kWorkersStuck: return queue + ". Its workers take no job, and work on none";
+    case Cause::kWorkersStuck:
+      return queue + ". Its workers are stuck, or finish no job with success";
+    case Cause::kFailing: return queue + ". Its jobs keep failing";
+    case Cause::kBehindFailures: return queue + ". A failing job holds up the others";
+    case Cause::kUnreachable:
+      return "Worker " + work.subject + " has got no job from " + node + " for " + age;
+    case Cause::kScheduleSkips:
+      return "Schedule " + work.subject + " has skipped " + count_of(work.count, "time") +
+             " in a row at " + node + ", for " + age + ", because an earlier job has not finished";
     case Cause::kDeadlock:
       return queue + ". Its running jobs fill its concurrency, and wait for jobs that cannot start";
     case Cause::kScheduleAhead:
@@ -58,7 +68,11 @@ std::optional<Part> stalled_part(Cause cause) {
     case Cause::kNotStarting:
     case Cause::kHandedBack:
     case Cause::kWorkersStuck:
+    case Cause::kFailing:
+    case Cause::kBehindFailures:
     case Cause::kDeadlock: return Part::kQueue;
+    case Cause::kUnreachable: return Part::kWorker;
+    case Cause::kScheduleSkips:
     case Cause::kScheduleAhead:
     case Cause::kScheduleOverdue: return Part::kSchedule;
     case Cause::kUndelivered: return Part::kDurable;
@@ -88,8 +102,15 @@ std::vector<Stall> find_stalls(const call::ProgressReport& report, Millis max_wa
 }
 
 std::string describe(const Stall& stall, const std::string& node) {
-  const std::string& detail = stall.work.detail;
-  return first_sentence(stall.work, node) + (detail.empty() ? "" : ": " + detail) + '.';
+  const call::WaitingWork& work = stall.work;
+  std::string text = first_sentence(work, node);
+  if (!work.detail.empty())
+    text += (work.topic.empty() ? ": " : ". The oldest job waits because ") + work.detail;
+  if (work.job.is_zero()) return text + '.';
+  if (work.cause == Cause::kHandedBack)
+    return text + ". Job " + work.job.hex() + " was handed back last.";
+  if (work.error.empty()) return text + ". See job " + work.job.hex() + '.';
+  return text + ". The last error of job " + work.job.hex() + " was: " + work.error;
 }
 
 }  // namespace headrace::progress

@@ -14,9 +14,24 @@ namespace headrace::progress {
 inline constexpr Millis kShortestStall{10'000};
 inline constexpr Millis kUsualMaxWait{60'000};
 
-enum class Part : std::uint8_t { kStore, kConsumer, kQueue, kSchedule, kDurable, kRelay, kHost };
+enum class Part : std::uint8_t {
+  kStore,
+  kConsumer,
+  kQueue,
+  kSchedule,
+  kDurable,
+  kRelay,
+  kHost,
+  kWorker
+};
 
-// The part that such a wait can stall. Empty if the wait is never a stall, or the cause is unknown.
+inline bool is_excused(call::WaitingWork::Cause cause) {
+  using Cause = call::WaitingWork::Cause;
+  return cause >= Cause::kBusyWorkers && cause <= Cause::kMoving;
+}
+
+// The part that such a wait can stall. Empty for an excuse, for an unknown cause, and for the lack
+// of a worker, which has a trouble and a metric of its own.
 std::optional<Part> stalled_part(call::WaitingWork::Cause cause);
 
 struct Stall {

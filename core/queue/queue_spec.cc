@@ -74,6 +74,7 @@ constexpr auto kOptions = std::to_array<QueueOption>({
     {"lease", [](auto& q, auto& v) { q.lease = v.duration(Millis{1000}); }},
     {"time_limit", [](auto& q, auto& v) { q.time_limit = v.duration(Millis{1}); }},
     {"soft_time_limit", [](auto& q, auto& v) { q.soft_time_limit = v.duration(Millis{1}); }},
+    {"target_wait", [](auto& q, auto& v) { q.target_wait = v.duration(Millis{1}); }},
     {"max_length", [](auto& q, auto& v) { q.max_length = v.limit(1, kMostJobs); }},
     {"overflow", [](auto& q, auto& v) { q.drop_oldest = v.choice(kOverflows) == 1; }},
     {"keep", [](auto& q, auto& v) { q.keep = v.duration({}); }},

@@ -55,6 +55,7 @@ struct QueueSpec {
   Millis lease = kLease;
   Millis time_limit{}, soft_time_limit{};  // 0 means no limit.
 
+  Millis target_wait{};  // `status` reports a job that has been due for longer. 0 means no target.
   std::uint64_t max_length = kNoLimit;
   bool drop_oldest = false;
   std::optional<Millis> keep{}, keep_failed{};  // If unset, each owner's default applies.

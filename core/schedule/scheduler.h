@@ -85,6 +85,13 @@ class Scheduler final {
   // The schedules that this node should fire and whose next time is not the one that their rule
   // gives, each with the time through which it has fired.
   std::vector<std::pair<std::string, WallTime>> find_late(WallTime now) const;
+  // A schedule that this node fires has skipped `times` in a row, because `job` had not finished.
+  struct Skips {
+    std::uint64_t times = 0;
+    JobId job{};
+  };
+  void for_each_skipping(const std::function<void(const std::string& name, const Skips& skips,
+                                                  const ScheduleDefinition& of)>& use) const;
 
   // Call fire_due() before the job engine ends each turn, and end_turn() afterwards.
   void fire_due(Turn& turn, Conditions conditions);
@@ -112,6 +119,7 @@ class Scheduler final {
     std::optional<WallTime> wakes{};  // The key in `timers_`.
     WallTime catches_up{};            // All missed times up to here are caught up.
     MonoTime declared_at{};
+    Skips skips{};
 
     const std::string& name() const { return mark->name; }
     WallTime floor() const { return std::max(record.since, mark->through); }

@@ -123,6 +123,14 @@ std::vector<std::pair<std::string, WallTime>> Scheduler::find_late(WallTime now)
   return late;
 }
 
+void Scheduler::for_each_skipping(const std::function<void(const std::string&, const Skips&,
+                                                           const ScheduleDefinition&)>& use) const {
+  for (const auto& [name, entry] : entries_) {
+    if (entry.skips.times > 0 && is_armed(entry) && !entry.record.ended)
+      use(name, entry.skips, entry.record.definition);
+  }
+}
+
 void Scheduler::metrics(MetricList& out) const {
   out.gauge("headrace_schedules", entries_.size() - ended_.size(),
             "Schedules in the cluster that this node knows.");

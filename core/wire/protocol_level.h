@@ -59,6 +59,7 @@ enum class Feature : std::uint8_t {
       5,  // An owner tells other owners about its IDs and unique keys, and keeps their IDs.
   kStoredStops =
       5,  // An owner stores stops, and knows `deadline`, `key_until` and OnFailure::kStop.
+  kTopicClocks = 5,  // An owner measures the progress of each topic.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -9,6 +9,8 @@ import http.server
 import json
 import shlex
 import sqlite3
+import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -218,6 +220,44 @@ def forgotten_host(farm):
     return birch, cure
 
 
+def failing_job_in_an_order(farm):
+    anvil = farm.ready_daemon("anvil")
+    farm.run("queue set books topics=frame type=ordered backoff=1m")
+    node = farm.worker(lambda job: 1 // job.params["n"])
+    first, _ = [node.jobs.add("frame", {"n": n}) for n in range(2)]
+
+    def cure(troubles):
+        assert f"job {first.id} was: ZeroDivisionError" in troubles["queue.stalled"]["message"]
+        apply(troubles["queue.stalled"], 2)
+
+    return anvil, cure
+
+
+def skipping_schedule(farm, at_home=True):
+    """The run of the schedule `timed` is within a time limit, which excuses its skips."""
+    anvil, done = farm.ready_daemon("anvil"), threading.Event()
+    if not at_home:
+        birch = farm.ready_daemon("birch")
+        run("queue", "set", "far", "topics=frame", "scope=cluster", "--node", birch.endpoint)
+        farm.run("queue move far birch")
+    farm.worker(lambda _: done.wait() and None, parallel=2)
+    farm.callback(done.set)
+    farm.run("schedule set timed 'every 1s' --job frame --time-limit 1h")
+    farm.run("schedule set hung 'every 1s' --job frame")
+
+    def cure(troubles):
+        assert troubles["schedule.stalled"]["subject"] == "hung"
+        assert "1 well, 1 in trouble" in farm.run(f"status --max-wait {MAX_WAIT}s", code=None)
+        apply(troubles["schedule.stalled"], 1)
+        done.set()
+
+    return anvil, cure
+
+
+def schedule_that_skips_at_another_owner(farm):
+    return skipping_schedule(farm, at_home=False)
+
+
 class Stall(NamedTuple):
     cause: Callable
     troubles: tuple[str, ...]
@@ -230,6 +270,9 @@ STALLS = [
     Stall(hung_disk, ("store.stalled",), "Store", is_ready=False, is_logged_at_once=True),
     Stall(handlers_past_their_time_limit, ("worker.stuck", "queue.stalled"), "Queue"),
     Stall(parents_that_hand_back, ("queue.stalled",), "Queue"),
+    Stall(failing_job_in_an_order, ("queue.stalled",), "Queue"),
+    Stall(skipping_schedule, ("schedule.stalled",), "Schedule"),
+    Stall(schedule_that_skips_at_another_owner, ("schedule.stalled",), "Schedule"),
     Stall(corrected_clock, ("schedule.stalled",), "Schedule", is_logged_at_once=True),
     Stall(hung_webhook, ("durable.stalled",), "Delivery"),
     Stall(locked_outbox_table, ("relay.stalled",), "Relay"),
@@ -379,3 +422,43 @@ def test_a_farm_with_jobs_of_ten_minutes_raises_nothing(tmp_path):
     with Farm(tmp_path) as farm:
         check_busy_farm(farm, 600)
         assert "progress.stalled" not in "".join(one.log() for one in farm.daemons)
+
+
+SHOP = """
+import time, headrace
+app = headrace.App("shop")
+@app.task
+def batch() -> None: time.sleep(0.1)
+@app.task
+def behind() -> None: pass
+@app.task
+def film() -> None: time.sleep(25)
+"""
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+def test_a_batch_with_long_jobs_recycling_and_deploys_raises_nothing(tmp_path):
+    (tmp_path / "shop.py").write_text(SHOP)
+    with Farm(tmp_path) as farm:
+        anvil = farm.ready_daemon("anvil")
+        client = farm.enter_context(headrace.connect(anvil.endpoint))
+        for _ in range(100):
+            client.jobs.add_many([{"topic": "shop.film"}] + [{"topic": "shop.batch"}] * 200)
+        client.jobs.add("shop.behind")
+
+        def start():
+            options = ("--processes=1", "--max-jobs=20", "--leaf", "--node", anvil.endpoint)
+            command = (sys.executable, "-m", "headrace", "worker", "shop:app", *options)
+            worker = farm.enter_context(subprocess.Popen(command, cwd=tmp_path))
+            farm.callback(worker.terminate)
+            return worker
+
+        workers = [start(), start()]
+        for call in range(100):
+            assert farm.troubles() == {}
+            if call % 20 == 10:
+                workers.pop(0).terminate()
+                workers.append(start())
+            time.sleep(1)
+        assert client.jobs.count(state="SUCCEEDED") > 200

@@ -143,6 +143,9 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
   const call::ProgressReport progress{
       {{call::WaitingWork::Cause::kEndedRuns, "a", Micros{300}, 2, 4, "d"}}, {7}, Micros{1000}, "r", kTwo};
   CHECK(to_hex(call::to_bytes(progress)) == to_hex(golden("progress_report_body")));
+  const call::WaitingWork topic{
+      call::WaitingWork::Cause::kFailing, "q", Micros{300}, 2, 0, "d", "a", JobId::from_raw(kTwo.raw()), "e", true};
+  CHECK(to_hex(call::to_bytes(topic)) == to_hex(golden("wait_of_a_topic_body")));
   const call::ProgressReport waiting{.workflows = {{{"q", 2}}, {{JobId::from_raw(kTwo.raw()), "a", 5, 3, 1}}}};
   CHECK(to_hex(call::to_bytes(waiting)) == to_hex(golden("progress_with_workflows_body")));
   const call::MoveReport move{kTwo, 3, "q", {"s"}, "o"};

@@ -35,7 +35,9 @@ TEST_CASE("jobs of one place that run side by side are caught") {
 }
 
 TEST_CASE("work that stands still without a stall is caught") {
-  REQUIRE(caught("standstills", Plant::kHidesStalls, Check::kStalls));
+  const auto report = World(*find_scenario("standstills"), 1, Plant::kHidesStalls, nullptr).run();
+  REQUIRE(std::ranges::any_of(report.broken[static_cast<std::size_t>(Check::kStalls)],
+                              [](const auto& text) { return text.ends_with("stands still"); }));
 }
 
 TEST_CASE("hung callbacks and clocks that go back are reported as stalls") {

@@ -158,11 +158,11 @@ Scenario slow_links() {
 Scenario standstills() {
   Scenario s;
   s.name = "standstills";
-  s.line = "work stands still in six ways: the faults are reported as stalls, and the requested waits are not";
+  s.line = "work stands still in seven ways: the faults are reported as stalls, and the requested waits are not";
   s.nodes = 4;
   s.owners = 2;
   s.jobs = 120;
-  s.span = std::chrono::seconds{490};
+  s.span = std::chrono::seconds{570};
   s.slow = 0;
   s.standstills = true;
   return s;

@@ -15,14 +15,15 @@ void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) cons
   std::map<ConsumerNumber, Ended> ended;
   bool works = false;
   for (const auto& [run, running] : running_) {
-    works |= !running.refused;
+    works |= !running.refused && !running.late && !failures_.predicts_failure(now - running.since);
     if (!running.refused || running.waits) continue;  // A run that waits has lent its slot.
     Ended& of_consumer = ended[running.consumer];
     if (of_consumer.count++ == 0 || running.refused_at < of_consumer.oldest->refused_at)
       of_consumer.oldest = &running;
   }
   // The consumers may share their slots, so each of them counts as busy while one of them works.
-  for (const auto& [number, consumer] : consumers_) works |= now - consumer.moved < kIdleAfter;
+  for (const auto& [number, consumer] : consumers_)
+    works |= !failures_.has_just_repeated(now) && now - consumer.moved < kIdleAfter;
   for (const auto& [number, consumer] : consumers_) {
     const auto [count, oldest] = ended[number];
     const unsigned slots = consumer.config.parallel;

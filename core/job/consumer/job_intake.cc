@@ -242,6 +242,12 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
     end.unintended = true;
   }
   if (running.late) end = too_late(*running.job);
+  const bool is_postponed = end.kind == JobEnd::Kind::kHandBack && end.retry_after;
+  if (end.kind == JobEnd::Kind::kOk) {
+    failures_ = {};
+  } else if (!is_postponed && running.reason != StopReason::kStopped) {
+    failures_.add(turn.mono, took);
+  }
   WindowReceiver& window = consumer->second.window;
   // A hand-back that nobody asked the handler for is a completion: the owner may have to delay the job.
   const bool may_pause = running.job->priority && (end.retry_after || !(running.stopping || consumer->second.stopped));

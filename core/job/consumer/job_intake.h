@@ -23,6 +23,7 @@
 #include "core/base/random.h"
 #include "core/flow/auto_marks.h"
 #include "core/flow/window_receiver.h"
+#include "core/job/failure_streak.h"
 #include "core/job/messages.h"
 #include "core/job/consumer/owner_exchange.h"
 #include "core/job/consumer/prefetch.h"
@@ -304,6 +305,7 @@ class JobIntake final {
   RunId last_run_ = 0;
   std::map<ConsumerNumber, Consumer> consumers_;
   std::unordered_map<RunId, Running> running_;
+  FailureStreak failures_;
   OwnerExchange owners_;
   std::map<std::string, KnownHome, std::less<>> homes_;  // by queue
   MonoTime next_period_ = kNever;

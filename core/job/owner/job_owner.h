@@ -64,7 +64,7 @@ class JobOwner final {
   Completions& completions() { return completions_; }
   WorkflowTable& workflows() { return storage_.workflows(); }
   RunReports& reports() { return reports_; }
-  QueueInspector inspector() { return {queues_, dispatcher_, active_, waiting_.rerouted(), reachability_}; }
+  QueueInspector inspector(const Now& now) { return {now, queues_, dispatcher_, active_, waiting_.rerouted(), reachability_}; }
 
   // --- Queues and the store.
   void set_queues(Turn& turn, const QueueTablePtr& table);

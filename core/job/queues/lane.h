@@ -2,7 +2,6 @@
 #pragma once
 
 #include <map>
-#include <numeric>
 #include <set>
 #include <vector>
 
@@ -10,6 +9,7 @@
 #include "core/job/queues/hour_count.h"
 #include "core/job/queues/place_list.h"
 #include "core/job/queues/sorted_lanes.h"
+#include "core/job/queues/topic_progress.h"
 #include "core/job/topic_set.h"
 #include "core/job_store/record.h"
 #include "core/job_store/tombstones.h"
@@ -62,6 +62,7 @@ struct Group {
   std::string_view name;         // Its key in queue->groups.
   std::map<Place, Lane*> heads;  // The lanes in which jobs wait, by their first job.
   Lane* next = nullptr;          // The first of those lanes, if its job may start.
+  const Lane* paused = nullptr;  // A lane whose job holds up the group between two runs.
   std::uint64_t busy = 0;
   std::size_t lanes = 0;
   std::uint64_t last_started = 0;  // The number of the job that started last, or 0 if unknown.
@@ -115,21 +116,8 @@ struct Queue {
   // As of the last scan for the metrics (QueueStatistics).
   std::uint64_t unconsumed = 0;
   Micros oldest_wait{};
-  // These counters show whether the queue makes progress (queue_inspector.h).
-  std::uint64_t departed = 0;   // Jobs that have finished or have left for another owner.
-  std::uint64_t postponed = 0;  // Hand-backs with a stated delay.
-  // The last job that was handed back repeatedly without a delay. The loop is over at `until`, or
-  // when outcomes() changes.
-  struct HandBackLoop {
-    JobId job{};
-    MonoTime until = MonoTime::min();
-    std::uint64_t outcomes = 0;
-  } hand_back_loop{};
+  std::uint64_t departed = 0;  // Jobs that have finished or have left for another owner.
 
-  std::uint64_t ended_runs() const {
-    return std::accumulate(totals.run.counts.begin(), totals.run.counts.end(), postponed);
-  }
-  std::uint64_t outcomes() const { return ended_runs() + departed; }
   // The slots of the queue's `concurrency` that are in use.
   std::uint64_t places_taken() const { return running - borrowers - sharers + elsewhere.running; }
   std::uint64_t length() const { return unfinished - running; }
@@ -163,9 +151,10 @@ struct LaneSet {
 
   std::uint64_t unfinished = 0, waiting = 0, running = 0, offered = 0;  // Sums over its lanes.
   std::uint64_t parents = 0;
-  SortedLanes<Rank> ready;   // The lanes that have a job to start.
-  SortedLanes<Place> heads;  // The lanes in which jobs wait, by their first job.
-  bool in_oldest = false;    // Its first head is listed in queue->oldest.
+  SortedLanes<Rank> ready;         // The lanes that have a job to start.
+  SortedLanes<Place> heads;        // The lanes in which jobs wait, by their first job.
+  bool in_oldest = false;          // Its first head is listed in queue->oldest.
+  mutable TopicProgress progress;  // Queues does not use it.
 };
 
 // A lane is a FIFO sub-queue, which holds the waiting jobs of one LaneName.
@@ -194,6 +183,7 @@ struct Lane {
   std::uint32_t pausing = 0;  // Jobs that are between two attempts.
   std::uint32_t holding = 0;  // Jobs that keep their ordering key while they wait for a workflow.
   std::uint64_t unfinished = 0;  // Includes the jobs that are not due yet.
+  std::uint64_t failed_job = 0;  // In a strict lane, the job that waits for its next attempt, or 0.
   PlaceList waiting;
 
   Place head;  // The place of the first waiting job, which is the key in lane_set.heads, or zero.

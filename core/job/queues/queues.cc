@@ -69,6 +69,7 @@ void Queues::leave_group(Lane& lane) {
     return;
   }
   group.busy -= in->busy;
+  if (group.paused == &lane) group.paused = nullptr;
   if (in->head) group.heads.erase(*in->head);
   offer_next(group);
 }
@@ -275,6 +276,7 @@ void Queues::pause(Lane& lane) {
 
 void Queues::end_pause(Lane& lane, std::optional<Place> last) {
   HEADRACE_CHECK(lane.pausing-- > 0);
+  if (lane.pausing == 0) lane.failed_job = 0;
   if (!last) return changed(lane);
   lane.strict() ? lane.waiting.put_back(ahead_of_all(last->job)) : lane.waiting.push(*last);
   came(lane);

@@ -116,6 +116,8 @@ void Queues::changed(Lane& lane) {
   auto& [group, head, busy] = *lane.in;
   group->busy -= busy;
   group->busy += busy = lane.running + lane.holding + (lane.strict() ? lane.pausing : 0);
+  if (group->paused == &lane) group->paused = nullptr;
+  if (lane.pausing > 0 && lane.strict()) group->paused = &lane;
   if (const auto first = lane.waiting.empty() ? std::nullopt : std::optional(lane.head);
       first != head) {
     if (head) group->heads.erase(*head);

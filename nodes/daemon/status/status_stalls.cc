@@ -1,6 +1,7 @@
 #include "nodes/daemon/status/status_stalls.h"
 
 #include <algorithm>
+#include <set>
 
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
@@ -29,7 +30,11 @@ bool is_explained(const Status& status, const Member& member, const Stall& stall
   switch (stall.part) {
     case Part::kStore: return has_trouble(status, "replicas.unavailable", member.name);
     case Part::kQueue: return is_held;
-    case Part::kSchedule: return has_trouble(status, "schedule.blocked", subject);
+    case Part::kWorker: return has_trouble(status, "node.silent", subject);
+    case Part::kSchedule:
+      return has_trouble(status, "schedule.blocked", subject) ||
+             (stall.work.cause == StallCause::kScheduleSkips &&
+              has_trouble(status, "schedule.late", subject));
     case Part::kDurable: return is_held || has_trouble(status, "durable.stalled", subject);
     case Part::kHost: {
       const auto queue = std::ranges::find(status.queues, subject, &QueueStatus::name);
@@ -69,6 +74,10 @@ Trouble trouble_of(const Survey& survey, const Criteria& criteria, const Member&
                    progress::describe(stall, node), std::move(remedies)};
   };
   const Remedy show_queue{"To see its jobs and workers", command("queue show " + word)};
+  const Remedy show_job{"To see that job", command("job show " + work.job.hex())};
+  const auto stop_job = [&](const char* purpose) {
+    return Remedy{purpose, command("job stop " + work.job.hex())};
+  };
   switch (stall.part) {
     case Part::kStore:
       if (is_replica_set(survey, member.id))
@@ -80,8 +89,20 @@ Trouble trouble_of(const Survey& survey, const Criteria& criteria, const Member&
       return trouble("worker.stuck", work.count >= work.total, node,
                      {{"To find processes that wait for a disk or a mount (state D), on that host",
                        "ps -eo state,pid,wchan,args"}});
-    case Part::kQueue: return trouble("queue.stalled", true, work.subject, {show_queue});
+    case Part::kQueue:
+      if (work.job.is_zero()) return trouble("queue.stalled", true, work.subject, {show_queue});
+      if (work.cause != StallCause::kBehindFailures)
+        return trouble("queue.stalled", true, work.subject, {show_job, show_queue});
+      return trouble("queue.stalled", true, work.subject,
+                     {show_job, stop_job("If the other jobs may run without that job")});
+    case Part::kWorker:
+      return trouble("worker.unreachable", false, work.subject,
+                     {{"To see the firewall's rules, on both hosts", "nft list ruleset"}});
     case Part::kSchedule:
+      if (work.cause == StallCause::kScheduleSkips) {
+        return trouble("schedule.stalled", false, work.subject,
+                       {show_job, stop_job("If that job will never finish")});
+      }
       if (work.cause == StallCause::kScheduleOverdue) {
         return trouble("schedule.stalled", false, work.subject,
                        {{"To see the schedule", command("schedule show " + word)}});
@@ -139,7 +160,13 @@ void add_stalls(const Survey& survey, const Criteria& criteria, Status& status) 
   for (const SurveyedNode& node : survey.nodes) {
     if (node.sync_unconfirmed) found.push_back(unchecked_store(criteria, node.member));
     if (!node.progress) continue;
+    std::set<std::pair<std::string, std::string>> topics, jobs;  // Each is named once for a queue.
     for (const Stall& stall : progress::find_stalls(*node.progress, criteria.max_wait)) {
+      const call::WaitingWork& work = stall.work;
+      if (stall.part == Part::kQueue &&
+          (!topics.emplace(work.subject, work.topic).second ||
+           (!work.job.is_zero() && !jobs.emplace(work.subject, work.job.hex()).second)))
+        continue;
       if (!is_explained(status, node.member, stall))
         found.push_back(trouble_of(survey, criteria, node.member, stall));
     }

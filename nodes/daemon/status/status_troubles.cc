@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
@@ -11,9 +10,8 @@
 #include "core/store/space.h"
 #include "headrace/limits/jobs.h"
 #include "nodes/control/replica_survey.h"
-#include "nodes/daemon/status/status_forward.h"
 #include "nodes/daemon/status/status_replicas.h"
-#include "nodes/daemon/status/status_workflows.h"
+#include "nodes/daemon/status/status_work.h"
 
 namespace headrace::status {
 namespace {
@@ -35,11 +33,6 @@ std::string last_backup_sentence(const std::optional<Micros>& age) {
   return age ? "Its last backup was " + format_age(*age) + " ago." : "No backup of it is known.";
 }
 
-// A command that concerns the store of one node.
-std::string command_at(const Member& member, const std::string& words) {
-  return "headrace " + words + " --node " + shell_word(member.endpoint);
-}
-
 class TroubleFinder final {
  public:
   TroubleFinder(const Survey& survey, const std::vector<QueueStatus>& queues,
@@ -51,15 +44,9 @@ class TroubleFinder final {
     for (const OwnerInfo& owner : survey_.owners) check_owner(owner);
     for (const SurveyedNode& node : survey_.nodes) check_node(node);
     check_workers();
-    for (const QueueStatus& queue : queues_) check_queue(queue);
-    for_each_queue(survey_,
-                   [this](const auto& node, const auto& queue) { check_length(node, queue); });
-    if (survey_.schedules) {
-      for (const ScheduleInfo& schedule : *survey_.schedules) check_schedule(schedule);
-    }
-    for (const SurveyedNode& node : survey_.nodes) {
-      for (const auto& destination : node.outbox.destinations) check_destination(node, destination);
-    }
+    for (const QueueStatus& queue : queues_) check_home(queue);
+    std::ranges::move(find_waiting_work(survey_, queues_, criteria_),
+                      std::back_inserter(troubles_));
     return std::move(troubles_);
   }
 
@@ -337,203 +324,9 @@ class TroubleFinder final {
         std::move(remedies));
   }
 
-  void check_queue(const QueueStatus& queue) {
-    check_home(queue);
-    const JobFigures& figures = queue.figures;
-    const auto word = shell_word(queue.name);
-    if (figures.unhandled > 0) {
-      const auto selection = " --failed --queue " + word + " --everywhere";
-      add("jobs.failed", kWarning, queue.name,
-          count_of(figures.unhandled, "job") + " of queue " + queue.name + " failed for good.",
-          {{"To see why", command("job list" + selection)},
-           {"To retry", command("job retry" + selection)},
-           {"To dismiss", command("job remove" + selection)}});
-    }
-    if (queue.draining) {
-      add("queue.draining", kWarning, queue.name,
-          "Queue " + queue.name + " is draining, so it refuses new jobs.",
-          {{"To accept jobs again", command("queue resume " + word)}});
-    } else if (queue.suspended && figures.oldest >= criteria_.max_wait) {
-      add("queue.suspended", kWarning, queue.name,
-          "Queue " + queue.name + " is suspended with " + count_of(figures.queued, "waiting job") +
-              ". The oldest has waited " + format_age(figures.oldest.value_or(Micros{})) + '.',
-          {{"To continue", command("queue resume " + word)}});
-    }
-    if (!queue.home_offline && !queue.suspended && figures.oldest_unconsumed >= criteria_.max_wait)
-      report_unconsumed(queue);
-  }
-
-  std::vector<std::string> consumed_topics() const {
-    std::vector<std::string> topics;
-    for (const SurveyedNode& node : survey_.nodes) {
-      if (!node.report) continue;
-      for (const auto& consumer : node.report->consumers) topics.push_back(consumer.topics);
-    }
-    return topics;
-  }
-
-  // The drained host of a worker that consumes the topic. Empty if there is none.
-  std::string drained_host_for(const std::string& topic) const {
-    const auto consumes = [&](const call::NodeReport::Consumer& consumer) {
-      const auto pattern = TopicPattern::parse(consumer.topics);
-      return pattern && Topic::check(topic) && pattern->matches(topic);
-    };
-    for (const SurveyedNode& node : survey_.nodes) {
-      if (node.member.draining && node.report &&
-          std::ranges::any_of(node.report->consumers, consumes))
-        return host_of(node.member.name, node.member.tags);
-    }
-    return {};
-  }
-
-  // The workers that have followed a daemon, and that no live node of the same name has replaced.
-  std::map<std::string, const Member*> offline_workers() const {
-    std::map<std::string, const Member*> workers;
-    for (const SurveyedNode& node : survey_.nodes) {
-      const Member& member = node.member;
-      if (!is_live(member) && !member.has_store && member.host != member.name)
-        workers[display_name(member)] = &member;
-    }
-    for (const SurveyedNode& node : survey_.nodes) {
-      if (is_live(node.member)) workers.erase(display_name(node.member));
-    }
-    return workers;
-  }
-
-  // Stopping the jobs is suggested only if the facts point to a mistake in the topic.
-  void advise_on_topic(const QueuePart& topic, std::string& message,
-                       std::vector<Remedy>& remedies) const {
-    if (const auto host = drained_host_for(topic.name); !host.empty()) {
-      message += " Host " + host + " has a worker for that topic, but is drained.";
-      return remedies.push_back(
-          {"To use that host again", command("host resume " + shell_word(host))});
-    }
-    const auto consumed = consumed_topics();
-    const auto similar = closest_word(topic.name, consumed);
-    const auto offline = offline_workers();
-    const bool has_run = topic.figures.run.count > 0;
-    if (!has_run && !similar.empty() && similar != topic.name)
-      message += " Did you mean " + similar + '?';
-    // An owner forgets its runs when it restarts, and an offline worker's topics are not known.
-    if (!has_run && !consumed.empty() && offline.empty()) {
-      return remedies.push_back(
-          {"If the topic is a mistake",
-           command("job stop --topic " + shell_word(topic.name) + " --everywhere")});
-    }
-    if (consumed.empty()) message += " No worker is running in the cluster.";
-    if (!offline.empty()) {
-      const auto& [name, worker] = *offline.begin();
-      message +=
-          " Worker " + name +
-          (offline.size() == 1 ? " is"
-                               : " and " + std::to_string(offline.size() - 1) + " more are") +
-          " offline.";
-      remedies.push_back({"To see which workers are offline", command("members --all")});
-      // The unit of the Debian package names its worker HOST/INSTANCE.
-      const auto slash = worker->name.find('/');
-      if (offline.size() == 1 && slash != std::string::npos) {
-        remedies.push_back(
-            {"If that worker takes these jobs and is a systemd service, on its host",
-             "systemctl start " + shell_word("headrace-worker@" + worker->name.substr(slash + 1))});
-      }
-    }
-    message += " The jobs run as soon as you start a worker for them.";
-  }
-
-  void report_unconsumed(const QueueStatus& queue) {
-    std::set<std::string> topics;
-    const QueuePart* oldest = nullptr;
-    for_each_queue(survey_, [&](const SurveyedNode&, const QueueInfo& info) {
-      if (info.name != queue.name) return;
-      for (const QueuePart& topic : info.topics) {
-        const auto& age = topic.figures.oldest_unconsumed;
-        if (!age) continue;
-        topics.insert(topic.name);
-        if (*age >= criteria_.max_wait) stuck_topics_.insert(topic.name);
-        if (oldest == nullptr || age > oldest->figures.oldest_unconsumed) oldest = &topic;
-      }
-    });
-    std::string message =
-        "No worker takes " + count_of(queue.figures.unconsumed, "job") + " of queue " + queue.name;
-    if (oldest != nullptr) message += " at " + oldest->name;
-    if (topics.size() > 1) message += " and " + count_of(topics.size() - 1, "other topic");
-    message += ". The oldest has waited " +
-               format_age(queue.figures.oldest_unconsumed.value_or(Micros{})) + '.';
-    std::vector<Remedy> remedies{
-        {"To see topics and workers", command("queue show " + shell_word(queue.name))}};
-    if (oldest != nullptr && Topic::check(oldest->name))
-      advise_on_topic(*oldest, message, remedies);
-    add("jobs.unconsumed", kWarning, queue.name, std::move(message), std::move(remedies));
-  }
-
-  void check_length(const SurveyedNode& node, const QueueInfo& queue) {
-    const auto spec = spec_of(queue);
-    const auto parents = std::min(waiting_parents_in(node, queue.name), queue.figures.delayed);
-    const auto length = queue.figures.queued + queue.figures.delayed - parents;
-    if (spec.drop_oldest || length < spec.max_length) return;
-    add("queue.full", kWarning, queue.name,
-        "Queue " + queue.name + " has reached its max_length of " +
-            std::to_string(spec.max_length) + " at " + node.member.name +
-            ", so it refuses new jobs there.",
-        {{"To raise the limit", command("queue set " + shell_word(queue.name) +
-                                        " max_length=" + std::to_string(2 * length))}});
-  }
-
-  void check_schedule(const ScheduleInfo& schedule) {
-    const auto& job = schedule.spec.job;
-    const Remedy show{"To see the schedule", command("schedule show " + shell_word(schedule.name))};
-    // A remark can also be a harmless note about the schedule's times.
-    const bool lacks_queue = job && !job->queue.empty() &&
-                             std::ranges::count(queues_, job->queue, &QueueStatus::name) == 0;
-    const bool loses_runs =
-        !schedule.remark.empty() && (lacks_queue || schedule.counts.refused > 0);
-    if (schedule.state == ScheduleState::kSuspended) return;
-    if (schedule.state == ScheduleState::kWaiting || loses_runs) {
-      add("schedule.blocked", kWarning, schedule.name,
-          "Schedule " + schedule.name + " cannot run: " + schedule.remark + '.', {show});
-    } else if (job && schedule.last && stuck_topics_.contains(job->topic) &&
-               (!schedule.outcome || schedule.outcome->job != schedule.last->id)) {
-      add("schedule.late", kWarning, schedule.name,
-          "The job of schedule " + schedule.name + " that was due at " +
-              format_time(schedule.last->due) + " has not started. No worker takes " + job->topic +
-              '.',
-          {show});
-    }
-  }
-
-  void check_destination(const SurveyedNode& node, const DestinationInfo& destination) {
-    const Member& member = node.member;
-    const auto label = destination.label();
-    const auto outbox = [&](const std::string& verb) {
-      return command_at(member, "outbox " + verb + ' ' + shell_word(label));
-    };
-    if (destination.dead > 0) {
-      add("durable.dead", kWarning, label,
-          member.name + " has given up " + count_of(destination.dead, "durable event") + " for " +
-              label + '.',
-          {{"To see why", outbox("rows")},
-           {"To retry", outbox("retry")},
-           {"To dismiss", outbox("discard")}});
-    }
-    const bool stopped = !node.outbox.running && !destination.inbox;
-    if (destination.pending == 0 || destination.oldest < criteria_.max_wait) return;
-    if (!stopped && destination.why.empty()) return;
-    Remedy remedy{"To see the destination", outbox("list")};
-    if (destination.paused) remedy = {"To continue", outbox("resume")};
-    if (stopped) remedy = {"To continue", command_at(member, "outbox start")};
-    auto remedies = suggest_forward(survey_, node, destination);
-    remedies.insert(remedies.begin(), std::move(remedy));
-    add("durable.stalled", kWarning, label,
-        member.name + " has held " + count_of(destination.pending, "durable event") + " for " +
-            label + " for up to " + format_age(destination.oldest.value_or(Micros{})) + ": " +
-            (stopped ? "sending is stopped" : destination.why) + '.',
-        std::move(remedies));
-  }
-
   const Survey& survey_;
   const std::vector<QueueStatus>& queues_;
   const Criteria& criteria_;
-  std::set<std::string> stuck_topics_;  // Filled by check_queue(), for check_schedule().
   std::vector<Trouble> troubles_;
 };
 
@@ -541,6 +334,10 @@ class TroubleFinder final {
 
 std::string node_option(const Criteria& criteria) {
   return criteria.node.empty() ? "" : " --node " + shell_word(criteria.node);
+}
+
+std::string command_at(const Member& member, const std::string& words) {
+  return "headrace " + words + " --node " + shell_word(member.endpoint);
 }
 
 std::string owner_word(const Survey& survey, const OwnerInfo& owner) {

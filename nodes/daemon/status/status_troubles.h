@@ -21,6 +21,8 @@ inline std::uint64_t unfinished_in(const JobFigures& figures) {
 }
 
 std::string node_option(const Criteria& criteria);  // For a command that any node can serve.
+std::string command_at(const Member& member,
+                       const std::string& words);  // For the store of one node.
 // The name of an owner for a command, or its ID if another node has the same name.
 std::string owner_word(const Survey& survey, const OwnerInfo& owner);
 

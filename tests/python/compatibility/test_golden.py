@@ -262,6 +262,7 @@ EXPECTED = {
     "progress_with_workflows_body": [
         [[], [], None, "", bytes(16), [[["q", 2]], [[TWO, "a", 5, 3, 1, 0]], 0, []]]
     ],
+    "wait_of_a_topic_body": [[17, "q", 300, 2, 0, "d", "a", TWO, "e", True]],
     "progress_report_body": [[[[1, "a", 300, 2, 4, "d"]], [7], 1000, "r", TWO]],
     "move_report_body": [[TWO, 3, "q", ["s"], "o"]],
     "owners_body": [[[], [], [[TWO, "two", True, 3, 300, True, [["q", 3]], 1000]], []]],

@@ -305,6 +305,28 @@ def test_jobs_whose_workers_are_down_get_the_advice_to_start_a_worker(site):
     assert "systemctl" not in str(site.expect("jobs.unconsumed"))
 
 
+def test_a_backlog_is_a_warning_only_past_the_target_of_its_queue(site):
+    worker = site.worker("mail", "mail", "sleep", "600")
+    site.run("queue set mail topics=mail concurrency=1 target_wait=1h")
+    site.add("mail", 2)
+    site.expect()
+    site.run("queue set mail target_wait=1ms")
+    assert "at its concurrency of 1" in site.expect("queue.late")["queue.late"]["message"]
+    site.run("job stop --topic mail --yes")
+    site.expect()
+    worker.stop()
+
+
+def test_the_time_without_a_worker_counts_and_not_the_age_of_the_jobs(site):
+    site.run("queue suspend default")
+    site.add("frame")
+    patient = ("--max-wait", "5s")
+    site.expect("queue.suspended", options=patient)
+    site.run("queue resume default")
+    assert "jobs.unconsumed" not in troubles(site.status(*patient))
+    site.expect("jobs.unconsumed", options=patient)
+
+
 def test_queues_that_hold_or_refuse_jobs_are_warnings(site):
     site.run("queue set render topics=frame max_length=1")
     site.run("queue suspend render")

@@ -126,8 +126,9 @@ TEST_CASE_METHOD(WorkerParts, "The views agree on a job that nobody consumes") {
   CHECK(metrics.queues.at(0).oldest_micros == 250'000);
   CHECK(view.queues.at(0).why == "no node consumes work");
   CHECK(info.why == "no node consumes work");
-  QueueInspector inspector(queues, dispatcher, active, waiting.rerouted(), reachability);
-  CHECK(inspector.waits(turn).at(0).cause == call::WaitingWork::Cause::kNoWorker);
+  QueueInspector inspector(turn, queues, dispatcher, active, waiting.rerouted(), reachability);
+  CHECK(inspector.wait_of(queues.lane_sets().begin()->second, {}).cause ==
+        call::WaitingWork::Cause::kNoWorker);
 }
 
 }  // namespace headrace::job

@@ -16,6 +16,8 @@ StallCauses stalls_at(const TestPeer& node, Millis max_wait = progress::kShortes
   return causes;
 }
 
+JobEnd failed_run() { return {JobEnd::Kind::kFail, {}, "the ledger is closed", {}}; }
+
 struct ProgressWorld : JobWorld {
   void pass(Millis span) {
     for (; span > 0s; span -= 1s) advance(1s);
@@ -27,6 +29,23 @@ struct ProgressWorld : JobWorld {
       for (const auto& one : peers) REQUIRE(stalls_at(*one).empty());
     }
   }
+  // Every `period`, ends the worker's runs of the topic. Other runs go on.
+  void end_runs(TestPeer& worker, const std::string& topic, const JobEnd& end, Millis span,
+                Millis period = 1s) {
+    for (; span > 0s; span -= period) {
+      pass(period);
+      for (std::size_t run = 0, started = worker.started.size(); run < started; ++run) {
+        if (worker.started[run].job->topic == topic && ended.emplace(&worker, run).second)
+          finish(worker, run, end);
+      }
+    }
+  }
+  call::WaitingWork longest_wait() const {
+    const auto waits = owner.peer->progress().waits;
+    return waits.empty() ? call::WaitingWork{} : waits.front();
+  }
+  std::set<std::pair<TestPeer*, std::size_t>> ended;
+
   void probe(call::ReadReport::Probe how) {
     owner.peer->ask(now, next_call(), call::ReadReport{{}, how}, kNever);
     settle();
@@ -133,16 +152,101 @@ TEST_CASE("Jobs that are handed back again and again stall their queue until one
   w.pass_without_stall(60s);
 }
 
-TEST_CASE("A job that polls with hand-backs is no stall while a long job of its queue runs") {
+TEST_CASE("Neither a healthy topic nor a long job hides a topic that is handed back") {
+  ProgressWorld w;
+  auto& worker = w.worker(4);
+  w.add_jobs(1, new_job("long"));
+  const JobId job = w.add_jobs(1, new_job("invoice")).front();
+  for (int round = 0; round < 35; ++round) {
+    w.add_jobs(1, new_job("mail"));
+    w.end_runs(worker, "mail", {}, 1s);
+    w.end_runs(worker, "invoice", {JobEnd::Kind::kHandBack, {}, {}, {}}, 1s);
+  }
+  CHECK(stalls_at(w.owner, 60s) == StallCauses{StallCause::kHandedBack});
+  CHECK(w.longest_wait().topic == "invoice");
+  CHECK(w.longest_wait().job == job);
+}
+
+TEST_CASE("A failing job that halts an order is named with its error, until it succeeds") {
+  ProgressWorld w;
+  w.set({{"type", "ordered"}});
+  auto& worker = w.worker(2);
+  const JobId first = w.add_jobs(1, new_job("book")).front();
+  w.add_jobs(5, new_job(GENERATE("book", "other")));
+  w.end_runs(worker, "book", failed_run(), 70s);
+  CHECK(stalls_at(w.owner, 60s) == StallCauses{StallCause::kBehindFailures});
+  CHECK(w.longest_wait().job == first);
+  CHECK(w.longest_wait().error == "the ledger is closed");
+  CHECK(w.longest_wait().detail.ends_with("the job ahead waits for its next attempt"));
+  w.end_runs(worker, "book", {}, 120s);
+  w.pass_without_stall(20s);
+}
+
+TEST_CASE("Runs that fail excuse no wait for their slots or their limit, however long they take") {
+  ProgressWorld w;
+  w.set(GENERATE(ParamSet{{"concurrency", 1}}, ParamSet{{"hwm", 2}}));
+  auto& worker = w.worker(2);
+  w.add_jobs(300, new_job("broken"));
+  w.add_jobs(1, new_job("behind"));
+  w.end_runs(worker, "broken", failed_run(), 80s, GENERATE(1s, 20s));
+  CHECK(stalls_at(w.owner).size() == 2);
+  CHECK(w.longest_wait().cause == StallCause::kFailing);
+  CHECK(w.longest_wait().age >= 70s);
+}
+
+TEST_CASE("Long jobs that have failed together once are no stall") {
   ProgressWorld w;
   auto& worker = w.worker(2);
-  w.add_jobs(2);
-  REQUIRE(w.until([&] { return worker.started.size() == 2; }));
-  for (std::size_t ended = 1, second = 0; second < 75; ++second) {
-    for (const auto started = worker.started.size(); ended < started;)
-      w.finish(worker, ended++, {JobEnd::Kind::kHandBack, {}, {}, {}});
-    w.pass_without_stall(1s);
+  w.add_jobs(20, new_job("frame"));
+  w.end_runs(worker, "frame", failed_run(), 2min, 2min);
+  w.pass_without_stall(2min);
+}
+
+TEST_CASE("Dropped and expired jobs reset no clock, even if each job has a topic of its own") {
+  ProgressWorld w;
+  const bool expires = GENERATE(false, true);
+  if (!expires) w.set({{"max_length", 2}, {"overflow", "drop_oldest"}});
+  for (int sensor = 0; sensor < 25; ++sensor) {
+    auto job = new_job("reading." + std::to_string(sensor));
+    if (expires) job.extras.edit().expires_in = 500ms;
+    w.add_jobs(1, job);
+    w.pass(3s);
   }
+  CHECK(w.longest_wait().cause == StallCause::kNoWorker);
+  CHECK(w.longest_wait().age >= 60s);
+  w.worker(4);
+  w.pass(12s);
+  CHECK(w.owner.peer->progress().waits.empty());
+}
+
+TEST_CASE("A suspension pauses a clock, and a busy worker clears it") {
+  ProgressWorld w;
+  w.add_jobs(20);
+  w.pass(20s);
+  w.set({{"suspended", true}});
+  w.pass(60s);
+  CHECK(w.owner.peer->progress().waits.empty());
+  w.set({{"suspended", false}});
+  w.pass(10s);
+  CHECK(std::chrono::abs(w.longest_wait().age - 28s) <= 2s);
+  w.worker(1);
+  w.pass(3s);
+  CHECK(w.owner.peer->progress().waits.empty());
+}
+
+TEST_CASE("Among thousands of topics, the report has only the few that have waited longest") {
+  ProgressWorld w;
+  w.add_jobs(1, new_job("zebra"));
+  w.pass(10s);
+  for (int batch = 0; batch < 6; ++batch) {
+    call::AddJobs add;
+    for (int i = 0; i < 500; ++i)
+      add.jobs.push_back(new_job("t" + std::to_string(500 * batch + i)));
+    w.owner.peer->ask(w.now, w.next_call(), std::move(add), kNever);
+  }
+  w.pass(8s);
+  CHECK(w.owner.peer->progress().waits.size() == 3);
+  CHECK(w.longest_wait().topic == "zebra");
 }
 
 TEST_CASE("Runs that wait for each other's full queues are a stall, and a working child is none") {

@@ -145,6 +145,7 @@ constexpr const char* kQueueSetHelp =
     "\n  time_limit         An attempt fails after this long."
     "\n  soft_time_limit    The handler is asked to stop after this long."
     "\n\nLength and retention:"
+    "\n  target_wait        `status` warns if a due job has waited longer."
     "\n  max_length         The most jobs that may wait."
     "\n  overflow           At max_length: reject (default) or drop_oldest."
     "\n  keep               How long succeeded jobs are kept. Default: 1d."

@@ -182,6 +182,8 @@ class Ledger final {
   const std::vector<std::string>& broken(Check check) const {
     return broken_[static_cast<std::size_t>(check)];
   }
+  // By topic, the runs that have succeeded.
+  const std::map<std::string, std::uint64_t>& useful_runs() const { return useful_runs_; }
   std::uint64_t total_runs() const { return total_runs_; }
   std::uint64_t dispatches() const { return dispatches_.size(); }
 
@@ -219,7 +221,7 @@ class Ledger final {
   std::optional<Travel> travel_;
   bool dissolution_has_begun_ = false;
   std::map<std::string, std::uint64_t> travelled_;
-  std::map<std::string, std::uint64_t> exemptions_;
+  std::map<std::string, std::uint64_t> exemptions_, useful_runs_;
   std::uint64_t moments_ = 0;
   unsigned open_forces_ = 0;
   std::uint64_t forces_ended_as_ = 0;

@@ -62,6 +62,8 @@ void Ledger::check_handlers(const Tracked& tracked) {
 
 void Ledger::run_ended(const wire::Token& token, JobEnd::Kind kind) {
   ends_.try_emplace(token, kind);
+  if (const auto run = runs_.find(token); run != runs_.end() && kind == JobEnd::Kind::kOk)
+    ++useful_runs_[job(run->second.tag).plan.topic];
   runs_.erase(token);
 }
 

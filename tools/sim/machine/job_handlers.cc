@@ -117,7 +117,8 @@ void JobHandlers::end_run(job::RunId number) {
   runs_.erase(at);
   --consumers_[run.consumer].running;
   consumers_[run.consumer].handed.finish(*run.job);
-  auto end = context_.standstill.holds_up(Standstill::kHandBacks, world_.events.now())
+  auto end = run.job->topic != "work.a" &&
+                     context_.standstill.holds_up(Standstill::kHandBacks, world_.events.now())
                  ? JobEnd{JobEnd::Kind::kHandBack, {}, {}, {}}
                  : end_of(*run.job, run.stopping);
   if (context_.program != nullptr) {

@@ -103,7 +103,8 @@ enum class Standstill : std::uint8_t {
   kNone,
   kHungDisk,      // of the first machine
   kDeafHandlers,  // they go on past their time limit
-  kHandBacks,     // handlers return every job
+  kHandBacks,     // handlers return every job, except those of one topic
+  kNoWorkers,     // The queue excludes all nodes.
   kWriteOff,      // of the second machine
   kLongJobs,
   kSuspension,

@@ -11,7 +11,7 @@ constexpr std::chrono::seconds kStandstillPeriod{80}, kStandstillLasts{45};
 constexpr std::chrono::seconds kStallEndsWithin{34};  // A job that was handed back pauses for 30 s.
 constexpr auto kStallNamedWithin = progress::kShortestStall + std::chrono::seconds{15};
 
-// The part that must be reported. Empty if somebody has asked for the wait.
+// The part that must be reported. Empty for a requested wait, and for the lack of a worker.
 std::optional<progress::Part> part_stalled_by(Standstill kind) {
   switch (kind) {
     case Standstill::kHungDisk: return progress::Part::kStore;
@@ -32,7 +32,8 @@ void StallFaults::plan() {
   look();
   if (!scenario_.standstills) return;
   std::vector kinds{Standstill::kHungDisk, Standstill::kDeafHandlers, Standstill::kHandBacks,
-                    Standstill::kWriteOff, Standstill::kLongJobs,     Standstill::kSuspension};
+                    Standstill::kWriteOff, Standstill::kLongJobs,     Standstill::kSuspension,
+                    Standstill::kNoWorkers};
   for (Nanos begin = kStandstillPeriod / 4; !kinds.empty(); begin += kStandstillPeriod) {
     std::swap(kinds[world_.random.below(kinds.size())], kinds.back());
     const Standstill kind = kinds.back();
@@ -58,6 +59,7 @@ void StallFaults::set(Standstill kind, bool on) {
   };
   if (kind == Standstill::kDeafHandlers) set_queue({{"time_limit", on ? 1 : 3600}});
   if (kind == Standstill::kSuspension) set_queue({{"suspended", on}});
+  if (kind == Standstill::kNoWorkers) set_queue({{"nodes", on ? Value("rack = 1") : Value()}});
   if (kind == Standstill::kWriteOff) {
     first.change("$store." + machines_.at(1)->id().hex(), on ? *encode(Value(false)) : Bytes{},
                  kStandstillLasts, ignore);
@@ -82,8 +84,14 @@ void StallFaults::look() {
   world_.events.after(std::chrono::seconds{2}, [this] { look(); });
   const auto expected = part_stalled_by(current_);
   for (const auto& machine : machines_) {
-    if (!machine->up() || machine->paused() || world_.plant == Plant::kHidesStalls) continue;
-    const auto report = machine->peer()->progress();
+    if (!machine->up() || machine->paused()) {
+      rule_.forget(*machine);
+      continue;
+    }
+    auto report = machine->peer()->progress();
+    if (world_.plant == Plant::kHidesStalls)
+      std::erase_if(report.waits, [](const auto& work) { return !work.topic.empty(); });
+    rule_.check(*machine, report);
     for (const auto& stall : progress::find_stalls(report, progress::kShortestStall)) {
       seen_.insert(stall.work.cause);
       reported_.insert(stall.part);

@@ -3,7 +3,7 @@
 // In a scenario with `standstills`, each kind of Standstill lasts for one period, in random order.
 // A fault must be reported as a stall of its part, and the stall must end soon after the fault.
 // A wait that a user has asked for must never be reported. In the other scenarios, a node may
-// report a stall only if the scenario has faults.
+// report a stall only if the scenario has faults. In every scenario, StallRule finds missed stalls.
 //
 // Owned by a World. One thread. The arguments must outlive this object.
 #pragma once
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/peer/stalls.h"
+#include "tools/sim/checks/stall_rule.h"
 #include "tools/sim/scenario.h"
 
 namespace headrace::sim {
@@ -33,6 +34,7 @@ class StallFaults final {
   void look();
 
   Surroundings world_;
+  StallRule rule_{world_};
   const Scenario& scenario_;
   const std::vector<std::unique_ptr<Machine>>& machines_;
   Standstill current_ = Standstill::kNone;  // It stays for a while after the fault has ended.

@@ -242,6 +242,7 @@ void JobChanger::drop(Turn& turn, const Queue& queue, const Result<JobPtr>& job)
     paused_until_ = turn.mono + Millis{1000};
   // A job that is delayed now has run while it was being read.
   if (!job || !waiting_.is_ready(turn, **job) || excess_of(queue) == 0) return;
+  queues_.lane((*job)->lane).lane_set.progress.has_lost_job = true;
   finisher_.cancel_waiting(
       turn, *job, JobState::kDropped,
       "it was the oldest in queue " + queue.spec.name + ", which was longer than its max_length");

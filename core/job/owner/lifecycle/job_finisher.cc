@@ -57,6 +57,7 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
 
 void JobFinisher::count(const Now& now, Lane& lane, JobState state) {
   const bool succeeded = state == JobState::kSucceeded, failed = is_failure(state);
+  if (state == JobState::kExpired) lane.lane_set.progress.has_lost_job = true;
   JobFigures& figures = Queues::figures_of(lane);
   ++(succeeded ? figures.succeeded : figures.cancelled);
   if (!succeeded) ++(failed ? figures.failed_jobs : figures.stopped);

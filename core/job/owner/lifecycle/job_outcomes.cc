@@ -33,8 +33,10 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
                               why_ended(*extended.ends_as, extended.stop_cause));
     }
   }
+  TopicProgress& progress = queues_.lane(job->lane).lane_set.progress;
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done, inquiry) : Result<void>{};
-  if (is_terminal(job->state) || job->waits()) return;
+  if (is_terminal(job->state) || job->waits()) return progress.on_success();
+  progress.on_failure(turn.mono, turn.wall - job->started.value_or(turn.wall), job->number);
   ++job->attempts;
   job->error = added ? Bytes(done.error) : outputs_error(added.error());
   job->traceback = done.traceback;

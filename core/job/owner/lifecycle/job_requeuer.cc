@@ -63,13 +63,14 @@ void JobRequeuer::hand_back(Turn& turn, const JobPtr& job, std::optional<Millis>
   ++requeued_;
   if (is_unwanted(*job, turn.wall)) return cancel_unwanted(turn, job);
   if (extended.hand_backs < UINT32_MAX) ++extended.hand_backs;
-  Queue& queue = *lane.queue;
-  const auto pause = after.value_or(pause_after(extended.hand_backs, queue.spec));
-  if (after) {
-    ++queue.postponed;
-  } else if (extended.hand_backs > 1) {
+  const auto pause = after.value_or(pause_after(extended.hand_backs, lane.queue->spec));
+  if (!after) {
     const auto ran = std::max(turn.wall - job->started.value_or(turn.wall), Micros{0});
-    queue.hand_back_loop = {job->id, turn.mono + pause + ran + kReturnsWithin, queue.outcomes()};
+    TopicProgress& progress = lane.lane_set.progress;
+    progress.on_failure(turn.mono, ran, job->number);
+    MonoTime& until = progress.failures.edit().loops_until;
+    if (extended.hand_backs > 1)
+      until = std::max<MonoTime>(until, turn.mono + pause + ran + kReturnsWithin);
   }
   if (pause > Millis{}) {
     waiting_.add_paused(turn, *job, pause);

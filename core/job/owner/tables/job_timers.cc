@@ -21,6 +21,7 @@ std::pair<DelayedSet&, Micros> JobTimers::timer_of(const Standing& job) {
 
 void JobTimers::delay(const Now& now, const Standing& job, bool stored) {
   const auto [set, due] = timer_of(job);
+  if (job.pauses() && job.extended->hand_backs == 0) queues_.lane(job.lane).failed_job = job.number;
   set.add({due, job.number, job.lane, job.pauses()}, stored, time_of(set, now));
 }
 

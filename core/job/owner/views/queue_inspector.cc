@@ -8,7 +8,8 @@ namespace {
 
 using WaitCause = call::WaitingWork::Cause;
 
-constexpr std::size_t kInspectedReadySets = 64, kInspectedConsumers = 64;
+constexpr std::size_t kInspectedConsumers = 64;
+constexpr Millis kQuiet{3'000};
 
 bool is_at_concurrency(const Queue& queue) {
   return queue.places_taken() >= queue.spec.concurrency;
@@ -16,60 +17,109 @@ bool is_at_concurrency(const Queue& queue) {
 
 }  // namespace
 
-std::vector<QueueWait> QueueInspector::waits(const Now& now) {
-  const auto deadlocked = deadlocked_queues();
-  std::vector<QueueWait> found;
-  for (const Queue& queue : queues_.all()) {
-    const bool hands_back = queue.unfinished > 0 && now.mono < queue.hand_back_loop.until &&
-                            queue.hand_back_loop.outcomes == queue.outcomes();
-    const FirstRuns first = hands_back ? first_runs(queue, now.wall) : FirstRuns{queue.running};
-    // The jobs that were handed back may wait for a long job, or for workers that run other queues.
-    const bool loops = hands_back && !first.one_is_long &&
-                       (queue.running > 0 || queue.waiting == 0 ||
-                        wait_for_consumers(queue).cause != WaitCause::kBusyWorkers);
-    const bool lacks_reader = lacks_worker_for_parent(queue);
-    if (queue.waiting == 0 && !loops && !lacks_reader) continue;
-    const bool is_paced = queue.spec.interval != Nanos{} && queues_.room(queue) == 0;
-    if (queue.spec.suspended) {
-      found.push_back({&queue, WaitCause::kSuspended});
-    } else if (!queue.halted.empty()) {
-      found.push_back({&queue, WaitCause::kStranded, queue.halted});
-    } else if (loops) {
-      found.push_back({&queue, WaitCause::kHandedBack,
-                       "the last one was job " + queue.hand_back_loop.job.hex()});
-    } else if (lacks_reader) {
-      found.push_back({&queue, WaitCause::kNotStarting,
-                       "a job of a workflow needs a worker of release 0.4 or later"});
-    } else if (deadlocked.contains(&queue)) {
-      found.push_back({&queue, WaitCause::kDeadlock});
-    } else if (is_at_concurrency(queue) || is_paced) {
-      found.push_back({&queue, WaitCause::kLimited});
-    } else {
-      found.push_back(wait_for_consumers(queue));
-    }
-    found.back().running = first.count;
+bool QueueInspector::has_due_jobs(const LaneSet& topic) {
+  return topic.waiting > 0 || loops(topic) || rerouted_job(topic) != nullptr;
+}
+
+TopicWait QueueInspector::wait_of(const LaneSet& topic, const AreIdle& are_idle) {
+  using Are = Dispatcher::Are;
+  const Queue& queue = *topic.queue;
+  if (queue.spec.suspended) return {WaitCause::kSuspended};
+  if (dispatcher_.takers(topic, Are::kAtLimit) < Are::kAtLimit) {
+    const auto is_cut_off = [&](const Window* window) { return reachability_.is_cut_off(*window); };
+    const bool has_worker = std::ranges::any_of(dispatcher_.windows_for(topic), is_cut_off);
+    return {has_worker ? WaitCause::kNotStarting : WaitCause::kNoWorker};
   }
-  return found;
+  if (!queue.halted.empty()) return {WaitCause::kMoving};  // The transfer has a clock of its own.
+
+  const auto& failures = *topic.progress.failures;
+  if (loops(topic) && topic.waiting == 0) return {WaitCause::kHandedBack, failures.last_job};
+  const Lane* oldest = topic.heads.first().lane;
+  if (topic.offered == 0 && oldest != nullptr && oldest->in && rerouted_job(topic) == nullptr)
+    return wait_in_order(*oldest->in->group);
+  if (topic.running > 0 ? failures.streak.repeats() && !runs().topics[&topic]
+                        : failures.streak.has_just_repeated(now_.mono))
+    return {loops(topic) ? WaitCause::kHandedBack : WaitCause::kFailing, failures.last_job};
+
+  if (is_at_concurrency(queue)) {
+    if (runs().deadlocked.contains(&queue)) return {WaitCause::kDeadlock};
+    if (queue.elsewhere.running > 0 || runs().queues[&queue]) return {WaitCause::kLimited};
+    return {WaitCause::kBehindFailures, runs().failed_jobs[&queue]};
+  }
+  if (queues_.room(queue) == 0)
+    return {queue.spec.interval != Nanos{} ? WaitCause::kLimited : WaitCause::kNotStarting};
+  return wait_for_consumers(topic, are_idle);
 }
 
-bool QueueInspector::lacks_worker_for_parent(const Queue& queue) {
-  const auto* jobs = rerouted_.of(queue);
-  if (jobs == nullptr || jobs->empty()) return false;
-  const auto& first = jobs->begin()->second;
-  return first.needs.reads_parts &&
-         rerouted_.suitable(queues_.lane(first.lane), first.needs)->empty();
+bool QueueInspector::loops(const LaneSet& topic) const {
+  return topic.unfinished > topic.parents && now_.mono < topic.progress.failures->loops_until;
 }
 
-QueueInspector::FirstRuns QueueInspector::first_runs(const Queue& queue, WallTime now) {
-  constexpr Millis kLongRun{5'000};
-  FirstRuns runs;
+// If the job ahead is due itself, the clock of that job's topic stands for the whole order.
+TopicWait QueueInspector::wait_in_order(const Group& group) {
+  if (const Lane* paused = group.paused) {
+    const LaneSet& ahead = paused->lane_set;
+    if (loops(ahead)) return {WaitCause::kHandedBack, ahead.progress.failures->last_job};
+    if (paused->failed_job == 0) return {WaitCause::kLimited};
+    return {WaitCause::kBehindFailures, paused->failed_job};
+  }
+  const auto run = runs().groups.find(&group);
+  if (group.next != nullptr || run == runs().groups.end() || run->second)
+    return {WaitCause::kLimited};
+  return {WaitCause::kBehindFailures, group.last_started};
+}
+
+TopicWait QueueInspector::wait_for_consumers(const LaneSet& topic, const AreIdle& are_idle) {
+  if (const auto* job = rerouted_job(topic)) {
+    if (const auto windows = rerouted_.suitable(queues_.lane(job->lane), job->needs))
+      return wait_for_slots({windows->begin(), windows->end()}, are_idle);
+  }
+  if (!are_idle) return {WaitCause::kBusyWorkers};
+  const auto [known, is_new] = slots_.try_emplace(topic.ready_sets);
+  if (is_new) known->second = wait_for_slots(dispatcher_.windows_for(topic), are_idle);
+  return known->second;
+}
+
+TopicWait QueueInspector::wait_for_slots(const std::vector<const Window*>& windows,
+                                         const AreIdle& are_idle) {
+  std::vector<WindowKey> consumers;
+  for (const Window* window : windows) {
+    if (!window->in_service()) continue;
+    const bool is_unused = window->credit() > 0 && window->ready_set->offered > 0 &&
+                           window->queue->running == 0 && window->last_outcome < now_.mono - kQuiet;
+    if (is_unused) return {WaitCause::kNotStarting};
+    if (consumers.size() < kInspectedConsumers) consumers.push_back(window->key);
+  }
+  if (consumers.empty()) return {WaitCause::kNotStarting};
+  return {are_idle && are_idle(consumers) ? WaitCause::kWorkersStuck : WaitCause::kBusyWorkers};
+}
+
+// Such jobs are due although they are outside their lanes. A queue has a limited number of them.
+const ReroutedJobs::Entry* QueueInspector::rerouted_job(const LaneSet& topic) {
+  const auto* jobs = rerouted_.of(*topic.queue);
+  if (jobs == nullptr) return nullptr;
+  auto& firsts = rerouted_jobs_[topic.queue];
+  if (firsts.empty()) {
+    for (const auto& [number, job] : *jobs) firsts.emplace(&queues_.lane(job.lane).lane_set, &job);
+  }
+  return firsts[&topic];
+}
+
+// A consumer fails a run that passes its time limit, so the limit needs no check here.
+QueueInspector::Runs& QueueInspector::runs() {
+  if (runs_) return *runs_;
+  Runs runs;
   for (const auto& [number, active] : active_.all()) {
-    const Job& job = *active.job;
-    if (job.extended->hand_backs > 0 || queues_.lane(job.lane).queue != &queue) continue;
-    ++runs.count;
-    runs.one_is_long |= now - job.dispatch->started >= kLongRun;
+    const Lane& lane = queues_.lane(active.job->lane);
+    const auto& failures = *lane.lane_set.progress.failures;
+    const bool fails = failures.streak.predicts_failure(now_.wall - active.job->dispatch->started);
+    runs.topics[&lane.lane_set] |= !fails;
+    runs.queues[lane.queue] |= !fails;
+    if (lane.in) runs.groups[lane.in->group] |= !fails;
+    if (fails) runs.failed_jobs[lane.queue] = failures.last_job;
   }
-  return runs;
+  runs.deadlocked = deadlocked_queues();
+  return runs_.emplace(std::move(runs));
 }
 
 // The largest set of queues at their concurrency in which each run waits for a job of the set.
@@ -100,35 +150,6 @@ std::set<const Queue*> QueueInspector::deadlocked_queues() {
   while (std::erase_if(queues, can_go_on) > 0) {
   }
   return queues;
-}
-
-QueueWait QueueInspector::wait_for_consumers(const Queue& queue) {
-  QueueWait wait{&queue, WaitCause::kBusyWorkers};
-  std::string unreached;
-  bool has_credit = false;
-  std::size_t ready_sets = 0;
-  for (const ReadySetNumber number : queue.ready_sets) {
-    const ReadySet* ready_set = queues_.ready_set(number);
-    if (ready_set == nullptr || ready_set->ready.empty()) continue;
-    if (++ready_sets > kInspectedReadySets || wait.consumers.size() == kInspectedConsumers) break;
-    const LaneSet& lane_set = ready_set->ready.begin()->second->lane_set;
-    for (const Window* window : dispatcher_.windows_for(lane_set)) {
-      if (window->ready_set != ready_set || !window->open() || window->share->most == 0) continue;
-      if (window->reach.status() == Reachability::Status::kUnreachable)
-        unreached = reachability_.why_unreached(*window);
-      if (!window->in_service() || window->room_in_queue() + window->held() == 0) continue;
-      has_credit |= window->credit() > 0;
-      if (wait.consumers.size() < kInspectedConsumers) wait.consumers.push_back(window->key);
-    }
-  }
-  // Such a job may hold up its order until another worker has room.
-  if (rerouted_.of(queue) != nullptr) return {&queue, WaitCause::kLimited};
-  if (wait.consumers.empty() && unreached.empty()) return {&queue, WaitCause::kNoWorker};
-  if (wait.consumers.empty()) return {&queue, WaitCause::kNotStarting, unreached};
-  if (queues_.room(queue) == 0)
-    return {&queue, WaitCause::kNotStarting, "the node holds its jobs back"};
-  if (has_credit) return {&queue, WaitCause::kNotStarting, "a worker has room for them"};
-  return wait;
 }
 
 }  // namespace headrace::job

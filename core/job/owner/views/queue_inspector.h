@@ -1,58 +1,73 @@
-// QueueInspector: finds out why the jobs of each queue wait at an owner.
+// QueueInspector: finds out whether a topic has due jobs at an owner, and whether their wait has an
+// excuse. docs/reference/status.md states the rule.
 //
-// It reads only counters that the owner keeps anyway, and looks at no waiting job, lane or topic.
-// JobOwner::inspector() makes one for each use, between two turns of the owner.
+// It looks at no job in a lane, and at most once at the running jobs. JobOwner::inspector() makes
+// an inspector for use between two turns of the owner.
 #pragma once
 
+#include <functional>
+#include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
-#include "core/call/progress_report.h"
 #include "core/job/owner/workers/reachability_monitor.h"
 
 namespace headrace::job {
 
-struct QueueWait {
-  const Queue* queue = nullptr;
-  // For a halted queue this is kStranded, and the caller knows whether the halt has a good reason.
+struct TopicWait {
   call::WaitingWork::Cause cause{};
-  std::string detail{};
-  // For kBusyWorkers: some of the consumers that would take a job if they had room.
-  std::vector<WindowKey> consumers{};
-  std::uint64_t running = 0;  // Without the jobs that are handed back again and again.
+  std::uint64_t job = 0;  // The number of the job that causes the wait, or 0.
 };
 
 class QueueInspector final {
  public:
-  QueueInspector(Queues& queues, const Dispatcher& dispatcher, ActiveJobs& active,
+  // Whether none of these consumers has a run that excuses a wait for its slots.
+  using AreIdle = std::function<bool(const std::vector<WindowKey>& consumers)>;
+
+  QueueInspector(const Now& now, Queues& queues, const Dispatcher& dispatcher, ActiveJobs& active,
                  const ReroutedJobs& rerouted, const ReachabilityMonitor& reachability)
-      : queues_(queues),
+      : now_(now),
+        queues_(queues),
         dispatcher_(dispatcher),
         active_(active),
         rerouted_(rerouted),
         reachability_(reachability) {}
 
-  // One entry for each queue that has ready jobs, or whose jobs are handed back again and again.
-  std::vector<QueueWait> waits(const Now& now);
+  const Queues& queues() const { return queues_; }
+  bool has_due_jobs(const LaneSet& topic);
+  // Without `are_idle`, all consumers count as busy.
+  TopicWait wait_of(const LaneSet& topic, const AreIdle& are_idle);
 
  private:
-  // The running jobs that have never been handed back.
-  struct FirstRuns {
-    std::uint64_t count = 0;
-    bool one_is_long = false;
+  // Where jobs run. The value is true if one of those runs may succeed.
+  struct Runs {
+    std::map<const LaneSet*, bool> topics;
+    std::map<const Queue*, bool> queues;
+    std::map<const Group*, bool> groups;
+    std::map<const Queue*, std::uint64_t> failed_jobs;
+    std::set<const Queue*> deadlocked;
   };
 
+  Runs& runs();
   std::set<const Queue*> deadlocked_queues();
-  bool lacks_worker_for_parent(const Queue& queue);
-  FirstRuns first_runs(const Queue& queue, WallTime now);
-  QueueWait wait_for_consumers(const Queue& queue);
+  const ReroutedJobs::Entry* rerouted_job(const LaneSet& topic);
+  bool loops(const LaneSet& topic) const;
+  TopicWait wait_in_order(const Group& group);
+  TopicWait wait_for_slots(const std::vector<const Window*>& windows, const AreIdle& are_idle);
+  TopicWait wait_for_consumers(const LaneSet& topic, const AreIdle& are_idle);
 
+  const Now now_;
   Queues& queues_;
   const Dispatcher& dispatcher_;
   ActiveJobs& active_;
   const ReroutedJobs& rerouted_;
   const ReachabilityMonitor& reachability_;
   const Waits& waits_ = active_.waits();
+  // These are filled on demand.
+  std::optional<Runs> runs_;
+  std::map<const Queue*, std::map<const LaneSet*, const ReroutedJobs::Entry*>> rerouted_jobs_;
+  std::map<std::vector<ReadySet*>, TopicWait> slots_;
 };
 
 }  // namespace headrace::job

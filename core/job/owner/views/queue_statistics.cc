@@ -259,6 +259,16 @@ void QueueStatistics::explain(std::vector<JobInfo>& jobs) const {
   }
 }
 
+std::string QueueStatistics::why_oldest_waits(const LaneSet& topic) const {
+  if (const auto* jobs = rerouted_.of(*topic.queue)) {
+    for (const auto& [number, job] : *jobs) {
+      if (&queues_.lane(job.lane).lane_set == &topic) return why_rerouted(job);
+    }
+  }
+  const Lane* oldest = topic.heads.first().lane;
+  return oldest != nullptr ? why_waits(*oldest) : "";
+}
+
 std::string QueueStatistics::why_active(const JobInfo& job) const {
   auto why = reachability_.why_undelivered(job.number);
   if (!job.kill_at) return why;
@@ -320,7 +330,7 @@ std::string QueueStatistics::why_behind(const Lane& lane) const {
   if (queue.elsewhere.in_group(group.name) > 0)
     return "earlier jobs at node " + queue.elsewhere.node + " have not finished";
   if (lane.holding > 0) return "the job ahead keeps the key until its workflow has finished";
-  if (lane.pausing > 0 || queue.running == 0) {
+  if (group.paused != nullptr || lane.pausing > 0 || queue.running == 0) {
     const std::string why = "the job ahead waits for its next attempt";
     if (queue.parents > 0) return why + ", or for its workflow";
     return why + (rerouted_.of(queue) != nullptr ? ", or for a worker that has not tried it" : "");

@@ -43,6 +43,7 @@ class QueueStatistics final {
   // These two set JobInfo::why. The second one is for the results of a search.
   void explain(JobInfo& info, const Job& job) const;
   void explain(std::vector<JobInfo>& jobs) const;
+  std::string why_oldest_waits(const LaneSet& topic) const;  // Empty if no job is QUEUED.
 
  private:
   using TopicSums = std::map<std::string, QueueScan::Sum, std::less<>>;

@@ -79,7 +79,9 @@ void LostRuns::count_loss(Turn& turn, const JobPtr& job) {
   job->deliveries = job->dispatch->deliveries;
   ++extended.silent_ends;
   if (extended.alone) ++extended.crashes;
-  const auto most = queues_.lane(job->lane).queue->spec.max_crashes;
+  const Lane& lane = queues_.lane(job->lane);
+  lane.lane_set.progress.on_failure(turn.mono, turn.wall - job->dispatch->started, job->number);
+  const auto most = lane.queue->spec.max_crashes;
   // Consumers of release 0.1 run nothing alone.
   const bool too_often = extended.alone
                              ? extended.crashes >= most

@@ -31,6 +31,26 @@ std::string ReachabilityMonitor::why_unreached(const Window& window) const {
   return explain(status, contact(self_), contact(window.key.node));
 }
 
+bool ReachabilityMonitor::is_cut_off(const Window& window) const {
+  return unreachable_.contains(window.key.node) && window.ready_set != nullptr &&
+         window.share->most > 0 && reach_status(window) >= ReachStatus::kDataBlocked &&
+         !nodes_.at(window.key.node).away;
+}
+
+std::vector<call::WaitingWork> ReachabilityMonitor::cut_off_workers() const {
+  std::vector<call::WaitingWork> workers;
+  for (const NodeId& node : unreachable_) {
+    for (const Window* window : dispatcher_.of(node)) {
+      if (!is_cut_off(*window)) continue;
+      workers.push_back({.cause = call::WaitingWork::Cause::kUnreachable,
+                         .subject = nodes_.worker_name(node),
+                         .detail = why_unreached(*window)});
+      break;
+    }
+  }
+  return workers;
+}
+
 void ReachabilityMonitor::check(Turn& turn) {
   std::set<NodeId> unreachable;
   for (auto& [key, window] : dispatcher_.all()) {

@@ -24,6 +24,9 @@ class ReachabilityMonitor final {
   Unreached unreached_consumers(const LaneSet& lane_set) const;
   std::string why_unreached(const Window& window) const;
   std::string why_undelivered(std::uint64_t number) const;
+  // Whether the consumer's node is alive and may take jobs, but no job gets through to it.
+  bool is_cut_off(const Window& window) const;
+  std::vector<call::WaitingWork> cut_off_workers() const;
 
  private:
   Contact contact(const NodeId& node) const;

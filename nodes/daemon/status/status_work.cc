@@ -1,0 +1,322 @@
+#include "nodes/daemon/status/status_work.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "core/base/shell_word.h"
+#include "core/base/text.h"
+#include "core/base/words.h"
+#include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
+#include "nodes/daemon/status/status_forward.h"
+#include "nodes/daemon/status/status_troubles.h"
+#include "nodes/daemon/status/status_workflows.h"
+
+namespace headrace::status {
+namespace {
+
+class WorkChecker final {
+ public:
+  WorkChecker(const Survey& survey, const std::vector<QueueStatus>& queues,
+              const Criteria& criteria)
+      : survey_(survey), queues_(queues), criteria_(criteria) {}
+
+  std::vector<Trouble> find() && {
+    for (const QueueStatus& queue : queues_) check_queue(queue);
+    for_each_queue(survey_, [this](const auto& node, const auto& queue) {
+      check_length(node, queue);
+      check_target(node, queue);
+    });
+    if (survey_.schedules) {
+      for (const ScheduleInfo& schedule : *survey_.schedules) check_schedule(schedule);
+    }
+    for (const SurveyedNode& node : survey_.nodes) {
+      for (const auto& destination : node.outbox.destinations) check_destination(node, destination);
+    }
+    return std::move(troubles_);
+  }
+
+ private:
+  using Work = call::WaitingWork;
+
+  void warn(const char* code, std::string subject, std::string message,
+            std::vector<Remedy> remedies) {
+    troubles_.push_back(
+        {code, Severity::kWarning, std::move(subject), std::move(message), std::move(remedies)});
+  }
+
+  std::string command(const std::string& words) const {
+    return "headrace " + words + node_option(criteria_);
+  }
+
+  // The waits that have lasted for the limit by the node's clocks. Nothing if the age of the work
+  // must decide, because the node is too old, or the limit is finer than its clocks.
+  std::optional<std::vector<Work>> long_waits(const SurveyedNode& node, Work::Cause cause,
+                                              const std::string& subject) const {
+    if (!node.progress || !supports(node.member.protocol_level, Feature::kTopicClocks) ||
+        criteria_.max_wait <= Millis{1'000})
+      return std::nullopt;
+    std::vector<Work> waits;
+    std::ranges::copy_if(node.progress->waits, std::back_inserter(waits), [&](const Work& work) {
+      return work.cause == cause && work.subject == fit_text(subject, Work::kSubjectBytes) &&
+             std::chrono::floor<Millis>(work.age) >= criteria_.max_wait;
+    });
+    return waits;
+  }
+
+  void check_queue(const QueueStatus& queue) {
+    const JobFigures& figures = queue.figures;
+    const auto word = shell_word(queue.name);
+    if (figures.unhandled > 0) {
+      const auto selection = " --failed --queue " + word + " --everywhere";
+      warn("jobs.failed", queue.name,
+           count_of(figures.unhandled, "job") + " of queue " + queue.name + " failed for good.",
+           {{"To see why", command("job list" + selection)},
+            {"To retry", command("job retry" + selection)},
+            {"To dismiss", command("job remove" + selection)}});
+    }
+    if (queue.draining) {
+      warn("queue.draining", queue.name,
+           "Queue " + queue.name + " is draining, so it refuses new jobs.",
+           {{"To accept jobs again", command("queue resume " + word)}});
+    } else if (queue.suspended && figures.oldest >= criteria_.max_wait) {
+      warn("queue.suspended", queue.name,
+           "Queue " + queue.name + " is suspended with " + count_of(figures.queued, "waiting job") +
+               ". The oldest has waited " + format_age(figures.oldest.value_or(Micros{})) + '.',
+           {{"To continue", command("queue resume " + word)}});
+    }
+    if (!queue.home_offline && !queue.suspended) check_consumers(queue);
+  }
+
+  void check_target(const SurveyedNode& node, const QueueInfo& queue) {
+    const auto spec = spec_of(queue);
+    const Micros oldest = queue.figures.oldest.value_or(Micros{});
+    if (spec.target_wait == Millis{} || oldest <= spec.target_wait) return;
+    warn("queue.late", queue.name,
+         "The oldest of " + count_of(queue.figures.queued, "due job") + " of queue " + queue.name +
+             " at " + node.member.name + " has waited " + format_age(oldest) +
+             ", which is longer than the queue's target_wait of " +
+             format_duration(spec.target_wait) + (queue.why.empty() ? "" : ": " + queue.why) + '.',
+         {{"To see its workers and limits", command("queue show " + shell_word(queue.name))}});
+  }
+
+  std::vector<std::string> consumed_topics() const {
+    std::vector<std::string> topics;
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (!node.report) continue;
+      for (const auto& consumer : node.report->consumers) topics.push_back(consumer.topics);
+    }
+    return topics;
+  }
+
+  // The drained host of a worker that consumes the topic. Empty if there is none.
+  std::string drained_host_for(const std::string& topic) const {
+    const auto consumes = [&](const call::NodeReport::Consumer& consumer) {
+      const auto pattern = TopicPattern::parse(consumer.topics);
+      return pattern && Topic::check(topic) && pattern->matches(topic);
+    };
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (node.member.draining && node.report &&
+          std::ranges::any_of(node.report->consumers, consumes))
+        return host_of(node.member.name, node.member.tags);
+    }
+    return {};
+  }
+
+  // The workers that have followed a daemon, and that no live node of the same name has replaced.
+  std::map<std::string, const Member*> offline_workers() const {
+    std::map<std::string, const Member*> workers;
+    for (const SurveyedNode& node : survey_.nodes) {
+      const Member& member = node.member;
+      if (!is_live(member) && !member.has_store && member.host != member.name)
+        workers[display_name(member)] = &member;
+    }
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (is_live(node.member)) workers.erase(display_name(node.member));
+    }
+    return workers;
+  }
+
+  // Stopping the jobs is suggested only if the facts point to a mistake in the topic.
+  void advise_on_topic(const QueuePart& topic, std::string& message,
+                       std::vector<Remedy>& remedies) const {
+    if (const auto host = drained_host_for(topic.name); !host.empty()) {
+      message += " Host " + host + " has a worker for that topic, but is drained.";
+      return remedies.push_back(
+          {"To use that host again", command("host resume " + shell_word(host))});
+    }
+    const auto consumed = consumed_topics();
+    const auto similar = closest_word(topic.name, consumed);
+    const auto offline = offline_workers();
+    const bool has_run = topic.figures.run.count > 0;
+    if (!has_run && !similar.empty() && similar != topic.name)
+      message += " Did you mean " + similar + '?';
+    // An owner forgets its runs when it restarts, and an offline worker's topics are not known.
+    if (!has_run && !consumed.empty() && offline.empty()) {
+      return remedies.push_back(
+          {"If the topic is a mistake",
+           command("job stop --topic " + shell_word(topic.name) + " --everywhere")});
+    }
+    if (consumed.empty()) message += " No worker is running in the cluster.";
+    if (!offline.empty()) {
+      const auto& [name, worker] = *offline.begin();
+      message +=
+          " Worker " + name +
+          (offline.size() == 1 ? " is"
+                               : " and " + std::to_string(offline.size() - 1) + " more are") +
+          " offline.";
+      remedies.push_back({"To see which workers are offline", command("members --all")});
+      // The unit of the Debian package names its worker HOST/INSTANCE.
+      const auto slash = worker->name.find('/');
+      if (offline.size() == 1 && slash != std::string::npos) {
+        remedies.push_back(
+            {"If that worker takes these jobs and is a systemd service, on its host",
+             "systemctl start " + shell_word("headrace-worker@" + worker->name.substr(slash + 1))});
+      }
+    }
+    message += " The jobs run as soon as you start a worker for them.";
+  }
+
+  // The topics of a queue that no worker takes, over all owners.
+  struct Unconsumed {
+    std::set<std::string> topics{};
+    QueuePart worst{};
+    std::optional<Micros> age{}, losses{};  // Empty below the limit.
+  };
+
+  void add_unconsumed(const SurveyedNode& node, const QueueInfo& queue, Unconsumed& all) {
+    const auto add = [&](const std::string& topic, Micros age) {
+      stuck_topics_.insert(topic);
+      if (all.age >= age) return;
+      const auto part = std::ranges::find(queue.topics, topic, &QueuePart::name);
+      all.worst = part != queue.topics.end() ? *part : QueuePart{topic};
+      all.age = age;
+    };
+    const auto waits = long_waits(node, Work::Cause::kNoWorker, queue.name);
+    for (const Work& work : waits.value_or(std::vector<Work>{})) {
+      if (work.loses_jobs) all.losses = std::max(all.losses, std::optional(work.age));
+      if (work.loses_jobs || queue.figures.unconsumed > 0) add(work.topic, work.age);
+    }
+    for (const QueuePart& topic : queue.topics) {
+      const auto& age = topic.figures.oldest_unconsumed;
+      if (age) all.topics.insert(topic.name);
+      if (!age || *age < criteria_.max_wait) continue;
+      if (!waits) add(topic.name, *age);
+      if (all.age) stuck_topics_.insert(topic.name);
+    }
+    if (const auto& age = queue.figures.oldest_unconsumed;
+        !waits && queue.topics.empty() && age && *age >= criteria_.max_wait)
+      add({}, *age);
+  }
+
+  void check_consumers(const QueueStatus& queue) {
+    Unconsumed all;
+    for_each_queue(survey_, [&](const SurveyedNode& node, const QueueInfo& info) {
+      if (info.name == queue.name) add_unconsumed(node, info, all);
+    });
+    if (!all.age) return;
+    const JobFigures& figures = queue.figures;
+    std::string message = "No worker takes " +
+                          (all.losses ? "the jobs" : count_of(figures.unconsumed, "job")) +
+                          " of queue " + queue.name;
+    if (!all.worst.name.empty()) message += " at " + all.worst.name;
+    all.topics.erase(all.worst.name);
+    if (!all.topics.empty()) message += " and " + count_of(all.topics.size(), "other topic");
+    const Micros oldest = figures.oldest_unconsumed.value_or(Micros{});
+    if (all.losses) {
+      message +=
+          ". For " + format_age(*all.losses) + ", such jobs have been dropped or have expired.";
+    } else if (oldest < criteria_.max_wait) {
+      message += ". That topic has had jobs and no worker for " + format_age(*all.age) + '.';
+    } else {
+      message += ". The oldest has waited " + format_age(oldest) + '.';
+    }
+    std::vector<Remedy> remedies{
+        {"To see topics and workers", command("queue show " + shell_word(queue.name))}};
+    if (Topic::check(all.worst.name)) advise_on_topic(all.worst, message, remedies);
+    warn("jobs.unconsumed", queue.name, std::move(message), std::move(remedies));
+  }
+
+  void check_length(const SurveyedNode& node, const QueueInfo& queue) {
+    const auto spec = spec_of(queue);
+    const auto parents = std::min(waiting_parents_in(node, queue.name), queue.figures.delayed);
+    const auto length = queue.figures.queued + queue.figures.delayed - parents;
+    if (spec.drop_oldest || length < spec.max_length) return;
+    warn("queue.full", queue.name,
+         "Queue " + queue.name + " has reached its max_length of " +
+             std::to_string(spec.max_length) + " at " + node.member.name +
+             ", so it refuses new jobs there.",
+         {{"To raise the limit", command("queue set " + shell_word(queue.name) +
+                                         " max_length=" + std::to_string(2 * length))}});
+  }
+
+  void check_schedule(const ScheduleInfo& schedule) {
+    const auto& job = schedule.spec.job;
+    const Remedy show{"To see the schedule", command("schedule show " + shell_word(schedule.name))};
+    // A remark can also be a harmless note about the schedule's times.
+    const bool lacks_queue = job && !job->queue.empty() &&
+                             std::ranges::count(queues_, job->queue, &QueueStatus::name) == 0;
+    const bool loses_runs =
+        !schedule.remark.empty() && (lacks_queue || schedule.counts.refused > 0);
+    if (schedule.state == ScheduleState::kSuspended) return;
+    if (schedule.state == ScheduleState::kWaiting || loses_runs) {
+      warn("schedule.blocked", schedule.name,
+           "Schedule " + schedule.name + " cannot run: " + schedule.remark + '.', {show});
+    } else if (job && schedule.last && stuck_topics_.contains(job->topic) &&
+               (!schedule.outcome || schedule.outcome->job != schedule.last->id)) {
+      warn("schedule.late", schedule.name,
+           "The job of schedule " + schedule.name + " that was due at " +
+               format_time(schedule.last->due) + " has not started. No worker takes " + job->topic +
+               '.',
+           {show});
+    }
+  }
+
+  void check_destination(const SurveyedNode& node, const DestinationInfo& destination) {
+    const Member& member = node.member;
+    const auto label = destination.label();
+    const auto outbox = [&](const std::string& verb) {
+      return command_at(member, "outbox " + verb + ' ' + shell_word(label));
+    };
+    if (destination.dead > 0) {
+      warn("durable.dead", label,
+           member.name + " has given up " + count_of(destination.dead, "durable event") + " for " +
+               label + '.',
+           {{"To see why", outbox("rows")},
+            {"To retry", outbox("retry")},
+            {"To dismiss", outbox("discard")}});
+    }
+    const bool stopped = !node.outbox.running && !destination.inbox;
+    if (destination.pending == 0 || (!stopped && destination.why.empty())) return;
+    const auto waits = stopped || destination.paused
+                           ? std::nullopt
+                           : long_waits(node, Work::Cause::kUndelivered, label);
+    if (waits ? waits->empty() : destination.oldest < criteria_.max_wait) return;
+    Remedy remedy{"To see the destination", outbox("list")};
+    if (destination.paused) remedy = {"To continue", outbox("resume")};
+    if (stopped) remedy = {"To continue", command_at(member, "outbox start")};
+    auto remedies = suggest_forward(survey_, node, destination);
+    remedies.insert(remedies.begin(), std::move(remedy));
+    warn("durable.stalled", label,
+         member.name + " has held " + count_of(destination.pending, "durable event") + " for " +
+             label + " for up to " + format_age(destination.oldest.value_or(Micros{})) + ": " +
+             (stopped ? "sending is stopped" : destination.why) + '.',
+         std::move(remedies));
+  }
+
+  const Survey& survey_;
+  const std::vector<QueueStatus>& queues_;
+  const Criteria& criteria_;
+  std::set<std::string> stuck_topics_;  // Filled by check_queue(), for check_schedule().
+  std::vector<Trouble> troubles_;
+};
+
+}  // namespace
+
+std::vector<Trouble> find_waiting_work(const Survey& survey, const std::vector<QueueStatus>& queues,
+                                       const Criteria& criteria) {
+  return WorkChecker(survey, queues, criteria).find();
+}
+
+}  // namespace headrace::status

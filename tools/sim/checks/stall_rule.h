@@ -1,0 +1,40 @@
+// StallRule: checks that an owner reports each topic that has had due jobs, no success and no
+// excuse for too long. The jobs come from the disks, and the outcomes from the handlers. Only the
+// options and halts of queues come from the node.
+//
+// Samples cannot tell whose slot a job needs, so any run that has not failed excuses all queued jobs.
+// No run excuses a job that keeps being handed back.
+//
+// Owned by StallFaults. One thread. The arguments must outlive this object.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "core/call/progress_report.h"
+#include "tools/sim/machine/machine.h"
+
+namespace headrace::sim {
+
+class StallRule final {
+ public:
+  explicit StallRule(Surroundings world) : world_(world) {}
+
+  // Call one of these two for each machine, every few seconds.
+  void check(const Machine& owner, const call::ProgressReport& report);
+  void forget(const Machine& owner) { owners_.erase(owner.plan().number); }
+
+ private:
+  struct Owner {
+    Incarnation life = 0;
+    std::map<std::string, std::uint64_t> useful_runs;  // At the last check.
+    std::map<std::string, MonoTime> since;             // By topic.
+  };
+
+  std::set<std::string> unexcused_topics(const Machine& owner, bool has_useful_run);
+
+  Surroundings world_;
+  std::map<MachineNumber, Owner> owners_;
+};
+
+}  // namespace headrace::sim
