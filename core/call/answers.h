@@ -163,8 +163,17 @@ struct ChangedJobs {
   std::vector<JobId> open_workflows{};
   bool knows_kills = false;  // The call had a `kill_after`, and the owner has not ignored it.
   std::vector<JobId> stored_stops{};  // The workflows whose stops the caller should confirm.
-  std::uint64_t next_run = 0;  // From the check of a RetryStep: the earliest run for the copies.
+  // From the check of a RetryStep: the earliest run for the copies, and what is true of any job.
+  std::uint64_t next_run = 0;
+  bool was_stopped = false, has_open_parts = false;
+  std::vector<JobId> refused_roots{};  // From RetryParents.
 
+  void add_retries(const ChangedJobs& more) {
+    if (refused == 0) why = more.why;
+    count += more.count;
+    refused += more.refused;
+    ids.insert(ids.end(), more.ids.begin(), more.ids.end());
+  }
   template <typename Fields>
   void fields(Fields& f) {
     f.number(count)
@@ -176,7 +185,10 @@ struct ChangedJobs {
         .later(knows_kills, false)
         .later(why.reason, {})
         .later_if(!stored_stops.empty(), [&] { f.ids(stored_stops, limits::kChangedJobs); })
-        .later(next_run, std::uint64_t{0});
+        .later(next_run, std::uint64_t{0})
+        .later(was_stopped, false)
+        .later(has_open_parts, false)
+        .later_if(!refused_roots.empty(), [&] { f.ids(refused_roots, limits::kChangedJobs); });
   }
 };
 

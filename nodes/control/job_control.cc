@@ -92,11 +92,15 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
     if (how(*job) == How::kRetry && job->id != id && job->state <= JobState::kSucceeded &&
         !job->stopping)
       return ChangedJobs{1, {job->id}};
+    if (const auto& copy = job->retried_as;
+        copy && how(*job) == How::kRetry && job->parts && !job->parent)
+      return fail(Code::kNotFound, "cannot retry job " + id.hex() + ": its copy " + copy->hex() +
+                                       " has left the history; add the workflow again");
     std::set<JobId> refused_roots;
-    auto changed =
-        how(*job) == How::kRetry
-            ? control::retry_jobs(ask, {&*job}, time_to_answer(ask.timeout) / 3, refused_roots)
-            : control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
+    auto changed = how(*job) == How::kRetry
+                       ? control::retry_jobs(ask, job->owner, {control::to_retry(*job)},
+                                             time_to_answer(ask.timeout) / 3, refused_roots)
+                       : control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
     if (!changed) return changed;
     const bool refused = changed->refused > 0;
     if (refused && how(*job) == How::kRetry && job->parts) return fail(changed->why);

@@ -13,6 +13,8 @@
 namespace headrace::control {
 namespace {
 
+constexpr Millis kPatienceOfRetries{500};
+
 bool is_unanswered(const Error& error) {
   return (error.code == Code::kUnreachable || error.code == Code::kTimeout) &&
          !runtime::interrupted();
@@ -186,11 +188,36 @@ struct Remainder {
   WorkflowStops stops;
   bool has_moving_jobs = false;
   std::set<JobId> refused_retries{};
+  // Pages of parts, which wait because a later page or owner may have a root that is refused.
+  std::vector<std::pair<NodeId, std::vector<JobToRetry>>> parts_to_retry{};
 };
+
+void add_to_tally(JobTally& tally, const ChangedJobs& changed) {
+  tally.count += changed.count;
+  tally.ids.insert(tally.ids.end(), changed.ids.begin(), changed.ids.end());
+  tally.refused += changed.refused;
+  if (tally.why.empty()) tally.why = changed.why.message;
+}
+
+Result<ChangedJobs> retry_all_but_parts(const Line& ask, const std::vector<const JobInfo*>& jobs,
+                                        Remainder& remainder) {
+  auto& [owner, parts] = remainder.parts_to_retry.emplace_back(jobs.front()->owner, 0);
+  std::vector<JobToRetry> others;
+  for (const JobInfo* job : jobs) (job->parent ? parts : others).push_back(to_retry(*job));
+  return retry_jobs(ask, owner, others, kPatienceOfRetries, remainder.refused_retries);
+}
+
+Result<void> retry_parts(const Line& ask, Remainder& remainder, JobTally& tally) {
+  for (const auto& [owner, parts] : remainder.parts_to_retry) {
+    const auto done = retry_jobs(ask, owner, parts, kPatienceOfRetries, remainder.refused_retries);
+    if (!done && done.error().code != Code::kUnreachable) return fail(done.error());
+    add_to_tally(tally, done ? *done : ChangedJobs{.refused = parts.size(), .why = done.error()});
+  }
+  return {};
+}
 
 Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally, Remainder& remainder, const ChangeOptions& options) {
-  constexpr Millis kPatienceOfRetries{500};
   std::map<How, std::vector<const JobInfo*>> chosen;
   std::vector<const JobInfo*> finished_roots;  // A stop does not count them.
   for (const auto& job : jobs) {
@@ -207,9 +234,8 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     for (const JobInfo* job : those) call.numbers.push_back(job->number);
     const bool needs_new_owner = !std::holds_alternative<StopOptions>(options) ||
                                  std::get<StopOptions>(options).kill_after.has_value();
-    auto changed = how == How::kRetry
-                       ? retry_jobs(ask, those, kPatienceOfRetries, remainder.refused_retries)
-                       : ask_change(ask, std::move(call), options);
+    auto changed = how == How::kRetry ? retry_all_but_parts(ask, those, remainder)
+                                      : ask_change(ask, std::move(call), options);
     if (changed) {
       remainder.has_moving_jobs |=
           how == How::kAmend && changed->refused > 0 && changed->why.code == Code::kUnreachable;
@@ -219,10 +245,7 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     } else {
       return fail(changed.error());
     }
-    tally.count += changed->count;
-    tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
-    tally.refused += changed->refused;
-    if (tally.why.empty()) tally.why = changed->why.message;
+    add_to_tally(tally, *changed);
     if (how < How::kErase) remainder.stops.add(those, *changed);
   }
   return {};
@@ -321,9 +344,9 @@ Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call,
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally, const ChangeOptions& options) {
   Remainder remainder{{ask, options}};
-  return change_jobs(ask, jobs, choose, tally, remainder, options).and_then([&] {
-    return remainder.stops.finish();
-  });
+  return change_jobs(ask, jobs, choose, tally, remainder, options)
+      .and_then([&] { return retry_parts(ask, remainder, tally); })
+      .and_then([&] { return remainder.stops.finish(); });
 }
 
 Result<ChangeTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope,
@@ -360,6 +383,8 @@ Result<ChangeTally> change_all(const Line& ask, JobFilter filter, const Choose& 
   };
   FanOut nodes(ask.target, ask.timeout);
   auto uncovered = search_owners(nodes, search);
+  if (auto good = uncovered ? retry_parts(ask, remainder, tally) : Result<void>{}; !good)
+    uncovered = fail(good.error());
   if (uncovered && scope == Scope::kWorkflows) {
     auto stopped = remainder.stops.add_tag(filter, answered);
     std::erase_if(open, [&](const JobId& root) { return remainder.stops.contains(root); });

@@ -56,13 +56,6 @@ std::optional<JobInfo> find_copy_by_tag(const Line& ask, const JobId& root,
   return search_owners(nodes, search) ? copy : std::nullopt;
 }
 
-void add_changes(ChangedJobs& sum, const ChangedJobs& more) {
-  if (sum.refused == 0) sum.why = more.why;
-  sum.count += more.count;
-  sum.refused += more.refused;
-  sum.ids.insert(sum.ids.end(), more.ids.begin(), more.ids.end());
-}
-
 Result<ChangedJobs> retry_at_old_owner(const Line& ask, const NodeId& owner, std::uint64_t number) {
   call::WorkflowRetry retry(owner, number, runtime::mono_now(),
                             [](const NodeId&) { return false; });
@@ -89,7 +82,7 @@ Result<ChangedJobs> retry_parents(const Line& ask, const call::RetryParents& cal
   for (const auto number : call.numbers) {
     auto one = retry_at_old_owner(ask, call.owner, number);
     if (!one) return one;
-    add_changes(sum, *one);
+    sum.add_retries(*one);
   }
   return sum;
 }
@@ -246,33 +239,35 @@ Result<void> WorkflowStops::report_unconfirmed(std::vector<OwnerInfo>* away) con
 
 // --- Retries.
 
+JobToRetry to_retry(const JobInfo& job) {
+  return {job.number, job.parent ? job.workflow : std::nullopt,
+          job.parts && (job.state > JobState::kSucceeded || job.stopping) && !job.retried_as};
+}
+
 // Two parents of one workflow go into different calls, so that their retries do not overlap.
-Result<ChangedJobs> retry_jobs(const Line& ask, const std::vector<const JobInfo*>& jobs,
-                               Millis patience, std::set<JobId>& refused) {
-  const NodeId owner = jobs.front()->owner;
-  std::map<std::optional<JobId>, std::size_t> seen;
-  std::map<std::size_t, std::vector<const JobInfo*>> rounds;
-  for (const JobInfo* job : jobs) {
-    const bool is_parent =
-        job->parts && (job->state > JobState::kSucceeded || job->stopping) && !job->retried_as;
-    rounds[!is_parent ? SIZE_MAX : job->parent ? ++seen[job->workflow] : 0].push_back(job);
-  }
+Result<ChangedJobs> retry_jobs(const Line& ask, const NodeId& owner,
+                               const std::vector<JobToRetry>& jobs, Millis patience,
+                               std::set<JobId>& refused) {
+  std::map<JobId, std::size_t> seen;
+  std::map<std::size_t, std::vector<JobToRetry>> rounds;
+  for (const JobToRetry& job : jobs)
+    rounds[!job.is_parent ? SIZE_MAX : job.part_of ? ++seen[*job.part_of] : 0].push_back(job);
   call::ChangeJobs others{owner, How::kRetry};
   ChangedJobs sum;
   const auto add = [&](const ChangedJobs& changed) {
-    add_changes(sum, changed);
-    refused.insert(changed.open_workflows.begin(), changed.open_workflows.end());
+    sum.add_retries(changed);
+    refused.insert(changed.refused_roots.begin(), changed.refused_roots.end());
   };
   Result<void> good;
   for (auto& [round, those] : rounds) {
-    sum.refused += std::erase_if(those, [&](const JobInfo* job) {
-      return job->parent && refused.contains(job->workflow.value_or(JobId{}));
+    sum.refused += std::erase_if(those, [&](const JobToRetry& job) {
+      return job.part_of && refused.contains(*job.part_of);
     });
     std::vector<std::uint64_t> page;
-    for (const JobInfo* job : those) {
-      (round == SIZE_MAX ? others.numbers : page).push_back(job->number);
+    for (const JobToRetry& job : those) {
+      (round == SIZE_MAX ? others.numbers : page).push_back(job.number);
       if (good && !page.empty() &&
-          (page.size() == call::RetryParents::kMostParents || job == those.back()))
+          (page.size() == call::RetryParents::kMostParents || &job == &those.back()))
         good = retry_parents(ask, {owner, std::exchange(page, {}), patience}).map(add);
     }
   }

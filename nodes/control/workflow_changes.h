@@ -56,10 +56,18 @@ class WorkflowStops final {
   std::string refused_kill_;
 };
 
+struct JobToRetry {
+  std::uint64_t number = 0;
+  std::optional<JobId> part_of{};  // The workflow, if the job has a parent.
+  bool is_parent = false;
+};
+JobToRetry to_retry(const JobInfo& job);
+
 // Retries jobs of one owner, and each parent together with the unsuccessful jobs below it. The retry
 // waits up to `patience` for jobs that are being stopped. `refused` collects the workflows whose roots
 // are refused, and whose other jobs are then left alone.
-Result<ChangedJobs> retry_jobs(const Line& ask, const std::vector<const JobInfo*>& jobs,
-                               Millis patience, std::set<JobId>& refused);
+Result<ChangedJobs> retry_jobs(const Line& ask, const NodeId& owner,
+                               const std::vector<JobToRetry>& jobs, Millis patience,
+                               std::set<JobId>& refused);
 
 }  // namespace headrace::control

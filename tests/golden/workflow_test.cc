@@ -92,6 +92,8 @@ TEST_CASE("A returned workflow has the bytes of the specification") {
 TEST_CASE("The calls about outcomes and their answers have the bytes of the specification") {
   CHECK(to_hex(test::encoded(5, call::ReadParts{kOne, 300, 2, true})) ==
         to_hex(golden("call_read_parts")));
+  CHECK(to_hex(test::encoded(5, call::ReadParts{.owner = kOne, .number = 300, .for_run = true})) ==
+        to_hex(golden("call_read_parts_for_run")));
   CHECK(to_hex(test::encoded(5, call::FindWaits{kOne, {kWaitKey}})) ==
         to_hex(golden("call_find_waits")));
   CHECK(to_hex(test::encoded(5, call::PutOutcomes{kOne, "x"})) ==
@@ -119,6 +121,11 @@ TEST_CASE("The calls and records of whole workflows have the bytes of the specif
         to_hex(golden("call_count_workflow")));
   check_both_ways("exchanged_facts_body",
                   call::ExchangeFacts::Reply{{{true, {kOne}, "no"}}, {fact}});
+  check_both_ways("retry_findings_body", ChangedJobs{.refused = 1,
+                                                     .why = {Code::kInvalid, "no"},
+                                                     .next_run = 9,
+                                                     .was_stopped = true,
+                                                     .refused_roots = {kJob}});
   check_both_ways("confirmed_stops_body", call::ConfirmStops::Reply{{kOne}, {}, true, "no"});
   check_both_ways("workflow_counts_body", call::CountWorkflow::Reply{{0, 2}, {kOne}, {"a"}});
   check_both_ways(

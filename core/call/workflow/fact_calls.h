@@ -111,8 +111,7 @@ struct ConfirmStops {
   }
 };
 
-// Retries parents, each together with the unsuccessful jobs below it. In the answer,
-// `open_workflows` names the refused roots.
+// Retries parents, each together with the unsuccessful jobs below it.
 struct RetryParents {
   static constexpr Kind kKind{159};
   static constexpr Server kServer = Server::kOwner;

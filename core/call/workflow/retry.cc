@@ -88,8 +88,8 @@ void WorkflowRetry::change_level() {
     const auto& changed = std::get<ChangedJobs>(*answer);
     run_ = std::max(run_, changed.next_run);
     // A parent that had finished before the stop may not know that its parts are being stopped.
-    if (jobs_.size() == 1) top_was_stopped_ |= !changed.stored_stops.empty();
-    must_wait_ |= top_was_stopped_ && !changed.open_workflows.empty();
+    if (jobs_.size() == 1) top_was_stopped_ |= changed.was_stopped;
+    must_wait_ |= top_was_stopped_ && changed.has_open_parts;
     if (changed.refused == 0) return;
     changed.why.code == Code::kTimeout ? void(must_wait_ = true) : give_up(changed.why);
   };

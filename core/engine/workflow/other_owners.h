@@ -26,6 +26,7 @@ class OtherOwners {
   // Here kTooOld means that the owner stores no facts.
   virtual Reach reach_for_facts(const NodeId& owner) const = 0;
   // Whether the owner is offline, and has passed all its jobs on or has been forgotten.
+  // The zero ID stands for any retired owner.
   virtual bool has_left(const NodeId& owner) const = 0;
   // A successful answer has one element for each key.
   virtual void find_waits(call::FindWaits call, Found then) = 0;

@@ -9,7 +9,7 @@ namespace headrace {
 void WaitAuditor::end_turn() {
   if (asking_) return;
   if (table_.unclaimed_keys().empty() && table_.incomplete_keys().empty() &&
-      table_.overdue_keys().empty()) {
+      table_.absent_parents().empty()) {
     suspicions_.clear();
     next_round_ = kNever;
     return;
@@ -37,7 +37,7 @@ void WaitAuditor::end_turn() {
   end_call(*round);
 }
 
-// Successive rounds walk through the keys of both kinds.
+// Successive rounds walk through the keys of all three kinds.
 std::shared_ptr<WaitAuditor::Round> WaitAuditor::choose_keys() {
   auto round = std::make_shared<Round>();
   auto& keys = round->keys;
@@ -50,9 +50,8 @@ std::shared_ptr<WaitAuditor::Round> WaitAuditor::choose_keys() {
   for (auto at = incomplete.upper_bound(last_key_);
        at != incomplete.end() && keys.size() < 2 * kMost; ++at)
     keys.push_back(at->first);
-  const auto& overdue = table_.overdue_keys();
-  for (auto at = overdue.upper_bound(last_key_); at != overdue.end() && keys.size() < 3 * kMost;
-       ++at)
+  const auto& absent = table_.absent_parents();
+  for (auto at = absent.upper_bound(last_key_); at != absent.end() && keys.size() < 3 * kMost; ++at)
     keys.push_back(*at);
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
@@ -61,7 +60,7 @@ std::shared_ptr<WaitAuditor::Round> WaitAuditor::choose_keys() {
   if (last_key_.is_zero()) {
     std::erase_if(suspicions_, [&](const auto& one) {
       return !unclaimed.contains(one.first) && !incomplete.contains(one.first) &&
-             !overdue.contains(one.first);
+             !absent.contains(one.first);
     });
   }
   for (const JobId& key : keys) round->versions.push_back(table_.find(key)->version);
@@ -104,7 +103,8 @@ void WaitAuditor::judge(const JobId& key, const call::FindWaits::Holding& elsewh
                      " of it any more; stop its workflow, and add the workflow again");
     }
     table_.mark_stuck(key, lost);
-  } else if (entry.has_overdue_parts) {
+  } else if (table_.absent_parents().contains(key)) {
+    table_.stop_held_parts(turn_, key);
     table_.release_parts(key);
   } else if (turn_.mono - suspicion.since >= kDeniedFor &&
              turn_.wall - entry.newest >= kUnclaimedKeptFor) {

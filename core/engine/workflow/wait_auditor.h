@@ -1,6 +1,6 @@
 // WaitAuditor: finds the parents whose parts no owner has, and the outcomes whose parent no owner
 // has. Both happen when a disk is lost. Outcomes also lose their parent if a workflow is removed.
-// The auditor also releases the unsuccessful parts that were kept for a parent at another owner.
+// If no owner has a parent, the auditor releases its kept parts and stops its held-back parts.
 //
 // A round asks all other owners about some wait keys, and counts only if all of them answer. Jobs
 // and outcomes may be moving, so one round proves nothing.

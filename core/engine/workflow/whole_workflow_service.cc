@@ -67,10 +67,7 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
   pending_calls_.set_deadline(ticket, kNever);
   const auto all = std::make_shared<ChangedJobs>();
   const auto add = [this, ticket, all, total = call.numbers.size()](const ChangedJobs& one) {
-    if (all->refused == 0) all->why = one.why;
-    all->count += one.count;
-    all->refused += one.refused;
-    all->ids.insert(all->ids.end(), one.ids.begin(), one.ids.end());
+    all->add_retries(one);
     if (all->count + all->refused < total) return;
     meta::touch(turn_.batch(Level::kDisk));
     router_.close_call(ticket, std::move(*all), turn_.after(Level::kDisk));
@@ -84,7 +81,7 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
   for (const auto number : call.numbers) {
     const auto done = [this, number, by, all, add](const Result<std::uint64_t>& run) {
       if (const auto& root = retries_.at(number).root; root && !run)
-        all->open_workflows.push_back(*root);
+        all->refused_roots.push_back(*root);
       if (!run) return add({.refused = 1, .why = run.error()});
       parts_.owner->changer().retry(turn_, {{}, {number}, *run}, by,
                                     [add](ChangedJobs top, const After&) {

@@ -73,6 +73,9 @@ void WorkflowService::end_turn() {
   if (!may_exchange()) return;
   courier_->end_turn(parts_.job_transfer->leaves_to());
   auditor_->end_turn();
+  if (!parts_.room || retired_owners_ == settings_.retired().size()) return;
+  retired_owners_ = settings_.retired().size();
+  table().facts().merge_marks(turn_, [this](const NodeId& id) { return settings_.is_retired(id); });
 }
 
 MonoTime WorkflowService::next_timer() const {
@@ -179,7 +182,7 @@ OtherOwners::Reach WorkflowService::reach_for_facts(const NodeId& owner) const {
 
 bool WorkflowService::has_left(const NodeId& owner) const {
   const OwnerRole& role = node_.owners.role(owner);
-  return settings_.is_retired(owner) ||
+  return owner.is_zero() || settings_.is_retired(owner) ||
          (!node_.is_live(owner) && !role.uses.is_zero() && role.handed_over);
 }
 

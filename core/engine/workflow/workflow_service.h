@@ -50,6 +50,7 @@ class WorkflowService final : public Service, public OtherOwners {
   std::optional<FactSpreader> spreader_;
   MonoTime held_until_ = kNever;  // While the jobs of workflows wait for the facts of other owners.
   bool was_paused_ = false;
+  std::size_t retired_owners_ = 0;  // When their marks were last merged.
 };
 
 }  // namespace headrace

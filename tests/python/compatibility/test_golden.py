@@ -481,6 +481,7 @@ EXPECTED = {
         {0: [[0, 4, [bytes(16), "r", 4, None, 10, 6, b"", b"", 0, ONLY_DEADLINE]], step(1, 0, "p")]}
     ],
     "call_read_parts": [[152, 5, ONE, 300, 2, True]],
+    "call_read_parts_for_run": [[152, 5, ONE, 300, 0, False, False, True]],
     "parts_page_body": [[4, 3, [SUCCESS, [2, 1, JOB, 7, TIME, b"nope", OTHER_JOB]]]],
     "call_find_waits": [[153, 5, ONE, [WAIT_KEY]]],
     "found_waits_body": [[[[True, 0], [False, 3]]]],
@@ -490,6 +491,7 @@ EXPECTED = {
     "call_retry_step": [[160, 5, ONE, [300], 9, 2]],
     "call_count_workflow": [[161, 5, ONE, 0, [JOB, WAIT_KEY, "t", 8]]],
     "exchanged_facts_body": [[[[True, [ONE], "no"]], [FACT]]],
+    "retry_findings_body": [[0, [], 1, 1, "no", [], False, 0, [], 9, True, False, [JOB]]],
     "confirmed_stops_body": [[[ONE], [], True, "no"]],
     "workflow_counts_body": [[[0, 2], [ONE], ["a"]]],
     "whole_link_body": [[JOB, WAIT_KEY, 2, 1, OTHER_JOB, ERROR_KEY, OTHER_JOB, 9, WAIT_KEY, TIME, [7], JOB]],

@@ -60,6 +60,18 @@ def test_an_older_owner_holds_back_a_workflow_and_retries_it(guest):
     assert job.retry().id == job.latest().id
 
 
+@pytest.mark.parametrize("by_id", [True, False])
+def test_a_repeated_stop_completes_an_interrupted_sweep_at_an_older_owner(old, guest, by_id):
+    middle = WorkflowSpec({"topic": "middle"}, [PART, PART])
+    root = guest.jobs.add_workflow(WorkflowSpec({"topic": "root"}, [middle]))
+    # Release 0.3 stops only the root, like a caller that ends before its sweep.
+    with Elsewhere(RELEASES["0.3.0"], {"join": [old.endpoint]}) as caller:
+        caller.do(f"node.jobs.stop('{root.id}')")
+    assert guest.jobs.count(state="STOPPED") == 1
+    root.stop() if by_id else guest.jobs.stop(topic="root")
+    assert guest.jobs.count(state="STOPPED") == 4
+
+
 def test_an_attempt_that_gives_a_newer_option_to_an_older_owner_fails(guest):
     guest.consume("returns", lambda job: STOPS)
     guest.consume("adds", lambda job: job.add("a", deadline=60))

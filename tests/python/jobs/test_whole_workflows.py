@@ -173,6 +173,32 @@ def test_a_refused_retry_copies_no_part_and_blocks_no_other_job(node, cause):
     assert [job.topic for job in node.jobs.find() if job.retry_of] == ["plain"]
 
 
+def test_a_retry_by_filter_copies_no_part_of_a_root_that_another_owner_refuses(site):
+    anvil, birch = site.with_home("far.*")
+    # Each owner has one root, and the part of the other root.
+    for root, part in ("far.root", "part"), ("root", "far.part"):
+        workflow = WorkflowSpec({"topic": root, "unique": "may"}, [WorkflowSpec({"topic": part})])
+        anvil.jobs.add_workflow(workflow)
+    wait_for(lambda: birch.jobs.count() == anvil.jobs.count() == 2)
+    for root in anvil.jobs.find(state="DELAYED", everywhere=True):
+        anvil.jobs.stop(root.id)
+    anvil.jobs.add("root", unique="may")
+    birch.jobs.add("far.root", unique="may")
+    tally = anvil.jobs.retry(state="STOPPED", everywhere=True)
+    assert (tally, tally.refused) == (0, 4)
+
+
+def test_a_retry_fails_if_the_copy_has_left_the_history(node):
+    root = node.jobs.add_workflow(fan_in())
+    root.stop()
+    copy = root.retry()
+    node.consume("w.>", lambda job: None)
+    copy.result(DEADLINE)
+    node.jobs.remove(copy.id)
+    with pytest.raises(headrace.NotFound, match=f"{copy.id} has left the history"):
+        root.retry()
+
+
 def test_a_retry_may_take_longer_than_its_timeout(site):
     anvil, birch = site.with_home("w.part")
     root = anvil.jobs.add_workflow(fan_in())

@@ -1,4 +1,6 @@
 // The outcomes of parts between whole nodes: lost rows, lost parents, and crossing deliveries.
+#include <numeric>
+
 #include "core/call/workflow/item.h"
 #include "core/engine/workflow/wait_auditor.h"
 #include "core/job/owner/job_owner.h"
@@ -17,8 +19,8 @@ class WorkflowWorld : public PeerWorld {
     return at.answers.at(number);
   }
 
-  JobId add_fan_in(TestPeer& at, std::size_t parts) {
-    Workflow workflow{{.topic = "merge"}, std::vector<Workflow>(parts, {{.topic = "part"}})};
+  JobId add_fan_in(TestPeer& at, std::size_t parts, JobSpec root = {.topic = "merge"}) {
+    Workflow workflow{std::move(root), std::vector<Workflow>(parts, {{.topic = "part"}})};
     call::Transact add;
     const auto appended = append_workflow(add.items, std::move(workflow), WorkflowOrigin::kAdded);
     REQUIRE(appended);
@@ -47,15 +49,45 @@ class WorkflowWorld : public PeerWorld {
   }
 };
 
-std::vector<Bytes> outcome_keys(TestPeer& at) {
+// `home` is the home of a cluster queue with one topic.
+struct WorkflowAtTwoOwners : WorkflowWorld {
+  explicit WorkflowAtTwoOwners(const char* topic, const char* keep_failed = "1h") {
+    meet();
+    const ParamSet options{{"scope", "cluster"}, {"topics", topic}, {"keep_failed", keep_failed}};
+    REQUIRE(answer_to(home, call::ChangeQueue{{}, {}, "shared", options}));
+    advance(Millis{2'000});
+  }
+
+  ChangedJobs change(TestPeer& at, call::ChangeJobs::How how, const JobId& id) {
+    const call::ChangeJobs call{{}, how, {info(at, id).number}};
+    return std::get<ChangedJobs>(answer_to(at, call).value());
+  }
+
+  std::size_t count(TestPeer& at, JobState state) {
+    return std::get<FoundJobs>(answer_to(at, call::FindJobs{{.state = state}}).value()).jobs.size();
+  }
+
+  void lose(TestPeer& lost, TestPeer& at) {
+    lost.cut = lost.frozen = true;
+    REQUIRE(answer_to(at, call::ChangeSetting{{}, "$store." + lost.id().hex(), Bytes("\xc2")}));
+  }
+
+  TestPeer& owner = add(1, true);
+  TestPeer& home = add(2, true);
+};
+
+std::vector<Bytes> keys_in_space(TestPeer& at, keys::Space space) {
   std::vector<Bytes> found;
   const auto rows = at.store.snapshot().value();
-  REQUIRE(
-      job::each_row(*rows, keys::space(keys::Space::kPartOutcome), [&](BytesView key, BytesView) {
-        found.emplace_back(key);
-        return Result<void>{};
-      }));
+  REQUIRE(job::each_row(*rows, keys::space(space), [&](BytesView key, BytesView) {
+    found.emplace_back(key);
+    return Result<void>{};
+  }));
   return found;
+}
+
+std::vector<Bytes> outcome_keys(TestPeer& at) {
+  return keys_in_space(at, keys::Space::kPartOutcome);
 }
 
 }  // namespace
@@ -182,6 +214,121 @@ TEST_CASE("The outcomes of a failed parent are erased when the parent leaves the
     REQUIRE(w.restart(owner));
   }
   CHECK(w.until([&] { return outcome_keys(owner).empty(); }));
+}
+
+TEST_CASE("A stopped job releases its ordering key if its part is lost after the stop") {
+  WorkflowAtTwoOwners w("part");
+  const JobSpec plan{.topic = "plan", .key = "k", .key_until = KeyUntil::kDone};
+  const JobId first = w.add_fan_in(w.owner, 0, plan);
+  w.add_fan_in(w.owner, 0, plan);
+  w.owner.peer->add_consumer(w.now, {*TopicPattern::parse("plan"), 1, {}});
+  REQUIRE(w.until([&] { return w.owner.started.size() == 1; }));
+  JobEnd end;
+  REQUIRE(append_workflow(end.outputs, {{.topic = "part"}}, WorkflowOrigin::kReturned));
+  w.finish(w.owner, 0, end);
+  w.advance(Millis{2'000});
+  REQUIRE(w.count(w.home, JobState::kQueued) == 1);
+  w.home.cut = true;
+  w.change(w.owner, call::ChangeJobs::How::kStop, first);
+  w.advance(5 * WaitAuditor::kRoundEvery);
+  REQUIRE(w.owner.started.size() == 1);
+  w.lose(w.home, w.owner);
+  CHECK(w.until([&] { return w.owner.started.size() == 2; }));
+  CHECK(w.info(w.owner, first).state == JobState::kStopped);
+}
+
+TEST_CASE("Parts that await their root are stopped once no owner has that root") {
+  WorkflowAtTwoOwners w("merge");
+  w.loses = [](BytesView message) { return kind_of(message) == call::ExchangeFacts::kKind; };
+  w.add_fan_in(w.owner, 2, {.topic = "merge", .unique = "may"});
+  w.owner.peer->add_consumer(w.now, {*TopicPattern::parse("part"), 1, {}});
+  for (const bool is_cut : {false, true}) {
+    w.home.cut = is_cut;
+    w.advance(5 * WaitAuditor::kRoundEvery);
+    REQUIRE(w.owner.peer->owner()->counts().unfinished == 2);
+  }
+  if (GENERATE(false, true)) REQUIRE(w.restart(w.owner));
+  w.lose(w.home, w.owner);
+  CHECK(w.until([&] { return w.count(w.owner, JobState::kStopped) == 2; }));
+  CHECK(w.owner.started.empty());
+  CHECK(std::ranges::count_if(w.owner.notes, [](const std::string& note) {
+          return note.find("a root that no owner has") != Bytes::npos;
+        }) == 1);
+}
+
+TEST_CASE("The removal of a root is refused until the root has reached its next owner") {
+  WorkflowAtTwoOwners w("merge");
+  w.home.frozen = true;
+  const JobId root = w.add_fan_in(w.owner, 2);
+  w.advance(Millis{300});
+  CHECK(w.change(w.owner, call::ChangeJobs::How::kDrop, root).why.code == Code::kUnreachable);
+  w.home.frozen = false;
+  w.advance(Millis{3'000});
+  CHECK(w.change(w.home, call::ChangeJobs::How::kDrop, root).count == 1);
+  CHECK(w.info(w.home, root).state == JobState::kDropped);
+  CHECK(w.until([&] { return w.count(w.owner, JobState::kStopped) == 2; }));
+}
+
+TEST_CASE("A bulk change postpones only the stops of the workflows that it changes") {
+  WorkflowAtTwoOwners w("other");
+  const JobId small = w.add_fan_in(w.owner, 1);
+  const JobId large = w.add_fan_in(w.owner, limits::kChangedJobs + 2);
+  call::ChangeJobs page{{}, call::ChangeJobs::How::kStop};
+  page.numbers.resize(limits::kChangedJobs);
+  std::iota(page.numbers.begin(), page.numbers.end(), w.info(w.owner, large).number + 1);
+  for (const JobId& root : {small, large}) w.change(w.owner, page.how, root);
+  for (int i = 0; i < 3; ++i) {
+    REQUIRE(w.answer_to(w.owner, page));
+    w.advance(Millis{500});
+  }
+  CHECK(w.count(w.owner, JobState::kQueued) == 2);
+  w.advance(Millis{1'000});
+  CHECK(w.count(w.owner, JobState::kQueued) == 0);
+}
+
+TEST_CASE("The marks of a retired owner are merged, and then all owners must confirm a stop") {
+  WorkflowAtTwoOwners w("part");
+  auto& third = w.add(3, true);
+  w.meet();
+  const JobId root = w.add_fan_in(w.owner, 1);
+  w.advance(Millis{2'000});
+  third.cut = true;
+  w.lose(w.home, w.owner);
+  w.advance(Millis{2'000});
+  const auto marks = keys_in_space(w.owner, keys::Space::kTransferMark);
+  CHECK((marks.size() == 1 && marks.front().ends_with(NodeId{}.raw())));
+  REQUIRE(w.restart(w.owner));
+  w.change(w.owner, call::ChangeJobs::How::kStop, root);
+  const auto answer = w.answer_to(w.owner, call::ConfirmStops{{}, {root}, Millis{1'000}});
+  call::ConfirmStops::Reply reply;
+  REQUIRE(call::from_bytes(std::get<Bytes>(answer.value()), reply));
+  CHECK(reply.offline == std::vector{third.id()});
+}
+
+TEST_CASE("A returning owner holds its parts for 10 s, unless all owners have answered") {
+  WorkflowAtTwoOwners w("other");
+  w.add_fan_in(w.owner, 1);
+  w.home.cut = GENERATE(false, true);
+  REQUIRE(w.restart(w.owner));
+  w.owner.peer->add_consumer(w.now, {*TopicPattern::parse("part"), 1, {}});
+  w.advance(Millis{9'500});
+  CHECK(w.owner.started.empty() == w.home.cut);
+  w.advance(Millis{1'000});
+  CHECK(w.owner.started.size() == 1);
+}
+
+TEST_CASE("A failed part stays until its parent at another owner has been removed") {
+  WorkflowAtTwoOwners w("part", "1s");
+  const JobId root = w.add_fan_in(w.owner, 1);
+  w.home.peer->add_consumer(w.now, {*TopicPattern::parse("part"), 1, {}});
+  REQUIRE(w.until([&] { return !w.home.started.empty(); }));
+  JobEnd end;
+  end.kind = JobEnd::Kind::kCancel;
+  w.finish(w.home, 0, end);
+  const auto is_released = [&] { return w.count(w.home, JobState::kError) == 0; };
+  CHECK_FALSE(w.until(is_released));
+  REQUIRE(w.change(w.owner, call::ChangeJobs::How::kErase, root).count == 1);
+  CHECK(w.until(is_released));
 }
 
 TEST_CASE("A workflow may have as many jobs as the limit, and no more") {

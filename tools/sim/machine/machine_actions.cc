@@ -178,6 +178,7 @@ void Machine::act(Note& action) {
   if (std::string_view(action.code.name()) == "job.order_abandoned") world_.ledger.order_abandoned(plan_.number);
   if (std::string_view(action.code.name()) == "job.duplicates_possible") world_.ledger.successor_given_up(plan_.number);
   if (std::string_view(action.code.name()) == "workflow.stuck") world_.ledger.broken(Check::kNotStuck, action.text);
+  if (std::string_view(action.code.name()) == "workflow.root_lost") world_.ledger.broken(Check::kNotStuck, action.text);
   if (world_.trace.written()) {
     world_.trace.detail(world_.events.now(), named() + " notes: " + action.text);
   }

@@ -150,8 +150,11 @@ void FactApplier::apply(Turn& turn, const JobPtr& job) {
     if (after && !entry->is_applied && (kill == nullptr || after <= kill->fact.kill_after))
       kill = entry;
   }
+  const bool is_stopping = job->waits() && job->extended->ends_as;  // Its fact may be deleted.
+  if (is_frozen && is_stopping && cause == FactKind::kNone)
+    table_.deadlines().emplace(turn.wall + kApplyAgainAfter, job->number);
   if (is_frozen) return;
-  if (cause != FactKind::kNone) {
+  if (cause != FactKind::kNone || is_stopping) {
     const auto killed =
         changer_.obey_stop(turn, job, kill != nullptr ? kill->fact.kill_after : std::nullopt);
     if (!killed && kill != nullptr) kill->refused_kill = killed.error().message;

@@ -24,10 +24,10 @@ bool is_root_of_open_workflow(const WorkflowTable& table, const Job& job) {
 void JobChanger::change(Turn& turn, const call::ChangeJobs& call, const AddedBy& by, Changed done) {
   std::optional<WallTime> kill_at;
   if (call.kill_after) kill_at = turn.wall + bounded_millis(*call.kill_after);
-  if (call.numbers.size() == limits::kChangedJobs)
-    storage_.workflows().facts().postpone_release(turn);
-  const auto one = [this, how = call.how, kill_after = call.kill_after, kill_at, by](
+  const bool is_full_page = call.numbers.size() == limits::kChangedJobs;
+  const auto one = [this, how = call.how, kill_after = call.kill_after, kill_at, by, is_full_page](
                        Turn& later, const JobPtr& job, ChangedJobs& result) -> Result<bool> {
+    if (is_full_page) storage_.workflows().facts().postpone_release(later, *job);
     const bool ends_root =
         how != How::kRetry && is_root_of_open_workflow(storage_.workflows(), *job);
     const bool is_stored = store_stop(later, job, how, kill_after);
@@ -57,6 +57,8 @@ bool JobChanger::store_stop(Turn& turn, const JobPtr& root, How how,
   if (how == How::kRetry || !root->is_root() || root->extended->retried_as ||
       !facts.conditions.stores_facts)
     return false;
+  // The next owner would end the root as STOPPED, so a removal must wait for the transfer.
+  if (how != How::kStop && outgoing_.contains(root->number)) return false;
   if (how == How::kErase && (!is_terminal(root->state) || !facts.covering(*root).empty()))
     return false;
   if (const ActiveJob* active = active_.find(root->number);

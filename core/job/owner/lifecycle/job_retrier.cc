@@ -92,9 +92,8 @@ Result<void> JobRetrier::check(const Now& now, const Job& job, std::uint64_t roo
         "cannot retry job " + job.id.hex() +
             " while another job holds its ordering key; wait for that job, or add this job again");
   }
-  if (past == FactKind::kStopped || present == FactKind::kStopped)
-    result.stored_stops = {job.root()};
-  if (outcomes < job.wait->parts) result.open_workflows = {job.root()};
+  result.was_stopped |= past == FactKind::kStopped || present == FactKind::kStopped;
+  result.has_open_parts |= outcomes < job.wait->parts;
   result.next_run = std::max(result.next_run, copy->step->link.run);
   return admission_.check_copies(*copy, room);
 }

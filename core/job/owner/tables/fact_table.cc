@@ -12,6 +12,7 @@ namespace {
 constexpr std::uint32_t kMarkBuckets = 1'024;
 // The retry of a part can raise its run by one. A stop covers such runs even if its clock is behind.
 constexpr std::uint64_t kRunsOfParts = 1'000;
+constexpr Millis kStopReleasedAfter{1'000};
 
 keys::Key fact_row_key(const FactKey& key) {
   keys::Key row(keys::Space::kWorkflowFact);
@@ -21,6 +22,10 @@ keys::Key fact_row_key(const FactKey& key) {
 
 std::uint32_t mark_bucket(const JobId& root) {
   return static_cast<std::uint32_t>((root.high() ^ root.low()) % kMarkBuckets);
+}
+
+keys::Key mark_row_key(std::uint32_t bucket, const NodeId& owner) {
+  return keys::Key(keys::Space::kTransferMark).u32(bucket).raw(owner.raw());
 }
 
 JobId tenant_scope(const Job& job) {
@@ -94,9 +99,16 @@ void FactTable::request_stop(Turn& turn, WorkflowFact stop) {
     through = std::max(through, last->fact.key.through);
   through = std::max(through + kRunsOfParts, current_run(turn, stop.key.root));
   if (!store(turn, stop)) return;
-  if (unreleased_.empty()) postpone_release(turn);
-  unreleased_.insert(stop.key);
+  unreleased_[stop.key] = turn.mono + kStopReleasedAfter;
+  release_at_ = std::min(release_at_, unreleased_[stop.key]);
   unshared_.insert(stop.key);
+}
+
+void FactTable::postpone_release(const Now& now, const Job& job) {
+  for (const Entry* entry : covering(job)) {
+    if (const auto at = unreleased_.find(entry->fact.key); at != unreleased_.end())
+      at->second = now.mono + kStopReleasedAfter;
+  }
 }
 
 void FactTable::release(const FactKey& key) {
@@ -106,8 +118,11 @@ void FactTable::release(const FactKey& key) {
 
 void FactTable::release_overdue(const Now& now) {
   if (now.mono < next_release()) return;
-  for (auto* keys : {&to_apply_, &to_spread_}) keys->insert(unreleased_.begin(), unreleased_.end());
-  unreleased_.clear();
+  release_at_ = kNever;
+  for (auto at = unreleased_.begin(); at != unreleased_.end();) {
+    const auto [key, due] = *at++;
+    due <= now.mono ? release(key) : void(release_at_ = std::min(release_at_, due));
+  }
 }
 
 void FactTable::receive(Turn& turn, const WorkflowFact& fact) {
@@ -116,10 +131,12 @@ void FactTable::receive(Turn& turn, const WorkflowFact& fact) {
 
 // Other owners may still have the fact, so a retry must come after it even if this clock is behind.
 void FactTable::erase(Turn& turn, const FactKey& key) {
-  if (key.through > run_at(turn.wall)) mark(turn, key.root, conditions.self, key.through);
+  if (key.through > run_at(turn.wall))
+    mark(turn, mark_bucket(key.root), conditions.self, key.through);
   journal_.erase(fact_row_key(key));
   journal_.touch();
-  for (auto* keys : {&unreleased_, &to_apply_, &to_spread_, &unshared_}) keys->erase(key);
+  for (auto* keys : {&to_apply_, &to_spread_, &unshared_}) keys->erase(key);
+  unreleased_.erase(key);
   entries_.erase(key);
 }
 
@@ -129,16 +146,25 @@ void FactTable::apply_again(Entry& entry) {
 }
 
 void FactTable::mark_transfer(Turn& turn, const Job& job, const NodeId& owner) {
-  if (job.in_workflow()) mark(turn, job.first_root(), owner, job.run());
+  if (job.in_workflow()) mark(turn, mark_bucket(job.first_root()), owner, job.run());
 }
 
-void FactTable::mark(Turn& turn, const JobId& root, const NodeId& owner, std::uint64_t run) {
-  const auto bucket = mark_bucket(root);
+void FactTable::mark(Turn& turn, std::uint32_t bucket, const NodeId& owner, std::uint64_t run) {
   auto& newest = marks_[{bucket, owner}];
   if (newest >= run) return;
   newest = run;
-  put_number(turn.batch(Level::kOs),
-             keys::Key(keys::Space::kTransferMark).u32(bucket).raw(owner.raw()), newest);
+  put_number(turn.batch(Level::kOs), mark_row_key(bucket, owner), newest);
+}
+
+void FactTable::merge_marks(Turn& turn, const std::function<bool(const NodeId&)>& is_retired) {
+  for (auto at = marks_.begin(); at != marks_.end();) {
+    const auto [key, run] = *at++;
+    const auto& [bucket, owner] = key;
+    if (owner.is_zero() || owner == conditions.self || !is_retired(owner)) continue;
+    mark(turn, bucket, {}, run);
+    turn.batch(Level::kOs).erase(mark_row_key(bucket, owner));
+    marks_.erase(key);
+  }
 }
 
 // --- Queries.

@@ -5,6 +5,7 @@
 // is stored together with the change that has caused it.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 
@@ -44,7 +45,7 @@ class FactTable final {
   // Declares a stop that covers all runs up to now. The stop is in force at once. But its caller may
   // go on to change and count the same jobs, so the stop is applied after release(), or after 1 s.
   void request_stop(Turn& turn, WorkflowFact stop);
-  void postpone_release(const Now& now) { release_at_ = now.mono + Millis{1'000}; }
+  void postpone_release(const Now& now, const Job& job);  // Of the stops that cover the job.
   void release(const FactKey& key);
   void release_overdue(const Now& now);
   MonoTime next_release() const { return unreleased_.empty() ? kNever : release_at_; }
@@ -68,6 +69,8 @@ class FactTable final {
 
   // Marks that a job is sent to `owner`, or has come from there.
   void mark_transfer(Turn& turn, const Job& job, const NodeId& owner);
+  // Replaces the marks of a retired owner by marks of the zero ID, which all such owners share.
+  void merge_marks(Turn& turn, const std::function<bool(const NodeId&)>& is_retired);
   std::vector<NodeId> partners(const JobId& root, std::uint64_t since) const;
 
   std::map<FactKey, Entry>& all() { return entries_; }
@@ -80,14 +83,15 @@ class FactTable final {
 
  private:
   bool store(Turn& turn, const WorkflowFact& fact);
-  void mark(Turn& turn, const JobId& root, const NodeId& owner, std::uint64_t run);
+  void mark(Turn& turn, std::uint32_t bucket, const NodeId& owner, std::uint64_t run);
 
   Journal& journal_;
   std::map<FactKey, Entry> entries_;
-  std::set<FactKey> unreleased_, to_apply_, to_spread_, unshared_;
-  MonoTime release_at_{};
-  // The newest run that was exchanged with an owner. Many roots share a bucket, so the marks need no
-  // deletion. They may name too many owners, but never too few.
+  std::map<FactKey, MonoTime> unreleased_;
+  std::set<FactKey> to_apply_, to_spread_, unshared_;
+  MonoTime release_at_ = kNever;  // No release is due earlier.
+  // The newest run that was exchanged with an owner. Many roots share a bucket, so the marks stay
+  // few. They may name too many owners, but never too few.
   std::map<std::pair<std::uint32_t, NodeId>, std::uint64_t> marks_;
 };
 

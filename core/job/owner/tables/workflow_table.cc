@@ -65,6 +65,11 @@ void WorkflowTable::on_added(const Job& job) {
   if (is_terminal(job.state)) return keep_part(job);
   if (const auto& deadline = job.link->deadline) deadlines_.emplace(*deadline, job.number);
   if (job.extended->awaits_root && job.is_root() && job.waits()) unaccepted_.insert(job.number);
+  if (job.extended->awaits_root && !job.link->key.is_zero()) {
+    held_[job.add()].stop = facts_.fact_about(job, FactKind::kStopped).key;
+    held_[job.add()].numbers.insert(job.number);
+    changed(entries_.try_emplace(job.add()).first->first);
+  }
   for (FactTable::Entry* entry : facts_.covering(job)) facts_.apply_again(*entry);
   for (const JobId& key : {job.link->key, job.link->error_key}) {
     if (key.is_zero()) continue;
@@ -121,6 +126,26 @@ void WorkflowTable::on_duplicate(Turn& turn, Job& root) {
 void WorkflowTable::on_accepted(Job& job) {
   job.extended.edit().awaits_root = false;
   unaccepted_.erase(job.number);
+  end_hold(job);
+}
+
+void WorkflowTable::end_hold(const Job& job) {
+  const auto at = held_.find(job.add());
+  if (at == held_.end() || at->second.numbers.erase(job.number) == 0) return;
+  if (!at->second.numbers.empty()) return;
+  held_.erase(at);
+  changed(job.add());
+}
+
+// The root may have been a duplicate, so its parts must not run.
+void WorkflowTable::stop_held_parts(Turn& turn, const JobId& key) {
+  const auto at = held_.find(key);
+  if (at == held_.end() || facts_.find(at->second.stop) != nullptr) return;
+  const FactKey& stop = at->second.stop;
+  facts_.declare(turn, {stop, facts_.conditions.self, stop.through});
+  turn.note(LogCode::warning("workflow.root_lost"),
+            "stopping the parts of workflow " + stop.root.hex() +
+                ", because they wait for a root that no owner has; add the workflow again");
 }
 
 void WorkflowTable::on_removed(std::uint64_t number) {
@@ -220,6 +245,7 @@ void WorkflowTable::remove_parent(std::uint64_t number, bool erases_outcomes) {
 void WorkflowTable::leave_parts(const Job& job) {
   const WorkflowLink& link = *job.link;
   if (link.deadline) deadlines_.erase({*link.deadline, job.number});
+  end_hold(job);
   for (const JobId& key : {link.key, link.error_key}) {
     if (key.is_zero()) continue;
     if (auto& count = entries_[key].unfinished_parts; count > 0) --count;
@@ -293,7 +319,8 @@ void WorkflowTable::changed(const JobId& key) {
   list_if(unclaimed_, is_unclaimed);
   list_if(unwanted_, has_outcomes && entry.unwanted);
   entry.has_overdue_parts &= !entry.kept_parts.empty();
-  list_if(overdue_, entry.has_overdue_parts && entry.parents.empty());
+  const bool holds_parts = held_.contains(key);
+  list_if(absent_, (entry.has_overdue_parts || holds_parts) && entry.parents.empty());
   if (is_unclaimed) ++unclaimed_news_;
   stuck_.erase(key);
 
@@ -308,7 +335,7 @@ void WorkflowTable::changed(const JobId& key) {
   elsewhere > 0 ? void(incomplete_[key] = elsewhere) : void(incomplete_.erase(key));
   // An unwanted entry stays for its unfinished parts, so that their outcomes are not stored.
   if (!has_outcomes && entry.parents.empty() && entry.unfinished_parts == 0 &&
-      entry.kept_parts.empty())
+      entry.kept_parts.empty() && !holds_parts)
     entries_.erase(key);
 }
 
@@ -340,8 +367,12 @@ std::set<std::uint64_t> WorkflowTable::open_parents() const {
 }
 
 void WorkflowTable::mark_stuck(const JobId& key, std::uint32_t lost_parts) {
-  lost_parts > 0 && incomplete_.contains(key) ? void(stuck_[key] = lost_parts)
-                                              : void(stuck_.erase(key));
+  if (lost_parts == 0 || !incomplete_.contains(key)) return void(stuck_.erase(key));
+  if (!stuck_.insert_or_assign(key, lost_parts).second) return;
+  // A stopped parent may be waiting for the lost parts to end.
+  for (const auto number : entries_.at(key).parents) {
+    if (!parents_.at(number).id.is_zero()) deadlines_.emplace(WallTime{}, number);
+  }
 }
 
 std::uint64_t WorkflowTable::unclaimed_outcomes() const {

@@ -72,9 +72,12 @@ class WorkflowTable final {
   // --- Whole workflows.
   FactTable& facts() { return facts_; }
   const std::set<std::uint64_t>& unaccepted_roots() const { return unaccepted_; }
-  std::set<std::pair<WallTime, std::uint64_t>>& deadlines() { return deadlines_; }  // By job.
-  // The keys with overdue parts whose parent is not here.
-  const std::set<JobId>& overdue_keys() const { return overdue_; }
+  // When the FactApplier must examine a job, with the job's number.
+  std::set<std::pair<WallTime, std::uint64_t>>& deadlines() { return deadlines_; }
+  // The keys of absent parents, for which this owner keeps overdue parts or holds parts back.
+  const std::set<JobId>& absent_parents() const { return absent_; }
+  // No owner has the parent with this key. Stops the parts that await its acceptance as a root.
+  void stop_held_parts(Turn& turn, const JobId& key);
 
   // --- Outcomes.
   void receive(Turn& turn, const KeyOutcomes& outcomes);
@@ -111,6 +114,12 @@ class WorkflowTable final {
   void invariants() const;  // See core/base/invariant.h.
 
  private:
+  struct HeldParts {
+    FactKey stop{};
+    std::set<std::uint64_t> numbers{};
+  };
+
+  void end_hold(const Job& job);
   void add_parent(const Standing& job, const JobId& id);
   void remove_parent(std::uint64_t number, bool erases_outcomes);
   void leave_parts(const Job& job);
@@ -130,7 +139,8 @@ class WorkflowTable final {
   std::unordered_map<JobId, Entry> entries_;
   std::unordered_map<std::uint64_t, Parent> parents_;
   std::set<std::uint64_t> waiting_, complete_, unaccepted_;
-  std::set<JobId> unclaimed_, unwanted_, overdue_;
+  std::set<JobId> unclaimed_, unwanted_, absent_;
+  std::map<JobId, HeldParts> held_;  // By WorkflowLink::add, which is the wait key of their root.
   std::map<JobId, std::uint32_t> incomplete_, stuck_;
   std::uint64_t last_version_ = 0, unclaimed_news_ = 0;
   WriteBatch rows_;  // Reused, to save an allocation for each part.
