@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sysconfig
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 
 from . import _log
@@ -20,7 +20,7 @@ in_worker = False
 
 Elsewhere, the failures that a handler or its time limit has asked for print nothing by default.
 """
-reporters: list[Callable[[str, str, str, BaseException | None], None]] = []
+reporters: list[Callable[[str, str, str, BaseException | None, Mapping[str, str]], None]] = []
 """Each function receives the arguments of `log_final()`, whatever the level of the log is."""
 is_excluded: ContextVar[Callable[[BaseException], bool]] = ContextVar(
     "headrace_is_excluded", default=lambda _: False
@@ -57,6 +57,21 @@ def describe(exception: BaseException, most: int) -> tuple[str, str]:
     return line, _cut(text, most)
 
 
+def cause_suffix(exception: BaseException) -> str:
+    """Returns the text that adds the exception's cause to a job's error, or an empty string."""
+    cause = exception.__cause__
+    if isinstance(exception, Retry) and not exception.__suppress_context__:
+        cause = exception.__context__
+    if cause is None:
+        return ""
+    own, line = (
+        _line(one, traceback.TracebackException.from_exception(one)) for one in (exception, cause)
+    )
+    # A library that translates an exception usually repeats the message.
+    known = line if isinstance(exception, Retry) else line.split(": ", 1)[-1]
+    return "" if known in own else _clean(f"; caused by {line}")
+
+
 def log(
     exception: BaseException,
     job: str,
@@ -87,14 +102,20 @@ def log(
     else:
         _log.warning("job.handler_failed", *message, exception=None if is_final else exception)
     if is_final and (in_worker or not is_deliberate):
-        log_final(job, topic, line, exception)
+        log_final(job, topic, line + cause_suffix(cause), exception)
 
 
-def log_final(job: str, topic: str, why: str, exception: BaseException | None = None) -> None:
+def log_final(
+    job: str,
+    topic: str,
+    why: str,
+    exception: BaseException | None = None,
+    headers: Mapping[str, str] | None = None,
+) -> None:
     """Logs that a job has become GIVEN_UP or ERROR."""
     for report in reporters:
         try:
-            report(job, topic, why, exception)
+            report(job, topic, why, exception, headers or {})
         except Exception:  # The log must still tell of the job.
             traceback.print_exc()
     message = "job %s at %s has failed permanently: %s"
@@ -123,7 +144,7 @@ def is_interrupted_wait(cause: BaseException, stop_reason: str | None) -> bool:
 
 
 def _located_line(exception: BaseException, told: traceback.TracebackException) -> str:
-    line = _line(exception, told)
+    line = _line(exception, told) + cause_suffix(exception)
     if frames := _own(told.stack) or told.stack:
         last = frames[-1]
         line += f" ({last.filename}:{last.lineno}, in {last.name})"

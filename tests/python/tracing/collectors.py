@@ -77,13 +77,23 @@ class Errors(WebServer):
     def environment(self):
         return {"SENTRY_DSN": f"http://key@{self.address}/1"}
 
-    def events(self):
-        items = (
+    def _items(self):
+        return (
             json.loads(line)
             for request in list(self.requests)
             for line in gzip.decompress(request.body).splitlines()[1:]
         )
-        return [item for item in items if "event_id" in item]
+
+    def events(self):
+        return [item for item in self._items() if "event_id" in item]
+
+    def spans(self, id):
+        spans = [span for item in self._items() for span in item.get("items", [])]
+        return [
+            one
+            for one in spans
+            if one["attributes"].get("messaging.message.id", {}).get("value") == id
+        ]
 
     def of(self, id):
         """Leaves out the warnings of Headrace that a test turns into events."""

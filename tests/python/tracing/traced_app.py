@@ -33,7 +33,10 @@ def start_sentry():
 
     # At this level, the logging integration would report every failed attempt.
     integrations = [LoggingIntegration(event_level=logging.WARNING), HeadraceIntegration()]
-    sentry_sdk.init(integrations=integrations, auto_enabling_integrations=False)
+    rate = 1.0 if os.environ.get("SENTRY_TRACES") else None
+    sentry_sdk.init(
+        integrations=integrations, traces_sample_rate=rate, auto_enabling_integrations=False
+    )
     sentry_sdk.set_tag("site", "north")
 
 
@@ -62,6 +65,12 @@ def order(card: str) -> str:
 async def mail(pause: float = 0) -> dict:
     await asyncio.sleep(pause)
     return current_context()
+
+
+@app.task
+def order_and_fail() -> list[str]:
+    jobs = [misbehave.enqueue("hand_back", "raise", "give_up"), fail_later.enqueue("a")]
+    return [job.id for job in jobs]
 
 
 @app.task

@@ -37,7 +37,7 @@ def with_trace(headers: dict[str, str], trace: Mapping[str, str]) -> dict[str, s
     """Adds as much of a trace context as fits, unless `headers` has a context of its own."""
     if not trace or "traceparent" in headers:
         return headers
-    for dropped in (), ("baggage",), ("baggage", "tracestate"):
+    for dropped in (), ("baggage",), ("baggage", "sentry-baggage", "tracestate"):
         merged = {name: text for name, text in trace.items() if name not in dropped} | headers
         size = sum(len(f"{name}{text}".encode(errors="replace")) for name, text in merged.items())
         size += _FRAMING_BYTES * len(merged)
@@ -105,12 +105,14 @@ class EnqueueHooks:
 
     start_span: ClassVar[Callable[[str, int], AbstractContextManager[EnqueueSpan]] | None] = None
     """Set by `headrace.otel`, for all apps."""
+    sentry_trace: ClassVar[Callable[[], dict[str, str]] | None] = None
+    """Set by `headrace.sentry`, for all apps. Returns the headers of the current trace."""
 
     def __init__(self) -> None:
         self._hooks: list[Hook] = []
 
     def __bool__(self) -> bool:
-        return bool(self._hooks) or EnqueueHooks.start_span is not None
+        return bool(self._hooks or EnqueueHooks.start_span or EnqueueHooks.sentry_trace)
 
     def add(self, function: Callable[..., Any]) -> None:
         hook = Hook("around_enqueue", function, "topic", "count", "headers")
@@ -119,7 +121,8 @@ class EnqueueHooks:
         self._hooks.append(hook)
 
     def around(self, route: Route) -> Route:
-        return _HookedRoute(route, self) if self._hooks or EnqueueHooks.start_span else route
+        is_hooked = self._hooks or EnqueueHooks.start_span or EnqueueHooks.sentry_trace
+        return _HookedRoute(route, self) if is_hooked else route
 
     def run(self, topic: str, count: int, add: Callable[[AddedHeaders], T]) -> T:
         """Calls `add`, which stores all of its jobs or none, inside the hooks."""
@@ -175,16 +178,19 @@ class _Call:
         self._topic = topic
         self._of_hooks = of_hooks
         self._span = span
+        self._trace = {} if span is None else span.headers
+        if EnqueueHooks.sentry_trace is not None:
+            self._trace = self._trace | EnqueueHooks.sentry_trace()
         self._has_dropped_trace = False
 
     def headers(self) -> AddedHeaders:
-        trace = {} if self._span is None or self._has_dropped_trace else self._span.headers
+        trace = {} if self._has_dropped_trace else self._trace
         return AddedHeaders(dict(self._of_hooks), trace)
 
     def drop_trace(self, error: Exception) -> bool:
         """Returns whether the jobs have a trace context, and might fit without that context."""
         is_about_size = reason_of(error) in (BATCH_TOO_LARGE, COMMIT_TOO_LARGE)
-        self._has_dropped_trace = is_about_size and bool(self._span and self._span.headers)
+        self._has_dropped_trace = is_about_size and bool(self._trace)
         return self._has_dropped_trace
 
     def finish(self, added: T) -> T:

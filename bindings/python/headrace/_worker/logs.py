@@ -33,11 +33,26 @@ def configure(level: str | None) -> JobLogger | None:
     if level is not None:
         _logger.setLevel(level)
     log: JobLogger = _log_record
-    if not _logger.hasHandlers():
+    if not _has_application_handler():
         console = _Console()
-        logging.basicConfig(level=level or logging.INFO, format=_FORMAT, handlers=[console])
+        if all(map(_only_exports, logging.root.handlers)):
+            console.setFormatter(logging.Formatter(_FORMAT))
+            # Beside an exporter, the application may have chosen the level.
+            if not logging.root.handlers or logging.root.level == logging.WARNING:
+                logging.root.setLevel(level or logging.INFO)
+            logging.root.addHandler(console)
         log = console.job_logger()
     return log if _logger.isEnabledFor(logging.INFO) else None
+
+
+def _has_application_handler() -> bool:
+    handlers = _logger.handlers + (logging.root.handlers if _logger.propagate else [])
+    return not all(map(_only_exports, handlers))
+
+
+def _only_exports(handler: logging.Handler) -> bool:
+    """`opentelemetry-instrument` adds such a handler, although the application has not asked."""
+    return type(handler).__module__.startswith("opentelemetry.")
 
 
 def _log_record(job: RunningJob, outcome: str, seconds: float) -> None:

@@ -158,6 +158,6 @@ class Outcomes:
         if info is None:
             return
         if is_final := run.has_failed_job(info):
-            _failure.log_final(run.job, run.topic, info.error + stack)
+            _failure.log_final(run.job, run.topic, info.error + stack, headers=info.headers)
         if killed_by is not None or is_final:
             self._app._report_killed(info, (killed_by or info.error) + stack, is_final)

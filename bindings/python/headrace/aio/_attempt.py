@@ -261,7 +261,7 @@ class Attempt:
 
             if _failure.in_worker:
                 _failure.log_final(
-                    job.id, job.topic, "it ran longer than its time limit", exception
+                    job.id, job.topic, "it ran longer than its time limit", exception, job.headers
                 )
 
     def _never_started(self, _: object) -> None:
