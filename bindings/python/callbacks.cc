@@ -10,6 +10,7 @@
 #include "bindings/python/events/event.h"
 #include "bindings/python/jobs/running_job.h"
 #include "bindings/python/jobs/workflows.h"
+#include "bindings/python/worker/job_programs.h"
 #include "core/wire/job.h"
 #include "nodes/events/already_reported.h"
 
@@ -51,6 +52,10 @@ std::string why_of(const py::object& exception) {
   return py::bytes(py::str(exception).attr("encode")("utf-8", "replace"));
 }
 
+std::string why_with_cause(const py::object& exception) {
+  return why_of(exception) + why_of(py::module_::import("headrace._failure").attr("cause_suffix")(exception));
+}
+
 JobOutcome failed(const py::object& exception, const Failure& failure) {
   const auto outcome = py::module_::import("headrace._outcome");
   if (py::isinstance(exception, outcome.attr("Cancel"))) {
@@ -64,7 +69,7 @@ JobOutcome failed(const py::object& exception, const Failure& failure) {
     return after ? JobOutcome::hand_back(*after) : JobOutcome::hand_back();
   }
   if (py::isinstance(exception, outcome.attr("Retry"))) {
-    return JobOutcome::fail(why_of(exception),
+    return JobOutcome::fail(why_with_cause(exception),
                             to_millis_or_none(exception.attr("after"), "Retry: after"),
                             failure.traceback);
   }
@@ -127,8 +132,10 @@ JobOutcome run_job(const Kept& kept, RunningJob& job) {
   if (!function) return JobOutcome::fail("the node is closed");
   const RunningJobObject object(job);
   if (!object.may_begin()) return JobOutcome::hand_back();  // It has waited for the GIL.
+  const auto mark = begin_job_programs();
   const auto result =
       py::reinterpret_steal<py::object>(call_shielded(function.ptr(), object.get().ptr()));
+  end_job_programs(mark, job.stopping());
   if (!result) return failed_now(job);
   auto outcome = succeeded(result);
   const bool later = outcome.end().kind != JobEnd::Kind::kOk &&  // a future is no value

@@ -34,7 +34,8 @@ bool is_for_absent_store(const NodeContext& node, const Action& action) {
 
 Peer::Peer(PeerConfig config, EventPort& events)
     : node_(std::move(config), events),
-      intake_(node_.config.incarnation, node_.receipts, node_.config.parallel, node_.config.supervision) {
+      intake_(node_.config.incarnation, node_.receipts, node_.config.parallel, node_.config.supervision,
+              job::NodeLimits(node_.config.tags)) {
   intake_.find_contacts_by([this](const NodeId& node) { return contact_of(node_.membership, node); });
 }
 

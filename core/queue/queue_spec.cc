@@ -6,6 +6,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/queue/node_limits.h"
 #include "core/queue/option_value.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
@@ -159,9 +160,8 @@ std::uint64_t QueueSpec::places_at(const std::map<std::string, std::string>& tag
   if (served != tags.end() &&
       (',' + served->second + ',').find(',' + name + ',') == std::string::npos)
     return 0;
-  return core_share == 0
-             ? parallel
-             : static_cast<std::uint64_t>(std::max(std::llround(core_share * cores), 1LL));
+  const auto by_cores = static_cast<std::uint64_t>(std::max(std::llround(core_share * cores), 1LL));
+  return std::min(core_share == 0 ? parallel : by_cores, NodeLimits(tags).of(name));
 }
 
 Result<void> check_queue_name(std::string_view name) {

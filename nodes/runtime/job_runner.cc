@@ -1,7 +1,6 @@
 #include "nodes/runtime/job_runner.h"
 
 #include "nodes/handlers/deferred_run.h"
-#include "nodes/runtime/supervisor.h"
 
 namespace headrace::runtime {
 
@@ -53,7 +52,7 @@ bool JobRunner::follow_overrun() {
   if (!peer_ || !peer_->intake().overrun()) return false;
   const bool begins = !std::exchange(overrun_begun_, true);
   if (begins) stop_consuming();
-  if (peer_->intake().overrun()->kill_now) kill_own_process();
+  if (peer_->intake().overrun()->kill_now) peer_->intake().supervision()->kill_process();
   return begins;
 }
 

@@ -1,7 +1,6 @@
 #include "nodes/runtime/supervisor.h"
 
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <csignal>
 
@@ -47,7 +46,5 @@ job::Supervision Supervisor::connected_rules(const NodeId& self) const {
   };
   return connected;
 }
-
-void kill_own_process() { ::kill(::getpgrp() == ::getpid() ? 0 : ::getpid(), SIGKILL); }
 
 }  // namespace headrace::runtime

@@ -23,7 +23,4 @@ struct Supervisor {
   job::Supervision connected_rules(const NodeId& self) const;
 };
 
-// Kills this process. If the process leads a process group, the whole group is killed.
-void kill_own_process();
-
 }  // namespace headrace::runtime

@@ -24,7 +24,7 @@ FIRST_LINE = (
 # The sections of each subject, in order. A method that is named here is left out of its class.
 SUBJECTS = {
     "Tasks": """App TaskOptions Task AsyncTask TaskHandle as_completed CompletedHandles TaskInfo
-        TaskFailure FailureHookOptions current_job register_type""",
+        TaskFailure FailureHookOptions current_job process_index register_type""",
     "Workflows": "Workflow gather Gathered WorkflowSpec WorkflowCounts PartReader JobPart JobParts",
     "Testing": "AppTester QueuedJob",
     "Django": "Backend task_options on_failure",

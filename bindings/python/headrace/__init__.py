@@ -85,6 +85,7 @@ if TYPE_CHECKING:
     from ._evaluator import Evaluator
     from ._job_context import current_job
     from ._outcome import Cancel, GiveUp, HandBack, Retry
+    from ._process_index import process_index
     from ._parts import JobPart, PartReader
     from ._replica_info import ReplicaInfo, ReplicaSetInfo
     from ._reports import (
@@ -124,6 +125,7 @@ _LAZY = {
     "_evaluator": "Evaluator",
     "_job_context": "current_job",
     "_outcome": "Cancel GiveUp HandBack Retry",
+    "_process_index": "process_index",
     "_parts": "JobPart PartReader",
     "_replica_info": "ReplicaInfo ReplicaSetInfo",
     "_reports": (
@@ -261,5 +263,6 @@ __all__ = [
     "connect",
     "current_job",
     "gather",
+    "process_index",
     "register_type",
 ]

@@ -58,7 +58,8 @@ class Retry(Exception):
     """Raise this in a handler to fail the attempt and choose the delay before the next one.
 
     For example, `raise Retry(after=30)`. Without `after`, the queue's backoff applies. The attempt
-    counts against `max_attempts`, and `why` becomes the job's error.
+    counts against `max_attempts`, and `why` becomes the job's error. The error also names the
+    exception that was being handled, or that follows `from`.
     """
 
     after: Seconds | None

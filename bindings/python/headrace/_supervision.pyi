@@ -1,6 +1,6 @@
 """What only `headrace worker` needs. At run time these names are in `_headrace`."""
 
-from typing import Any
+from typing import Any, NoReturn
 
 from ._headrace import Node
 from ._replicas import Replicas
@@ -13,6 +13,12 @@ __all__ = [
     "_check_may_consume",
     "_complete_address",
     "_dropped_lines",
+    "_begin_job_programs",
+    "_end_job_programs",
+    "_kill_child",
+    "_kill_own_process",
+    "_memory_file",
+    "_track_programs",
     "_is_sending",
     "_open_supervised",
     "_start_heartbeat",
@@ -62,6 +68,14 @@ def _start_heartbeat(socket: int, node: Node | None, /) -> None: ...
 def _write_or_drop(descriptor: int, data: bytes | memoryview, /) -> int: ...
 def _is_sending() -> bool: ...
 def _dropped_lines() -> int: ...
+
+# See bindings/python/worker/job_programs.h. `marks` is a file in memory, which begins empty.
+def _memory_file() -> int: ...
+def _track_programs(marks: int, lifeline: int, /) -> None: ...
+def _begin_job_programs() -> int: ...
+def _end_job_programs(mark: int, was_stopping: bool, /) -> None: ...
+def _kill_own_process() -> NoReturn: ...
+def _kill_child(pid: int, marks: int, /) -> None: ...
 
 # Serves --http and notifies systemd for a worker. See bindings/python/worker/worker_service.cc.
 class _Service:

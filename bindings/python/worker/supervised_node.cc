@@ -14,6 +14,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/node.h"
+#include "bindings/python/worker/job_programs.h"
 #include "bindings/python/worker/standard_streams.h"
 #include "core/base/words.h"
 #include "nodes/control/fan_out.h"
@@ -35,6 +36,7 @@ py::object open_supervised(const py::object& node_class, const py::dict& keyword
   for (const auto& topic : cancellable) {
     supervisor.rules.cancellable.emplace(to_text(topic, "topic"));
   }
+  supervisor.rules.kill_process = kill_own_process;
   next_supervisor = std::move(supervisor);
   PyObject* const node = PyObject_Call(node_class.ptr(), py::tuple().ptr(), keywords.ptr());
   next_supervisor.reset();
@@ -66,6 +68,7 @@ void start_heartbeat(int socket, const py::object& node) {
 std::optional<runtime::Supervisor> take_supervisor() { return std::exchange(next_supervisor, {}); }
 
 void bind_supervised_node(py::module_& module) {
+  bind_job_programs(module);
   module.def("_open_supervised", open_supervised);
   module.def("_start_heartbeat", start_heartbeat);
   module.def("_is_sending", [] {

@@ -39,13 +39,34 @@ bool JobIntake::runs_alone(MonoTime now) {
   });
 }
 
+// Moves the first waiting job whose queue is below the node's limit to the front. Returns false if
+// no job may begin. Each owner keeps to the limit too, but does not know the other owners' jobs.
+bool JobIntake::choose_next(Consumer& consumer) const {
+  auto& waiting = consumer.waiting;
+  if (queue_limits_.empty()) return !waiting.empty();
+  const auto queue_of = [](const HeldJob& job) {
+    const std::string_view window = job.from.queue;  // "QUEUE" or "QUEUE@STORE".
+    return window.substr(0, window.find('@'));
+  };
+  const auto next = std::ranges::find_if(waiting, [&](const auto& job) {
+    const auto most = queue_limits_.of(queue_of(*job));
+    const auto competes = [&](const Running& run) {
+      return !run.waits && queue_of(*run.job) == queue_of(*job);
+    };
+    return running_.size() < most || runs_that(competes).size() < most;
+  });
+  if (next == waiting.end()) return false;
+  std::rotate(waiting.begin(), next, next + 1);
+  return true;
+}
+
 void JobIntake::start_waiting(Turn& turn) {
   if (overrun_ || runs_alone(turn.mono)) return;
   unsigned busy = 0;
   std::vector<Consumer*> ready;
   for (auto& [number, consumer] : consumers_) {
     busy += consumer.running;
-    if (!consumer.waiting.empty()) ready.push_back(&consumer);
+    if (choose_next(consumer)) ready.push_back(&consumer);
   }
   // With shared slots, the consumer with the fewest runs goes first, then the longest waiting.
   const auto sooner = [](const Consumer* a, const Consumer* b) {
@@ -61,13 +82,14 @@ void JobIntake::start_waiting(Turn& turn) {
           !runs_that([&](const Running& run) { return run.bars_lone_runs(turn.mono); }).empty())
         return;
       if (start_first(turn, **lone)) return;
-      if ((*lone)->waiting.empty()) ready.erase(lone);
+      if (!choose_next(**lone)) ready.erase(lone);
       continue;
     }
     const auto next = std::min_element(ready.begin(), ready.end(), sooner);
     const auto started = start_some(turn, **next);
     busy += started;
-    if (started == 0 || (*next)->waiting.empty()) ready.erase(next);
+    if (started == 0) ready.erase(next);
+    std::erase_if(ready, [this](Consumer* one) { return !choose_next(*one); });
   }
 }
 
@@ -77,7 +99,7 @@ unsigned JobIntake::start_some(Turn& turn, Consumer& consumer) {
       slots +
       (parallel_ != 0 || consumer.stuck(turn.mono) ? 0 : consumer.automatic.starts_within(kAhead));
   unsigned started = 0;
-  while (!consumer.waiting.empty() && (parallel_ == 0 || started == 0)) {
+  while (choose_next(consumer) && (parallel_ == 0 || started == 0)) {
     const HeldJob& job = *consumer.waiting.front();
     if (job.terms->alone ||
         consumer.running >= (job.must_ask(turn.mono + suspended_) ? slots : places))

@@ -18,6 +18,7 @@ constexpr Millis kCancelWithin{3000};  // A cancelled coroutine gets this long t
 // Before an ordered kill, the slots return the runs that have not begun, and a handler that obeys
 // the stop at once can save its process.
 constexpr Millis kShortestKillDelay{100};
+constexpr Millis kDrainOfKill{3000};  // An ordered kill waits no longer for the other jobs.
 constexpr Millis kOwnersAnswerWithin{2000};
 constexpr Millis kSuperviseEvery{10};
 constexpr Millis kParentAnswersWithin{2000};
@@ -60,9 +61,10 @@ void JobIntake::supervise(const Now& now) {
     if (!std::exchange(running.is_reported_late, true))
       notify(kill_is_due ? Notice::kKilled : Notice::kLate, *running.job);
     if (!overrun_) {
-      overrun_ = Overrun{now.mono};
+      overrun_ = Overrun{now.mono, now.mono + supervision_->drain};
       for (const auto& entry : running_) keep_reporting(entry.first);
     }
+    if (kill_is_due) overrun_->drained_at = std::min(overrun_->drained_at, now.mono + kDrainOfKill);
     overrun_->kill_now |= urgent;
   }
   if (!overrun_) return;
@@ -72,7 +74,7 @@ void JobIntake::supervise(const Now& now) {
 
 // Whether the drain time of the other jobs is over, and the owners know what the kill means.
 bool JobIntake::is_drained(const Now& now) const {
-  const auto drained_at = overrun_->since + supervision_->drain;
+  const auto drained_at = overrun_->drained_at;
   if (now.mono >= drained_at + kOwnersAnswerWithin) return true;
   const auto delays_kill = [&](const auto& entry) {
     const auto& [run, running] = entry;

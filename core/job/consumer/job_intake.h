@@ -28,6 +28,7 @@
 #include "core/job/consumer/prefetch.h"
 #include "core/job/consumer/supervision.h"
 #include "core/job/topic_set.h"
+#include "core/queue/node_limits.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
 #include "headrace/queue.h"
@@ -102,8 +103,10 @@ struct KnownHome {
 class JobIntake final {
  public:
   // `parallel`: of all consumers together; 0: no limit.
-  JobIntake(Incarnation self, Receipts& receipts, unsigned parallel = 0, std::optional<Supervision> supervision = {})
-      : self_(self), parallel_(parallel), supervision_(std::move(supervision)), owners_(receipts) {}
+  JobIntake(Incarnation self, Receipts& receipts, unsigned parallel = 0, std::optional<Supervision> supervision = {},
+            NodeLimits queue_limits = {})
+      : self_(self), parallel_(parallel), queue_limits_(std::move(queue_limits)),
+        supervision_(std::move(supervision)), owners_(receipts) {}
 
   void find_contacts_by(FindContact find) { owners_.find_contacts_by(std::move(find)); }
 
@@ -171,6 +174,8 @@ class JobIntake final {
   void held_up();
   // The machine was suspended. The node's clock has not counted that time, but the owners' clocks have.
   void on_suspend(Nanos duration);
+
+  const std::optional<Supervision>& supervision() const { return supervision_; }
 
   // For tests and checkers: unfinished jobs of a consumer, and its marks.
   std::uint64_t occupancy(ConsumerNumber number) const { return consumers_.at(number).window.occupancy(); }
@@ -251,6 +256,7 @@ class JobIntake final {
   // intake_start.cc
   using Meant = std::function<bool(const HeldJob&)>;
   bool runs_alone(MonoTime now);
+  bool choose_next(Consumer& consumer) const;
   void start_waiting(Turn& turn);
   unsigned start_some(Turn& turn, Consumer& consumer);
   bool start_first(Turn& turn, Consumer& consumer);
@@ -297,6 +303,7 @@ class JobIntake final {
 
   Incarnation self_;
   unsigned parallel_;
+  NodeLimits queue_limits_;
   std::optional<Supervision> supervision_;
   std::optional<Overrun> overrun_;
   MonoTime next_supervision_ = kNever;

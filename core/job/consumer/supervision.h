@@ -28,15 +28,17 @@ enum class Notice : std::uint8_t {
 };
 
 struct Supervision {
-  Millis drain{};  // How long the other jobs may continue.
+  Millis drain{};  // How long the other jobs may continue after a time limit.
   // The handlers of these topics are coroutines, which are cancelled at the time limit.
   std::set<std::string, std::less<>> cancellable{};
   std::function<void(Notice, const HeldJob&)> notify{};  // Must not block.
+  std::function<void()> kill_process{};  // The runtime calls it at Overrun::kill_now.
 };
 
 // A supervised process must be killed.
 struct Overrun {
   MonoTime since{};
+  MonoTime drained_at{};  // Until then, the other jobs may continue.
   bool kill_now = false;
 };
 

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "nodes/daemon/actions/memory_file.h"
+#include "transport/system/descendants.h"
 #include "transport/system/file_limit.h"
 #include "transport/system/programs.h"
 
@@ -57,7 +58,7 @@ int wait_for(pid_t pid) {
 // What the new process does before it is the program. It has our memory until then, so it only makes
 // system calls.
 [[noreturn]] void become(char* const* arguments, char* const* environment, const Streams& streams,
-                         bool tied, int report) {
+                         bool tied, std::uint64_t mark, int report) {
   struct sigaction usual {};
   usual.sa_handler = SIG_DFL;
   for (int signal = 1; signal < NSIG; ++signal) ::sigaction(signal, &usual, nullptr);
@@ -65,6 +66,7 @@ int wait_for(pid_t pid) {
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   ::setpgid(0, 0);
+  transport::set_mark(mark);
   if (tied) ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   transport::restore_file_limit();
   if (::dup2(streams[0], STDIN_FILENO) >= 0 && ::dup2(streams[1], STDOUT_FILENO) >= 0 &&
@@ -103,7 +105,7 @@ int read_start_error(Pipe& report) {
 
 // Neither our descriptors, nor our signals' masks and handlers, nor our process group, nor our limit
 // of open files, which posix_spawn can't change.
-Result<pid_t> start(const ChildProcess& child, const Streams& streams) {
+Result<pid_t> start(const ChildProcess& child, const Streams& streams, std::uint64_t mark) {
   const auto arguments = transport::to_argv(child.arguments);
   const auto environment = transport::to_argv(child.environment);
   auto report = make_pipe();
@@ -114,7 +116,7 @@ Result<pid_t> start(const ChildProcess& child, const Streams& streams) {
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
   const pid_t pid = ::vfork();  // NOLINT(clang-analyzer-security.insecureAPI.vfork)
-  if (pid == 0) become(arguments.data(), environment.data(), streams, child.stopping != nullptr, report->theirs.get());
+  if (pid == 0) become(arguments.data(), environment.data(), streams, child.stopping != nullptr, mark, report->theirs.get());
   int error = errno;
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (pid > 0) error = read_start_error(*report);
@@ -142,8 +144,10 @@ Result<ChildEnd> run(const ChildProcess& child, const std::stop_token& stop) {
   if (!input) return fail(input.error());
   auto output = make_pipe(), errors = child.errors ? make_pipe() : Pipe{Fd(), Fd()};
   if (!output || !errors) return fail((output ? errors : output).error());
-  const auto pid = start(child, {input->fd(), output->theirs.get(), (child.errors ? errors : output)->theirs.get()});
+  const auto mark = transport::random_mark();
+  const auto pid = start(child, {input->fd(), output->theirs.get(), (child.errors ? errors : output)->theirs.get()}, mark);
   if (!pid) return fail(pid.error());
+  const transport::Descendants programs{*pid, [mark](std::uint64_t other) { return other == mark; }};
   output->theirs.reset();
   errors->theirs.reset();
   // Readable when the program has ended. Without one the look at its end comes every kLook.
@@ -158,12 +162,12 @@ Result<ChildEnd> run(const ChildProcess& child, const std::stop_token& stop) {
   std::array wait{pollfd{output->ours.get(), POLLIN, 0}, pollfd{errors->ours.get(), POLLIN, 0},
                   pollfd{ended.get(), POLLIN, 0}};
   for (bool told = false;;) {
-    if (!told && child.stopping && (told = child.stopping())) ::kill(-*pid, SIGTERM);
+    if (!told && child.stopping && (told = child.stopping())) programs.terminate();
     if (told) deadline = std::min(deadline, Steady::now() + child.grace());
     const auto left = std::chrono::ceil<Millis>(deadline - Steady::now());
     const bool late = left <= Millis{0};
     if (late || stop.stop_requested()) {
-      ::kill(-*pid, SIGKILL);  // its leader is not waited for yet, so the group is still its own
+      programs.kill();  // its leader is not waited for yet, so the group is still its own
       wait_for(*pid);
       if (told) return fail(Code::kClosed, "killed: the command did not exit when asked to stop");
       if (!late) return fail(Code::kClosed, "killed because its registration is stopping");

@@ -1,7 +1,7 @@
 // Runs a program to its end: input from memory, output into memory, a time limit.
 //
 // Any thread, which waits. The program gets a process group of its own; if it takes too long or
-// `stop` is requested, the whole group is killed. What it left running in the background when it
+// `stop` is requested, all its descendants die too. What it left running in the background when it
 // ended by itself goes on, but nobody reads what that prints: it ends by SIGPIPE if it does.
 // Needs SIGCHLD not to be ignored.
 #pragma once
@@ -24,7 +24,8 @@ struct ChildProcess {
   Millis timeout{60'000};
   std::size_t output_kept = 4096;  // bytes; the rest is read and dropped
   std::function<void(BytesView)> errors{};  // takes standard error, which is no output then
-  // Asked now and then. Once it says so the group gets SIGTERM, and is killed when the program has ended, or after
+  // Asked now and then. Once it says so the program and its descendants get SIGTERM,
+  // and are killed when the program has ended, or after
   // `grace`. With this the program is killed, too, if this process is.
   std::function<bool()> stopping{};
   std::function<Millis()> grace{};  // Asked again until the kill, so it can shorten the time.

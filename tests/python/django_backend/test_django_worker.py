@@ -319,10 +319,11 @@ def test_the_check_of_the_database_survives_errors_of_the_driver(site):
     site.run("""
         import threading
         from unittest import mock
-        from headrace.django import _database
+        from headrace._worker import django_connections
 
-        probe = _database.Probe("default")
-        with mock.patch.object(_database, "_outside_pool", side_effect=OSError("no driver")):
+        probe = django_connections.Probe("default")
+        missing = OSError("no driver")
+        with mock.patch.object(django_connections, "outside_pool", side_effect=missing):
             assert probe.failure(briefly=False) == "no driver"
 
         closed = threading.Event()
@@ -330,7 +331,7 @@ def test_the_check_of_the_database_survives_errors_of_the_driver(site):
             closed.set()
             raise OSError("cannot close")
         database = mock.Mock(vendor="postgresql", close=close)
-        with mock.patch.object(_database, "_outside_pool", return_value=database):
+        with mock.patch.object(django_connections, "outside_pool", return_value=database):
             deadline = time.monotonic() + 30
             while probe.failure(briefly=False) is not None:
                 assert time.monotonic() < deadline

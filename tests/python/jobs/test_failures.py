@@ -124,3 +124,29 @@ def test_what_a_handler_asks_for_is_no_warning(
         node.jobs.add("work").result(30)
     (record,) = [one for one in caplog.records if one.name == "headrace"]
     assert record.levelno == logging.INFO
+
+
+@pytest.mark.parametrize(
+    ("statement", "expected"),
+    [
+        ("Retry(after=0)", "its handler asked for another attempt; caused by OSError: refused"),
+        ("Retry('no mail') from error", "no mail; caused by OSError: refused"),
+        ("Retry('no mail') from None", "no mail"),
+        ("TimeoutError from error", "TimeoutError; caused by OSError: refused"),
+        ("TimeoutError(error) from error", "TimeoutError: refused"),
+    ],
+)
+def test_the_final_error_keeps_its_cause(
+    node: headrace.Node, statement: str, expected: str
+) -> None:
+    @node.consumer("work")
+    def handler(job: headrace.RunningJob) -> None:
+        try:
+            raise OSError("refused")
+        except OSError as error:
+            exec(f"raise {statement}", {"Retry": headrace.Retry, "error": error})
+
+    job = node.jobs.add("work", max_attempts=1)
+    with pytest.raises(headrace.JobFailed):
+        job.result(30)
+    assert job.info().error.partition(" (")[0] == expected

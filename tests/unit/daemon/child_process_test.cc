@@ -67,10 +67,14 @@ TEST_CASE("a request to stop kills a program with all that it started") {
   char name[] = "/tmp/headrace-child-XXXXXX";
   REQUIRE(::mkdtemp(name) != nullptr);
   const std::string told = std::string(name) + "/told";
+  const std::string program =
+      GENERATE("sleep 600 & echo $!", "(env -i setsid sh -c 'echo $$; exec sleep 600' &) | head -1",
+               "(prlimit --locks=9 setsid sh -c 'echo $$; exec sleep 600' & exec sleep 600) >pipe & head -1 pipe");
+  const auto bystander = run(shell("setsid sleep 600 & echo $!"), {});
   std::stop_source stop;
   auto ended = std::async(std::launch::async, [&] {
     return run(
-        shell("sleep 600 & echo $! >" + told + ".part; mv " + told + ".part " + told + "; wait"),
+        shell("cd " + std::string(name) + "; mkfifo pipe; " + program + " >part; mv part told; sleep 600"),
         stop.get_token());
   });
   CHECK(test::eventually([&] { return ::access(told.c_str(), R_OK) == 0; }));
@@ -83,6 +87,10 @@ TEST_CASE("a request to stop kills a program with all that it started") {
   const auto background = std::atoi(pid->output.c_str());
   REQUIRE(background > 1);
   CHECK(test::eventually([&] { return !runs(background); }));
+  REQUIRE(bystander);
+  const auto spared = std::stoi(bystander->output);
+  CHECK(test::eventually([&] { return test::process_state(spared) == 'S'; }));
+  CHECK(::kill(spared, SIGKILL) == 0);
 }
 
 TEST_CASE("what a program leaves in the background does not keep its end waiting") {

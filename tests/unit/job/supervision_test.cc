@@ -244,6 +244,20 @@ TEST_CASE("An ordered kill lets the other jobs of the process finish, and needs 
   CHECK(node.is_killed());
 }
 
+TEST_CASE("An ordered kill gives the other jobs 3 s, also during the drain of a time limit") {
+  SupervisedIntake node(Supervision{.drain = 30s});
+  Terms terms;
+  terms.time_limit = GENERATE(0s, 1s);
+  node.dispatch(terms);
+  node.dispatch({});
+  node.advance(10s);
+  node.order_kill(1, 0);
+  node.advance(2s);
+  CHECK_FALSE(node.is_killed());
+  node.advance(2s);
+  CHECK(node.is_killed());
+}
+
 TEST_CASE("An ordered kill waits only briefly for a silent owner") {
   SupervisedIntake node(Supervision{.drain = 30s});
   node.answers_reports = false;

@@ -35,7 +35,7 @@ from .enqueue_hooks import EnqueueHooks
 from .handle import TaskHandle
 from .hooks import Hook, shared_job_hooks
 from .jobs import JobRef, StoredJob
-from .names import check_topic, choose_topic
+from .names import check_topic, checked_modules, choose_topic
 from .producer import P, R_co, TaskProducer
 from .routes import DirectRoute, FollowUpRoute, Route
 from .runner import TaskRunner, retry_filter
@@ -180,6 +180,8 @@ class App:
         name: The prefix of the tasks' topics.
         node: The endpoint of the daemon or worker that stores the jobs, or a list of endpoints
             for failover. By default, `HEADRACE_NODE`, or else `tcp://127.0.0.1:7420`.
+        include: The modules with tasks that a worker imports. A package stands for all modules in
+            it, at any depth.
         table: The outbox table that `db=` uses.
         cluster: The cluster name, as for `connect()`.
         credential: The path or the text of a credential, as for `connect()`.
@@ -213,6 +215,7 @@ class App:
         name: str,
         *,
         node: str | Sequence[str] | None = None,
+        include: Sequence[str] = (),
         table: str = "headrace_outbox",
         cluster: str | None = None,
         credential: str | os.PathLike[str] | None = None,
@@ -228,6 +231,8 @@ class App:
             _to_seconds(timeout, "timeout")
         self.name = name
         self.endpoint = endpoint_list(node)
+        self._include = checked_modules(include)
+        self._django_database: str | None = None  # The alias that a Django backend uses.
         self.table = table
         options = {
             "cluster": cluster,

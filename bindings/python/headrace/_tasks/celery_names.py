@@ -33,7 +33,7 @@ _ADVICE = {
     "App": {
         "send_task": "call app.client.jobs.add(topic, params)",
         "AsyncResult": "call app.job(id)",
-        "autodiscover_tasks": "import the modules that define your tasks in the module of the app",
+        "autodiscover_tasks": "name the modules that define your tasks in App(include=[...])",
         "conf config_from_object": "pass the options to App(), @app.task() or `headrace worker`",
         "add_periodic_task on_after_configure": "pass schedule= to @app.task()",
         "control": "use app.client.jobs and app.client.queues",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from .. import _headrace
@@ -44,3 +44,13 @@ def _origin(function: object) -> str:
 def _is_redefinition(old: object, new: object) -> bool:
     """Returns whether `new` comes from running the notebook cell or module of `old` again."""
     return _origin(old) == _origin(new) and "<" not in _origin(new)
+
+
+def checked_modules(include: Sequence[str]) -> list[str]:
+    if isinstance(include, str):
+        raise TypeError(f"include: expected a list of modules; pass [{include!r}]")
+    names = list(include)
+    for name in names:
+        if not isinstance(name, str) or "/" in name or not all(name.split(".")):
+            raise Invalid(f'include: invalid module {name!r}; give a name such as "shop.tasks"')
+    return names

@@ -54,6 +54,9 @@ class Assignment:
     log_level: str | None
     file_limit: int | None = None  # The soft limit of open files. None keeps the parent's limit.
     node_key: str = ""
+    marks_file: int | None = None  # A descriptor. A parent of release 0.4 passes none.
+    limits: dict[str, int] = dataclasses.field(default_factory=dict)  # Of the whole worker.
+    index: int = 0
 
     def to_line(self) -> str:
         return json.dumps(dataclasses.asdict(self))

@@ -11,7 +11,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from .. import _failure, _log
-from .._headrace import Node, _dropped_lines, _open_supervised, _start_heartbeat
+from .._headrace import Node, _dropped_lines, _kill_own_process, _open_supervised, _start_heartbeat
 from .._tasks.app import App
 from . import channel, logs, stacks
 from .channel import Assignment, Channel
@@ -20,7 +20,7 @@ from .exit_limit import limit_exit
 from .file_limit import set_file_limit
 from .handlers import Budget, JobBudget, MemoryBudget
 from .leaves import LeafNode, show_stores_to_tasks
-from .lifeline import die_with_parent, kill_process_group
+from .lifeline import die_with_parent, tracking_programs
 from .loading import load_app
 from .ports import open_on_admitted_ports
 from .signals import Signals
@@ -72,8 +72,9 @@ class Child:
             self._tell(channel.STOPPING)  # The parent now limits the time for the hooks.
             self._consumers.close(finished, self.has_hung_thread)
         self._tell(f"{channel.ALIVE} {_dropped_lines()}")
-        # Under a memory limit, the machine may have no room for this process and its replacement.
-        if finished and self._why_replaced and not (given.max_memory or self.has_hung_thread):
+        # Under a limit, the machine may have no room for this process and its replacement.
+        must_exit_first = given.max_memory or given.limits or self.has_hung_thread
+        if finished and self._why_replaced and not must_exit_first:
             self._tell(channel.CLOSED)
         return finished
 
@@ -131,7 +132,7 @@ class Child:
     def _take_orders(self) -> None:
         orders = self._parent.receive()
         if not self._parent.is_open:
-            kill_process_group()
+            _kill_own_process()
         if self._signals.stops:
             self._tell(channel.STOPPING)
         if orders or self._signals.stops or not self._takes_jobs:
@@ -164,7 +165,8 @@ def main() -> None:
     with contextlib.closing(Channel(_socket.socket(fileno=connection))) as parent:
         assignment = Assignment.from_line(parent.wait_for_line())
         try:
-            child = _run(assignment, parent)
+            with tracking_programs(lifeline, assignment.marks_file):
+                child = _run(assignment, parent)
         except BaseException:
             limit_exit(1)
             raise
@@ -182,7 +184,7 @@ def _run(assignment: Assignment, parent: Channel) -> Child:
     with Signals() as signals:
         child = Child(assignment, app, parent, signals)
         if not child.run():
-            kill_process_group()
+            _kill_own_process()
     return child
 
 

@@ -39,6 +39,7 @@ from .nodes import open_node
 from .options import Options, parse
 from .outcomes import Outcomes
 from .printable import printable
+from .queue_limits import check_owners
 from .relays import relaying
 from .service import Service
 from .signals import Signals, reset_signals
@@ -156,6 +157,7 @@ def _run(
         async_jobs=options.async_jobs,
         max_jobs=options.max_jobs,
         max_memory=options.max_memory,
+        limits=options.limit,
         drain=options.drain,
         log_level=options.log_level,
         # A leaf needs few files, and some programs that tasks start fail with a high limit.
@@ -187,6 +189,8 @@ def _run(
             _check_may_consume(node, topic)
         if options.burst and child_keywords["leaf"]:
             _check_may_count_jobs(node)
+        if options.limit:
+            check_owners(node)
         _create_queues(options, app, node)
         app.declare_tasks(node)
         prepare(node)
@@ -253,9 +257,12 @@ def _check_may_count_jobs(node: Node) -> None:
 
 
 def _create_queues(options: Options, app: App, node: Node) -> None:
-    """Creates the missing queues that a task or --queues names, because a job needs its queue."""
+    """Creates the missing queues that a task or an option names, because a job needs its queue."""
     named = {task.options.get("queue") or "default" for task in app.tasks.values()}
-    named = named.union(options.queues) - {"default", *app.queues}  # The app creates its own.
+    named = named.union(options.queues, options.limit) - {
+        "default",
+        *app.queues,
+    }  # The app creates its own.
     for name in create_missing(named, node):
         _log.info("worker.queue_created", "created the queue %s with the default options", name)
 
@@ -272,6 +279,7 @@ def _announce(options: Options, app: App, node: Node, endpoint: str, service: Se
         sizes += f", async jobs: {options.async_jobs}"
     if options.queues:
         sizes += f", queues: {','.join(options.queues)}"
+    sizes += "".join(f", limit: {queue}={most}" for queue, most in options.limit.items())
     if service.url is not None:
         sizes += f", metrics: {service.url}/metrics"
     service.ready(f"{node.name} {place}", has_store=options.data is not None)

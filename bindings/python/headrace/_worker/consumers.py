@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import math
+import sys
 import time
 import warnings
-from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from .. import _log
 from .._headrace import Consumer, Node, _is_sending
-from .._tasks.app import App
+from .._tasks.app import App, Task
 from .channel import Assignment
 from .handlers import Budget, async_handler, thread_handler
 from .logs import JobLogger
@@ -22,6 +23,15 @@ if TYPE_CHECKING:
 RETURN_WITHIN = 3.0  # The time for an interrupted job to return.
 LOOK_EVERY = 0.01  # While a process waits for its last jobs.
 _SEND_WITHIN = 600.0  # A limit is needed, because the application's connections count as progress.
+
+
+def _tasks_of(app: App) -> Mapping[str, Task[..., Any]]:
+    registry = sys.modules.get("django.apps")
+    if registry is None or not registry.apps.ready or sys.modules["django"].VERSION < (4, 1):
+        return app.tasks
+    from .django_connections import managed_tasks  # noqa: PLC0415 - it imports Django
+
+    return managed_tasks(app)
 
 
 class Consumers:
@@ -42,7 +52,7 @@ class Consumers:
             self._loop = EventLoop(app, node, signals)
 
     def start(self, given: Assignment, log: JobLogger | None, budgets: Sequence[Budget]) -> None:
-        tasks = self._app.tasks.items()
+        tasks = _tasks_of(self._app).items()
         if plain := {topic: task for topic, task in tasks if not task.is_async}:
             handler = thread_handler(plain.values(), budgets, log)
             self._consumers.append(self._node.consume(list(plain), handler, given.threads))

@@ -60,7 +60,7 @@ class Launcher:
         spawn: Callable[..., int] = functools.partial(
             unpatched("os", "posix_spawn"),
             self._command[0],
-            [*self._command, app, *map(str, descriptors)],
+            [*self._command, app, *map(str, descriptors[:3])],  # The assignment names the others.
             _DEFAULT_VARIABLES | added | self._environment | variables,
             file_actions=actions,
             setsigmask=(),

@@ -6,7 +6,9 @@ import contextlib
 import fcntl
 import os
 import signal
-from typing import NoReturn
+from collections.abc import Iterator
+
+from .._headrace import _memory_file, _track_programs
 
 
 def die_with_parent(lifeline: int) -> None:
@@ -22,9 +24,21 @@ def die_with_parent(lifeline: int) -> None:
     fcntl.fcntl(lifeline, fcntl.F_SETFL, os.O_ASYNC | os.O_NONBLOCK)
     with contextlib.suppress(BlockingIOError):
         os.read(lifeline, 1)  # This returns only if the parent has died already.
-        kill_process_group()
+        os.killpg(os.getpid(), signal.SIGKILL)
 
 
-def kill_process_group() -> NoReturn:
-    os.killpg(os.getpid(), signal.SIGKILL)
-    raise AssertionError("SIGKILL cannot be survived")
+@contextlib.contextmanager
+def tracking_programs(lifeline: int, marks: int | None) -> Iterator[None]:
+    """Extends each kill to the jobs' programs outside the process group.
+
+    The kernel cannot find those programs, so a native thread takes over the lifeline. The kernel
+    only has to wake this process if it is stopped.
+    """
+    file = _memory_file() if marks is None else marks
+    _track_programs(file, lifeline)
+    os.close(file)
+    fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGCONT)
+    try:
+        yield
+    finally:
+        fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGKILL)

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import importlib
 import os
+import pkgutil
 import sys
+from types import ModuleType
 
 from .._tasks.app import App
 from .errors import UsageError, WorkerError
@@ -23,16 +25,7 @@ def load_app(target: str) -> App:
         raise UsageError(f"invalid MODULE:APP {target!r}; give a name such as shop.tasks:app")
     if os.getcwd() not in sys.path:
         sys.path.insert(0, os.getcwd())
-    try:
-        module = importlib.import_module(module_name)
-    except ModuleNotFoundError as error:
-        if not f"{module_name}.".startswith(f"{error.name}."):
-            raise  # The module exists, but one of its own imports is missing.
-        raise WorkerError(
-            f"cannot find the module {module_name!r} in {os.getcwd()} or among the packages of "
-            f"{sys.executable}; run the worker in your project's folder, or set PYTHONPATH"
-        ) from None
-
+    module = _import(module_name)
     app: object = module
     for name in attribute.split("."):
         app = getattr(app, name, None)
@@ -41,9 +34,31 @@ def load_app(target: str) -> App:
         apps = [name for name, value in vars(module).items() if isinstance(value, App)]
         advice = f"use {module_name}:{apps[0]}" if apps else "name a headrace.App"
         raise WorkerError(f"{module_name}:{attribute} {problem}; {advice}")
+    import_included(app)
     if not app.tasks:
         raise WorkerError(
             f"{module_name}:{attribute} has no tasks; define them with @{attribute}.task, and "
-            f"make sure that {module_name} imports their modules"
+            f"import their modules in {module_name} or name them in App(include=[...])"
         )
     return app
+
+
+def import_included(app: App) -> None:
+    """Imports the modules of `App(include=...)`, and all modules in its packages."""
+    names = list(app._include)
+    while names:
+        name = names.pop(0)
+        inside = pkgutil.iter_modules(getattr(_import(name), "__path__", []))
+        names += [f"{name}.{one.name}" for one in inside if one.name != "__main__"]
+
+
+def _import(module_name: str) -> ModuleType:
+    try:
+        return importlib.import_module(module_name)
+    except ModuleNotFoundError as error:
+        if not f"{module_name}.".startswith(f"{error.name}."):
+            raise  # The module exists, but one of its own imports is missing.
+        raise WorkerError(
+            f"cannot find the module {module_name!r} in {os.getcwd()} or among the packages of "
+            f"{sys.executable}; run the worker in your project's folder, or set PYTHONPATH"
+        ) from None

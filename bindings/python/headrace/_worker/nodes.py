@@ -14,6 +14,7 @@ from .errors import UsageError, WorkerError
 from .leaves import LeafNode
 from .options import Options
 from .ports import open_on_admitted_ports
+from .queue_limits import limits_tag
 
 _DEFAULT_ENDPOINT = "tcp://127.0.0.1:7420"
 _LOOPBACK = re.compile(r"tcp://(localhost|127(\.\d+){3}|\[::1\]):\d+")
@@ -145,6 +146,7 @@ def _shared_keywords(options: Options) -> dict[str, Any]:
     tags = {key: text if sign else "true" for key, sign, text in pairs}
     if options.queues:
         tags[_QUEUES_TAG] = ",".join(options.queues)
+    tags |= limits_tag(options.limit)
     shared = {"tags": tags, "beacon": not options.no_beacon, "owner": options.owner}
     return _link_keywords(options) | shared
 

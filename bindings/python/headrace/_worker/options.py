@@ -32,6 +32,7 @@ class Options:
     threads: int
     async_jobs: int
     queues: list[str]
+    limit: dict[str, int]
     max_jobs: int | None
     max_memory: int | None
     burst: bool
@@ -87,6 +88,9 @@ def from_values(values: Mapping[str, Any]) -> Options:
     if given["listen"] is not None:
         given["listen"] = _complete_address(given["listen"])
     _check_modes(given)
+    given["limit"] = dict(map(_limit, given["limit"]))
+    if given["queues"] and (others := given["limit"].keys() - given["queues"]):
+        raise UsageError(f"--limit names the queue {min(others)}; add that queue to --queues")
     if given["processes"] is None:
         given["processes"] = 1 if given["foreground"] else len(os.sched_getaffinity(0))
     if given["max_memory"] is not None:
@@ -131,6 +135,15 @@ def _check_modes(given: Mapping[str, Any]) -> None:
                 f"{option} replaces a child process, but --foreground starts none; leave out one "
                 "of them"
             )
+
+
+def _limit(text: str) -> tuple[str, int]:
+    if not (match := re.fullmatch(r"([^,=\s]+)=([1-9][0-9]{0,5})", text)):
+        raise UsageError(
+            f"argument --limit: invalid limit {text!r}; give one queue and a number between 1 and "
+            "999999, such as big=1"
+        )
+    return match[1], int(match[2])
 
 
 def _memory_limit(text: str) -> int:
@@ -211,6 +224,14 @@ def _add_job_options(add: Callable[..., object]) -> None:
         default=[],
         metavar="A,B",
         help="Take jobs only from these queues. Default: all queues.",
+    )
+    add(
+        "--limit",
+        action="append",
+        default=[],
+        metavar="QUEUE=N",
+        help="Run at most N jobs of this queue at once, in all processes together. Repeat the "
+        "option for more queues.",
     )
     add(
         "--max-jobs",

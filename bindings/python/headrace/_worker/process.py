@@ -12,6 +12,7 @@ import signal
 import time
 
 from .. import _log
+from .._headrace import _kill_child, _memory_file
 from . import channel
 from .channel import Assignment, Channel
 from .launcher import Launcher
@@ -20,6 +21,7 @@ from .stacks import StackFile
 
 # After the interruption: the time for jobs to return, for hooks to run and for the node to close.
 _EXIT_WITHIN = 15.0
+_DRAIN_OF_KILL = 3.0  # kDrainOfKill in core/job/consumer/intake_supervision.cc
 _HEARTBEAT_WITHIN = 30.0
 _LONGEST_STEP = 2.0  # A parent that runs looks at each child at least twice a second.
 
@@ -43,6 +45,7 @@ class Process:
         self, launcher: Launcher, assignment: Assignment, identity: Identity, outcomes: Outcomes
     ) -> None:
         self.identity = identity
+        self.index = assignment.index
         self.is_ready = False
         self.node_id = ""  # It is known once the child is ready.
         self.is_waiting = False  # The child cannot finish its jobs until another child starts.
@@ -65,10 +68,11 @@ class Process:
         self._isolated_runs: set[Run] = set()
 
         self._stacks = StackFile()
+        self._marks = _memory_file()
         ours, theirs = _socket.socketpair()
         lifeline, self._lifeline = os.pipe()
         self.channel = Channel(ours)
-        descriptors = theirs.fileno(), lifeline, self._stacks.descriptor
+        descriptors = theirs.fileno(), lifeline, self._stacks.descriptor, self._marks
         try:
             self.pid = launcher.spawn(assignment.app, assignment.environment, descriptors)
         except OSError:
@@ -78,7 +82,9 @@ class Process:
             theirs.close()
             os.close(lifeline)
         keywords = assignment.node_keywords | {"name": identity.name}
-        own = dataclasses.replace(assignment, node_keywords=keywords, node_key=identity.key)
+        own = dataclasses.replace(
+            assignment, node_keywords=keywords, node_key=identity.key, marks_file=self._marks
+        )
         self.channel.send(own.to_line())
 
     @property
@@ -116,8 +122,8 @@ class Process:
         self.end_is_expected = self._was_killed = True
         self.is_ready = False
         self._deadline = self._now() + _EXIT_WITHIN
+        _kill_child(self.pid, self._marks)
         self._send_signal(signal.SIGKILL)  # A new child may not have a group of its own yet.
-        self._kill_group()
 
     def advance(self) -> int | None:
         """Handles messages and deadlines. Returns the exit code once the child has ended."""
@@ -126,7 +132,7 @@ class Process:
             self._handle(*line.split(" "))
         if code is not None:
             if code != 0 or self._has_hung_thread:
-                self._kill_group()
+                _kill_child(self.pid, self._marks)
             self._follow_crash()
             self._close()
         elif self.time_to_deadline <= 0:
@@ -199,13 +205,15 @@ class Process:
     def _follow_late_run(self, run: Run) -> None:
         stack = self._expect_kill(run)
         message = "job %s at %s has exceeded its time limit; %s"
-        _log.warning("worker.time_limit", message, run.job, run.topic, self._kill_plan + stack)
+        plan = self._kill_plan(self._drain)
+        _log.warning("worker.time_limit", message, run.job, run.topic, plan + stack)
         self._outcomes.follow(run, "it ran longer than its time limit", stack)
 
     def _follow_stopped_run(self, run: Run) -> None:
         stack = self._expect_kill(run)
         message = "job %s at %s was stopped, and still runs at the time of its kill; %s"
-        _log.warning("worker.job_killed", message, run.job, run.topic, self._kill_plan + stack)
+        plan = self._kill_plan(min(self._drain, _DRAIN_OF_KILL))
+        _log.warning("worker.job_killed", message, run.job, run.topic, plan + stack)
         self._outcomes.follow_kill(run, stack)
 
     def _expect_kill(self, run: Run) -> str:
@@ -214,11 +222,10 @@ class Process:
         self._isolated_runs.discard(run)
         return self._stacks.of_jobs(self._outcomes.function_name(run))
 
-    @property
-    def _kill_plan(self) -> str:
+    def _kill_plan(self, drain: float) -> str:
         return (
             f"process {self.pid} takes no more jobs, and is killed when its other jobs have "
-            f"finished, or after {self._drain:g}s"
+            f"finished, or after {drain:g}s"
         )
 
     def _follow_crash(self) -> None:
@@ -249,11 +256,8 @@ class Process:
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.kill(self.pid, number)
 
-    def _kill_group(self) -> None:
-        with contextlib.suppress(ProcessLookupError, PermissionError):
-            os.killpg(self.pid, signal.SIGKILL)
-
     def _close(self) -> None:
         self.channel.close()
         self._stacks.close()
+        os.close(self._marks)
         os.close(self._lifeline)

@@ -6,7 +6,8 @@ import faulthandler
 import os
 import re
 import signal
-import tempfile
+
+from .._headrace import _memory_file
 
 SIGNAL = signal.SIGRTMAX  # The child's node raises this signal before it kills a job that hangs.
 
@@ -30,7 +31,7 @@ class StackFile:
     """
 
     def __init__(self) -> None:
-        self.descriptor = _create_file()
+        self.descriptor = _memory_file()
 
     def of_crash(self) -> str:
         """Returns the stack of the thread that has crashed, or else the stacks of all jobs."""
@@ -54,17 +55,6 @@ class StackFile:
     def _newest_threads(self) -> list[str]:
         """The file may hold several stacks of one thread."""
         return list({found[1]: found[0] for found in _THREAD.finditer(self._read())}.values())
-
-
-def _create_file() -> int:
-    """Prefers a file in memory, because a container may have no writable directory."""
-    if hasattr(os, "memfd_create"):  # A Python that was built for an old glibc lacks it.
-        return os.memfd_create("headrace-stacks")
-    try:
-        with tempfile.TemporaryFile() as file:
-            return os.dup(file.fileno())
-    except OSError:
-        return os.open(os.devnull, os.O_RDWR)  # The worker then logs no stacks.
 
 
 def _joined(threads: list[str]) -> str:

@@ -16,6 +16,7 @@ from .launcher import Launcher
 from .orphans import Orphans
 from .outcomes import Outcomes
 from .process import Identity, Process
+from .queue_limits import for_process
 from .signals import Signals
 
 _START_ATTEMPTS = 5
@@ -201,11 +202,12 @@ class Supervisor:
         while self._vacancies > 0 and time.monotonic() >= self._start_at:
             if not self._free_identities:
                 self._free_identities.append(next(self._new_identities))
+            taken = {child.index for child in self._current if not child.is_waiting}
+            index = min(set(range(self._size)) - taken)
             try:
                 identity = self._free_identities[-1]
-                self._children.append(
-                    Process(self._launcher, self._assign(), identity, self._outcomes)
-                )
+                assignment = for_process(self._assign(), index, self._size)
+                self._children.append(Process(self._launcher, assignment, identity, self._outcomes))
             except OSError as error:
                 self._note_failed_start(f"a new process failed ({error})", is_final=False)
             else:

@@ -6,25 +6,23 @@ Each process of the worker imports `headrace.django._project:ALIAS`, for the ali
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from functools import cache
 from typing import Any
 
 import django
-from asgiref.sync import sync_to_async
+from django import db
 from django.apps import apps
 from django.conf import settings
-from django.db import close_old_connections
-from django.db.backends.signals import connection_created
 
 from .. import _log, outbox
-from .._headrace import Invalid, JobInfo, Node, RunningJob
-from .._job_context import current_job
+from .._headrace import Invalid, JobInfo, Node
 from .._task_options import checked_queues
-from .._tasks.app import App, Task
+from .._tasks.app import App
 from .._tasks.queues import create_missing
 from .._threads import threads_are_greenlets
+from .._worker.loading import import_included
 from .._worker.outcomes import RunWatcher
 from . import _database, _running
 from ._backend import Backend
@@ -32,70 +30,6 @@ from ._declarations import declared_tasks, import_tasks, instances
 from ._framework import backends
 
 _WAIT_FOR_RECEIVERS = 10.0  # At a shutdown, for the receivers of one `task_finished`.
-
-
-class _Connections:
-    """Looks after the database connections of the jobs of one process."""
-
-    def __init__(self, database: str) -> None:
-        self._probe = _database.Probe(database)
-        self._pooled = _database.pooled_databases()
-        self._async_jobs = 0
-        # By topic. A topic is missing until one of its jobs has made a query or has returned.
-        self._uses_database: dict[str, bool] = {}
-        connection_created.connect(self._observe)
-
-    @contextmanager
-    def of_job(self, topic: str) -> Iterator[None]:
-        _database.prepare_for_job(self._probe, self._uses_database.get(topic, True))
-        try:
-            yield
-            self._uses_database.setdefault(topic, False)
-        finally:
-            close_old_connections()
-
-    @asynccontextmanager
-    async def of_async_job(self, topic: str) -> AsyncIterator[None]:
-        """The async jobs share one thread's connections, so only the last job may return them."""
-        self._async_jobs += 1
-        try:
-            may_use_database = self._uses_database.get(topic, True)
-            await sync_to_async(_database.prepare_for_job)(self._probe, may_use_database)
-            yield
-            self._uses_database.setdefault(topic, False)
-        finally:
-            self._async_jobs -= 1
-            if self._pooled and not self._async_jobs:
-                await sync_to_async(_database.return_to_pools)(self._pooled)
-
-    def _observe(self, connection: Any, **_: object) -> None:
-        if self._note_query not in connection.execute_wrappers:
-            # The application's execute_wrapper() removes the last entry when its block ends.
-            connection.execute_wrappers.insert(0, self._note_query)
-
-    def _note_query(self, execute: Callable[..., Any], *arguments: object) -> Any:
-        if (job := current_job(default=None)) is not None:
-            self._uses_database[job.topic] = True
-        return execute(*arguments)
-
-
-class _ManagedTask:
-    """Runs the jobs of a task with healthy database connections."""
-
-    def __init__(self, task: Task[..., Any], connections: _Connections) -> None:
-        self._task = task
-        self._connections = connections
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._task, name)
-
-    def run_job(self, job: RunningJob) -> Any:
-        with self._connections.of_job(job.topic):
-            return self._task.run_job(job)
-
-    async def arun_job(self, job: RunningJob) -> Any:
-        async with self._connections.of_async_job(job.topic):
-            return await self._task.arun_job(job)
 
 
 class Project(App):
@@ -110,13 +44,14 @@ class Project(App):
             _running.define(backend, task, self._watcher)
         found = (app for module in modules for app in instances(App, module))
         self._apps: list[App] = list(dict.fromkeys([backend.app, *found]))
-        connections = _Connections(backend.database)
+        self._django_database = backend.database
         tasks: dict[str, Any] = {}
         for app in self._apps:
+            import_included(app)
             for topic, task in app.tasks.items():
                 if topic in tasks:
                     raise Invalid(f"two apps have a task with the topic {topic!r}; rename one")
-                tasks[topic] = _ManagedTask(task, connections)
+                tasks[topic] = task
         self.tasks = tasks
         queues = checked_queues(backend.options.get("QUEUE_OPTIONS", {}), "QUEUE_OPTIONS")
         for app in self._apps:
@@ -160,7 +95,7 @@ class Project(App):
                 try:
                     _running.report_failure(self._backend, task, info, why, is_final)
                 finally:
-                    django.db.connections.close_all()  # A receiver may have opened one.
+                    db.connections.close_all()  # A receiver may have opened one.
 
     @property
     def needs_loop(self) -> bool:

@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from .. import _headrace
-from .._failure import NotRetried, describe, original
+from .._failure import NotRetried, cause_suffix, describe, original
 from .._headrace import Invalid, NotFound, _to_seconds
 from .._outcome import Cancel, GiveUp, HandBack, deciding
 from .._reports import WorkflowCounts, workflow_counts
@@ -336,6 +336,8 @@ def _state_after(job: QueuedJob, exception: BaseException, is_last: bool) -> Job
     job.error = f"{type(original(exception)).__name__}: {original(exception)}"
     if isinstance(exception, Cancel):
         return "ERROR"
+    if not isinstance(exception, GiveUp):
+        job.error += cause_suffix(exception)
     job.attempts += 1
     # Ctrl-C, pytest.fail() and a cancellation are not Exceptions, and end the test at once.
     if is_last or isinstance(exception, GiveUp) or not isinstance(exception, Exception):
