@@ -1,7 +1,9 @@
-"""The four applications in examples/ lose no job when their workers are killed."""
+"""The applications in examples/ lose no job when their workers are killed."""
 
 import json
+import os
 import re
+import signal
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -117,3 +119,18 @@ def test_the_script_enqueues_its_job_or_fails_with_the_endpoint(example):
     [job] = example.client.jobs.find(topic="usage.measure")
     size = sum(len(file.read_bytes()) for file in Path(job.params["folder"]).glob("*"))
     assert example.client.jobs.handle(job.id).result(DEADLINE) == size
+
+
+def test_the_sweep_resumes_after_a_kill_of_the_script_and_the_store(example):
+    example.copy("resumable-sweep")
+    first = example.start_worker(*WORKER, "sweep:app", "--processes=2")
+    assert sorted(re.findall(r"on GPU (\d)", first.stdout.text())) == ["0", "1"]
+    script = example.start("sweep.py")
+    wait_for(lambda: example.client.jobs.count(state="SUCCEEDED") >= 50, DEADLINE)
+    for process in script, first:
+        os.kill(process.pid, signal.SIGKILL)
+        process.wait()
+    second = example.start_worker(*WORKER, "sweep:app", "--processes=2")
+    assert example.run("sweep.py") == (0, "the best of 200 is rate 0.07 with depth 4\n")
+    assert example.client.jobs.count(topic="sweep.evaluate", state="SUCCEEDED") == 200
+    assert second.stdout.text().count("started, attempt") < 175

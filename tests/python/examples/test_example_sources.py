@@ -14,6 +14,7 @@ WRONG_CALLS = {
     "django-signups/settings.py": "",
     "numpy-batch/dice.py": "roll.enqueue(1.5)",
     "cron-script/enqueue_usage.py": "measure.enqueue(17)",
+    "resumable-sweep/sweep.py": "evaluate.enqueue(0.1, 0.5)",
     "cron-script/disk_usage.py": "",
 }
 
