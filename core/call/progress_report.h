@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/call/fields.h"
+#include "core/call/queue_metrics.h"
 #include "core/call/workflow/report.h"
 #include "headrace/limits/fields.h"
 
@@ -52,6 +53,19 @@ struct WaitingWork {
   }
 };
 
+// An outbox table that a relay of this node serves, or stands by for.
+struct RelayedTable {
+  static constexpr std::uint64_t kMostDead = 10'000;  // The relay stops counting here.
+
+  std::string name{};  // TABLE@DATABASE. Empty until the relay has reached its database.
+  std::uint64_t dead = 0;
+  std::string last_error{};  // Of the DEAD row with the highest number.
+
+  void fields(auto& f) {
+    f.text(name, WaitingWork::kSubjectBytes).number(dead).text(last_error, limits::kErrorBytes);
+  }
+};
+
 struct ProgressReport {
   static constexpr std::size_t kMostWaits = 512;
 
@@ -64,11 +78,18 @@ struct ProgressReport {
   NodeId owner{};         // The other node that would store the job, or zero.
   // This is filled in only for ReadReport.
   WorkflowReport workflows{};
+  // Release 0.4 reports none of the next three. The syncs are those of the store and the replica.
+  std::vector<RelayedTable> tables{};
+  DurationHistogram syncs{};
+  std::uint64_t recent_sync_micros = 0;  // The duration of the fastest of the last three syncs.
 
   void fields(auto& f) {
     f.list(waits, kMostWaits).numbers(idle_consumers, limits::kValueElements, UINT32_MAX);
     f.span(last_sync).text(refusal, limits::kErrorBytes).id(owner);
     f.later_if(!workflows.empty(), [&] { f.one(workflows); });
+    f.later_if(!tables.empty(), [&] { f.list(tables, limits::kValueElements); });
+    f.later_if(syncs.total_micros > 0, [&] { f.one(syncs); });
+    f.later(recent_sync_micros, std::uint64_t{0});
   }
 };
 

@@ -23,17 +23,22 @@ struct NodeReport {
     // The next two are reported only if the disk is nearly full, and not by release 0.3.
     Bytes directory{};        // The data directory.
     std::uint64_t store = 0;  // The size of the node's store and replica in that directory.
+    std::uint64_t inodes = 0, free_inodes = 0;  // Both are 0 unless few inodes are free.
 
     void fields(auto& f) {
       f.number(total).number(free).number(needed).flag(full);
       f.later(directory, Bytes{}).later(store, std::uint64_t{0});
+      f.later(inodes, std::uint64_t{0}).later(free_inodes, std::uint64_t{0});
     }
   };
   struct Consumer {
     std::string topics{};
     unsigned slots = 0, running = 0;
+    bool is_async = false;  // The slots share one thread. Release 0.4 does not report this.
 
-    void fields(auto& f) { f.text(topics, limits::kTopicBytes).number(slots).number(running); }
+    void fields(auto& f) {
+      f.text(topics, limits::kTopicBytes).number(slots).number(running).later(is_async, false);
+    }
   };
 
   std::vector<Consumer> consumers{};

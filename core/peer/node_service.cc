@@ -62,8 +62,10 @@ Result<Answer> answer(const ServiceParts& parts, const Caller&, call::ReadReport
   using Probe = call::ReadReport::Probe;
   const PeerConfig& config = parts.node.config;
   call::NodeReport report;
-  for (auto& load : parts.intake.loads())
-    report.consumers.push_back({std::move(load.topics), load.slots, load.running});
+  for (auto& load : parts.intake.loads()) {
+    report.consumers.push_back(
+        {std::move(load.topics), load.slots, load.running, parts.intake.is_async(load.number)});
+  }
   for (const std::string& seed : parts.node.membership.silent_seeds()) {
     const auto is_there = [&](const auto& one) { return one.about().control_endpoint == seed; };
     if (std::ranges::none_of(parts.node.membership.members(), is_there)) report.silent_seed = seed;

@@ -154,6 +154,7 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   // Before the buffer is full, in which small rows take several times their size.
   written_ += staging_->ApproximateSize();
   if (written_ > options_.write_buffer / 4) compactions_->go_on();
+  const auto began = std::chrono::steady_clock::now();
   auto status = reclaimer_->write(*staging_, batch.count(), sync);
   if (status.ok()) status = env_->status();
   if (staging_->ApproximateSize() > kStagingKept) {
@@ -162,6 +163,8 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   if (!status.ok()) return die(status);
   ++writes_;
   if (sync) ++syncs_;
+  if (sync && options_.on_sync)
+    options_.on_sync(std::chrono::ceil<std::chrono::microseconds>(std::chrono::steady_clock::now() - began));
   // An unknown amount of free space is no reason to stop: the write itself was fine.
   const auto space = space_.look();
   if (!space || space->free > kLargestCompaction * options_.write_buffer) compactions_->go_on();

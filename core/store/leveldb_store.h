@@ -55,6 +55,8 @@ struct LevelDbOptions {
   leveldb::Env* env = nullptr;  // for tests; must outlive the store. nullptr: a PreadEnv of its own
   // Hears what open() has mended, and on any thread how full the disk is.
   Log note{};
+  // Receives the duration of each synced write, on the thread that writes.
+  std::function<void(std::chrono::microseconds)> on_sync{};
 };
 
 class LevelDbStore final : public Store {

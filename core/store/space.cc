@@ -1,7 +1,9 @@
 #include "core/store/space.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -11,6 +13,19 @@
 #include <utility>
 
 namespace headrace {
+namespace {
+
+constexpr std::uint64_t kReservedInodes = 64;  // Enough for the files of a compaction.
+constexpr std::uint64_t kFewInodes = 10'000;
+
+bool is_fuse(const std::filesystem::path& path) {
+  struct statfs about {};
+  return ::statfs(path.c_str(), &about) == 0 && about.f_type == FUSE_SUPER_MAGIC;
+}
+
+}  // namespace
+
+bool DiskSpace::has_few_inodes() const { return free_inodes < std::min(inodes / 5, kFewInodes); }
 
 Result<DiskSpace> disk_space(const std::filesystem::path& path) {
   struct statvfs about {};
@@ -18,7 +33,10 @@ Result<DiskSpace> disk_space(const std::filesystem::path& path) {
     return fail(Code::kStore,
                 "cannot ask for the free space at " + path.string() + ": " + std::strerror(errno));
   }
-  return DiskSpace{about.f_blocks * about.f_frsize, about.f_bavail * about.f_frsize};
+  // A FUSE driver that does not count free inodes reports 0.
+  if (about.f_favail == 0 && about.f_files > 0 && is_fuse(path)) about.f_files = 0;
+  return DiskSpace{about.f_blocks * about.f_frsize, about.f_bavail * about.f_frsize, about.f_files,
+                   about.f_favail};
 }
 
 std::uint64_t size_of_files(const std::filesystem::path& folder) {
@@ -58,6 +76,7 @@ Result<DiskSpace> SpaceGuard::look() {
   if (!space) return space;
   total_.store(space->total, std::memory_order_relaxed);
   free_.store(space->free, std::memory_order_relaxed);
+  few_inodes_.store(space->has_few_inodes(), std::memory_order_relaxed);
   const std::lock_guard lock(mutex_);
   const auto reserve = std::min(reserve_, space->total / 10);
   if (ballast_laid_ && space->free < reserve / 2) {
@@ -68,7 +87,9 @@ Result<DiskSpace> SpaceGuard::look() {
   }
   const auto owed = ballast_laid_ ? 0 : ballast_;
   const auto free = space->free - std::min(space->free, owed);
-  room_ = free >= reserve + (room_ ? 0 : reserve / 4);
+  const auto with_margin = [this](std::uint64_t least) { return least + (room_ ? 0 : least / 4); };
+  room_ = free >= with_margin(reserve) &&
+          space->free_inodes >= with_margin(std::min(kReservedInodes, space->inodes / 10));
   if (room_ && owed > 0) lay_ballast();
   log_change(*space, reserve + reserve / 4 + owed);
   return space;
@@ -78,18 +99,21 @@ Result<DiskSpace> SpaceGuard::look() {
 void SpaceGuard::log_change(const DiskSpace& space, std::uint64_t needed) {
   auto low = nearly_full_below(space.total);
   if (logged_ != Fill::kFine) low += low / 4;  // Space that hovers at the limit is logged once.
-  const auto fill = !room_ ? Fill::kFull : space.free < low ? Fill::kNearlyFull : Fill::kFine;
+  const bool is_low = space.free < low || space.has_few_inodes();
+  const auto fill = !room_ ? Fill::kFull : is_low ? Fill::kNearlyFull : Fill::kFine;
   if (fill == Fill::kNearlyFull && std::chrono::steady_clock::now() < quiet_until_) return;
   quiet_until_ = {};
   const auto before = std::exchange(logged_, fill);
   if (fill == before || !note_) return;
   const auto megabytes = [](std::uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; };
   const auto disk = "the disk of " + directory_.string();
-  const auto free = " (" + megabytes(space.free) + " of " + megabytes(space.total) + " free)";
+  const auto inodes = space.has_few_inodes() ? " and " + std::to_string(space.free_inodes) + " inodes" : "";
+  const auto free = " (" + megabytes(space.free) + " of " + megabytes(space.total) + inodes + " free)";
+  const auto missing = space.free < needed ? megabytes(needed + (1 << 20)) : "more inodes";
   if (fill == Fill::kFull) {
     return note_(LogCode::error("store.disk_full"),
                  disk + " is full" + free + "; new jobs and durable events are refused and " +
-                     "schedules wait until " + megabytes(needed + (1 << 20)) + " are free");
+                     "schedules wait until " + missing + " are free");
   }
   if (before == Fill::kFull || fill == Fill::kFine) {
     note_(LogCode::info("store.disk_recovered"),
@@ -122,7 +146,7 @@ void SpaceGuard::metrics(MetricList& out) const {
   out.gauge("headrace_store_disk_size_bytes", total_, "The size of the store's file system.");
   out.gauge("headrace_store_disk_free_bytes", free_,
             "Free space on the store's file system.");
-  out.gauge("headrace_store_disk_nearly_full", free_ < nearly_full_below(total_) ? 1 : 0,
+  out.gauge("headrace_store_disk_nearly_full", free_ < nearly_full_below(total_) || few_inodes_ ? 1 : 0,
             "1 if the store's file system has little space left, otherwise 0.");
   out.gauge("headrace_store_full", room() ? 0 : 1,
             "1 if the store refuses new work for lack of disk space, otherwise 0.");

@@ -6,6 +6,7 @@
 // can still open, acknowledge and delete; its space never counts as room, and it is laid down again
 // as soon as there is room. On a small file system the reserve is a tenth of it. look() may block
 // on the disk; any thread. look() logs when the disk becomes nearly full or full, and when it recovers.
+// A disk that has almost no free inodes is full too.
 #pragma once
 
 #include <atomic>
@@ -24,6 +25,9 @@ namespace headrace {
 struct DiskSpace {
   std::uint64_t total = 0;
   std::uint64_t free = 0;  // for us: without what is kept for the superuser
+  std::uint64_t inodes = 0, free_inodes = 0;  // Both are 0 if the file system has no such limit.
+
+  bool has_few_inodes() const;  // The disk then counts as nearly full.
 };
 // A disk of this size is nearly full when less than the result is free.
 std::uint64_t nearly_full_below(std::uint64_t total);
@@ -62,7 +66,7 @@ class SpaceGuard final {
   Fill logged_ = Fill::kFine;  // guarded by mutex_
   std::uint64_t ballast_;      // guarded by mutex_; 0 where the file system cannot preallocate
   bool ballast_laid_ = false;  // guarded by mutex_
-  std::atomic<bool> room_{true};
+  std::atomic<bool> room_{true}, few_inodes_{false};
   std::atomic<std::uint64_t> total_{0}, free_{0};
 };
 

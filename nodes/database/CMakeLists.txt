@@ -4,7 +4,7 @@ find_package(nlohmann_json REQUIRED)
 
 add_library(headrace_database STATIC connection.cc delivery.cc file_watch.cc item.cc json_parse.cc lease.cc
             row_updater.cc reader.cc relay.cc row_sql.cc schema.cc secret_file.cc survey.cc typed_json.cc url.cc
-            watchdog.cc workflow_lines.cc)
+            table_report.cc watchdog.cc workflow_lines.cc)
 headrace_groups(headrace_database)
 target_link_libraries(headrace_database
   PUBLIC headrace::node PRIVATE nlohmann_json::nlohmann_json PkgConfig::libsodium headrace_warnings)

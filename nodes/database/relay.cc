@@ -12,6 +12,7 @@
 #include "nodes/database/reader.h"
 #include "nodes/database/row_updater.h"
 #include "nodes/database/survey.h"
+#include "nodes/database/table_report.h"
 #include "nodes/database/trouble.h"
 #include "nodes/runtime/relay_heartbeat.h"
 #include "nodes/threads/clock.h"
@@ -95,6 +96,7 @@ class Relay final {
   Result<void> mark_if_due();
   Result<void> mark();
   Result<void> purge();
+  Result<void> inspect();
   Result<void> rest(const Pass& pass);
   bool gives_way();
   void report_trouble(const std::string& cause, MonoTime now) {
@@ -137,6 +139,8 @@ class Relay final {
   Delivery delivery_;
   Trouble trouble_;
   PollBackoff pace_;
+  RelayRecord record_;
+  std::string full_name_;  // Of the table. Empty until the first inspection.
   std::optional<Connection> connection_;
   std::optional<Batch> ahead_;  // Read ahead. Used only if the batch before it was fully marked.
   RowOutcomes unmarked_;        // At most one batch of rows.
@@ -145,13 +149,15 @@ class Relay final {
   std::string stands_behind_;              // The lease holder that was logged last.
   std::optional<MonoTime> refused_since_;  // The node has accepted no row since then.
   MonoTime trusts_holder_from_{};
-  MonoTime moved_ = mono_now(), mark_at_{}, purge_at_{};
+  MonoTime moved_ = mono_now(), mark_at_{}, purge_at_{}, inspect_at_{};
 };
 
 void Relay::run() {
   runtime::watch(node_, heartbeat_);
   for (Millis retry = kFirstRetry; !over();) {
-    const auto went = pass().and_then([&](const Pass& done) { return rest(done); });
+    record_.renew(node_, full_name_, mono_now());
+    auto went = pass().and_then([&](const Pass& done) { return rest(done); });
+    if (auto inspected = inspect(); went) went = std::move(inspected);
     delivery_.report(false);
     if (went) {
       retry = kFirstRetry;
@@ -318,7 +324,11 @@ Result<void> Relay::mark() {
   const auto done = std::exchange(unmarked_, {});
   sent_ += done.sent.size() + done.duplicates.size();
   add_to_metrics(node_, done, 0);
-  heartbeat_->beat();
+  if (done.dead.size() < done.size()) {
+    heartbeat_->beat();
+  } else {
+    heartbeat_->explain("its rows become DEAD");
+  }
   const auto logged = std::min(done.dead.size(), kDeadRowsLogged);
   for (const RowError& row : std::span(done.dead).first(logged))
     options_.note(LogCode::warning("relay.row_dead"),
@@ -340,6 +350,16 @@ Result<void> Relay::purge() {
   if (more == false && keep > Millis{0}) more = marker().purge("SENT", keep);
   if (more == true) purge_at_ = {};
   return asked(std::move(more)).map([](bool) {});
+}
+
+Result<void> Relay::inspect() {
+  if (!connection_ || mono_now() < inspect_at_ || over()) return {};
+  inspect_at_ = mono_now() + kInspectTableEvery;
+  if (auto same = asked(connection_->check_file()); !same) return same;
+  return asked(inspect_table(*connection_, options_.table)).map([&](call::RelayedTable facts) {
+    full_name_ = facts.name;
+    heartbeat_->describe(std::move(facts));
+  });
 }
 
 // Waits until the next pass is due.

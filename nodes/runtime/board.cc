@@ -1,5 +1,6 @@
 #include "nodes/runtime/board.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "nodes/runtime/relay_heartbeat.h"
@@ -90,11 +91,19 @@ void Board::held_up(Nanos duration) {
   }
 }
 
+void Board::count_sync(Micros duration) {
+  const std::lock_guard lock(mutex_);
+  syncs_.add(duration);
+  last_syncs_ = {last_syncs_[1], last_syncs_[2], duration};
+}
+
 void Board::report_progress(call::ProgressReport& report) const {
   const std::lock_guard lock(mutex_);
   for (const auto& one : heartbeats_) {
-    if (const auto heartbeat = one.lock()) report.waits.push_back(heartbeat->wait());
+    if (const auto heartbeat = one.lock()) heartbeat->report_progress(report);
   }
+  report.syncs = syncs_;
+  report.recent_sync_micros = static_cast<std::uint64_t>(std::ranges::min(last_syncs_).count());
 }
 
 }  // namespace headrace::runtime

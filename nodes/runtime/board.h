@@ -2,12 +2,14 @@
 // it is closed. Any thread.
 #pragma once
 
+#include <array>
 #include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <vector>
 
 #include "core/base/metric_list.h"
+#include "core/call/queue_metrics.h"
 #include "headrace/error.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
@@ -34,6 +36,7 @@ class Board final {
   void metrics(MetricList& out) const;
   void watch(std::weak_ptr<RelayHeartbeat> heartbeat);
   void held_up(Nanos duration);
+  void count_sync(Micros duration);
   void report_progress(call::ProgressReport& report) const;
 
   // The node has stopped, because its credential has been revoked. Returns false for a repeat.
@@ -50,6 +53,8 @@ class Board final {
   std::condition_variable changed_;
   std::shared_ptr<const std::vector<Member>> members_ =
       std::make_shared<const std::vector<Member>>();  // all guarded by mutex_
+  call::DurationHistogram syncs_;
+  std::array<Micros, 3> last_syncs_{};
   MetricList counted_;
   std::vector<std::weak_ptr<RelayHeartbeat>> heartbeats_;
   Result<void> credential_;

@@ -126,7 +126,11 @@ PeerConfig Loop::peer_config(Incarnation incarnation) {
       const auto space = store.space(data).value_or(DiskSpace{});
       const auto reserve = std::min(store.reserve, space.total / 10);
       call::NodeReport::Disk disk{space.total, space.free, reserve + reserve / 4 + store.ballast};
-      if (disk.free < std::max(disk.needed, nearly_full_below(disk.total))) {
+      if (space.has_few_inodes()) {
+        disk.inodes = space.inodes;
+        disk.free_inodes = space.free_inodes;
+      }
+      if (disk.inodes > 0 || disk.free < std::max(disk.needed, nearly_full_below(disk.total))) {
         disk.directory = data.native();
         disk.store = size.bytes();
       }

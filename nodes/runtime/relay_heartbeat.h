@@ -38,19 +38,25 @@ class RelayHeartbeat final {
     const std::lock_guard lock(mutex_);
     cause_ = std::move(cause);
   }
-  call::WaitingWork wait() const {
+  void describe(call::RelayedTable facts) {
     const std::lock_guard lock(mutex_);
-    return {.cause = call::WaitingWork::Cause::kUnrelayed,
-            .subject = table_,
-            .age = std::chrono::floor<Micros>(mono_now() - last_beat_),
-            .detail = cause_};
+    facts_ = std::move(facts);
+  }
+  void report_progress(call::ProgressReport& report) const {
+    const std::lock_guard lock(mutex_);
+    report.tables.push_back(facts_);
+    report.waits.push_back({.cause = call::WaitingWork::Cause::kUnrelayed,
+                            .subject = table_,
+                            .age = std::chrono::floor<Micros>(mono_now() - last_beat_),
+                            .detail = cause_});
   }
 
  private:
   const std::string table_;
   mutable std::mutex mutex_;
-  MonoTime last_beat_ = mono_now();  // Both are guarded by mutex_.
+  MonoTime last_beat_ = mono_now();  // These three are guarded by mutex_.
   std::string cause_;
+  call::RelayedTable facts_;
 };
 
 // The node reports on `heartbeat` for as long as the heartbeat exists.

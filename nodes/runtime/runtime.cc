@@ -82,6 +82,7 @@ Result<void> Runtime::bring_up() {
   std::unique_ptr<Storage> storage;
   if (setup_.keeps()) {
     setup_.internal.store.note = log();
+    setup_.internal.store.on_sync = [this](Micros duration) { board_.count_sync(duration); };
     auto opened = open_storage(setup_);
     if (!opened) return fail(opened.error());
     storage = std::move(*opened);

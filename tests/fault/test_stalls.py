@@ -311,6 +311,16 @@ def check_one_status_of_an_idle_store(farm):
     assert set(farm.troubles()) == {"store.stalled"}
 
 
+def check_slow_disk(farm):
+    anvil = farm.ready_daemon("anvil")
+    overwrite(anvil.disk, 1100)
+    farm.expect(["disk.slow"], PATIENCE)
+    overwrite(anvil.disk, 0)
+    farm.expect([], PATIENCE)
+    series, syncs = samples(anvil.scrape()), "headrace_store_sync_seconds"
+    assert series[f"{syncs}_count"] - series[f'{syncs}_bucket{{le="0.5"}}'] >= 3
+
+
 def check_paused_relay(farm):
     """A process that stands still says nothing about its relay."""
     path = farm.folder / "shop.db"
@@ -349,6 +359,7 @@ CHECKS = {
     **{one.cause.__name__: lambda farm, one=one: check_stall(farm, one) for one in STALLS},
     "busy_farm": lambda farm: check_busy_farm(farm, NAMED_WITHIN - 5),
     "one_status_of_an_idle_store": check_one_status_of_an_idle_store,
+    "slow_disk": check_slow_disk,
     "paused_relay": check_paused_relay,
     "readiness_of_a_set": check_readiness_of_a_set,
 }

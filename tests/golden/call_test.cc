@@ -145,6 +145,10 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
   CHECK(to_hex(call::to_bytes(progress)) == to_hex(golden("progress_report_body")));
   const call::ProgressReport waiting{.workflows = {{{"q", 2}}, {{JobId::from_raw(kTwo.raw()), "a", 5, 3, 1}}}};
   CHECK(to_hex(call::to_bytes(waiting)) == to_hex(golden("progress_with_workflows_body")));
+  const call::NodeReport inodes{{{"a", 4, 3, true}}, {.inodes = 100, .free_inodes = 7}};
+  CHECK(to_hex(call::to_bytes(inodes)) == to_hex(golden("report_with_inodes_body")));
+  const call::ProgressReport syncs{.tables = {{"t", 2, "e"}}, .syncs = {30, {3}}, .recent_sync_micros = 9};
+  CHECK(to_hex(call::to_bytes(syncs)) == to_hex(golden("progress_with_syncs_body")));
   const call::MoveReport move{kTwo, 3, "q", {"s"}, "o"};
   CHECK(to_hex(call::to_bytes(move)) == to_hex(golden("move_report_body")));
   const QueueView view{.owners = {{kTwo, "two", true, 3, Micros{300}, {{"q", 3}}, Micros{1000}}}};

@@ -140,7 +140,7 @@ def gone_for_a_while(farm, guide):
     wait_for_report(farm, 12)
     farm.crash("anvil")
     farm.add("cedar", 3)  # cedar does not know of the crash yet, and sends these to anvil.
-    guide.follow("anvil has been dead")
+    guide.follow("anvil has been offline")
     meanwhile = farm.add("cedar", 3)
     farm.release_frames()
     guide.follow("--force")

@@ -17,8 +17,16 @@ namespace headrace::console {
 namespace {
 
 bool is_same_secret(std::string_view given, std::string_view secret) {
-  return given.size() == secret.size() &&
+  return !secret.empty() && given.size() == secret.size() &&
          ::sodium_memcmp(given.data(), secret.data(), secret.size()) == 0;
+}
+
+// Empty if the header Authorization has another scheme.
+std::string_view bearer_token(std::string_view header) {
+  constexpr std::string_view kScheme = "Bearer ";
+  const bool is_bearer = header.size() > kScheme.size() &&
+                         ::strncasecmp(header.data(), kScheme.data(), kScheme.size()) == 0;
+  return is_bearer ? header.substr(kScheme.size()) : std::string_view();
 }
 
 }  // namespace
@@ -80,14 +88,14 @@ bool Access::knows_host(std::string_view host_header) const {
 }
 
 bool Access::has_token(std::string_view token_header, std::string_view authorization_header) const {
-  constexpr std::string_view kScheme = "Bearer ";
   const auto is_token = [this](std::string_view given) {
     return is_same_secret(given, token) || is_same_secret(given, page_token);
   };
-  return is_token(token_header) ||
-         (authorization_header.size() > kScheme.size() &&
-          ::strncasecmp(authorization_header.data(), kScheme.data(), kScheme.size()) == 0 &&
-          is_token(authorization_header.substr(kScheme.size())));
+  return is_token(token_header) || is_token(bearer_token(authorization_header));
+}
+
+bool Access::has_metrics_token(std::string_view authorization_header) const {
+  return is_same_secret(bearer_token(authorization_header), metrics_token);
 }
 
 }  // namespace headrace::console

@@ -26,12 +26,14 @@ struct Access {
   std::string page_token = random_token();
   transport::Endpoint listen;
   std::vector<std::string> further_hosts;  // From host_name_in().
+  std::string metrics_token;  // Opens only /metrics. Empty without --metrics-token-file.
 
   // The port does not count, because a tunnel or a proxy has a port of its own.
   bool knows_host(std::string_view host_header) const;
   // The page sends the token in a header of its own, because a proxy that asks for a password needs
   // the header Authorization. Scripts can use either header. Both tokens are accepted.
   bool has_token(std::string_view token_header, std::string_view authorization_header) const;
+  bool has_metrics_token(std::string_view authorization_header) const;
 };
 
 }  // namespace headrace::console

@@ -17,6 +17,16 @@
 namespace headrace::cli {
 namespace {
 
+Result<std::string> read_token(const Options& options, const char* option, std::string fallback) {
+  if (!options.has(option)) return fallback;
+  const auto context = std::string("option --") + option + ": ";
+  if (options.text(option).empty())
+    return fail(Code::kInvalid, context + "the path is empty; give a file");
+  auto token = console::token_from_file(runtime::expand_path(options.text(option)));
+  if (!token) token.error().message.insert(0, context);
+  return token;
+}
+
 Result<console::Access> read_console_access(const Options& options) {
   console::Access access;
   const auto listen = daemon::parse_http_address(options.text("http"));
@@ -34,13 +44,17 @@ Result<console::Access> read_console_access(const Options& options) {
                                       "; give a name such as console.example.com");
     }
   }
-  if (options.has("token-file") && options.text("token-file").empty())
-    return fail(Code::kInvalid, "option --token-file: the path is empty; give a file");
-  auto token = options.has("token-file")
-                   ? console::token_from_file(runtime::expand_path(options.text("token-file")))
-                   : console::random_token();
-  if (!token) return fail(token.error().code, "option --token-file: " + token.error().message);
+  auto token = read_token(options, "token-file", console::random_token());
+  if (!token) return fail(token.error());
+  auto metrics_token = read_token(options, "metrics-token-file", "");
+  if (!metrics_token) return fail(metrics_token.error());
+  if (*metrics_token == *token) {
+    return fail(Code::kInvalid,
+                "option --metrics-token-file: the token is the same as in --token-file, so it "
+                "would open the whole console; give another file");
+  }
   access.token = std::move(*token);
+  access.metrics_token = std::move(*metrics_token);
   return access;
 }
 
@@ -174,8 +188,11 @@ int run_console(const Arguments& arguments) {
       "read-only", "Refuse all changes, as with a viewer's credential.")(
       "token-file", text_value("FILE"),
       "Keep the token in this file, which is created if it is missing. Default: a new token at "
-      "each start.")("allow-host", texts_value("NAME"),
-                     "Also answer to this host name, such as a proxy's. May be repeated.")(
+      "each start.")("metrics-token-file", text_value("FILE"),
+                     "Keep a second token in this file, which is created if it is missing. That "
+                     "token opens only /metrics, where Prometheus reads the troubles.")(
+      "allow-host", texts_value("NAME"),
+      "Also answer to this host name, such as a proxy's. May be repeated.")(
       "insecure-http", "Allow an --http address on the network, without encryption.");
   options.add()("trace-url", text_value("URL"),
                 "Link a job's trace ID to this address, in which {id} stands for the ID.");

@@ -1,10 +1,12 @@
 #include "tools/console/site.h"
 
 #include <algorithm>
+#include <set>
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "headrace/limits/console.h"
+#include "nodes/daemon/http/scrape.h"
 #include "tools/console/guarded.h"
 #include "tools/console/web_files.h"
 
@@ -154,6 +156,22 @@ Result<HttpResponse> run_route(const std::string& path, const Route& route,
   return json_response(200, *text);
 }
 
+// Several nodes can have the same trouble with one subject, but a series may appear only once.
+std::string trouble_metric(const status::Status& status) {
+  using daemon::prometheus_label;
+  std::set<std::string> series;
+  for (const status::Trouble& trouble : status.troubles) {
+    series.insert(prometheus_label("code", trouble.code) + ',' +
+                  prometheus_label("severity", to_string(trouble.severity)) + ',' +
+                  prometheus_label("subject", trouble.subject));
+  }
+  std::string text =
+      "# HELP headrace_trouble 1 for each trouble that `headrace status` reports.\n"
+      "# TYPE headrace_trouble gauge\n";
+  for (const auto& labels : series) text += "headrace_trouble{" + labels + "} 1\n";
+  return text;
+}
+
 }  // namespace
 
 daemon::HttpOptions Site::http_options() {
@@ -174,7 +192,24 @@ HttpResponse Site::respond(const HttpRequest& http) const {
                                "; open the address that the console printed, or start the console "
                                "with --allow-host and this name"});
   }
+  if (http.path == "/metrics") return respond_to_scrape(http);
   return http.path.starts_with("/api/") ? respond_to_api(http) : file_response(http);
+}
+
+// Without a status, the scrape must fail, because an empty answer would mean that all is well.
+HttpResponse Site::respond_to_scrape(const HttpRequest& http) const {
+  if (!access_.has_metrics_token(http.authorization) &&
+      !access_.has_token(http.token, http.authorization)) {
+    const auto* why =
+        "the bearer token is missing or wrong; send the token in --metrics-token-file";
+    return error_response(401, {Code::kForbidden, why}, {{"WWW-Authenticate", "Bearer"}});
+  }
+  if (http.is_post) return wrong_method_response(http.path, "GET");
+  const auto session = link_.session();
+  if (!session) return lost_node_response(session.error());
+  const auto status = Request(Json::object(), *session, cache_).status();
+  if (!status) return error_response(status.error());
+  return {200, trouble_metric(**status), "text/plain; version=0.0.4; charset=utf-8"};
 }
 
 HttpResponse Site::respond_to_api(const HttpRequest& http) const {

@@ -23,6 +23,7 @@ class Site final {
 
  private:
   daemon::HttpResponse respond_to_api(const daemon::HttpRequest& http) const;
+  daemon::HttpResponse respond_to_scrape(const daemon::HttpRequest& http) const;
 
   const Access access_;
   const Routes& routes_;

@@ -91,6 +91,7 @@ struct ConsumerConfig {
   std::optional<Marks> marks;  // unset: automatic
   bool may_pause = false;      // see ConsumerOptions::pause_when_failing
   bool kills_work = false;     // see ConsumerOptions::kills_work
+  bool one_thread = false;  // As in ConsumerOptions. Only the status report uses it.
 };
 
 struct KnownHome {
@@ -131,6 +132,7 @@ class JobIntake final {
   const std::optional<Overrun>& overrun() const { return overrun_; }
   void metrics(MetricList& out) const;
   void report_progress(MonoTime now, call::ProgressReport& report) const;
+  bool is_async(std::uint32_t consumer) const { return consumers_.at(consumer).config.one_thread; }
 
   // Mail of an owner. `life` is the sending node's incarnation. The payload of a job comes resolved.
   void on_item(Turn& turn, const NodeId& from, Incarnation life, const wire::JobItem& item, Bytes payload);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/c1_controls.h"
+#include "core/call/progress_report.h"
 #include "nodes/control/fan_out.h"
 
 namespace headrace::daemon {
@@ -87,10 +88,6 @@ std::string prometheus_escaped(std::string_view text, bool in_quotes) {
   return escape_c1_controls(std::move(escaped), C1Escape::kQuestionMark);
 }
 
-std::string prometheus_label(const std::string& name, std::string_view value) {
-  return name + "=\"" + prometheus_escaped(value, true) + '"';
-}
-
 class PrometheusText final {
  public:
   void family(const std::string& name, const char* type, std::string_view help) {
@@ -114,7 +111,8 @@ class PrometheusText final {
       const std::string bound =
           i < bounds.size() ? decimal_seconds(static_cast<std::uint64_t>(Micros(bounds[i]).count()))
                             : "+Inf";
-      sample(labels + ',' + prometheus_label("le", bound), std::to_string(count), "_bucket");
+      sample(labels + (labels.empty() ? "" : ",") + prometheus_label("le", bound),
+             std::to_string(count), "_bucket");
     }
     sample(labels, decimal_seconds(histogram.total_micros), "_sum");
     sample(labels, std::to_string(count), "_count");
@@ -218,11 +216,22 @@ Result<Scrape> read_scrape(const std::shared_ptr<CallTarget>& target, const Memb
     nodes.ask(member.id, call::ReadQueueMetrics{member.id}, [&](const Result<Bytes>& body) {
       if (!body || !call::from_bytes(*body, *scrape.queues)) scrape.queues.reset();
     });
+    const call::ReadReport probe{member.id, call::ReadReport::Probe::kWrite};
+    nodes.ask(member.id, probe, [&](const Result<Bytes>& body) {
+      call::NodeReport report;
+      call::ProgressReport facts;
+      if (body && call::from_bytes(*body, report) && call::from_bytes(report.progress, facts) &&
+          facts.syncs.total_micros > 0)
+        scrape.syncs = facts.syncs;
+    });
   }
   nodes.wait();
-  if (member.has_store) probe_store(*target, member.id, timeout);
   if (hosted->open) probe_store(*target, hosted->set, timeout);
   return scrape;
+}
+
+std::string prometheus_label(const std::string& name, std::string_view value) {
+  return name + "=\"" + prometheus_escaped(value, true) + '"';
 }
 
 std::string prometheus_text(const Scrape& scrape) {
@@ -235,6 +244,11 @@ std::string prometheus_text(const Scrape& scrape) {
              "0 if the metrics of the queues are missing because they came too late, otherwise 1.");
   out.sample("", scrape.queues && (scrape.set || !scrape.runs_set) ? "1" : "0");
   write_node_series(out, scrape);
+  if (scrape.syncs) {
+    out.family("headrace_store_sync_seconds", "histogram",
+               "The time to write a batch and sync it, in the node's store or replica.");
+    out.histogram("", *scrape.syncs);
+  }
   write_queue_series(out, scrape);
   return out.take();
 }

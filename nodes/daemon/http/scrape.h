@@ -29,6 +29,7 @@ struct Scrape {
   std::string replica_set{};  // The name of the set that the node hosts, if any.
   bool runs_set = false;      // The set's node runs here. If `set` is empty, it did not answer.
   std::optional<SetScrape> set{};
+  std::optional<call::DurationHistogram> syncs{};  // Empty without a store, and for release 0.4.
 };
 
 // Asks `member` through `target`. Of the member, only id, name, version and has_store are used.
@@ -38,5 +39,6 @@ Result<Scrape> read_scrape(const std::shared_ptr<CallTarget>& target, const Memb
 
 // Version 0.0.4 of the text format.
 std::string prometheus_text(const Scrape& scrape);
+std::string prometheus_label(const std::string& name, std::string_view value);  // name="value"
 
 }  // namespace headrace::daemon

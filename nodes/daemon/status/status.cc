@@ -7,7 +7,6 @@
 #include "core/rows/hosts.h"
 #include "core/store/space.h"
 #include "nodes/daemon/status/status_leaves.h"
-#include "nodes/daemon/status/status_relays.h"
 #include "nodes/daemon/status/status_security.h"
 #include "nodes/daemon/status/status_single_disk.h"
 #include "nodes/daemon/status/status_stalls.h"
@@ -109,6 +108,8 @@ std::vector<HostStatus> hosts_of(const Survey& survey) {
     for (const auto& consumer : node.report->consumers) {
       host.running += consumer.running;
       host.slots += consumer.slots;
+      host.async_running += consumer.is_async ? consumer.running : 0;
+      host.async_slots += consumer.is_async ? consumer.slots : 0;
     }
   }
   std::ranges::stable_sort(hosts, {}, &HostStatus::name);
@@ -188,7 +189,7 @@ std::string_view to_string(Severity severity) {
 }
 
 bool is_low(const call::NodeReport::Disk& disk) {
-  return disk.full || disk.free < nearly_full_below(disk.total);
+  return disk.full || disk.inodes > 0 || disk.free < nearly_full_below(disk.total);
 }
 
 bool QueueStatus::idle() const {
@@ -207,8 +208,9 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   status.workflows = count_workflows(survey);
   count_durable_events(survey, status);
   status.troubles = find_troubles(survey, status.queues, criteria);
-  for (const auto find : {find_security_troubles, find_single_disk_work, find_stuck_workflows,
-                          find_outdated_relays, find_unserved_leaves}) {
+  for (const auto find :
+       {find_failing_workers, find_security_troubles, find_single_disk_work, find_stuck_workflows,
+        find_outdated_relays, find_table_troubles, find_unserved_leaves}) {
     for (Trouble& found : find(survey, criteria))
       (found.severity == Severity::kOk ? status.notes : status.troubles)
           .push_back(std::move(found));

@@ -49,6 +49,7 @@ struct HostStatus {
   bool last_known = false;              // `owns` and `last_backup` are from an earlier report.
   std::optional<Micros> clock_skew{};
   std::uint64_t leaves = 0;  // The host's live leaves, whether or not they consume jobs.
+  std::uint64_t async_running = 0, async_slots = 0;  // These are parts of `running` and `slots`.
 };
 
 struct QueueStatus {

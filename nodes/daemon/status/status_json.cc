@@ -43,6 +43,8 @@ Json json_of(const HostStatus& host) {
           {"paused_workers", value_if(host.workers_known, host.paused_workers)},
           {"running", value_if(host.workers_known, host.running)},
           {"slots", value_if(host.workers_known, host.slots)},
+          {"async_running", value_if(host.workers_known, host.async_running)},
+          {"async_slots", value_if(host.workers_known, host.async_slots)},
           {"owns", value_if(host.owns.has_value(), host.owns.value_or(0))},
           {"last_known", host.last_known},
           {"clock_skew", seconds_or_null(host.clock_skew)},

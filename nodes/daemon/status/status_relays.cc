@@ -1,9 +1,58 @@
-#include "nodes/daemon/status/status_relays.h"
+// Finds the outbox tables that have DEAD rows, an outdated relay, or no relay any more.
+#include <set>
 
+#include "core/base/shell_word.h"
 #include "core/base/text.h"
+#include "core/base/words.h"
 #include "core/rows/hosts.h"
+#include "nodes/daemon/status/status_troubles.h"
+#include "nodes/database/table_report.h"
 
 namespace headrace::status {
+namespace {
+
+Trouble dead_rows(const Member& relay, const call::RelayedTable& table) {
+  const char* has = table.dead < call::RelayedTable::kMostDead ? " has " : " has at least ";
+  const auto message =
+      "The outbox table " + table.name + has + count_of(table.dead, "DEAD row") +
+      ". To retry a row, set its state to 'PENDING'. To dismiss a row, delete it. Last error: " +
+      table.last_error;
+  const Remedy read_log{"To read the log of the relay at " + display_name(relay) + ", on its host",
+                        "journalctl -u 'headrace*' --grep 'is DEAD'"};
+  return {"relay.dead", Severity::kWarning, table.name, message, {read_log}};
+}
+
+}  // namespace
+
+std::vector<Trouble> find_table_troubles(const Survey& survey, const Criteria& criteria) {
+  std::vector<Trouble> troubles;
+  std::set<std::string> relayed;
+  for (const SurveyedNode& node : survey.nodes) {
+    if (!node.progress) continue;
+    for (const call::RelayedTable& table : node.progress->tables) {
+      relayed.insert(table.name);
+      if (table.dead > 0 && std::ranges::count(troubles, table.name, &Trouble::subject) == 0)
+        troubles.push_back(dead_rows(node.member, table));
+    }
+  }
+  // A relay that has not reached its database may serve any table. It counts as stalled instead.
+  if (relayed.contains("")) return troubles;
+  for (const Setting& record : survey.relay_records) {
+    if (!record.name.starts_with(database::kRelayRecords)) continue;
+    const auto name = record.name.substr(database::kRelayRecords.size());
+    const auto age = std::chrono::floor<Millis>(survey.time - database::relay_seen_at(record));
+    if (relayed.contains(name) || age - database::kRelayRecordAge < criteria.max_wait) continue;
+    const auto node = record.value.as<ParamSet>().value_or(ParamSet{}).get<std::string>("node");
+    const auto message = "The outbox table " + name + " has no relay, so its rows wait until you " +
+                         "start one. A relay was last seen " + format_age(age) + " ago, at " +
+                         node.value_or("an unknown node") + '.';
+    const Remedy dismiss{
+        "If the table is no longer in use",
+        "headrace settings remove " + shell_word(record.name) + node_option(criteria)};
+    troubles.push_back({"relay.missing", Severity::kWarning, name, message, {dismiss}});
+  }
+  return troubles;
+}
 
 // Such a relay reports only the number of its DEAD rows. The table has the reason for each row.
 std::vector<Trouble> find_outdated_relays(const Survey& survey, const Criteria& /*criteria*/) {
@@ -18,7 +67,8 @@ std::vector<Trouble> find_outdated_relays(const Survey& survey, const Criteria& 
          "The database relay at " + name + " runs a release before 0.4, and has marked " +
              count_of(node.dead_rows_of_old_relay, "row") +
              " DEAD. Such a relay refuses every job with headers, which tracing adds, and every "
-             "workflow. Upgrade all relays, and then set the state of those rows to PENDING.",
+             "workflow. Upgrade all relays, and then set the state of those rows to PENDING. "
+             "This warning lasts until that relay stops.",
          {{"To read the reason for each row, on that host",
            "journalctl -u 'headrace*' --grep 'is DEAD'"}}});
   }

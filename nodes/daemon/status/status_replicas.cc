@@ -6,6 +6,7 @@
 #include "core/base/shell_word.h"
 #include "core/rows/hosts.h"
 #include "nodes/control/replica_checks.h"
+#include "nodes/daemon/status/status_troubles.h"
 
 namespace headrace::status {
 namespace {
@@ -21,7 +22,7 @@ class ReplicaTroubleFinder final {
       report_without_hosts();
     } else if (set_.state == "forming" || set_.state == "dissolving") {
       report_unfinished_change();
-    } else if (set_.state == "unavailable" || !facts_.answers) {
+    } else if (set_.state == "unavailable" || (!facts_.answers && !waits_for_slow_disk())) {
       report_unavailable();
     } else if (set_.state == "degraded") {
       report_degraded();
@@ -58,15 +59,24 @@ class ReplicaTroubleFinder final {
     return nullptr;
   }
 
-  // The hosts that are missing and that a start of their service would bring back.
-  void suggest_starts(std::vector<Remedy>& remedies) const {
+  // Such a set works, and the slow disk is a trouble of its own.
+  bool waits_for_slow_disk() const {
+    return facts_.is_reached && std::ranges::any_of(set_.hosts, [&](const ReplicaInfo& host) {
+             const SurveyedNode* node = find_node(survey_, host.id);
+             return node != nullptr && has_slow_disk(*node);
+           });
+  }
+
+  // A host that is offline may still run, but be unable to use its disk.
+  void suggest_checks(std::vector<Remedy>& remedies) const {
     std::string names;
     for (const ReplicaInfo& host : set_.hosts) {
       if (host.state == "offline" && namesake_of(host) == nullptr)
         names += (names.empty() ? "" : " and ") + host.name;
     }
     if (!names.empty())
-      remedies.push_back({"To start the service, on " + names, "systemctl start headrace"});
+      remedies.push_back({"To see whether the service runs and what it logs, on " + names,
+                          "systemctl status headrace"});
   }
 
   // One sentence for each host that is not simply at work, each with a leading space.
@@ -98,9 +108,10 @@ class ReplicaTroubleFinder final {
   void report_without_hosts() {
     add("replicas.unavailable", Severity::kCritical,
         with_stake(title_ + " accepts and starts no jobs, because none of its hosts answers."),
-        {{"To start the service, on its hosts", "systemctl start headrace"},
+        {{"To see whether the service runs and what it logs, on its hosts",
+          "systemctl status headrace"},
          {"If all of its hosts and their backups are gone for good",
-          "headrace host forget " + set_.id.hex() + facts_.node_option}});
+          "headrace host forget --help"}});
   }
 
   // An election needs no operator, so only a set that lacks a quorum is offered a recovery.
@@ -113,10 +124,19 @@ class ReplicaTroubleFinder final {
            std::ranges::count(set_.hosts, true, &ReplicaInfo::voter);
   }
 
+  // Only a host that runs on a new data directory is known to have lost its replica.
+  bool has_lost_quorum_permanently() const {
+    const auto is_replaced = [&](const ReplicaInfo& host) {
+      return host.voter && host.state == "offline" && namesake_of(host) != nullptr;
+    };
+    return 2 * std::ranges::count_if(set_.hosts, is_replaced) >=
+           std::ranges::count(set_.hosts, true, &ReplicaInfo::voter);
+  }
+
   void report_unavailable() {
     std::string message = title_ + " accepts and starts no jobs, because it has no ";
     std::vector<Remedy> remedies;
-    suggest_starts(remedies);
+    suggest_checks(remedies);
     if (control::stops_for_copied_replicas(set_)) {
       message +=
           "quorum. A copied replica does not vote. If the original data directories still "
@@ -124,13 +144,21 @@ class ReplicaTroubleFinder final {
       remedies.push_back({"Otherwise, to go on with the copy of the last primary",
                           command("recover", "LAST_PRIMARY --force")});
       remedies.push_back({"Then, for each other host", command("add", "HOST")});
-    } else if (lacks_quorum()) {
+    } else if (has_lost_quorum_permanently()) {
       message += "quorum.";
       remedies.push_back({"If the missing hosts are gone for good (this may lose recent work)",
                           command("recover", "--force")});
+    } else if (lacks_quorum()) {
+      message += "quorum. It continues by itself once most of its hosts work again.";
+      remedies.push_back({"If the missing hosts are gone for good, to read about a recovery",
+                          "headrace replicas recover --help"});
     } else if (set_.primary.empty()) {
       message += "primary, and is electing one.";
       remedies.push_back({"If this lasts, to see which hosts are cut off", command("list")});
+    } else if (facts_.is_reached) {
+      message = title_ + " runs at " + set_.primary +
+                ", but has not described its queues in time. The cause is not known.";
+      remedies.push_back(show_hosts());
     } else {
       message = title_ + " does not answer, perhaps because it is starting at " + set_.primary +
                 " or because a firewall blocks its ports.";
@@ -142,7 +170,7 @@ class ReplicaTroubleFinder final {
 
   void report_unfinished_change() {
     std::vector<Remedy> remedies;
-    suggest_starts(remedies);
+    suggest_checks(remedies);
     remedies.push_back(show_hosts());
     const bool stalls_jobs = set_.state == "dissolving" && !facts_.answers;
     add("replicas.changing", stalls_jobs ? Severity::kCritical : Severity::kWarning,
@@ -151,7 +179,7 @@ class ReplicaTroubleFinder final {
 
   void report_degraded() {
     std::vector<Remedy> remedies;
-    suggest_starts(remedies);
+    suggest_checks(remedies);
     for (const ReplicaInfo& host : set_.hosts) {
       if (host.state != "offline") continue;
       if (const Member* successor = namesake_of(host)) {

@@ -13,6 +13,7 @@ struct ReplicaSetFacts {
   bool answers = false;       // The set's node has answered the survey.
   std::string at_stake{};     // Sentences about the work that waits while the set is unavailable.
   std::string node_option{};  // Is appended to each command of a remedy.
+  bool is_reached = false;    // The set's node has sent its report, which needs no disk.
 };
 
 std::vector<Trouble> replica_troubles(const Survey& survey, const ReplicaSetInfo& set,

@@ -5,9 +5,11 @@
 
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
+#include "headrace/limits/jobs.h"
 #include "headrace/schedules.h"
 #include "nodes/control/member_survey.h"
 #include "nodes/control/replica_survey.h"
+#include "nodes/database/table_report.h"
 
 namespace headrace::status {
 namespace {
@@ -46,10 +48,13 @@ void ask_for_dead_rows(FanOut& nodes, SurveyedNode& node) {
   });
 }
 
-void ask_for_unconsumed_topics(FanOut& nodes, const NodeId& owner, std::vector<QueueInfo>& queues) {
+void ask_for_details(FanOut& nodes, const NodeId& owner, std::vector<QueueInfo>& queues) {
   std::size_t count = 0;
   for (QueueInfo& queue : queues) {
-    if (queue.figures.unconsumed == 0 || ++count > kDetailedQueues) continue;
+    const bool fails = std::ranges::any_of(queue.failing, [](const QueueConsumer& consumer) {
+      return consumer.failures_in_a_row >= limits::kFailuresBeforePause;
+    });
+    if ((queue.figures.unconsumed == 0 && !fails) || ++count > kDetailedQueues) continue;
     const call::ViewQueues call{ViewPart::kQueues, owner, queue.name};
     nodes.ask(owner, call, [&queue](Result<QueueView> view) {
       if (view && view->queues.size() == 1) queue = std::move(view->queues.front());
@@ -65,7 +70,7 @@ void ask_for_queues(FanOut& nodes, SurveyedNode& node) {
                      supports(node.member.protocol_level, Feature::kStatusReports);
       return;
     }
-    ask_for_unconsumed_topics(nodes, id, node.queues.emplace(std::move(view->queues)));
+    ask_for_details(nodes, id, node.queues.emplace(std::move(view->queues)));
   });
 }
 
@@ -85,6 +90,15 @@ void read_schedules(const std::shared_ptr<CallTarget>& target, Millis timeout, S
   if (!schedules) return;
   survey.schedules = std::move(*schedules);
   survey.homes = read_queue_homes(target, timeout);
+}
+
+void ask_for_relay_records(FanOut& nodes, Survey& survey, const std::string& after = "") {
+  const call::ReadSettings call{std::string(database::kRelayRecords), true, after};
+  nodes.ask({}, call, [&](const Result<std::vector<Setting>>& page) {
+    if (!page || page->empty()) return;
+    survey.relay_records.insert(survey.relay_records.end(), page->begin(), page->end());
+    ask_for_relay_records(nodes, survey, page->back().name);
+  });
 }
 
 // Only a store knows the last reports of offline owners. Without one, the members must do.
@@ -189,7 +203,10 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
   if (with_sets) control::ask_for_replica_views(nodes, replicas);
   // The schedules may also come from a frozen owner, so they are read while the round is under way.
   const bool lists_stores = std::ranges::any_of(replicas.members, &Member::has_store);
-  if (lists_stores) read_schedules(target, timeout, survey);
+  if (lists_stores) {
+    ask_for_relay_records(nodes, survey);
+    read_schedules(target, timeout, survey);
+  }
   nodes.wait();
   // The role worker may list the stores, which would then all seem to be silent.
   if (!known && known.error().code == Code::kForbidden) return fail(known.error());

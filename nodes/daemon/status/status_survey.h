@@ -33,8 +33,8 @@ struct SurveyedNode {
   // Empty for a node that is offline or silent, or that runs release 0.1 or 0.2.
   std::optional<call::NodeReport> report{};
   OutboxInfo outbox{};  // Decoded from the report.
-  // The queues of an owner node that answered. Only a queue with unconsumed jobs has its topics and
-  // consumers.
+  // The queues of an owner node that answered. Only a queue with unconsumed jobs or failing
+  // consumers has its topics and consumers.
   std::optional<std::vector<QueueInfo>> queues{};
   std::string set_aside{};                         // As in call::ReplicaView.
   std::optional<call::ProgressReport> progress{};  // Decoded from the report, if it has one.
@@ -68,6 +68,7 @@ struct Survey {
   // The node of each set is also among `owners`. A set whose hosts are all offline lists no hosts.
   std::vector<ReplicaSetInfo> replica_sets{};
   bool owners_known = true;  // If not set, no store has answered, and `owners` has only members.
+  std::vector<Setting> relay_records{};  // One for each outbox table that has had a relay.
 };
 
 // Fails only if the node of `target` does not answer within `timeout`, or refuses the caller.

@@ -9,7 +9,6 @@
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "core/store/space.h"
-#include "headrace/limits/jobs.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_forward.h"
 #include "nodes/daemon/status/status_replicas.h"
@@ -50,7 +49,6 @@ class TroubleFinder final {
     for (const ReplicaSetInfo& set : survey_.replica_sets) check_replica_set(set);
     for (const OwnerInfo& owner : survey_.owners) check_owner(owner);
     for (const SurveyedNode& node : survey_.nodes) check_node(node);
-    check_workers();
     for (const QueueStatus& queue : queues_) check_queue(queue);
     for_each_queue(survey_,
                    [this](const auto& node, const auto& queue) { check_length(node, queue); });
@@ -137,12 +135,17 @@ class TroubleFinder final {
     } else if (node != nullptr) {
       const auto age = format_age(std::max(survey_.time - node->member.since, Micros{0}));
       message = owner.name + (node->member.state == "left" ? " shut down " + age + " ago. "
-                                                           : " has been dead for " + age + ". ");
+                                                           : " has been offline for " + age + ". ");
     }
     message += backlog_sentence(owner);
     std::vector<Remedy> remedies;
     const SurveyedNode* namesake = namesake_of(owner);
-    if (namesake == nullptr && revoked) {
+    const bool knows_cause =
+        revoked || namesake != nullptr || (node != nullptr && node->member.state == "left");
+    if (!knows_cause) {
+      remedies.push_back(
+          {"To see whether it runs and what it logs, on that host", "systemctl status headrace"});
+    } else if (namesake == nullptr && revoked) {
       remedies.push_back(
           {"If you trust that host again, to give it a new credential", "headrace pair"});
     } else if (namesake == nullptr) {
@@ -156,7 +159,7 @@ class TroubleFinder final {
         continue;
       is_home = true;
       message += " It is the home of queue " + queue.name + ", which is stalled.";
-      suggest_new_home(queue, remedies);
+      if (knows_cause) suggest_new_home(queue, remedies);
     }
     const bool is_needed = is_home || owner.unfinished != 0U;
     if (namesake != nullptr && may_need_restore(owner, *namesake, is_needed)) {
@@ -165,12 +168,22 @@ class TroubleFinder final {
                        "other node",
                        "headrace store restore BACKUP --config /etc/headrace/node.toml"});
     }
-    remedies.push_back({hosts_a_set(owner)
-                            ? "If it is gone for good, once it is out of its replica set"
-                            : "If it is gone for good",
-                        command("host forget " + owner_word(survey_, owner))});
-    add("owner.offline", is_needed ? kCritical : kWarning, owner.name,
-        message + ' ' + last_backup_sentence(owner.last_backup), std::move(remedies));
+    if (is_home && !knows_cause)
+      remedies.push_back(
+          {"To read how a queue can go on without it", "headrace queue move --help"});
+    Remedy forget{"If it is gone for good", command("host forget " + owner_word(survey_, owner))};
+    if (hosts_a_set(owner)) forget.purpose += ", once it is out of its replica set";
+    if (is_needed && !knows_cause) forget.command = "headrace host forget --help";
+    remedies.push_back(std::move(forget));
+    message += ' ' + last_backup_sentence(owner.last_backup);
+    // A daemon whose store does not open is as silent as a daemon that has crashed.
+    if (!knows_cause) {
+      message +=
+          " The cause is not known. The node may be down or cut off, or it may run with disk "
+          "errors or without free file descriptors.";
+    }
+    add("owner.offline", is_needed ? kCritical : kWarning, owner.name, std::move(message),
+        std::move(remedies));
   }
 
   void check_replica_set(const ReplicaSetInfo& set) {
@@ -184,6 +197,7 @@ class TroubleFinder final {
           facts.at_stake += " It is the home of queue " + queue.name + ", which is stalled.";
       }
     }
+    facts.is_reached = node != nullptr && node->report.has_value();
     facts.node_option = node_option(criteria_);
     for (Trouble& trouble : replica_troubles(survey_, set, facts))
       troubles_.push_back(std::move(trouble));
@@ -194,7 +208,17 @@ class TroubleFinder final {
     // The hosts of a replica set stand for its disk and its clock.
     if (!is_live(member) || is_replica_set(survey_, member)) return;
     const auto name = display_name(member);
-    if (node.silent) report_silent(member);
+    // A slow disk explains why a node has sent its report, but not its queues.
+    if (node.progress && has_slow_disk(node)) {
+      add("disk.slow", kWarning, name,
+          "The disk of " + name + " is slow. Each of its last three syncs took at least " +
+              format_age(Micros(node.progress->recent_sync_micros)) +
+              ", which delays the work that it stores.",
+          {{"To see the load of its disks, on that host", "iostat -x 1 5"},
+           {"To look for disk errors, on that host", "journalctl -k -p warning"}});
+    } else if (node.silent) {
+      report_silent(member);
+    }
     if (member.state == "duplicate") {
       add("node.held", kCritical, name,
           name + " starts no jobs, because another copy of its data directory is running, or has " +
@@ -256,21 +280,29 @@ class TroubleFinder final {
   void check_disk(const Member& member, const call::NodeReport::Disk& disk) {
     if (!is_low(disk)) return;
     const auto& name = member.name;
+    const bool lacks_inodes = disk.inodes > 0 && disk.free >= disk.needed;
     auto message =
-        disk.full ? "The disk of " + name + " is full, so it refuses jobs and durable events. " +
-                        format_size(disk.free) + " are free, and it needs " +
-                        format_size(disk.needed) + '.'
-                  : "The disk of " + name + " is nearly full: " + format_size(disk.free) + " of " +
-                        format_size(disk.total) + " are free.";
+        "The disk of " + name +
+        (disk.full ? " is full, so it refuses jobs and durable events. " : " is nearly full: ");
+    if (lacks_inodes) {
+      message += std::to_string(disk.free_inodes) + " of " + count_of(disk.inodes, "inode") +
+                 " are free, and each new file needs one.";
+    } else if (disk.full) {
+      message +=
+          format_size(disk.free) + " are free, and it needs " + format_size(disk.needed) + '.';
+    } else {
+      message += format_size(disk.free) + " of " + format_size(disk.total) + " are free.";
+    }
     std::vector<Remedy> remedies{{"To find the full file system, on that host", "df -h"}};
     if (!disk.directory.empty()) {
       message += " Its store takes " + format_size(disk.store) + " in " + disk.directory + '.';
+      const std::string du = lacks_inodes ? "du --inodes" : "du";
       remedies = {
           {"To find the largest folders of that file system, on that host",
-           "du -xh -d 3 \"$(stat -c %m " + shell_word(disk.directory) + ")\" | sort -h | tail"}};
+           du + " -xh -d 3 \"$(stat -c %m " + shell_word(disk.directory) + ")\" | sort -h | tail"}};
     }
     const auto wanted = disk.full ? disk.needed : nearly_full_below(disk.total);
-    if (disk.store > 0 && disk.free + disk.store >= wanted) {
+    if (!lacks_inodes && disk.store > 0 && disk.free + disk.store >= wanted) {
       remedies.push_back({"To delete its succeeded jobs with their results",
                           command_at(member, "job remove --state succeeded")});
     }
@@ -287,40 +319,6 @@ class TroubleFinder final {
           name + " needs a backup. " + last_backup_sentence(report.last_backup),
           {{"To make one, on that host", command_at(member, "store backup NEW_DIR")}});
     }
-  }
-
-  // Each owner counts a worker's failures by itself, so the worst count stands for the worker.
-  void check_workers() {
-    std::map<NodeId, const QueueConsumer*> worst;
-    const auto rank = [](const QueueConsumer& one) {
-      return std::pair(one.paused_until.has_value(), one.failures_in_a_row);
-    };
-    for_each_queue(survey_, [&](const SurveyedNode&, const QueueInfo& queue) {
-      for (const QueueConsumer& consumer : queue.failing) {
-        const QueueConsumer*& known = worst[consumer.node];
-        if (known == nullptr || rank(consumer) > rank(*known)) known = &consumer;
-      }
-    });
-    for (const auto& [id, consumer] : worst) {
-      const SurveyedNode* node = find_node(survey_, id);
-      if (node != nullptr && is_live(node->member)) check_worker(node->member, *consumer);
-    }
-  }
-
-  void check_worker(const Member& member, const QueueConsumer& consumer) {
-    const bool paused = consumer.paused_until.has_value();
-    if (!paused && consumer.failures_in_a_row < limits::kFailuresBeforePause) return;
-    const auto name = display_name(member);
-    const auto host = shell_word(host_of(member.name, member.tags));
-    const Remedy first =
-        paused ? Remedy{"Once it is repaired", command("host resume " + host)}
-               : Remedy{"To give its host no more jobs", command("host drain " + host)};
-    add(paused ? "worker.paused" : "worker.failing", paused ? kCritical : kWarning, name,
-        "Worker " + name + " failed " + count_of(consumer.failures_in_a_row, "job") + " in a row" +
-            (paused ? ", and is paused" : "") + ". Last error: " + consumer.last_error,
-        {first,
-         {"To run its failed jobs again",
-          command("job retry --failed --worker " + host + " --everywhere")}});
   }
 
   // The trouble of an offline owner covers its queues, but only until the owner is forgotten.
@@ -577,6 +575,11 @@ bool is_replica_set(const Survey& survey, const Member& member) {
 bool is_revoked(const Survey& survey, const OwnerInfo& owner) {
   const SurveyedNode* node = find_node(survey, owner.id);
   return node != nullptr && !node->member.key.empty() ? node->member.revoked : owner.revoked;
+}
+
+bool has_slow_disk(const SurveyedNode& node) {
+  constexpr std::uint64_t kSlowSyncMicros = 1'000'000;
+  return node.progress && node.progress->recent_sync_micros >= kSlowSyncMicros;
 }
 
 job::QueueSpec spec_of(const QueueInfo& queue) {

@@ -10,11 +10,16 @@ namespace headrace::status {
 
 std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<QueueStatus>& queues,
                                    const Criteria& criteria);
+// These rules are in status_workers.cc and status_relays.cc.
+std::vector<Trouble> find_failing_workers(const Survey& survey, const Criteria& criteria);
+std::vector<Trouble> find_table_troubles(const Survey& survey, const Criteria& criteria);
+std::vector<Trouble> find_outdated_relays(const Survey& survey, const Criteria& criteria);
 
 const SurveyedNode* find_node(const Survey& survey, const NodeId& id);  // Null if not a member.
 bool is_replica_set(const Survey& survey, const NodeId& id);
 bool is_replica_set(const Survey& survey, const Member& member);  // Needs no search of the nodes.
 bool is_revoked(const Survey& survey, const OwnerInfo& owner);
+bool has_slow_disk(const SurveyedNode& node);
 job::QueueSpec spec_of(const QueueInfo& queue);
 inline std::uint64_t unfinished_in(const JobFigures& figures) {
   return figures.queued + figures.delayed + figures.active;

@@ -262,6 +262,10 @@ EXPECTED = {
     "progress_with_workflows_body": [
         [[], [], None, "", bytes(16), [[["q", 2]], [[TWO, "a", 5, 3, 1, 0]], 0, []]]
     ],
+    "report_with_inodes_body": [[[["a", 4, 3, True]], [0, 0, 0, False, b"", 0, 100, 7], None, b""]],
+    "progress_with_syncs_body": [
+        [[], [], None, "", bytes(16), [[], [], 0, []], [["t", 2, "e"]], [30, 3] + [0] * 13, 9]
+    ],
     "progress_report_body": [[[[1, "a", 300, 2, 4, "d"]], [7], 1000, "r", TWO]],
     "move_report_body": [[TWO, 3, "q", ["s"], "o"]],
     "owners_body": [[[], [], [[TWO, "two", True, 3, 300, True, [["q", 3]], 1000]], []]],

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 import threading
 from pathlib import Path
@@ -13,6 +14,7 @@ import headrace
 import pytest
 from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
 from consoles import PATIENCE, await_report
+from headrace import aio
 from waiting import wait_for
 
 pytestmark = pytest.mark.ci
@@ -78,7 +80,9 @@ def test_a_viewer_sees_empty_pages_and_an_offline_host(
     ui.go(page, "/host?name=cedar")
     ui.shows_as_text(page, "3 unfinished jobs will wait")
     # On a loaded machine, the other node can miss the message that cedar is leaving.
-    ui.expect(page.locator("main")).to_contain_text(re.compile("cedar (shut down|has been dead)"))
+    ui.expect(page.locator("main")).to_contain_text(
+        re.compile("cedar (shut down|has been offline)")
+    )
     ui.expect(page.get_by_role("table", name="Jobs at stake")).to_contain_text("default")
 
 
@@ -117,3 +121,28 @@ def test_a_topic_is_tailed_from_the_tree(ui: Ui, node: headrace.Node) -> None:
     assert lines.all_inner_texts() == frozen
     page.get_by_role("button", name="Continue").click()
     publish_until_shown("third")
+
+
+def test_threads_and_async_slots_are_shown_apart(ui: Ui, node: headrace.Node) -> None:
+    release = threading.Event()
+
+    async def fetch(_: object) -> None:
+        pass
+
+    async def work() -> None:
+        async with aio.Node(name="web", join=[node.endpoint]) as worker:
+            worker.consume("fetch", fetch, parallel=100)
+            worker.consume("render", lambda _: release.wait(), parallel=3)
+            await asyncio.to_thread(release.wait)
+
+    thread = threading.Thread(target=lambda: asyncio.run(work()))
+    thread.start()
+    try:
+        node.jobs.add_many([{"topic": "render"}] * 3)
+        console = ui.console(node.endpoint)
+        for path in ("/", "/cluster"):
+            main = ui.open(console, path).locator("main")
+            ui.expect(main).to_contain_text(re.compile("3 of 3 threads.*0 of 100 async slots"))
+    finally:
+        release.set()
+        thread.join()

@@ -249,7 +249,7 @@ def test_a_killed_host_a_lost_node_and_a_lost_console_are_reported(ui, machine):
     ui.expect(page.get_by_role("row", name="cedar")).to_contain_text("Up")
     await_charts(page)
     cedar.kill()
-    trouble = page.get_by_role("link", name=re.compile("cedar (has been dead|does not answer)"))
+    trouble = page.get_by_role("link", name=re.compile("cedar (has been offline|does not answer)"))
     ui.expect(trouble.first).to_have_attribute("href", "#/host?name=cedar")
     ui.expect(page.get_by_role("link", name="Failed jobs")).to_contain_text("0?")
     for route in "/queues", "/queue?name=default":

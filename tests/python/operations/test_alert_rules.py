@@ -10,13 +10,14 @@ from scraping import ROOT, HttpDaemon, needs_promtool, promtool, samples
 from waiting import wait_for
 
 RULES = ROOT / "tools/monitoring/headrace-alerts.yml"
+STATUS_RULES = RULES.with_name("headrace-status-alerts.yml")
 DASHBOARD = ROOT / "tools/monitoring/headrace-dashboard.json"
 RULE_TESTS = sorted(Path(__file__).parent.glob("alert_rules_*.yml"))
 
 
 @needs_promtool
 def test_the_rules_are_valid() -> None:
-    promtool("check", "rules", "--lint-fatal", RULES)
+    promtool("check", "rules", "--lint-fatal", RULES, STATUS_RULES)
 
 
 @needs_promtool
@@ -25,7 +26,7 @@ def test_the_rules_fire_when_they_should() -> None:
 
 
 def test_each_rule_is_tested_and_documented() -> None:
-    alerts = set(re.findall(r"alert: (\w+)", RULES.read_text()))
+    alerts = set(re.findall(r"alert: (\w+)", RULES.read_text() + STATUS_RULES.read_text()))
     tests = "".join(file.read_text() for file in RULE_TESTS)
     assert alerts == set(re.findall(r'alertname="(\w+)"', tests))
     page = (ROOT / "docs/operations/monitoring.md").read_text()

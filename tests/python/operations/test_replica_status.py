@@ -84,6 +84,8 @@ def test_the_remedies_lead_a_set_through_a_lost_disk_and_a_lost_quorum(tmp_path)
         assert [one["subject"] for one in status["troubles"]].count("main") == 1
         lost = troubles(status)["replicas.unavailable"]
         assert "Host b is offline." in lost["message"] and "Host c is offline." in lost["message"]
+        assert not any("--force" in remedy["command"] for remedy in lost["remedies"])
         apply(cluster, lost)
+        cluster.run("replicas", "recover", "main", "--force")
         status = expect(cluster, "replicas.single", "owner.offline")
         assert status["replica_sets"][0]["owns"] == 1

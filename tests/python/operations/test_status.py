@@ -256,22 +256,35 @@ def test_a_paused_worker_is_critical(site):
     broken.stop()
 
 
+def test_no_host_is_blamed_if_all_workers_fail(site):
+    site.worker("one", "frame", "false")
+    site.worker("two", "frame", "false", at=site.join("cedar"))
+
+    def compared(status):
+        site.add("frame", 20)
+        return "1 other host too" in troubles(status).get("worker.failing", {}).get("message", "")
+
+    assert "host drain" not in json.dumps(site.wait(compared))
+
+
 def test_failed_jobs_and_their_worker_are_warnings(site):
     broken = site.worker("broken", "frame", "false")
     site.add("frame", 10)
     found = site.expect("worker.failing", "jobs.failed")
     assert found["jobs.failed"]["message"] == "10 jobs of queue default failed for good."
     wait_for(lambda: site.apply(found["jobs.failed"], "job list").count("GIVEN_UP") == 10)
-    site.apply(found["worker.failing"], "host drain")
+    assert "broken" in site.apply(found["worker.failing"], "queue show")
+    site.run("host drain birch")
     site.apply(found["worker.failing"], "job retry", "--yes")
 
-    waiting = site.expect("worker.failing", "jobs.unconsumed")["jobs.unconsumed"]
+    waiting = site.expect("jobs.unconsumed")["jobs.unconsumed"]
     assert "Host birch has a worker for that topic, but is drained." in waiting["message"]
     site.apply(waiting, "host resume")
     site.wait(lambda status: status["queues"][0]["unhandled"] == 10)
     site.apply(found["jobs.failed"], "job retry", "--yes")
     site.wait(lambda status: status["queues"][0]["unhandled"] == 10)
     site.apply(found["jobs.failed"], "job remove", "--yes")
+    site.expect()
     broken.stop()
     site.expect()
 

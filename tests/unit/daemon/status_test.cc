@@ -173,7 +173,7 @@ TEST_CASE("A silent store outside a replica set gets a note, even if it has neve
   CHECK(assess(survey, {}).notes.empty());
 }
 
-TEST_CASE("A recovery is suggested only for a replica set without a quorum") {
+TEST_CASE("A recovery is suggested only for a replica set that has lost most data directories") {
   Survey survey = survey_with_set();
   const auto suggests_recovery = [&] {
     return assess(survey, {}).troubles.at(0).remedies.back().command ==
@@ -192,6 +192,12 @@ TEST_CASE("A recovery is suggested only for a replica set without a quorum") {
   CHECK_FALSE(suggests_recovery());
 
   set.hosts[1].state = "offline";
+  CHECK_FALSE(suggests_recovery());
+
+  set.hosts[0].state = "offline";
+  add_owner(survey, "a");
+  CHECK_FALSE(suggests_recovery());
+  add_owner(survey, "b");
   CHECK(suggests_recovery());
 }
 
@@ -279,6 +285,70 @@ TEST_CASE("Deleting results is suggested only if the store is large enough to he
   CHECK_THAT(advice_of(survey), Catch::Contains("job remove"));
 }
 
+TEST_CASE("A disk without inodes is named, and deleting results is not suggested") {
+  Survey survey;
+  auto& disk = add_owner(survey, "birch").report->disk;
+  disk = {100 * kGigabyte, 50 * kGigabyte, 100'000'000, false, "/data", kGigabyte, 900, 3};
+  CHECK(codes_of(survey) == "disk.low ");
+  disk.full = true;
+  CHECK_THAT(advice_of(survey), Catch::Contains("3 of 900 inodes") &&
+                                    Catch::Contains("du --inodes") &&
+                                    !Catch::Contains("job remove"));
+}
+
+TEST_CASE("A slow disk explains the late answers of its node and of its replica set") {
+  Survey survey = survey_with_set();
+  survey.nodes.back().queues.reset();
+  survey.nodes[1].progress->recent_sync_micros = 999'999;
+  CHECK_THAT(advice_of(survey), Catch::Contains("not known") && !Catch::Contains("firewall"));
+  ++survey.nodes[1].progress->recent_sync_micros;
+  survey.nodes[1].silent = true;
+  CHECK(codes_of(survey) == "disk.slow ");
+}
+
+TEST_CASE("An owner that is offline for an unknown reason gets no remedy that loses work") {
+  Survey survey;
+  add_owner(survey, "birch").queues->front().home = "anvil";
+  SurveyedNode& anvil = add_owner(survey, "anvil");
+  anvil = {anvil.member};
+  anvil.member.state = "dead";
+  CHECK_THAT(advice_of(survey), Catch::Contains("cause is not known") &&
+                                    !Catch::Contains("--force") &&
+                                    !Catch::Contains("forget anvil"));
+  anvil.member.state = "left";
+  CHECK_THAT(advice_of(survey), Catch::Contains("--force") && Catch::Contains("forget anvil"));
+}
+
+TEST_CASE("A failing worker is blamed only if other hosts succeed, and only while it matters") {
+  Survey survey;
+  const NodeId a = add_owner(survey, "a").member.id, b = add_owner(survey, "b").member.id;
+  QueueInfo& queue = survey.nodes.front().queues->front();
+  queue.figures.delayed = 1;
+  queue.failing = {{.node = a, .failed = 10, .failures_in_a_row = 10}};
+  queue.consumers = {queue.failing.front(), {.node = b}};
+  CHECK_THAT(advice_of(survey), Catch::Contains("not known") && !Catch::Contains("drain"));
+  queue.consumers.back().succeeded = 5;
+  CHECK_THAT(advice_of(survey), Catch::Contains("host drain a"));
+  queue.consumers.back().failures_in_a_row = 1;
+  CHECK_THAT(advice_of(survey), Catch::Contains("1 other host too") && !Catch::Contains("drain"));
+  SECTION("The jobs are gone") { queue.figures.delayed = 0; }
+  SECTION("The host is drained") { survey.nodes.front().member.draining = true; }
+  CHECK(codes_of(survey).empty());
+}
+
+TEST_CASE("An outbox table may lack a relay for a short time") {
+  Survey survey;
+  auto& tables = add_owner(survey, "birch").progress->tables;
+  survey.relay_records = {{"$relay.t@shop", ParamSet{{"seen", 0}}}};
+  survey.time += Millis{74'999};
+  CHECK(codes_of(survey).empty());
+  survey.time += Millis{1};
+  tables = {{"t@other"}};
+  CHECK(codes_of(survey) == "relay.missing ");
+  tables = {{"t@shop", 3}, {"t@shop", 3}};
+  CHECK(codes_of(survey) == "relay.dead ");
+}
+
 TEST_CASE("A restore is suggested for a replaced owner, but not once it has been restored") {
   Survey survey;
   SurveyedNode& running = add_owner(survey, "anvil");
@@ -302,6 +372,7 @@ TEST_CASE("A suggested command quotes a name, and uses the ID if the name is amb
   add_owner(survey, "birch");
   const auto id = NodeId::from_halves(2, 2);
   survey.owners.push_back({id, "it's;$(x)", true});
+  survey.owners.back().unfinished = 0;
   const auto forget = [&] { return assess(survey, {}).troubles.at(0).remedies.back().command; };
   CHECK(forget() == R"sh(headrace host forget 'it'\''s;$(x)')sh");
   survey.owners.back().name = "birch";

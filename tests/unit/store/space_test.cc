@@ -52,6 +52,17 @@ TEST_CASE("room comes back by itself, a quarter above the reserve") {
   CHECK(guard.room());
 }
 
+TEST_CASE("a disk with almost no free inodes is full") {
+  Disk disk;
+  DiskSpace space{100 * kReserve, 50 * kReserve, 1'000'000, 0};
+  SpaceGuard guard(disk.directory.path(), kReserve, 0, [&](const auto&) { return space; });
+  for (const auto& [free, room] : {std::pair{64U, true}, {63U, false}, {79U, false}, {80U, true}}) {
+    space.free_inodes = free;
+    REQUIRE(guard.look());
+    CHECK(guard.room() == room);
+  }
+}
+
 TEST_CASE("the reserve of a small disk is a tenth of it") {
   Disk disk;
   disk.total = 5000;

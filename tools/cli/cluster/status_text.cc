@@ -81,7 +81,13 @@ std::string host_workers_cell(const HostStatus& host) {
 
 std::string host_running_cell(const HostStatus& host) {
   if (host.workers == 0) return host.workers_known ? "-" : "?";
-  return std::to_string(host.running) + '/' + std::to_string(host.slots);
+  const auto ratio = [](auto busy, auto all) {
+    return std::to_string(busy) + '/' + std::to_string(all);
+  };
+  if (host.async_slots == 0 || host.async_slots == host.slots)
+    return ratio(host.running, host.slots);
+  return ratio(host.running - host.async_running, host.slots - host.async_slots) + '+' +
+         ratio(host.async_running, host.async_slots);
 }
 
 std::string host_owns_cell(const HostStatus& host) {
@@ -102,6 +108,8 @@ std::string leaf_hosts_sentence(const std::vector<HostStatus>& hosts) {
     sum.workers += host.workers;
     sum.running += host.running;
     sum.slots += host.slots;
+    sum.async_running += host.async_running;
+    sum.async_slots += host.async_slots;
   }
   return std::to_string(std::ranges::count_if(hosts, is_plain_leaf_host)) +
          " more hosts have only leaves: " + host_workers_cell(sum) + " workers, running " +

@@ -81,6 +81,31 @@ export function stateOfNode(node, status) {
 }
 
 /**
+ * The slots of these hosts. If they have both threads and async slots, each kind gets an entry,
+ * because a job can use only one kind.
+ * @param {import("./session.js").HostStatus[]} hosts
+ */
+export function slotKinds(hosts) {
+  const sum = (/** @type {"running" | "slots" | "async_running" | "async_slots"} */ key) =>
+    hosts.reduce((total, host) => total + (host[key] ?? 0), 0);
+  const [running, slots] = [sum("running"), sum("slots")];
+  const shared = { running: sum("async_running"), slots: sum("async_slots"), noun: "async slot" };
+  const kinds = shared.slots === 0 || shared.slots === slots
+    ? [{ running, slots, noun: "slot" }]
+    : [{ running: running - shared.running, slots: slots - shared.slots, noun: "thread" }, shared];
+  return kinds.map((kind) => ({
+    ...kind,
+    total: `of ${kinds.length > 1 ? plural(kind.slots, kind.noun) : count(kind.slots)}`,
+    label: `${count(kind.running)} of ${plural(kind.slots, kind.noun)} busy`,
+  }));
+}
+
+/** @param {import("./session.js").HostStatus[]} hosts */
+export function busySlots(hosts) {
+  return slotKinds(hosts).map(({ label }) => label).join(", ");
+}
+
+/**
  * A bar up to the high watermark, with a line at the low watermark.
  * @param {Consumer} consumer
  */

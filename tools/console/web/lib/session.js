@@ -32,6 +32,8 @@ import { Poll } from "./poll.js";
  * @property {number | null} paused_workers
  * @property {number | null} running
  * @property {number | null} slots
+ * @property {number | null} async_running
+ * @property {number | null} async_slots
  * @property {number | null} owns
  * @property {boolean} last_known
  * @property {number | null} clock_skew

@@ -1,8 +1,10 @@
 // The page Cluster: a picture of the nodes, the hosts, and the flows between the nodes.
 
+import { h } from "../lib/dom.js";
 import { NONE, count, plural, size } from "../lib/format.js";
 import {
-  countOfLeaves, flowTable, hasOnlyLeaves, hostButtons, missingNodes, presentNodes, tagChips,
+  countOfLeaves, flowTable, hasOnlyLeaves, hostButtons, missingNodes, presentNodes, slotKinds,
+  tagChips,
 } from "../lib/nodes.js";
 import { Pager } from "../lib/pager.js";
 import { replicaSets } from "../lib/replicas.js";
@@ -44,8 +46,11 @@ function hostTable(status, cluster, pager) {
       {
         title: "Busy slots",
         kind: "number",
-        cell: ({ running, slots }) =>
-          slots === 0 ? muted(NONE) : [count(running), slots && muted(` of ${count(slots)}`)],
+        cell: (host) => {
+          if (!host.slots) return host.slots === 0 ? muted(NONE) : count(host.running);
+          return slotKinds([host]).map(({ running, total }) =>
+            h("div", null, count(running), muted(` ${total}`)));
+        },
       },
       {
         title: "Disk free",

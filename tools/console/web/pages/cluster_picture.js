@@ -4,8 +4,8 @@
 import { h, redraw } from "../lib/dom.js";
 import { count, plural, printable, rate } from "../lib/format.js";
 import {
-  FLOW_KINDS, FLOW_NAMES, countOfLeaves, hasOnlyLeaves, isDrained, presentNodes, stateOfNode,
-  windowMeter,
+  FLOW_KINDS, FLOW_NAMES, busySlots, countOfLeaves, hasOnlyLeaves, isDrained, presentNodes,
+  stateOfNode, windowMeter,
 } from "../lib/nodes.js";
 import { link, muted, text } from "../lib/text.js";
 import { stateBadge, toneOf } from "../lib/ui.js";
@@ -156,8 +156,7 @@ export class Picture {
       }),
       cluster.unlisted_leaves > 0 && row && row.leaves > 0 && h("div.node", { key: "leaves" },
         h("div.node-title", null, link(countOfLeaves(row.leaves), "/host", { name }),
-          row.slots !== null && h("span.owns.muted", null,
-            `${count(row.running)} of ${plural(row.slots, "slot")} busy`))));
+          row.slots !== null && h("span.owns.muted", null, busySlots([row])))));
   }
 
   /** @param {ClusterNode} node @param {import("../lib/dom.js").Child} title */

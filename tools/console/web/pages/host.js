@@ -5,7 +5,8 @@ import { h } from "../lib/dom.js";
 import { NONE, age, count, duration, plural, sentence, size } from "../lib/format.js";
 import { href } from "../lib/links.js";
 import {
-  flowTable, hostButtons, isDrained, missingNodes, presentNodes, stateOfNode, tagChips, windowMeter,
+  flowTable, hostButtons, isDrained, missingNodes, presentNodes, slotKinds, stateOfNode, tagChips,
+  windowMeter,
 } from "../lib/nodes.js";
 import { Pager } from "../lib/pager.js";
 import { replicaSets } from "../lib/replicas.js";
@@ -47,11 +48,11 @@ function figures(host, status) {
   const trouble = (/** @type {string} */ code) =>
     status.troubles.some((one) => one.code === code && one.subject === host.name);
   return stats([
-    {
-      label: "Busy slots",
-      value: count(host.running),
-      note: host.slots === null ? "Not all nodes report" : `of ${count(host.slots)}`,
-    },
+    ...slotKinds([host]).map(({ running, slots, noun }) => ({
+      label: `Busy ${noun}s`,
+      value: count(host.slots === null ? null : running),
+      note: host.slots === null ? "Not all nodes report" : `of ${count(slots)}`,
+    })),
     {
       label: "Workers",
       value: count(host.workers),

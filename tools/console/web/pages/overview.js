@@ -5,7 +5,7 @@ import { h } from "../lib/dom.js";
 import { NONE, age, count, plural, size } from "../lib/format.js";
 import { historyCard } from "../lib/history.js";
 import { href } from "../lib/links.js";
-import { hasOnlyLeaves } from "../lib/nodes.js";
+import { busySlots, hasOnlyLeaves, slotKinds } from "../lib/nodes.js";
 import { replicaSets } from "../lib/replicas.js";
 import { lost } from "../lib/session.js";
 import { table } from "../lib/table.js";
@@ -80,9 +80,7 @@ function totals({ hosts: allHosts, queues: all, durable_events: durable, schedul
   const unreachable = sum(all, (queue) => queue.unreachable);
   const delayed = sum(all, (queue) => queue.delayed);
   const failed = sum(all, (queue) => queue.unhandled);
-  const slots = sum(allHosts, (host) => host.slots);
   const slotsKnown = allHosts.every((host) => host.slots !== null || host.state !== "up");
-  const running = sum(allHosts, (host) => host.running);
   const doubt = unreachable > 0 ? "?" : "";
   const incomplete = "some hosts are missing";
   return stats([
@@ -94,7 +92,7 @@ function totals({ hosts: allHosts, queues: all, durable_events: durable, schedul
     {
       label: "Active jobs", value: count(sum(all, (queue) => queue.active)) + doubt,
       href: href("/jobs", { state: "active" }),
-      note: slotsKnown ? `${count(running)} of ${plural(slots, "slot")} busy` : incomplete,
+      note: slotsKnown ? busySlots(allHosts) : incomplete,
     },
     {
       label: "Failed jobs", value: count(failed) + (durable.complete ? "" : "?"),
@@ -127,14 +125,14 @@ function seeAll(total, noun, path) {
 }
 
 /** @param {HostStatus} host */
-function slotsCell({ running, slots, workers, paused_workers: paused }) {
-  if (running === null || slots === null) return muted("?");
-  if (workers === 0) return muted(NONE);
-  if (paused === workers) return stateBadge("paused");
-  const label = `${running} of ${plural(slots, "slot")} busy`;
-  return h("span.metered", null,
-    meter({ label, max: slots, parts: [{ value: running }] }),
-    h("span", null, count(running), muted(` of ${count(slots)}`)));
+function slotsCell(host) {
+  if (host.slots === null) return muted("?");
+  if (host.workers === 0) return muted(NONE);
+  if (host.paused_workers === host.workers) return stateBadge("paused");
+  return slotKinds([host]).map(({ running, slots, total, label }) =>
+    h("div", null, h("span.metered", null,
+      meter({ label, max: slots, parts: [{ value: running }] }),
+      h("span", null, count(running), muted(` ${total}`)))));
 }
 
 /** @param {HostStatus[]} all */

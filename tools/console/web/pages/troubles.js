@@ -23,6 +23,7 @@ function cause({ code, subject }) {
   if (code === "worker.failing") return ["Failures", href("/failures", { worker: host })];
   if (kind === "jobs" || kind === "queue") return ["Queue", href("/queue", { name: subject })];
   if (kind === "schedule") return ["Schedule", href("/schedules", { name: subject })];
+  if (code === "relay.dead" || code === "relay.missing") return ["Cluster", href("/cluster")];
   if (kind === "durable") return ["Events", href("/durable", { name: subject })];
   if (kind === "replicas" && code !== "replicas.damaged" && code !== "replicas.set_aside") {
     return ["Replica set", href("/host", { name: subject })];
