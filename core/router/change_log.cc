@@ -60,6 +60,7 @@ struct ChangeText {
            (call.force ? " by force" : "");
   }
   std::string operator()(const call::ChangeSetting& call) const {
+    if (call.value && call.name.starts_with("$relay.")) return {};  // Relays renew these often.
     if (call.name.starts_with(job::kDrainedRecords)) {
       const auto digits = call.name.substr(job::kDrainedRecords.size());
       const auto host = from_hex(digits, digits.size() / 2);

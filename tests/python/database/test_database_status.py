@@ -9,7 +9,7 @@ import shlex
 
 import headrace
 import pytest
-from processes import run
+from processes import Daemon, run
 from relay_site import POSTGRESQL, SQLITE, each, quiet_server  # noqa: F401 - two fixtures
 from waiting import wait_for
 
@@ -38,7 +38,10 @@ def test_a_table_without_a_relay_is_a_trouble_until_it_is_dismissed(tmp_path):
     path = tmp_path / "my shop.db"
     path.touch()
     record = f"$relay.headrace_outbox@{tmp_path}/my_shop.db"
-    with headrace.Node(data=tmp_path / "data") as owner:
+    with (
+        Daemon("--data", str(tmp_path / "data")) as daemon,
+        headrace.connect(daemon.endpoint) as owner,
+    ):
         with headrace.Node(name="web", join=[owner.endpoint]) as program:
             program.wait_ready(20)
             program.relay(f"sqlite:{path}")
@@ -49,3 +52,5 @@ def test_a_table_without_a_relay_is_a_trouble_until_it_is_dismissed(tmp_path):
         assert trouble["code"] == "relay.missing" and "at web" in trouble["message"]
         run(*shlex.split(trouble["remedies"][0]["command"])[1:])
         assert relay_troubles(owner) == []
+        daemon.wait_for_log("remove the setting")
+        assert "set the setting" not in daemon.log()
