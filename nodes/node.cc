@@ -115,7 +115,7 @@ Result<Value> JobHandle::result(std::optional<Millis> timeout) const {
 
 Result<JobInfo> JobHandle::wait(std::optional<Millis> timeout) const {
   if (!target_) return closed();
-  return target_->wait(id_, timeout);
+  return target_->wait(id_, limits::kResultBytes, timeout);
 }
 
 Result<void> JobHandle::result_async(std::function<void(Result<Value>)> done,
@@ -130,7 +130,7 @@ Result<void> JobHandle::wait_async(std::function<void(Result<JobInfo>)> done,
                                    std::stop_token given_up) const {
   if (!done) return no_function("`done`");
   if (!target_) return closed();
-  return target_->wait_async(id_, std::move(done), std::move(given_up));
+  return target_->wait_async(id_, limits::kResultBytes, std::move(done), std::move(given_up));
 }
 
 // --- Registration

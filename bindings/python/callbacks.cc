@@ -106,7 +106,7 @@ JobOutcome continued(const py::object& workflow) {
 
 JobOutcome succeeded(const py::object& result) {
   try {
-    return JobOutcome::ok(to_value(result, "result"));
+    return JobOutcome::ok(to_ordered_value(result, "result"));
   } catch (py::error_already_set& error) {
     // The test for a workflow comes last, so that other results do not pay for it.
     return is_workflow(result) ? continued(result) : JobOutcome::bad_result(why_of(error.value()));

@@ -17,6 +17,7 @@ struct Where {
   std::string_view name;
   std::size_t index = 0;  // of an element, if there is no name
   std::size_t depth = 0;
+  bool keeps_order = parent != nullptr && parent->keeps_order;
 
   std::string text() const {
     const auto own = name.data() == nullptr ? std::to_string(index) : std::string(name);
@@ -77,7 +78,7 @@ ParamSet map_at(py::handle object, const Where& where) {
     const auto name = text_at(key, where);
     params.push_back({std::string(name), value_at(value, {&where, name, 0, where.depth + 1})});
   }
-  return ParamSet(std::move(params));
+  return where.keeps_order ? ParamSet::with_order(std::move(params)) : ParamSet(std::move(params));
 }
 
 Value value_at(py::handle object, const Where& where) {
@@ -129,6 +130,10 @@ Value to_value(py::handle object, std::string_view what) {
   return value_at(object, {nullptr, what, 0, 0});
 }
 
+Value to_ordered_value(py::handle object, std::string_view what) {
+  return value_at(object, {nullptr, what, 0, 0, true});
+}
+
 ParamSet to_params(py::handle object) {
   if (object.is_none()) return {};
   const Where root{nullptr, "params", 0, 0};
@@ -159,7 +164,10 @@ py::object from_value(const Value& value) {
 
 py::dict from_params(const ParamSet& params) {
   py::dict dict;
-  for (const auto& param : params) dict[from_text(param.name)] = from_value(param.value);
+  for (std::size_t i = 0, size = params.size(); i < size; ++i) {
+    const Param& param = params.in_given_order(i);
+    dict[from_text(param.name)] = from_value(param.value);
+  }
   return dict;
 }
 

@@ -29,6 +29,7 @@ void bind_convert(py::module_& module);  // the class Ext
 
 // `what` begins the path: "params", "result".
 Value to_value(py::handle object, std::string_view what);
+Value to_ordered_value(py::handle object, std::string_view what);  // Dicts keep their order.
 ParamSet to_params(py::handle object);  // None: empty
 py::object from_value(const Value& value);
 py::dict from_params(const ParamSet& params);

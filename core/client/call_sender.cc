@@ -31,7 +31,7 @@ std::optional<Millis> pause_before_next_round(const Result<Answer>& answer,
   // The node has not yet dropped the waits that were cancelled just before, or the credential has
   // used up its share. The pause grows with the number of waits, so that they cannot flood the node.
   constexpr std::size_t kRepeatsPerMillisecond = 4;
-  if (answer.error().code == Code::kFull)
+  if (answer.error().code == Code::kFull && answer.error().reason != Reason::kResultTooLarge)
     return std::max<Millis>(call::kPauseAfterFailedRound,
                             Millis(open_calls / kRepeatsPerMillisecond));
   return call::next_round(fail(answer.error()));

@@ -184,7 +184,10 @@ void JobService::ended(const job::Job& job) {
   if (job.extras && parts_.scheduler && !gave_way)
     parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
   for (const auto ticket : pending_calls_.take_waiters(job.id)) {
-    if (job.stored() && (job.result_bytes > limits::kResultInRow || job.params_dropped)) {
+    const auto* call = pending_calls_.find(ticket);
+    if (call == nullptr) continue;
+    const auto most = std::min<std::uint64_t>(call->caller.result_bytes, limits::kResultInRow);
+    if (job.stored() && (job.result_bytes > most || job.params_dropped)) {
       look_at(ticket, job.id);  // Too large to be read and copied on this thread.
     } else {
       auto info = job::to_info(job, parts_.owner->viewpoint(turn_));
@@ -213,7 +216,8 @@ void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
   parts_.owner->queries().look(turn_, id, seen,
                                pending_calls_.at(ticket).waits ? Look::kAwaited
                                : payload                       ? Look::kWithPayload
-                                                               : Look::kPlain);
+                                                               : Look::kPlain,
+                               pending_calls_.at(ticket).caller.result_bytes_to_read());
 }
 
 // --- Messages.

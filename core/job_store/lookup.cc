@@ -35,8 +35,11 @@ Result<Lookups::Found> look(JobReader& reader, const Lookups::Question& question
   }
   bytes += found.job->memory();
   if (question.depth != Lookups::Depth::kInfo) return found;
-  if (auto read = reader.result(*found.job); !read) return fail(Code::kStore, read.error().message);
+  const bool has_result = found.job->result_bytes <= question.result_bytes;
+  if (auto read = has_result ? reader.result(*found.job) : Result<void>{}; !read)
+    return fail(Code::kStore, read.error().message);
   found.info = std::make_unique<JobInfo>(to_info(*found.job, from));
+  if (!has_result) found.info->result.reset();
   bytes += std::exchange(found.job->result, {}).size();
   return found;
 }

@@ -22,6 +22,7 @@ class Lookups final {
     std::uint64_t number = 0;   // 0 if unknown.
     std::optional<JobId> id{};  // From kContents on: find the job that has this ID.
     bool payload = false;       // From kContents on: also read the payload, if it exists.
+    std::uint64_t result_bytes = UINT64_MAX;  // For kInfo: a larger result is left out.
   };
   struct Found {
     JobPtr job;                       // Null if there is no such job.

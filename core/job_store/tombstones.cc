@@ -1,12 +1,15 @@
 #include "core/job_store/tombstones.h"
 
+#include "core/call/job/task_params.h"
+
 namespace headrace::job {
 
 // 32-bit FNV-1a.
 std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_t payload_bytes) {
   std::uint32_t hash = 2'166'136'261;
   const auto size = std::to_string(payload_bytes);
-  for (const std::string_view part : {topic, std::string_view(params), std::string_view(size)}) {
+  const Bytes bare = without_metadata(params);
+  for (const std::string_view part : {topic, std::string_view(bare), std::string_view(size)}) {
     for (const char byte : part) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 16'777'619U;
     hash *= 16'777'619U;  // a zero byte ends each part
   }

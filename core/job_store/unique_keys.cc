@@ -1,5 +1,6 @@
 #include "core/job_store/unique_keys.h"
 
+#include "core/call/job/task_params.h"
 #include "core/job_store/rows.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -13,9 +14,12 @@ Result<void> UniqueKeys::open(const Snapshot& snapshot) {
                     auto in = body_of(sealed);
                     std::string name(in.text(limits::kTopicBytes + 1 + limits::kJobKeyBytes));
                     const Holder holder{
-                        in.id<JobId>(), keys::KeyReader(key, keys::Space::kUnique).u64(),
-                        Level::kDisk, StoreTime{in.i64()},
-                        std::string(in.at_end() ? "" : in.text(limits::kQueueNameBytes))};
+                        in.id<JobId>(),
+                        keys::KeyReader(key, keys::Space::kUnique).u64(),
+                        Level::kDisk,
+                        StoreTime{in.i64()},
+                        std::string(in.at_end() ? "" : in.text(limits::kQueueNameBytes)),
+                        in.at_end() ? JobId{} : in.id<JobId>()};
                     if (in.ok() && journal_.is_whole(holder.number)) enter(std::move(name), holder);
                     return {};
                   });
@@ -33,6 +37,10 @@ Result<void> UniqueKeys::has_room(std::size_t bytes) const {
 const UniqueKeys::Holder* UniqueKeys::find(const std::string& name, const Now& now) const {
   const auto at = holders_.find(name);
   return at != holders_.end() && at->second.until > journal_.time(now) ? &at->second : nullptr;
+}
+
+bool UniqueKeys::passes_on(const Holder& holder, BytesView params) {
+  return holder.until == StoreTime::max() && is_enqueued_by(params, holder.id);
 }
 
 void UniqueKeys::enter(std::string name, const Holder& holder) {
@@ -54,15 +62,20 @@ void UniqueKeys::hold(Turn& turn, const Job& job) {
   const JobExtras& extras = *job.extras;
   const auto until =
       extras.unique_for != Millis{} ? journal_.time(turn) + extras.unique_for : StoreTime::max();
-  hold(turn, name_of(job.topic, extras.unique),
-       {job.id, job.number, job.level, until, extras.queue});
+  auto name = name_of(job.topic, extras.unique);
+  const Holder* before = find(name, turn);
+  const JobId predecessor =
+      before != nullptr && passes_on(*before, job.params) ? before->id : JobId{};
+  hold(turn, std::move(name), {job.id, job.number, job.level, until, extras.queue, predecessor});
 }
 
 void UniqueKeys::hold(Turn& turn, std::string name, const Holder& holder) {
   if (holder.level != Level::kMemory) {
     Bytes body;
     wire::Writer(body).text(name).id(holder.id).i64(holder.until.count());
-    if (!holder.queue.empty()) wire::Writer(body).text(holder.queue);
+    const bool is_passed = !holder.predecessor.is_zero();
+    if (!holder.queue.empty() || is_passed) wire::Writer(body).text(holder.queue);
+    if (is_passed) wire::Writer(body).id(holder.predecessor);
     record::put(turn.batch_with_room(Level::kOs, bytes_of(name)), keys::unique(holder.number),
                 kRecordVersion, body);
   }

@@ -18,6 +18,7 @@ class UniqueKeys final {
     Level level = Level::kDisk;
     StoreTime until = StoreTime::max();  // The key expires then, unless it is released earlier.
     std::string queue{};                 // The queue that the job asked for.
+    JobId predecessor{};                 // The job that has passed the key on, or zero.
   };
   using Holders = std::map<std::string, Holder>;
 
@@ -32,6 +33,8 @@ class UniqueKeys final {
   Result<void> has_room(std::size_t bytes) const;  // Fails with kFull.
 
   const Holder* find(const std::string& name, const Now& now) const;
+  // Whether the holder's own run has added the job with these parameters, which then gets the key.
+  static bool passes_on(const Holder& holder, BytesView params);
   void hold(Turn& turn, const Job& added);
   void hold(Turn& turn, std::string name, const Holder& holder);
   const Holders& all() const { return holders_; }

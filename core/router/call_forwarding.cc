@@ -174,8 +174,12 @@ void CallRouter::send_call(Ticket ticket) {
       return close_call(ticket, fail(call::needs_upgrade(name, level, *need)));
     }
   }
-  if (auto* wait = std::get_if<call::WaitJob>(&*call.question))
+  if (auto* wait = std::get_if<call::WaitJob>(&*call.question)) {
     wait->patience = call.waits ? kOwnerWait : Millis{0};
+    wait->result_bytes = call.caller.result_bytes_to_read();
+  } else if (auto* get = std::get_if<call::GetJob>(&*call.question)) {
+    get->result_bytes = call.caller.result_bytes_to_read();
+  }
   std::optional<call::Any> part;
   if (call.part) {
     auto& add = std::get<call::AddJobs>(*call.question);

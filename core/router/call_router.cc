@@ -5,6 +5,7 @@
 #include "core/base/reason.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/call/job/info_codec.h"
 #include "core/call/joined_adds.h"
 #include "core/router/add_parts.h"
 #include "core/router/authorize.h"
@@ -278,6 +279,10 @@ void CallRouter::answer_call(Ticket ticket, Result<Answer> answer, const After& 
       !allowed) {
     ++calls_refused_;
     answer = fail(allowed.error());
+  } else if (job != nullptr && job->state == JobState::kSucceeded && !job->result &&
+             call->caller.skips_large_result() && call->caller.kind != Caller::Kind::kNode) {
+    // A forwarding node gets the job without its result, because that node must weigh the claim.
+    answer = fail(call::result_too_large(job->id, call->caller.result_bytes));
   }
   if (const auto* added = answer && call->last_part ? std::get_if<Added>(&*answer) : nullptr)
     answer = whole_add_answer(*added);
@@ -405,7 +410,9 @@ void CallRouter::overdue(Ticket ticket) {
   if (!call.waits) return close_call(ticket, fail(Code::kTimeout, no_answer(call)));
   const auto job = *call.waits;
   if (call.caller.kind == Caller::Kind::kProgram) {
-    if (asked) pending_calls_.end_round(turn_.mono, ticket, job);
+    // The next wait would inherit this call's limit for the result, together with its ticket.
+    if (asked && !call.caller.skips_large_result())
+      pending_calls_.end_round(turn_.mono, ticket, job);
     return close_call(ticket,
                       fail(Code::kTimeout, "job " + job.hex() + " has not finished in time"));
   }

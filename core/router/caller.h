@@ -33,6 +33,11 @@ struct Caller {
   bool leaf = false;  // The node is a leaf of this store.
   DeadlineKind deadline_kind = DeadlineKind::kFromProgress;
 
+  // Whether a result above `result_bytes` stays unread. No release has such a low limit of its own.
+  bool skips_large_result() const { return result_bytes < limits::kResultInRow; }
+  std::uint64_t result_bytes_to_read() const {
+    return skips_large_result() ? result_bytes : limits::kResultBytes;
+  }
   bool operator==(const Caller&) const = default;
   // The same for all calls that are numbered together.
   Bytes source() const {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <numeric>
 
 #include "core/base/utf8.h"
 
@@ -39,7 +40,29 @@ ParamSet& ParamSet::operator=(const ParamSet&) = default;
 ParamSet& ParamSet::operator=(ParamSet&&) noexcept = default;
 ParamSet::~ParamSet() = default;
 
+ParamSet ParamSet::with_order(std::vector<Param> params) {
+  if (std::ranges::is_sorted(params, {}, &Param::name)) return ParamSet(std::move(params));
+  std::vector<std::size_t> by_name(params.size()), order(params.size());
+  std::iota(by_name.begin(), by_name.end(), std::size_t{0});
+  std::ranges::stable_sort(by_name, {}, [&](auto i) -> auto& { return params[i].name; });
+  std::vector<Param> sorted;
+  sorted.reserve(params.size());
+  for (const std::size_t given : by_name) {
+    order[given] = sorted.size();
+    sorted.push_back(std::move(params[given]));
+  }
+  ParamSet set(std::move(sorted));
+  if (set.size() == order.size())
+    set.order_ = std::make_shared<const std::vector<std::size_t>>(std::move(order));
+  return set;
+}
+
+const Param& ParamSet::in_given_order(std::size_t index) const {
+  return params_[order_ ? (*order_)[index] : index];
+}
+
 ParamSet& ParamSet::set(std::string name, Value value) {
+  if (order_ && !contains(name)) order_.reset();
   if (params_.empty() || params_.back().name < name) {
     params_.push_back(Param{std::move(name), std::move(value)});
     return *this;
@@ -57,6 +80,7 @@ bool ParamSet::erase(std::string_view name) {
   const auto at = lower_bound(params_, name);
   if (at == params_.end() || at->name != name) return false;
   params_.erase(at);
+  order_.reset();
   return true;
 }
 

@@ -40,7 +40,7 @@ struct Output {
 
 class Encoder final {
  public:
-  explicit Encoder(std::size_t most = limits::kParamsBytes) : most_(most) {}
+  Encoder(std::size_t most, bool keeps_order) : most_(most), keeps_order_(keeps_order) {}
 
   Result<Bytes> run(std::string_view root, const auto& value) {
     if (!put(value) || !has_room(0)) {
@@ -119,6 +119,7 @@ class Encoder final {
   }
 
   const std::size_t most_;
+  const bool keeps_order_;
   Output out_;
   msgpack::packer<Output> pack_{out_};
   std::size_t depth_ = 0;
@@ -166,7 +167,9 @@ bool Encoder::put(const Value::Array& array) {
 bool Encoder::put(const ParamSet& map) {
   if (!enter(map.size())) return false;
   pack_.pack_map(static_cast<std::uint32_t>(map.size()));
-  for (const auto& [name, value] : map) {
+  std::size_t index = 0;
+  for (const Param& sorted : map) {
+    const auto& [name, value] = keeps_order_ ? map.in_given_order(index++) : sorted;
     if (!is_name(name)) return refuse(no_name(name));
     if (!has_room(name.size())) return false;
     pack_.pack_str(static_cast<std::uint32_t>(name.size()));
@@ -211,6 +214,8 @@ std::optional<WallTime> decode_timestamp(BytesView body) {
 // unpack_limit would set are kept here.
 class Builder final : public msgpack::null_visitor {
  public:
+  explicit Builder(bool keeps_order) : keeps_order_(keeps_order) {}
+
   bool visit_nil() { return put(Value()); }
   bool visit_boolean(bool value) { return put(value); }
   bool visit_positive_integer(std::uint64_t value) { return put(value); }
@@ -253,7 +258,7 @@ class Builder final : public msgpack::null_visitor {
   bool end_map() {
     auto params = std::move(stack_.back().params);
     const auto count = params.size();
-    ParamSet map(std::move(params));
+    auto map = keeps_order_ ? ParamSet::with_order(std::move(params)) : ParamSet(std::move(params));
     stack_.back().name = {};
     if (map.size() != count) return refuse("a name occurs twice");
     stack_.pop_back();
@@ -313,14 +318,14 @@ class Builder final : public msgpack::null_visitor {
 
   static constexpr std::size_t kLikely = 16;  // elements
 
+  const bool keeps_order_;
   std::vector<Level> stack_;
   Value root_;
   bool in_key_ = false;
   std::string fault_;
 };
 
-Result<Value> decode(std::string_view root, BytesView bytes,
-                     std::size_t most = limits::kParamsBytes) {
+Result<Value> decode(std::string_view root, BytesView bytes, std::size_t most, bool keeps_order) {
   const auto refuse = [&](const std::string& fault) {
     return fail(Code::kProtocol, std::string(root) + fault);
   };
@@ -328,7 +333,7 @@ Result<Value> decode(std::string_view root, BytesView bytes,
     return refuse(": " + std::to_string(bytes.size()) + " bytes, more than " +
                   std::to_string(most));
   }
-  Builder builder;
+  Builder builder(keeps_order);
   std::size_t used = 0;
   try {
     if (!msgpack::parse(bytes.data(), bytes.size(), used, builder)) return refuse(builder.fault());
@@ -381,24 +386,24 @@ std::optional<ParamSet> decode_plain_params(BytesView bytes) {
 
 Result<Bytes> encode(const ParamSet& params) {
   if (params.empty()) return Bytes();
-  return Encoder().run("params", params);
+  return Encoder(limits::kParamsBytes, false).run("params", params);
 }
 
 Result<Bytes> encode(const Value& value, std::size_t most) {
-  return Encoder(most).run("value", value);
+  return Encoder(most, true).run("value", value);
 }
 
 Result<ParamSet> decode_params(BytesView bytes) {
   if (bytes.empty()) return ParamSet();
   if (auto plain = decode_plain_params(bytes)) return std::move(*plain);
-  auto value = decode("params", bytes);
+  auto value = decode("params", bytes, limits::kParamsBytes, false);
   if (!value) return fail(std::move(value.error()));
   if (auto* params = value->get_if<ParamSet>()) return std::move(*params);
   return fail(Code::kProtocol, "params: expected map, found " + std::string(value->type_name()));
 }
 
 Result<Value> decode_value(BytesView bytes, std::size_t most) {
-  return decode("value", bytes, most);
+  return decode("value", bytes, most, true);
 }
 
 }  // namespace headrace

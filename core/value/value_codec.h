@@ -2,7 +2,8 @@
 //
 // A timestamp is msgpack's extension -1, to the microsecond (finer ones that arrive are rounded
 // down). A float32 that arrives is a double. An empty ParamSet is no bytes at all, so that an event
-// without parameters costs nothing for them.
+// without parameters costs nothing for them. The maps in a Value keep their given order (see
+// ParamSet::with_order()), and the maps in parameters are sorted.
 //
 // Limits, both ways (headrace/limits.h): kValueDepth containers in one another, kValueElements in
 // one of them, kParamNameBytes a name, kParamsBytes in all unless `most` says more. Text and names

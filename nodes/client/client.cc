@@ -134,7 +134,7 @@ Result<std::vector<JobInfo>> Client::find(JobFilter filter, Millis timeout) {
 }
 
 Result<JobInfo> Client::wait(JobId id, std::optional<Millis> timeout) {
-  return connection_->wait(id, timeout);
+  return connection_->wait(id, limits::kResultBytes, timeout);
 }
 
 Result<Published> Client::publish(std::string_view topic, const ParamSet& params, BytesView payload,

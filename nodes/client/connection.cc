@@ -127,10 +127,8 @@ Result<void> Connection::call(Request request) {
 
 Result<std::optional<Begun>> Connection::begin(Request request, MonoTime room_deadline) {
   if (!is_ours()) return fail(parents());
-  if (const auto* add = std::get_if<call::AddJobs>(&request.call); add != nullptr && needs_parts(*add)) {
-    return fail(Code::kInvalid, Reason::kBatchTooLarge,
-                "the batch is too large for a client: the limit is 2 MiB plus eight large "
-                "payloads; add fewer jobs per call, or add them through a Node");
+  if (const auto* add = std::get_if<call::AddJobs>(&request.call)) {
+    if (auto fits = check_client_batch(*add); !fits) return fail(fits.error());
   }
   const auto bytes = call::bytes_of(request.call);
   std::unique_lock lock(mutex_);

@@ -87,12 +87,14 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   // The callbacks of these functions run on the CallbackThread.
   Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
   Result<void> add_async(NewJob job, Then<JobHandle> done) override;
-  Result<void> wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) override;
+  Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
+                          std::stop_token given_up) override;
   Result<bool> try_request(const OutgoingEvent& event, bool all, Then<std::vector<Reply>> done,
                            std::stop_token given_up) override;
   Result<bool> try_publish(const OutgoingEvent& event, Then<Published> done);
 
-  Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout) override;
+  Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
+                       std::optional<Millis> timeout) override;
   Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) override;
   Result<Published> publish(const OutgoingEvent& event);
 

@@ -30,14 +30,15 @@ Result<void> Connection::add_async(NewJob job, Then<JobHandle> done) {
   return *begun ? Result<void>() : fail(no_room());
 }
 
-Result<JobInfo> Connection::wait(const JobId& id, std::optional<Millis> timeout) {
+Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
+                                 std::optional<Millis> timeout) {
   const auto end = timeout ? end_of(*timeout) : kNever;
   for (bool first = true;; first = false) {
     const auto left = std::chrono::ceil<Millis>(std::max(end - runtime::mono_now(), Nanos{0}));
     const auto patience = std::min(kWaitRound, left);
     // The deadline outlasts the round, because a large result takes time on a slow link.
-    auto info = runtime::to_info(
-        ask(Request{call::WaitJob{id, patience}, timeout ? end + kAnswerTime : end, patience}));
+    auto info = runtime::to_info(ask(Request{call::WaitJob{id, patience, result_bytes},
+                                             timeout ? end + kAnswerTime : end, patience}));
     if (info && is_terminal(info->state)) return info;
     const bool unreachable = !info && info.error().code == Code::kUnreachable;
     if (!info && !unreachable && info.error().code != Code::kTimeout) return info;
@@ -53,7 +54,8 @@ Result<JobInfo> Connection::wait(const JobId& id, std::optional<Millis> timeout)
   }
 }
 
-Result<void> Connection::wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) {
+Result<void> Connection::wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
+                                    std::stop_token given_up) {
   const auto full = [] {
     return fail(Code::kFull, "this client cannot wait for another result: the limit is " +
                                  std::to_string(kMostWaits) + " futures and " +
@@ -65,7 +67,9 @@ Result<void> Connection::wait_async(const JobId& id, Then<JobInfo> done, std::st
     if (session_.calls().waits() >= kMostWaits) return full();
   }
   const auto begun = start(
-      {.call = call::WaitJob{id, runtime::kRound}, .patience = runtime::kRound, .in_rounds = true},
+      {.call = call::WaitJob{id, runtime::kRound, result_bytes},
+       .patience = runtime::kRound,
+       .in_rounds = true},
       [done = std::move(done)](Result<Answer> answer) {
         done(runtime::to_info(std::move(answer)));
       },

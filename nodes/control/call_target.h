@@ -49,9 +49,11 @@ class CallTarget {
                                  Then<Answer> done) = 0;
 
   // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::wait_async().
+  // A wait may fail with Reason::kResultTooLarge if the result exceeds `result_bytes`.
   virtual Result<void> add_async(NewJob job, Then<JobHandle> done) = 0;
-  virtual Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout) = 0;
-  virtual Result<void> wait_async(const JobId& id, Then<JobInfo> done,
+  virtual Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
+                               std::optional<Millis> timeout) = 0;
+  virtual Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
                                   std::stop_token given_up) = 0;
 
   // Returns exactly one reply, unless `all` is set.

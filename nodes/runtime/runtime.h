@@ -77,8 +77,10 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
                          Then<Answer> done) override;
   Result<void> add_async(NewJob job, Then<JobHandle> done) override;
-  Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout) override;
-  Result<void> wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) override;
+  Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
+                       std::optional<Millis> timeout) override;
+  Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
+                          std::stop_token given_up) override;
   Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) override;
   Result<bool> try_request(const OutgoingEvent& event, bool all, Then<std::vector<Reply>> done,
                            std::stop_token given_up) override;

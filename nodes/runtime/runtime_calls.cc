@@ -141,7 +141,8 @@ Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer
   return node_closed();
 }
 
-Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
+Result<JobInfo> Runtime::wait(const JobId& id, std::uint64_t result_bytes,
+                              std::optional<Millis> timeout) {
   const auto deadline = timeout ? deadline_after(mono_now(), *timeout) : kNever;
   HandlerWait absence;
   const bool in_handler = absence.possible();
@@ -150,13 +151,14 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
   const Millis before_lending = in_handler && HandlerWait::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
   for (Millis patience = in_handler ? before_lending : kRound;;) {
     const auto round = std::min(deadline, mono_now() + patience);
-    auto info = to_info(ask_until(call::WaitJob{id}, round, DeadlineKind::kFixed, own_run));
+    auto info = to_info(ask_until(call::WaitJob{.id = id, .result_bytes = result_bytes}, round,
+                                  DeadlineKind::kFixed, own_run));
     const auto next = call::next_round(info);
     if (!next) return info;
     if (interrupted()) return interrupted_call(false);
     if (mono_now() >= deadline) {
       // It may have ended all the same: a time-out of 0 leaves no time for the question alone.
-      auto last = headrace::ask(*this, call::GetJob{id}, Millis{0});
+      auto last = headrace::ask(*this, call::GetJob{id, result_bytes}, Millis{0});
       if (last && is_terminal(last->state)) return last;
       const auto why = last && !last->why.empty() ? ": " + last->why : "";
       return fail(Code::kTimeout,
@@ -178,7 +180,7 @@ Result<void> Runtime::step_aside(HandlerWait& absence, const JobId& id, bool fir
   if (!absence.possible()) return {};
   auto begun = absence.begin();
   if (begun || first) return {};
-  const auto job = headrace::ask(*this, call::GetJob{id}, kHandlerRound);
+  const auto job = headrace::ask(*this, call::GetJob{id, 0}, kHandlerRound);
   return job && HandlerWait::blocks(*job) ? begun : Result<void>{};
 }
 

@@ -17,9 +17,12 @@ constexpr CallNumber kAnswered = UINT64_MAX;  // Instead of a call, when the wai
 }  // namespace
 
 struct Runtime::OpenResult {
-  OpenResult(std::shared_ptr<std::atomic<std::size_t>> all, const JobId& job,
+  OpenResult(std::shared_ptr<std::atomic<std::size_t>> all, const call::WaitJob& asked,
              std::function<void(Result<JobInfo>)> callback, std::stop_token stop)
-      : count(std::move(all)), id(job), done(std::move(callback)), given_up(std::move(stop)) {
+      : count(std::move(all)),
+        question(asked),
+        done(std::move(callback)),
+        given_up(std::move(stop)) {
     ++*count;
   }
   ~OpenResult() { --*count; }
@@ -27,7 +30,7 @@ struct Runtime::OpenResult {
   OpenResult& operator=(const OpenResult&) = delete;
 
   const std::shared_ptr<std::atomic<std::size_t>> count;
-  const JobId id;
+  const call::WaitJob question;
   const std::function<void(Result<JobInfo>)> done;
   const std::stop_token given_up;
   // The call of the latest round.
@@ -36,15 +39,17 @@ struct Runtime::OpenResult {
   control::OnStop on_stop;
 };
 
-Result<void> Runtime::wait_async(const JobId& id, std::function<void(Result<JobInfo>)> done,
+Result<void> Runtime::wait_async(const JobId& id, std::uint64_t result_bytes,
+                                 std::function<void(Result<JobInfo>)> done,
                                  std::stop_token given_up) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   if (*open_results_ >= limits::kPendingCalls) {
     return fail(Code::kFull, std::to_string(limits::kPendingCalls) +
                                  " results are waited for already; wait for some of them first");
   }
-  const auto open =
-      std::make_shared<OpenResult>(open_results_, id, std::move(done), std::move(given_up));
+  const auto open = std::make_shared<OpenResult>(
+      open_results_, call::WaitJob{.id = id, .result_bytes = result_bytes}, std::move(done),
+      std::move(given_up));
   // A stop between two rounds takes effect at the end of the next round.
   open->on_stop.watch(open->given_up, [this, call = open->call] {
     if (usable() && *call != kAnswered)
@@ -56,7 +61,7 @@ Result<void> Runtime::wait_async(const JobId& id, std::function<void(Result<JobI
 
 // False if the loop has ended.
 bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin) {
-  const JobId id = open->id;
+  const call::WaitJob question = open->question;
   const auto current = open->call;
   const auto until = std::max(begin, mono_now()) + kRound;
   Waiter waiter;
@@ -73,9 +78,9 @@ bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin)
     open->done(std::move(info));
   };
   return loop_->call(std::move(waiter),
-                     [id, until, current](Peer& peer, const Now& now, CallNumber number) {
+                     [question, until, current](Peer& peer, const Now& now, CallNumber number) {
                        *current = number;
-                       peer.ask(now, number, call::WaitJob{id}, until);
+                       peer.ask(now, number, question, until);
                      });
 }
 

@@ -31,8 +31,10 @@ class ScriptedTarget final : public CallTarget {
 
   Result<bool> try_ask(call::Any, Millis, Then<Answer>) override { return unused(); }
   Result<void> add_async(NewJob, Then<JobHandle>) override { return unused(); }
-  Result<JobInfo> wait(const JobId&, std::optional<Millis>) override { return unused(); }
-  Result<void> wait_async(const JobId&, Then<JobInfo>, std::stop_token) override {
+  Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>) override {
+    return unused();
+  }
+  Result<void> wait_async(const JobId&, std::uint64_t, Then<JobInfo>, std::stop_token) override {
     return unused();
   }
   Result<std::vector<Reply>> request(const OutgoingEvent&, bool) override { return unused(); }

@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Mapping
-from contextvars import ContextVar
+from contextvars import ContextVar, copy_context
+from functools import cache, wraps
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 
 from ._headrace import NotFound, RunningJob
@@ -28,6 +29,7 @@ class AppOfJob(Protocol):
     @property
     def tasks(self) -> Mapping[str, _Task]: ...
     def _signature_of(self, topic: str) -> Signature | None: ...
+    def _stand_in(self) -> object: ...
 
 
 running: ContextVar[tuple[RunningJob, AppOfJob] | None] = ContextVar("headrace_job", default=None)
@@ -41,6 +43,33 @@ AFTER_FAILURE = "$on_failure"
 
 # A process that a task forks is outside the job, as a thread is.
 os.register_at_fork(after_in_child=lambda: running.set(None))
+
+
+def _wrap_thread_start() -> None:
+    """Keeps a new thread from inheriting the job, because the thread may serve other jobs later.
+
+    A call that is given the context explicitly, as by `asyncio.to_thread()`, stays in the job.
+    """
+    import threading  # noqa: PLC0415 - a program that only enqueues does not need it
+
+    start = threading.Thread.start
+
+    def leave_job_and_start(*args: Any, **kwargs: Any) -> None:
+        running.set(None)
+        has_failed.set(False)
+        is_after_failure.set(False)
+        start(*args, **kwargs)
+
+    @wraps(start)
+    def start_outside(*args: Any, **kwargs: Any) -> None:
+        copy_context().run(leave_job_and_start, *args, **kwargs)
+
+    threading.Thread.start = start_outside  # type: ignore[method-assign]
+
+
+start_threads_outside_jobs = cache(_wrap_thread_start)  # Only the first call has an effect.
+if getattr(sys.flags, "thread_inherit_context", False):
+    start_threads_outside_jobs()
 
 
 @overload

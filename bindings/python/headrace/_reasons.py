@@ -2,7 +2,6 @@
 
 BATCH_TOO_LARGE = 3
 COMMIT_TOO_LARGE = 4
-PARAMS_TOO_LARGE = 5
 
 
 def reason_of(error: BaseException) -> int:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import inspect
+import os
+import sys
 import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime, timedelta, timezone
@@ -145,7 +147,21 @@ def handler_identity(function: Any) -> str:
         # The repr() of other constants has addresses, or an order that varies between processes.
         plain = [one for one in code.co_consts if isinstance(one, (str, bytes, int, float))]
         parts += [code.co_code, code.co_names, plain]
-    return f"{zlib.crc32(ascii(parts).encode()):08x}"
+    return f"{zlib.crc32((ascii(parts) + launched_file(function)).encode()):08x}"
+
+
+def launched_file(function: Any) -> str:
+    """Returns the function's file if a launcher has loaded that file, and otherwise "".
+
+    A node knows the interpreter's own script, and an imported module is known by its name.
+    """
+    names = getattr(inspect.unwrap(function), "__globals__", {})
+    if not (file := names.get("__file__")):
+        return ""
+    path, module = os.path.abspath(file), getattr(names.get("__spec__"), "name", "")
+    is_imported = module and f"/{module.replace('.', '/')}" in path
+    script = next((word for word in sys.orig_argv[1:] if not word.startswith("-")), "")
+    return "" if is_imported or path == os.path.abspath(script) else ascii(path)
 
 
 def schedule_fields(

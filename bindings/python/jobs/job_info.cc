@@ -4,7 +4,9 @@
 #include "bindings/python/futures.h"
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/jobs/outcomes.h"
+#include "core/base/reason.h"
 #include "core/call/job/job_value.h"
+#include "nodes/control/call_target.h"
 
 namespace headrace::python {
 
@@ -37,20 +39,49 @@ py::object result_of(const HandleObject& object, const py::object& timeout) {
 }
 
 // Cancelling the future ends the wait, and the job goes on.
-template <auto kConvert>
 py::object future_of(const HandleObject& object) {
   const auto handle = object.get();
   const Promise promise(*object.host, Promise::Cancel::kAllowed);
-  take(handle.wait_async(promise.settler<JobInfo>(kConvert), promise.given_up()));
+  take(handle.wait_async(promise.settler<JobInfo>(to_result), promise.given_up()));
   return promise.future();
 }
 
+py::object outcome_future_of(const HandleObject& object) {
+  const auto target = object.host->target();
+  const Promise promise(*object.host, Promise::Cancel::kAllowed);
+  const auto done = [settle = promise.settler<Result<JobInfo>>(to_outcome)](Result<JobInfo> job) {
+    settle(Result<Result<JobInfo>>(tl::in_place, std::move(job)));
+  };
+  take(target->wait_async(object.id, kSmallResultBytes, done, promise.given_up()));
+  return promise.future();
+}
+
+// The next two functions ask with the limit 0, so that the store reads no result.
+Result<void> without_result(const Result<JobInfo>& job) {
+  if (job || job.error().reason == Reason::kResultTooLarge) return {};
+  return fail(job.error());
+}
+
+void wait_for_end(const HandleObject& object, const py::object& timeout) {
+  const auto target = object.host->target();
+  const auto wait = to_millis(timeout, "timeout");
+  waiting([&] { return without_result(target->wait(object.id, 0, wait)); });
+}
+
+void check_stored(const HandleObject& object, const py::object& timeout) {
+  const auto target = object.host->target();
+  const auto wait = to_millis(timeout, "timeout");
+  waiting([&] { return without_result(ask(*target, call::GetJob{object.id, 0}, wait)); });
+}
+
 // Uses the node or the client of `object` for all jobs.
-py::dict outcomes_of(const HandleObject& object, const py::list& handles, const py::object& timeout) {
+py::dict outcomes_of(const HandleObject& object, const py::list& handles, const py::object& timeout,
+                     const OutcomePoll* poll) {
   const auto target = object.host->target();
   std::vector<JobId> jobs;
   for (const auto& handle : handles) jobs.push_back(handle.cast<const HandleObject&>().id);
-  return read_outcomes(*target, jobs, to_millis(timeout, "timeout"));
+  const auto wait = to_millis(timeout, "timeout");
+  return (poll != nullptr ? *poll : OutcomePoll(wait)).read(*target, jobs, wait);
 }
 
 py::object stop_of(const HandleObject& object, const py::object& timeout, const py::object& kill_after) {
@@ -91,7 +122,7 @@ void bind_handle(py::module_& module) {
       .def_property_readonly("existed", [](const HandleObject& job) { return job.existed; })
       .def("info", info_of, py::arg("timeout") = 5.0)
       .def("result", result_of, py::arg("timeout") = py::none())
-      .def("future", future_of<to_result>)
+      .def("future", future_of)
       .def("stop", stop_of, py::arg("timeout") = 30.0, py::kw_only(), py::arg("kill_after") = py::none())
       .def("change", change_of, py::arg("timeout") = 30.0, py::kw_only(),
            py::arg("priority") = py::none(), py::arg("run_now") = false)
@@ -99,8 +130,10 @@ void bind_handle(py::module_& module) {
       .def("latest", handle_of_copy<&JobHandle::latest>, py::arg("timeout") = 30.0)
       .def("workflow_counts", workflow_counts_of, py::arg("timeout") = 30.0)
       .def("_info_later", info_later, py::arg("timeout") = 5.0)
-      .def("_outcome_future", future_of<to_outcome>)
-      .def("_outcomes", outcomes_of, py::arg("handles"), py::arg("timeout"))
+      .def("_outcome_future", outcome_future_of)
+      .def("_wait", wait_for_end, py::arg("timeout"))
+      .def("_check_stored", check_stored, py::arg("timeout"))
+      .def("_outcomes", outcomes_of, py::arg("handles"), py::arg("timeout"), py::arg("poll") = py::none())
       .def("__repr__", [](const HandleObject& job) {
         return "<headrace.JobHandle " + job.id.hex() + " " +
                std::string(to_string(job.level)) + ">";
@@ -165,6 +198,8 @@ py::object to_result(const JobInfo& ended) {
 }
 
 void bind_job_info(py::module_& module) {
+  py::class_<OutcomePoll>(module, "_OutcomePoll");  // NOLINT(bugprone-unused-raii)
+  module.def("_outcome_poll", [] { return OutcomePoll(Millis{30'000}); });
   bind_handle(module);
   module.def("_removal_calls", [] { return removal_calls.load(); });
   py::class_<JobInfo> info(module, "JobInfo");

@@ -107,6 +107,7 @@ void bind_jobs(py::module_& module) {
   const py::bytes nothing;
   py::class_<JobsObject> jobs(module, "Jobs");
   bind_job_options(module);
+  bind_task_values(module);
   bind_job_control(jobs);
   bind_workflows(module, jobs);
   jobs.def("add", add, py::arg("topic"), py::arg("params") = py::none(),

@@ -18,6 +18,7 @@ struct JobsObject {
 };
 
 void bind_jobs(py::module_& module);
+void bind_task_values(py::module_& module);
 void bind_job_options(py::module_& module);  // the table of options, for the package
 void bind_job_info(py::module_& module);  // JobHandle and JobInfo
 py::object to_job_handle(Host& host, const JobHandle& handle, bool existed = false);  // or as the handle says

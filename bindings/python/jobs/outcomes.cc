@@ -4,6 +4,8 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <variant>
 
@@ -17,7 +19,7 @@
 namespace headrace::python {
 namespace {
 
-constexpr std::size_t kSmallResultBytes = 16 << 10;
+constexpr std::size_t kMostOpenPolls = 4096;  // A quarter of a client's calls.
 
 struct UnreadOutcome {};
 // A job that has succeeded leaves only its result. Any other finished job leaves its JobInfo.
@@ -30,9 +32,13 @@ Outcome outcome_of(JobInfo finished) {
     return std::make_unique<JobInfo>(std::move(finished));
   }
   if (!finished.result) return Value{};
-  // A node applies the limit only to a client's call, and release 0.1 does not apply it.
+  // Release 0.1 ignores the limit, and so does the program's own node for a job of level memory.
   if (!encode(*finished.result, kSmallResultBytes)) return UnreadOutcome{};
   return std::move(*finished.result);
+}
+
+bool is_unread_outcome(const Error& error) {
+  return error.code == Code::kNotFound || error.reason == Reason::kResultTooLarge;
 }
 
 std::optional<Outcome> outcome_if_finished(Result<Answer> answer) {
@@ -40,9 +46,7 @@ std::optional<Outcome> outcome_if_finished(Result<Answer> answer) {
     auto& job = std::get<JobInfo>(*answer);
     return is_terminal(job.state) ? std::optional(outcome_of(std::move(job))) : std::nullopt;
   }
-  const Error& error = answer.error();
-  if (error.code == Code::kNotFound || error.reason == Reason::kResultTooLarge)
-    return UnreadOutcome{};
+  if (is_unread_outcome(answer.error())) return UnreadOutcome{};
   return std::nullopt;
 }
 
@@ -59,47 +63,75 @@ py::object from_outcome(const Outcome& outcome) {
 
 using IndexedOutcomes = std::vector<std::pair<std::size_t, Outcome>>;
 
-// The callbacks share this object, because their answers may come after the timeout.
-struct OutcomeRound {
+}  // namespace
+
+py::object to_outcome(Result<JobInfo> finished) {
+  if (!finished && is_unread_outcome(finished.error())) return py::ellipsis();
+  return from_outcome(outcome_of(take(std::move(finished))));
+}
+
+struct OutcomePoll::State {
+  std::mutex reading;  // Held for a whole read.
   std::mutex mutex;
   std::condition_variable complete;
-  std::size_t unanswered = 0;
+  std::unordered_set<JobId> asked, finished_late;
+  std::unordered_multimap<JobId, std::size_t> awaited;  // By the current read, with their indexes.
   IndexedOutcomes outcomes;
 
-  void add(std::size_t index, std::optional<Outcome> outcome) {
+  // Begins a read, and returns the jobs that need a call.
+  std::vector<JobId> begin(const std::vector<JobId>& jobs) {
     const std::lock_guard lock(mutex);
-    if (outcome) outcomes.emplace_back(index, std::move(*outcome));
-    if (--unanswered == 0) complete.notify_one();
+    std::vector<JobId> unasked;
+    for (std::size_t i = 0; i < jobs.size(); ++i) {
+      if (finished_late.contains(jobs[i])) {
+        outcomes.emplace_back(i, UnreadOutcome{});
+      } else if (asked.size() < kMostOpenPolls || asked.contains(jobs[i])) {
+        awaited.emplace(jobs[i], i);
+        if (asked.insert(jobs[i]).second) unasked.push_back(jobs[i]);
+      }
+    }
+    return unasked;
+  }
+
+  void add(const JobId& job, std::optional<Outcome> outcome) {
+    const std::lock_guard lock(mutex);
+    asked.erase(job);
+    if (outcome && !awaited.contains(job)) finished_late.insert(job);
+    while (const auto entry = awaited.extract(job)) {
+      if (outcome) outcomes.emplace_back(entry.mapped(), std::exchange(*outcome, UnreadOutcome{}));
+    }
+    if (awaited.empty()) complete.notify_one();
+  }
+
+  IndexedOutcomes end(MonoTime deadline) {
+    std::unique_lock lock(mutex);
+    runtime::wait_until(complete, lock, deadline, [&] { return awaited.empty(); });
+    awaited.clear();
+    return std::exchange(outcomes, {});
   }
 };
 
-IndexedOutcomes ask_for_outcomes(CallTarget& target, const std::vector<JobId>& jobs,
-                                 Millis timeout) {
-  const auto now = runtime::mono_now();
-  const auto round = std::make_shared<OutcomeRound>();
-  round->unanswered = jobs.size();
-  round->outcomes.reserve(jobs.size());
-  for (std::size_t i = 0; i < jobs.size(); ++i) {
-    const auto begun = target.begin_ask(call::GetJob{jobs[i], kSmallResultBytes}, timeout, now,
-                                        [round, i](Result<Answer> answer) {
-                                          round->add(i, outcome_if_finished(std::move(answer)));
-                                        });
-    if (!begun) round->add(i, std::nullopt);
-  }
-  std::unique_lock lock(round->mutex);
-  runtime::wait_until(round->complete, lock, runtime::deadline_after(now, timeout),
-                      [&] { return round->unanswered == 0; });
-  return std::exchange(round->outcomes, {});
-}
+OutcomePoll::OutcomePoll(Millis call_timeout)
+    : state_(std::make_shared<State>()), call_timeout_(call_timeout) {}
 
-}  // namespace
-
-py::object to_outcome(const JobInfo& finished) { return from_outcome(outcome_of(finished)); }
-
-py::dict read_outcomes(CallTarget& target, const std::vector<JobId>& jobs, Millis timeout) {
+py::dict OutcomePoll::read(CallTarget& target, const std::vector<JobId>& jobs,
+                           Millis timeout) const {
+  const auto ask_all = [&]() -> Result<IndexedOutcomes> {
+    // An async caller that was cancelled leaves its read running on a thread.
+    const std::unique_lock alone(state_->reading, std::try_to_lock);
+    if (!alone) return {};
+    const auto now = runtime::mono_now();
+    for (const JobId& job : state_->begin(jobs)) {
+      const auto done = [state = state_, job](Result<Answer> answer) {
+        state->add(job, outcome_if_finished(std::move(answer)));
+      };
+      if (!target.begin_ask(call::GetJob{job, kSmallResultBytes}, call_timeout_, now, done))
+        state_->add(job, std::nullopt);
+    }
+    return state_->end(runtime::deadline_after(now, timeout));
+  };
   py::dict outcomes;
-  for (const auto& [index, outcome] :
-       waiting([&] { return Result<IndexedOutcomes>(ask_for_outcomes(target, jobs, timeout)); }))
+  for (const auto& [index, outcome] : waiting(ask_all))
     outcomes[py::int_(index)] = from_outcome(outcome);
   return outcomes;
 }

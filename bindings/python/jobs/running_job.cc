@@ -218,6 +218,7 @@ DeferredJob RunningJobObject::defer() const {
 }
 
 void bind_running_job(py::module_& module) {
+  module.def("_to_steps", to_steps);
   py::class_<Run>(module, "RunningJob", py::buffer_protocol())
       .def_buffer(buffer_of)
       .def_property_readonly("id", [](const Run& run) { return run.id.hex(); })

@@ -193,14 +193,16 @@ Bytes encode_infos(const std::vector<JobInfo>& infos) {
   return bytes;
 }
 
+Error result_too_large(const JobId& job, std::size_t result_bytes) {
+  return {Code::kFull,
+          wire::kLargeResultBegins + job.hex() + " is larger than " + std::to_string(result_bytes) +
+              " bytes, the limit of the caller's version of Headrace: upgrade the caller",
+          Reason::kResultTooLarge};
+}
+
 Result<Bytes> encode_info(const JobInfo& info, std::size_t result_bytes) {
   const auto result = info.result ? encode(*info.result, result_bytes) : Result<Bytes>(Bytes{});
-  if (!result) {
-    return fail(Code::kFull, Reason::kResultTooLarge,
-                wire::kLargeResultBegins + info.id.hex() + " is larger than " +
-                    std::to_string(result_bytes) +
-                    " bytes, the limit of the caller's version of Headrace: upgrade the caller");
-  }
+  if (!result) return fail(result_too_large(info.id, result_bytes));
   Bytes bytes;
   wire::Writer out(bytes);
   out.array(1);

@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <initializer_list>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,12 @@ class ParamSet final {
   ParamSet& operator=(const ParamSet&);
   ParamSet& operator=(ParamSet&&) noexcept;
   ~ParamSet();
+
+  // Like the vector constructor, but also remembers the order of `params` until a name is added or
+  // erased. A job's result keeps that order. Parameters, iteration and comparisons ignore it.
+  static ParamSet with_order(std::vector<Param> params);
+  // Returns the parameter at `index` in the remembered order, or else in the order of the names.
+  const Param& in_given_order(std::size_t index) const;
 
   // Adds or replaces a parameter. This is fastest in name order. To build a large set in another
   // order, use the vector constructor.
@@ -65,6 +72,7 @@ class ParamSet final {
 
  private:
   std::vector<Param> params_;  // by name, each once
+  std::shared_ptr<const std::vector<std::size_t>> order_;  // Indexes into params_, or null.
 };
 
 }  // namespace headrace

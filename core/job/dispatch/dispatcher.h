@@ -22,6 +22,7 @@
 #include "core/job/dispatch/worker_health.h"
 #include "core/job/queues/queues.h"
 #include "core/turn/turn.h"
+#include "core/wire/protocol_level.h"
 
 namespace headrace::job {
 
@@ -59,6 +60,7 @@ struct Window {
   bool takes_orders = false;  // The consumer understands messages.h. Release 0.1 does not.
   // The consumer accepts Order::stalled, and items that state the owner's protocol level.
   bool takes_level = false;
+  ProtocolLevel level = kUnknownLevel;
   bool can_kill = false;  // See ConsumerAdvert.
   Share* share = nullptr;
   ConsumerWindows* consumer = nullptr;

@@ -35,8 +35,15 @@ def test_a_running_instance_restores_its_times_when_an_old_one_has_ended(pair, c
     wait_for(lambda: "schedule report is changed back" in caplog.text)
 
 
-@pytest.mark.parametrize("path", ["shop.py", "mail.py"], ids=["other code", "other path"])
-def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path, path):
+LAUNCHER = ["-c", "import runpy, sys; del sys.argv[0]; runpy.run_path(sys.argv[0], {}, '__main__')"]
+
+
+@pytest.mark.parametrize(
+    ("path", "launcher"),
+    [("shop.py", []), ("mail.py", []), ("mail.py", LAUNCHER)],
+    ids=["other code", "other path", "one launcher"],
+)
+def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path, path, launcher):
     programs = {}
 
     def log(name):
@@ -44,7 +51,7 @@ def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path,
 
     def start(name, script, result):
         (tmp_path / script).write_text(CLEANUP.format(result=result))
-        command = [sys.executable, tmp_path / script, node.endpoint, name]
+        command = [sys.executable, *launcher, tmp_path / script, node.endpoint, name]
         programs[name] = stack.enter_context(Process(command))
         programs[name].line()
 

@@ -67,7 +67,7 @@ def as_argument(annotation, value):
 
 
 def as_result(annotation, value):
-    plain = as_stored(Signature(echo_function(annotation)).encode_result(value))
+    plain = as_stored(Signature(echo_function(annotation)).encode_result(value), list)
     return Signature(echo_function(annotation)).decode_result(plain)
 
 

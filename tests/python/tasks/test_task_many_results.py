@@ -2,10 +2,13 @@
 
 import asyncio
 import gc
+import os
+import signal
 import weakref
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import ExitStack, closing
+from pathlib import Path
 
 import headrace
 import pytest
@@ -408,3 +411,43 @@ def test_the_fixture_runs_each_job_when_the_loop_reaches_it(headrace_app, is_asy
     jobs = headrace.App("shop").task(double).enqueue_many([(1,), (-1,), (3,)])
     found = each_completed(is_async, jobs, lambda job: (outcome(job), len(headrace_app.jobs)))
     assert found == [(2, 2), ("JobFailed", 1), (6, 0)]
+
+
+@pytest.mark.parametrize("through", ["client", "node"])
+def test_the_loop_outlasts_an_offline_store_and_reads_no_large_result(
+    tmp_path, through, monkeypatch
+):
+    def bytes_read():
+        return int(Path(f"/proc/{store.pid}/io").read_text().split()[1])
+
+    monkeypatch.setattr(completion_watch, "_LONGEST_FETCH", 0.2)
+    data = os.urandom(2_000_000)
+    with ExitStack() as stack:
+        with Daemon("--data", tmp_path / "store") as store:
+            guest = stack.enter_context(headrace.Node(join=store.endpoint))
+            app = stack.enter_context(closing(headrace.App("shop", node=store.endpoint)))
+            guest.consume("large", lambda job: data)
+            added = guest.jobs.add("large")
+            added.result(30)
+            if through == "node":
+                stack.enter_context(app.running_on(guest))
+        with pytest.raises(headrace.Timeout, match="did not finish"):
+            list(headrace.as_completed([app.job(added.id)], 0.2))
+        store = stack.enter_context(Daemon("--data", tmp_path / "store", listen=store.endpoint))
+        before = bytes_read()
+        (job,) = headrace.as_completed([app.job(added.id)], 60)
+        assert job._job.unchecked()._outcome_future().result(30) is ...
+        assert bytes_read() - before < len(data) / 2
+        assert job.result(30) == data
+
+
+def test_a_poll_uses_a_late_answer(tmp_path):
+    with Daemon("--data", tmp_path / "store") as store, headrace.connect(store.endpoint) as client:
+        job, poll = client.jobs.add("any"), headrace._headrace._outcome_poll()
+        job.stop()
+        os.kill(store.pid, signal.SIGSTOP)
+        os.waitid(os.P_PID, store.pid, os.WSTOPPED)
+        early = job._outcomes([job], 0.05, poll)
+        os.kill(store.pid, signal.SIGCONT)
+        job.info()  # This answer follows the late one. A new call would return the JobFailed.
+        assert (early, job._outcomes([job], 30, poll)) == ({}, {0: ...})

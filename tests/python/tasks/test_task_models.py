@@ -185,7 +185,6 @@ class Split(pydantic.BaseModel):
         (models.Fee(2), ".amount: the int would arrive changed"),
         (models.Euros(2), ".cents: the int would arrive changed"),
         (models.Home(pet=models.Dog(name="a")), ".pet: the Dog would arrive as Cat; give each"),
-        (models.Home(pet=Cat(name="a"), rooms=OrderedDict(b=1, a=2)), ".rooms: the keys would"),
         (Split(words="a b"), "the receiver would fail to read the stored form"),
         (pydantic.RootModel[models.Cents](2), "would arrive changed"),
         (pydantic.RootModel[dict[str, Any]]({"$corrections": []}), "is reserved"),
@@ -309,3 +308,9 @@ def test_release_0_3_reads_these_forms_and_its_own_forms_are_read():
         signature, value = TASKS[name]._signature, CASES[name][1]
         arrived = signature.decode_arguments(params)[1]["value"], signature.decode_result(result)
         assert name not in models.EQUAL_IN_0_3 or arrived == (value, value), name
+
+
+@pytest.mark.parametrize("send", [as_argument, as_result])
+def test_an_ordered_dict_in_a_model_keeps_its_order(send):
+    home = models.Home(pet=Cat(name="a"), rooms=OrderedDict(b=1, a=2))
+    assert list(send(models.Home, home).rooms) == ["b", "a"]

@@ -59,7 +59,7 @@ def test_jobs_run_on_the_tests_thread_through_the_conversion_and_the_hooks(app, 
     for task in plain, asynchronous:
         task.enqueue({"b": (1, 2), "a": None})
     headrace_app.run_all()
-    call = threading.get_ident(), "{'a': None, 'b': [1, 2]}"
+    call = threading.get_ident(), "{'b': [1, 2], 'a': None}"
     assert seen == ["shop.plain", call, "shop.asynchronous", call]
 
 
@@ -188,8 +188,8 @@ def test_unique_keys_and_limits_apply(app, headrace_app):
     assert (second.id, second.existed) == (first.id, True)
     headrace_app.run_all()
     assert not task.enqueue(Decimal(3)).existed
-    with pytest.raises(headrace.Invalid, match="param"):
-        task.enqueue(Decimal("1" * 2**21))
+    with pytest.raises(headrace.Invalid, match="price: more than"):
+        task.enqueue(Decimal("1" * (17 << 20)))
 
 
 def test_an_endless_chain_of_jobs_ends_the_test(app, headrace_app):

@@ -101,7 +101,7 @@ def test_a_schedule_fills_in_the_defaults(node):
         ("{value}", UUID, UUID(int=1), "00000000-0000-0000-0000-000000000001"),
         ("{value}", bytes, b"\x01\xff", "01ff"),
         ("{value}", None, None, "None"),
-        ("{value:%d %H}", datetime, NOON, "02 12"),
+        ("{value:%d %H}", datetime, NOON, "02 13"),
         ("{value}", str, "{value}", "{value}"),
         ('{"id": {value}} {} {0} {other}', int, 7, '{"id": 7} {} {0} {other}'),
         ("{value}", str, "x" * 255, "x" * 255),

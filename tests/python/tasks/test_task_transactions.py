@@ -146,17 +146,17 @@ def test_a_job_that_no_relay_picks_up_says_what_is_missing(app, node, db, caplog
 @only("sqlite3")
 @pytest.mark.parametrize("route", ["node", "outbox", "running job"])
 def test_a_large_argument_is_not_told_to_use_a_payload(app, node, db, route):
-    large = (Decimal("1" * 2**20),)
+    large = (Decimal("1" * (17 << 20)),)
     task = app.task(double).using(db=db.own if route == "outbox" else None)
 
     @app.task(max_attempts=1)
     def enqueue() -> None:
-        message = r"^double\(\): price: the parameters exceed 1 MiB in total; .* path or key$"
+        message = r"arguments of .*double: price: more than .* send its location$"
         for call in lambda: task.enqueue(*large), lambda: task.enqueue_many([large]):
             with pytest.raises(headrace.Invalid, match=message):
                 call()
         for make in lambda: task.aenqueue(*large), lambda: task.aenqueue_many([large]):
-            with pytest.raises(headrace.Invalid, match="async" if route == "outbox" else message):
+            with pytest.raises(headrace.Invalid, match=message):
                 asyncio.run(make())
 
     if route == "running job":

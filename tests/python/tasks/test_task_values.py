@@ -11,6 +11,7 @@ from decimal import Decimal
 from fractions import Fraction
 from ipaddress import IPv4Address
 from pathlib import Path, PurePath, PureWindowsPath
+from pprint import pformat
 from typing import Annotated, Any, Literal, Optional, TypedDict, TypeVar
 from uuid import UUID
 from zoneinfo import ZoneInfo
@@ -128,7 +129,7 @@ FORMS = [
 
 @pytest.mark.parametrize(("annotation", "value", "form"), FORMS, ids=lambda each: repr(each)[:30])
 def test_a_value_has_a_plain_form_from_which_it_returns(annotation, value, form):
-    assert repr(stored(annotation, value)) == repr(form)
+    assert pformat(stored(annotation, value)) == pformat(form)  # Like repr(), with sorted keys.
     arrived = restored(annotation, form)
     assert (type(arrived), arrived) == (type(value), value)
 

@@ -463,7 +463,7 @@ def long_chain():
         (lambda: gather(price.bind(1).using(db=1)), headrace.Invalid, "the whole workflow"),
         (lambda: price.bind(1).on_error(shown).on_error(shown), headrace.Invalid, "only one"),
         (lambda: price.bind(1).using(unique="a").then(shown).enqueue(), headrace.Invalid, "last"),
-        (lambda: text.bind("x" * 2**21).enqueue(), headrace.Invalid, "pass its path or key"),
+        (lambda: text.bind("x" * (17 << 20)), headrace.Invalid, "send its location"),
         (lambda: alarm.enqueue(JobFailed(), "me"), headrace.Invalid, "only on_error"),
         (lambda: price.bind(1).enqueue(delay=9, deadline=5), headrace.Invalid, "deadline would"),
         (lambda: price.bind(1).enqueue(delay="soon"), headrace.Invalid, "delay"),

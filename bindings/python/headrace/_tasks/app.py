@@ -10,12 +10,13 @@ import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from contextvars import Context
+from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol, TypeVar, overload
 
 from .._connect import connect, endpoint_list
 from .._headrace import Invalid, JobInfo, Node, RunningJob, _to_seconds
-from .._job_context import has_failed, running
+from .._job_context import has_failed, running, start_threads_outside_jobs
 from .._task_options import (
     FAILURE_HOOK_KEYWORDS,
     SCHEDULE_KEYWORDS,
@@ -64,12 +65,15 @@ _Async = Callable[P, Coroutine[Any, Any, R]]
 
 
 class Interceptor(Protocol):
-    """Replaces the node and the outbox table of every app during a test."""
+    """Replaces the node and the outbox table of an eager app, or of every app in a test."""
 
     def include(self, app: App) -> None: ...
     def route(self, app: App, db: object, parent: RunningJob | None) -> Route: ...
     def find(self, id: str) -> JobRef: ...
     def node(self) -> Node: ...
+
+
+_eager_by_process: dict[int, Interceptor] = {}
 
 
 class Task(TaskProducer[P, R_co]):
@@ -142,8 +146,8 @@ class Task(TaskProducer[P, R_co]):
 
     def _step(self) -> Step:
         step = super()._step()
-        if App._interceptor is not None:  # The workflow's last task may belong to another app.
-            App._interceptor.include(self.app)
+        if stand_in := self.app._stand_in():  # The workflow's last task may belong to another app.
+            stand_in.include(self.app)
         return step
 
 
@@ -180,6 +184,7 @@ class App:
         name: The prefix of the tasks' topics.
         node: The endpoint of the daemon or worker that stores the jobs, or a list of endpoints
             for failover. By default, `HEADRACE_NODE`, or else `tcp://127.0.0.1:7420`.
+        eager: Runs each job inside `enqueue()`, in the calling process and without a node.
         table: The outbox table that `db=` uses.
         cluster: The cluster name, as for `connect()`.
         credential: The path or the text of a credential, as for `connect()`.
@@ -199,6 +204,8 @@ class App:
     """The prefix of the tasks' topics."""
     endpoint: str | None
     """The `node` that was passed to the constructor. A list becomes a comma-separated string."""
+    eager: bool
+    """Whether `enqueue()` runs the job itself. You can change this attribute at any time."""
     table: str
     """The outbox table that `db=` uses."""
     connect_options: Mapping[str, Any]
@@ -213,6 +220,7 @@ class App:
         name: str,
         *,
         node: str | Sequence[str] | None = None,
+        eager: bool = False,
         table: str = "headrace_outbox",
         cluster: str | None = None,
         credential: str | os.PathLike[str] | None = None,
@@ -228,6 +236,9 @@ class App:
             _to_seconds(timeout, "timeout")
         self.name = name
         self.endpoint = endpoint_list(node)
+        if not isinstance(eager, int):  # The text "false" from the environment would be true.
+            raise Invalid(f"eager: expected True or False, found {eager!r}")
+        self.eager = eager
         self.table = table
         options = {
             "cluster": cluster,
@@ -377,6 +388,7 @@ class App:
         """
         for task in self._tasks.values():
             task._signature.resolve()
+        start_threads_outside_jobs()  # A library can make threads inherit in any Python.
         before, self._worker = self._worker, (os.getpid(), node)
         try:
             with ExitStack() as stack:
@@ -454,9 +466,19 @@ class App:
         task = self.tasks.get(topic)
         return None if task is None else task._signature
 
+    def _stand_in(self) -> Interceptor | None:
+        """Returns the replacement for the node. A test and a worker both override `eager`."""
+        if not self.eager or App._interceptor is not None or self._worker is not None:
+            return App._interceptor
+        if (found := _eager_by_process.get(os.getpid())) is None:
+            # The eager mode is built on this module, so it is loaded like a plugin.
+            made = import_module("headrace.testing._eager").EagerInterceptor()
+            found = _eager_by_process.setdefault(os.getpid(), made)
+        return found
+
     def _find_job(self, id: str, db: object = None) -> JobRef:
-        if App._interceptor is not None:
-            return App._interceptor.find(id)
+        if stand_in := self._stand_in():
+            return stand_in.find(id)
         if db is None:
             return StoredJob(self, id)
         from .outbox import OutboxJob  # noqa: PLC0415 - the outbox is slow to import
@@ -465,14 +487,15 @@ class App:
 
     def _route(self, db: object, now: bool) -> Route:
         """Chooses where a job goes: to the outbox table, to the running job, or to the node."""
-        parent = None
+        parent, stand_in = None, self._stand_in() if self.eager else App._interceptor
         if db is None and not now and (current := running.get()) is not None:
             job, app = current
             # An app with an endpoint of its own may belong to another cluster.
-            if self.endpoint in (None, app.endpoint) and not has_failed.get():
+            is_same_place = self.endpoint in (None, app.endpoint) and app._stand_in() is stand_in
+            if is_same_place and not has_failed.get():
                 parent = job
-        if App._interceptor is not None:
-            route = App._interceptor.route(self, db, parent)
+        if stand_in is not None:
+            route = stand_in.route(self, db, parent)
         elif db is not None:
             from .outbox import OutboxRoute  # noqa: PLC0415 - the outbox is slow to import
 

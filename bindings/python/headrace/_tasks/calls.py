@@ -6,10 +6,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from .._headrace import Invalid
-from .._job_context import is_after_failure, mark_if_after_failure
+from .._job_context import is_after_failure
 from .._task_options import may_have_templates
 from .._types import Params
 from .._values import Signature
+from .packing import exceeds_params, pack
 from .routes import Call, Options
 
 if TYPE_CHECKING:
@@ -19,7 +20,10 @@ if TYPE_CHECKING:
 class CallEncoder:
     """Belongs to a task, or to a copy from `using()`. Never changes."""
 
-    def __init__(self, signature: Signature, options: Options, templates: Templates | None) -> None:
+    def __init__(
+        self, topic: str, signature: Signature, options: Options, templates: Templates | None
+    ) -> None:
+        self._topic = topic
         self._signature = signature
         self._options = options
         self.templates = templates
@@ -27,32 +31,37 @@ class CallEncoder:
     def using(self, options: Options, changed: Collection[str]) -> CallEncoder:
         """Returns an encoder for other options. The `changed` options are no templates."""
         templates = None if self.templates is None else self.templates.without(changed)
-        return CallEncoder(self._signature, options, templates)
+        return CallEncoder(self._topic, self._signature, options, templates)
 
     def encode(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
         params: Params = self._signature.encode_arguments(args, kwargs)
-        if is_after_failure.get():  # Every enqueue comes here, so the usual case saves a call.
-            params = mark_if_after_failure(params)
-        if self.templates is None:
-            return params, self._options
-        return params, {**self._options, **self.templates.fill(args, kwargs)}
+        options = self._options
+        if self.templates is not None:
+            options = {**options, **self.templates.fill(args, kwargs)}
+        # Every enqueue comes here, so the usual case saves the calls.
+        if "unique" in options or is_after_failure.get() or exceeds_params(params):
+            return pack(self._topic, params, options)
+        return params, options
 
     def encode_many(self, calls: Iterable[object]) -> list[Call]:
         encoded: list[Call] = []
         # Most batches need only their parameters encoded, which saves two calls for each job.
-        plain = self.templates is None and not is_after_failure.get()
+        plain = (
+            self.templates is None and "unique" not in self._options and not is_after_failure.get()
+        )
         encode, options = self._signature.encode_arguments, self._options
         for index, call in enumerate(calls):
             try:
                 if isinstance(call, tuple):
-                    encoded.append((encode(call, {}), options) if plain else self.encode(call, {}))
+                    job = (encode(call, {}), options) if plain else self.encode(call, {})
                 elif isinstance(call, Mapping):
-                    encoded.append((encode((), call), options) if plain else self.encode((), call))
+                    job = (encode((), call), options) if plain else self.encode((), call)
                 else:
                     raise TypeError(
                         f"expected a tuple or a dict of arguments, found {type(call).__name__}; "
                         "for a single argument, pass [(value,) for value in values]"
                     )
+                encoded.append(pack(self._topic, *job) if plain and exceeds_params(job[0]) else job)
             except (TypeError, Invalid) as error:
                 kind = Invalid if isinstance(error, Invalid) else TypeError
                 raise kind(f"calls[{index}]: {error}") from error.__cause__

@@ -11,15 +11,19 @@ from concurrent.futures import wait as wait_for_futures
 from contextlib import suppress
 from functools import partial
 from itertools import islice
-from time import monotonic
+from time import monotonic, sleep
 from typing import Any, NamedTuple
 from weakref import ref
 
-from .._headrace import Full, JobFailed, JobHandle, NotFound, Timeout
+from .. import _headrace
+from .._headrace import Full, JobFailed, JobHandle, NotFound, Timeout, Unreachable
 from .handle import TaskHandle
 from .jobs import JobRef, StoredJob
 from .read_ahead import MOST_JOBS, Freshness, read_ahead
 
+_native: Any = _headrace
+
+_TRANSIENT = Full, Timeout, Unreachable
 _MOST_WAITS = 256  # Each wait takes one of the node's calls in progress.
 _POLL_EVERY = 0.1
 _LONGEST_FETCH = 1.0
@@ -52,15 +56,17 @@ class CompletionWatch:
         self._is_handler = is_handler
         self._began = monotonic()
         self._pid = os.getpid()
+        self._poll = _native._outcome_poll()
         self._unlocated: deque[TaskHandle[Any]] = deque()
         self._polled: OrderedDict[TaskHandle[Any], StoredJob] = OrderedDict()
         self._unswept: deque[TaskHandle[Any]] = deque()  # The rest of one pass over `_polled`.
         self._waits: dict[TaskHandle[Any], tuple[StoredJob, Future[Any]]] = {}
+        self._waits_at = 0.0  # After a failed wait, the next waits start at this time.
         # The futures' callbacks use these two members on another thread.
         self._ended: deque[tuple[TaskHandle[Any], Freshness]] = deque()
         self._wakeup: Future[None] = Future()
         for handle in handles:
-            if isinstance(job := handle._job, StoredJob) and job._handle is not None:
+            if isinstance(job := handle._job, StoredJob):
                 self._polled[handle] = job
             else:
                 self._unlocated.append(handle)
@@ -90,7 +96,7 @@ class CompletionWatch:
 
     def _forget_parents_waits(self) -> None:
         if self._pid != os.getpid():
-            self._pid = os.getpid()
+            self._pid, self._poll = os.getpid(), _native._outcome_poll()
             self._polled.update((handle, job) for handle, (job, _) in self._waits.items())
             self._waits, self._ended, self._wakeup = {}, deque(), Future()
 
@@ -118,7 +124,7 @@ class CompletionWatch:
 
     def _start_waits(self) -> Generator[BlockingCall | TaskHandle[Any], None, bool]:
         """Takes the first polled jobs if many waits are free. Returns whether that has helped."""
-        if not self._polled or len(self._waits) > _MOST_WAITS // 2:
+        if not self._polled or len(self._waits) > _MOST_WAITS // 2 or monotonic() < self._waits_at:
             return False
         page = list(islice(self._polled, _MOST_WAITS - len(self._waits)))
         yield from self._fetch(page)  # A lookup of a finished job costs less than a wait.
@@ -129,8 +135,8 @@ class CompletionWatch:
         for handle in unfinished:
             job = self._polled[handle]
             try:
-                future = job.find()._outcome_future()
-            except Full:  # The polls find the job instead.
+                future = job.unchecked()._outcome_future()
+            except _TRANSIENT:  # The polls find the job instead.
                 return False
             self._waits[handle] = self._polled.pop(handle), future
             future.add_done_callback(partial(self._on_ended, handle, freshness))
@@ -146,8 +152,10 @@ class CompletionWatch:
         if handle not in self._waits:
             return
         job, future = self._waits.pop(handle)
-        with suppress(NotFound):
-            read_ahead.hold({ref(job): future.result()}, freshness)
+        if isinstance(future.exception(), _TRANSIENT):
+            self._polled[handle], self._waits_at = job, monotonic() + _POLL_EVERY
+            return
+        read_ahead.hold({ref(job): future.result()}, freshness)
         yield handle
 
     def _sweep(self) -> _Steps:
@@ -165,13 +173,13 @@ class CompletionWatch:
         for handle in page:
             by_source.setdefault(self._polled[handle]._source, []).append(handle)
         for handles in by_source.values():
-            natives = [self._polled[handle].find() for handle in handles]
+            natives = [self._polled[handle].unchecked() for handle in handles]
             found: dict[int, Any] = {}
             freshness = Freshness.now()
             left = math.inf if is_last else max(self._deadline - monotonic(), 0)
             seconds = min(left, _LONGEST_FETCH)
-            fetch = partial(natives[0]._outcomes, natives, seconds)
-            yield BlockingCall(fetch, partial(_afetch, natives, seconds), found.update)
+            fetch = partial(natives[0]._outcomes, natives, seconds, self._poll)
+            yield BlockingCall(fetch, partial(_afetch, natives, seconds, self._poll), found.update)
             for index in sorted(found):
                 job = self._polled.pop(handles[index])
                 read_ahead.hold({ref(job): found.pop(index)}, freshness)
@@ -190,7 +198,7 @@ class CompletionWatch:
         # Only a wait for one job lends the handler's concurrency slot.
         handle, (job, future) = next(iter(self._waits.items()))
         ended: list[bool] = []
-        native = job.find()
+        native = job.unchecked()
         yield BlockingCall(
             partial(_lend, native, seconds), partial(_alend, native, seconds), ended.append
         )
@@ -227,10 +235,10 @@ async def _alocate(job: JobRef, is_late: bool) -> StoredJob | bool:
         return True
 
 
-async def _afetch(jobs: list[JobHandle], seconds: float) -> dict[int, Any]:
+async def _afetch(jobs: list[JobHandle], seconds: float, poll: object) -> dict[int, Any]:
     from ..aio._waits import job_outcomes  # noqa: PLC0415 - asyncio is slow to import
 
-    return await job_outcomes(jobs, seconds)
+    return await job_outcomes(jobs, seconds, poll)
 
 
 async def _await(future: Future[None], seconds: float) -> None:
@@ -242,9 +250,11 @@ async def _await(future: Future[None], seconds: float) -> None:
 def _lend(job: JobHandle, seconds: float) -> bool:
     """Returns whether the job has finished in time."""
     try:
-        job.result(seconds)
-    except (JobFailed, NotFound, Timeout) as error:
-        return not isinstance(error, Timeout)
+        job._wait(seconds)
+    except (NotFound, Timeout, Unreachable) as error:
+        if isinstance(error, Unreachable):  # A client without a connection fails at once.
+            sleep(seconds)
+        return isinstance(error, NotFound)
     return True
 
 
@@ -252,7 +262,7 @@ async def _alend(job: JobHandle, seconds: float) -> bool:
     from ..aio._waits import job_result  # noqa: PLC0415 - asyncio is slow to import
 
     try:
-        await job_result(job, seconds)
-    except (JobFailed, NotFound, Timeout) as error:
-        return not isinstance(error, Timeout)
+        await job_result(job, seconds, job._outcome_future())
+    except (Timeout, Unreachable):
+        return False
     return True

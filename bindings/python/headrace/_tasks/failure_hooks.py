@@ -19,6 +19,7 @@ from .._outcome import HandBack
 from .._task_failure import TaskFailure
 from .._values import Signature
 from .jobs import ClientSource
+from .packing import is_packed, unpack
 from .workflow import Gathered, Workflow
 
 if TYPE_CHECKING:
@@ -102,7 +103,7 @@ def _read_failure(app: _App) -> TaskFailure | None:
             report["topic"],
         )
         return None
-    params = report["params"] if "params" in report else _fetch_params(app, report["id"])
+    params = _fetch_params(app, report["id"], report.get("params"))
     return TaskFailure(
         id=report["id"],
         topic=report["topic"],
@@ -115,9 +116,12 @@ def _read_failure(app: _App) -> TaskFailure | None:
     )
 
 
-def _fetch_params(app: _App, id: str) -> Mapping[str, Any]:
+def _fetch_params(app: _App, id: str, reported: Mapping[str, Any] | None) -> Mapping[str, Any]:
     try:
-        return app.client.jobs.get(id).params or {}
+        params = (app.client.jobs.get(id).params or {}) if reported is None else reported
+        return unpack(params, app.client.jobs.payload(id)) if is_packed(params) else params
+    except Invalid:  # The unreadable payload is the reason that the job has failed.
+        return {}
     except NotFound:
         _log.warning(
             "task.hook_without_arguments",

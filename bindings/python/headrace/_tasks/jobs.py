@@ -116,12 +116,14 @@ class StoredJob(ChainedJob):
         return self._source.client.jobs._unchecked_handle(self.id)
 
     def locate(self, is_late: bool) -> StoredJob:
-        self.find()
         return self
 
     async def alocate(self, is_late: bool) -> StoredJob:
-        await self._afind()
         return self
+
+    def unchecked(self) -> JobHandle:
+        """Unlike `find()`, asks no node, and so reads no result."""
+        return self._handle or self._named()
 
     def find(self) -> JobHandle:
         """Asks the node only at the first call, and only if the job came without a handle."""

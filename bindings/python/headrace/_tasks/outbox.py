@@ -41,6 +41,10 @@ def check_db(db: object, is_async: bool, method: str) -> None:
         )
 
 
+def job_row(topic: str, params: Params, options: Options) -> Row:
+    return make_row("job", topic, params, options.get("payload", b""), {**options, "payload": None})
+
+
 @contextmanager
 def _explaining_missing(table: str) -> Iterator[None]:
     """Replaces the error about a missing outbox table with one that says how to create it.
@@ -102,9 +106,7 @@ class OutboxRoute(Route):
 
     def _inserts(self, topic: str, calls: list[Call]) -> list[Any]:
         """Checks all rows before the first one is written."""
-        rows: list[Row] = [
-            make_row("job", topic, params, b"", options) for params, options in calls
-        ]
+        rows = [job_row(topic, params, options) for params, options in calls]
         return [partial(steps.insert, self._table, row) for row in rows]
 
 
@@ -148,13 +150,13 @@ class OutboxJob:
         return await StoredJob(self._source, id).aresult(wait.left())
 
     def locate(self, is_late: bool) -> StoredJob | None:
-        id = self._arrived(self._row(is_late))
+        id = self._known_to_have_arrived(self._row(is_late))
         return None if id is None else StoredJob(self._source, id).locate(is_late)
 
     async def alocate(self, is_late: bool) -> StoredJob | None:
         from ..aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
 
-        id = await blocking(self._arrived, await self._arow(is_late))
+        id = await blocking(self._known_to_have_arrived, await self._arow(is_late))
         return None if id is None else await StoredJob(self._source, id).alocate(is_late)
 
     def stop(self, timeout: Seconds, kill_after: Seconds | None) -> bool:
@@ -187,19 +189,32 @@ class OutboxJob:
                 return await run_async(self._db, self._find_row)
         return "PENDING", ""
 
+    def _known_to_have_arrived(self, row: RowState) -> str | None:
+        with suppress(Timeout, Unreachable):
+            return self._arrived(row)
+        return None
+
     def _arrived(self, row: RowState) -> str | None:
         """Returns the ID of the stored job, or None if the job may still arrive."""
         if row is not None and row[0] == "PENDING":
             # The transaction's snapshot may still show a row that has been relayed.
             with suppress(NotFound, Unreachable):
-                return self._source.client.jobs.get(self.id).id
+                return self._check_stored(self.id)
             return None
+        if row is None or row[0] != "DEAD":
+            self._stored_id = row[1] if row is not None and row[0] == "DUPLICATE" else self.id
+            return self._check_stored(self._stored_id)
         info = self._info(row, _LOOKUP_TIMEOUT)
         if info.state == "DEAD":
             failure = JobFailed(f"job {self.id} cannot be relayed from the outbox: {info.error}")
             failure.id = self.id
             raise failure
         return info.id
+
+    def _check_stored(self, id: str) -> str:
+        """Returns `id` or raises NotFound, without reading the job's result."""
+        self._source.client.jobs._unchecked_handle(id)._check_stored(_LOOKUP_TIMEOUT)
+        return id
 
     def _info(self, row: RowState, timeout: Seconds) -> TaskInfo:
         state, error = row or (None, "")

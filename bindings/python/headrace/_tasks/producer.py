@@ -43,7 +43,9 @@ class TaskProducer(Generic[P, R_co]):
         declared = merge_job_options({}, only_job_options(options))
         self.options: Mapping[str, Any] = MappingProxyType(declared)
         self._declared_options = self.options
-        self._encoder = CallEncoder(signature, self.options, templates_of(signature, options))
+        self._encoder = CallEncoder(
+            topic, signature, self.options, templates_of(signature, options)
+        )
         self._signature = signature
         self._route = route
         self._db: object = None
@@ -86,21 +88,13 @@ class TaskProducer(Generic[P, R_co]):
             Unreachable: No node listens at the app's endpoint.
         """
         params, options = self._encoder.encode(args, kwargs)
-        try:
-            job = self._route(self._db, self._now).add(self.topic, params, options)
-        except Invalid as error:
-            self._signature.explain_size(error)
-            raise
+        job = self._route(self._db, self._now).add(self.topic, params, options)
         return TaskHandle(job, self._signature)
 
     async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
         """The async form of `enqueue()`. If you cancel the call, the job may still be stored."""
         params, options = self._encoder.encode(args, kwargs)
-        try:
-            job = await self._route(self._db, self._now).aadd(self.topic, params, options)
-        except Invalid as error:
-            self._signature.explain_size(error)
-            raise
+        job = await self._route(self._db, self._now).aadd(self.topic, params, options)
         return TaskHandle(job, self._signature)
 
     def enqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
@@ -112,21 +106,13 @@ class TaskProducer(Generic[P, R_co]):
         jobs or 32 MiB in total, and beyond that the call raises `Full`.
         """
         encoded = self._encoder.encode_many(calls)
-        try:
-            jobs = self._route(self._db, self._now).add_many(self.topic, encoded)
-        except Invalid as error:
-            self._signature.explain_size(error)
-            raise
+        jobs = self._route(self._db, self._now).add_many(self.topic, encoded)
         return [TaskHandle(job, self._signature) for job in jobs]
 
     async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
         """The async form of `enqueue_many()`."""
         encoded = self._encoder.encode_many(calls)
-        try:
-            jobs = await self._route(self._db, self._now).aadd_many(self.topic, encoded)
-        except Invalid as error:
-            self._signature.explain_size(error)
-            raise
+        jobs = await self._route(self._db, self._now).aadd_many(self.topic, encoded)
         return [TaskHandle(job, self._signature) for job in jobs]
 
     def bind(self, /, *args: P.args, **kwargs: P.kwargs) -> Workflow[R_co]:

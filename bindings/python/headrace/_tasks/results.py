@@ -12,7 +12,7 @@ from .._outcome import HandBack
 from .._values import Signature
 from .._values.containers import UNTYPED, Items, Paged
 from .._values.converter import Converter, Mismatch
-from .._values.passing import PARTS, Passing
+from .._values.passing import Passing
 from .._values.unions import Nullable
 
 if TYPE_CHECKING:
@@ -31,6 +31,7 @@ class Results:
     def __init__(
         self,
         job: RunningJob,
+        passing: object,
         signature: Signature,
         signature_of: Callable[[str], Signature | None],
         refuse: Callable[[str], Exception],
@@ -39,7 +40,7 @@ class Results:
         self._signature = signature
         self._refuse = refuse
         try:
-            self._passing = Passing(job.params[PARTS])
+            self._passing = Passing(passing)
             expected = signature.resolve().first_converter()
             if not self._passing.as_list and self._parts.total != 1:
                 raise Mismatch(f"the job needs one part, but has {self._parts.total}")

@@ -101,8 +101,8 @@ def _explaining_size(calls: list[Call]) -> Iterator[None]:
             raise
         error.args = (
             f"cannot enqueue these {len(calls)} jobs in one commit, because they exceed 2 MiB with "
-            "their arguments; none was enqueued; split them over several calls of enqueue_many(), "
-            "or call enqueue() for each job",
+            "their arguments, or have too many arguments above 1 MiB; none was enqueued; split "
+            "them over several calls of enqueue_many(), or call enqueue() for each job",
         )
         raise
 

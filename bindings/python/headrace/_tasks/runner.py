@@ -18,6 +18,7 @@ from .._values.passing import PARTS
 from .._workflow_spec import WorkflowSpec
 from .enqueue_hooks import EnqueueHooks
 from .hooks import Hook, shared_job_hooks
+from .packing import is_packed, unpack
 from .workflow import Gathered, Workflow
 
 if TYPE_CHECKING:
@@ -62,13 +63,15 @@ class TaskRunner:
 
     def call(self, function: Callable[..., Any], job: RunningJob) -> Any:
         params = job.params
-        passed = (self._results(job).argument(),) if PARTS in params else ()
+        takes_results = PARTS in params and PARTS in (params := self._unpacked(job))
+        passed = (self._results(job, params).argument(),) if takes_results else ()
         args, kwargs = self._begin(job, params, passed)
         return self._encode(job, function(*args, **kwargs))
 
     async def acall(self, function: Callable[..., Any], job: RunningJob) -> Any:
         params = job.params
-        passed = (await self._results(job).aargument(),) if PARTS in params else ()
+        takes_results = PARTS in params and PARTS in (params := self._unpacked(job))
+        passed = (await self._results(job, params).aargument(),) if takes_results else ()
         args, kwargs = self._begin(job, params, passed)
         return self._encode(job, await function(*args, **kwargs))
 
@@ -97,10 +100,17 @@ class TaskRunner:
                 stack.push(_note_failure)
             return await self.acall(function, job)
 
-    def _results(self, job: RunningJob) -> Results:
+    def _unpacked(self, job: RunningJob) -> dict[str, Any]:
+        try:
+            return unpack(job.params, job.payload) if is_packed(job.params) else job.params
+        except Invalid as error:
+            raise self._refusal(job, str(error)) from None
+
+    def _results(self, job: RunningJob, params: Mapping[str, Any]) -> Results:
         from .results import Results  # noqa: PLC0415 - the converters are slow to import
 
-        return Results(job, self._signature, self._app._signature_of, partial(self._refusal, job))
+        refuse = partial(self._refusal, job)
+        return Results(job, params[PARTS], self._signature, self._app._signature_of, refuse)
 
     def _begin(
         self, job: RunningJob, params: Mapping[str, Any], passed: tuple[Any, ...]

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from .. import _log
 from .._headrace import Error, Forbidden, Invalid, Node, NotFound
-from .._schedule_spec import schedule_fields, when_texts
+from .._schedule_spec import launched_file, schedule_fields, when_texts
 from .._task_options import check_jitter, with_tag
 from .._values import Signature
 from .records import READY_WITHIN, keep_checking, setting_name
@@ -50,8 +50,9 @@ def definition(
     when = when_texts(options.pop("schedule"))
     options.pop("level", None)
     # Nodes warn if two different handlers claim one schedule. The handler is identified by its
-    # name alone, so that an edit of the function causes no warning.
+    # name and not by its code, so that an edit of the function causes no warning.
     handler = f"{signature.function.__module__}.{getattr(signature.function, '__qualname__', '')}"
+    handler += launched_file(signature.function)
     return schedule_fields(when, topic, None, options) | {"handler": handler}
 
 

@@ -17,6 +17,7 @@ from uuid import UUID
 from .._headrace import Invalid
 from .._task_options import TEMPLATE_KEYWORDS
 from .._values.parameters import named_parameters, positional_names
+from .._values.scalars import is_lazy_text
 
 _KEY_BYTES = 255  # limits::kJobKeyBytes
 # The groups are the parameter's name, the path into its value, and the rest.
@@ -129,8 +130,10 @@ def _as_text(value: object, format_spec: str) -> str:
         value = value.value
     if isinstance(value, bytes | bytearray):
         value = value.hex()
-    if isinstance(value, datetime) and value.utcoffset() is not None:
+    if isinstance(value, datetime) and value.utcoffset() is not None and not format_spec:
         value = value.astimezone(timezone.utc)
+    if is_lazy_text(value):
+        value = str(value)
     if not isinstance(value, _SINGLE_VALUES):
         raise TypeError(
             f"a field needs a string, a number, a time, a UUID or an enum, but found "

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import AsyncIterable, Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -19,7 +18,6 @@ from typing import (
 )
 
 from .._headrace import Invalid, JobFailed
-from .._job_context import mark_if_after_failure
 from .._task_options import (
     USING_KEYWORDS,
     check_db_or_now,
@@ -31,6 +29,7 @@ from .._values.passing import PARTS, describe_parts
 from .._workflow_spec import WorkflowSpec
 from .celery_names import missing_attribute
 from .handle import TaskHandle
+from .packing import is_packed, pack, unpack
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -74,7 +73,8 @@ class Step(NamedTuple):
 
     def job(self, params: Mapping[str, Any]) -> dict[str, Any]:
         options = options_to_send(self.declared_options, self.options)
-        return {"topic": self.topic, "params": mark_if_after_failure(params), **options}
+        params, options = pack(self.topic, params, options)
+        return {"topic": self.topic, "params": params, **options}
 
 
 class _HasBind(Protocol[R_co]):
@@ -188,6 +188,8 @@ class Workflow(Generic[R_co]):
             )
             warnings.warn(message, RuntimeWarning, stacklevel=2)
         job = root.job(old.job["params"] or {})
+        if "payload" in old.job:
+            job["payload"] = old.job["payload"]
         spec = WorkflowSpec(job, old.parts, on_failure=old.on_failure, on_error=old.on_error)
         return Workflow(root, spec, db, now)
 
@@ -215,8 +217,7 @@ class Workflow(Generic[R_co]):
             Unreachable: No node listens at the app's endpoint, or that node runs 0.3 or older.
         """
         spec = self._timed_spec(delay, not_before, deadline)
-        with _explaining_size():
-            job = self._root.route(self._db, self._now).add_workflow(spec)
+        job = self._root.route(self._db, self._now).add_workflow(spec)
         return TaskHandle(job, self._root.signature)
 
     async def aenqueue(
@@ -228,8 +229,7 @@ class Workflow(Generic[R_co]):
     ) -> TaskHandle[R_co]:
         """The async form of `enqueue()`. If you cancel the call, the jobs may still be stored."""
         spec = self._timed_spec(delay, not_before, deadline)
-        with _explaining_size():
-            job = await self._root.route(self._db, self._now).aadd_workflow(spec)
+        job = await self._root.route(self._db, self._now).aadd_workflow(spec)
         return TaskHandle(job, self._root.signature)
 
     def _timed_spec(
@@ -366,7 +366,7 @@ def _next_job(
             raise TypeError(
                 f"{method}() takes no arguments after a bound task; pass them to bind()"
             )
-        if task._spec.parts or PARTS in (task._spec.job["params"] or ()):
+        if task._spec.parts or _takes_results(task._spec.job):
             raise _several_jobs(method)
         return task._root, task._nested_spec(f"{method}()")
     if isinstance(task, Gathered):
@@ -380,19 +380,13 @@ def _next_job(
     return step, WorkflowSpec(step.job({**params, PARTS: passing}))
 
 
+def _takes_results(job: Mapping[str, Any]) -> bool:
+    params = job["params"] or {}
+    return PARTS in (unpack(params, job["payload"]) if is_packed(params) else params)
+
+
 def _several_jobs(method: str) -> Invalid:
     return Invalid(
         f"{method}() takes one task, not a workflow of several jobs; pass a task that returns "
         "that workflow"
     )
-
-
-@contextmanager
-def _explaining_size() -> Iterator[None]:
-    """Replaces the advice to use a payload, which a task does not have."""
-    try:
-        yield
-    except Invalid as error:
-        advice = "store large data in a file or a database, and pass its path or key"
-        error.args = (str(error).replace("put large data in the payload", advice),)
-        raise

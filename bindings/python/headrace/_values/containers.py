@@ -9,7 +9,7 @@ from typing import Any
 
 from .._headrace import Ext
 from .converter import Converter, Mismatch, type_name
-from .scalars import Binary, DateTime, Int, exact_float, is_numpy
+from .scalars import Binary, DateTime, Int, exact_float, is_lazy_text, is_numpy
 
 Convert = Callable[[Any], Any]
 
@@ -71,6 +71,8 @@ class Items(Converter):
     def encode(self, value: Any) -> Any:
         if not isinstance(value, self._accepted) or isinstance(value, str | bytes | Mapping):
             raise self.wrong_type(value)
+        if type(value) is not list and is_lazy_text(value):
+            raise self.wrong_type(str(value))
         plain = _each(self.item.encode, value)
         if self._is_set:
             _check_hashable(self.item, plain)
@@ -157,7 +159,7 @@ class Entries(Converter):
         self.cls = cls
         self._key = _TEXT_KEY if isinstance(key, Untyped) else key
         self._value = value
-        # A stored map is sorted by key.
+        # Release 0.4 would sort a map by key.
         self._as_map = self._key.is_text and cls is not OrderedDict
         self._loose_key = _PLAIN_KEY if isinstance(key, Untyped) else key
         self._loose_value = _LOOSE if isinstance(value, Untyped) else value
@@ -260,6 +262,8 @@ class Untyped(Converter):
             return exact_float(value)
         if is_numpy(value, "generic") and value.dtype.kind in "biu":
             return value.item()
+        if is_lazy_text(value):
+            return str.__str__(str(value))
         raise Mismatch(
             f"cannot store {type_name(value)} without its type; annotate the value as "
             f"{type_name(value)}, or pass None, bool, int, float, str, bytes, list or dict"

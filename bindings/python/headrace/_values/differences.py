@@ -98,7 +98,9 @@ class _Comparison:
     def _compare_mappings(self, sent: Any, arrived: Any, path: Path) -> None:
         if isinstance(sent, OrderedDict) and isinstance(arrived, OrderedDict):
             if list(sent) != list(arrived):
-                raise Mismatch("the keys would arrive sorted; use a list of pairs instead")
+                raise Mismatch(
+                    "the keys would arrive in another order; use a list of pairs instead"
+                )
         elif len(sent) != len(arrived):
             raise _refusal(sent, arrived)
         keys = {key: key for key in arrived}

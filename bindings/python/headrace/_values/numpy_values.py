@@ -85,7 +85,7 @@ class Array(Converter):
             dtype = _as_lists(value.dtype.descr) if value.dtype.names else value.dtype.str
         except ValueError as error:  # The fields overlap.
             raise self.rejected(error) from None
-        return {"dtype": dtype, "shape": list(value.shape), "data": value.tobytes()}
+        return {"data": value.tobytes(), "dtype": dtype, "shape": list(value.shape)}
 
     def decode(self, plain: Any) -> Any:
         match plain:

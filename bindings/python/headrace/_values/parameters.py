@@ -13,6 +13,7 @@ from .containers import UNTYPED, Items
 from .converter import Converter, Mismatch, Unsupported
 from .corrections import KEY, move_from_parameter, move_to_parameter
 from .decorators import Supplied, supplied_arguments
+from .metadata import in_order, with_order
 from .passing import PARTS
 
 _BY_POSITION = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
@@ -84,6 +85,9 @@ class Parameters:
         self._takes_all_by_name = self._keywords == self._converters.keys()
         # The classes whose instances need no decoding.
         self._plain = {name: each.cls for name, each in self._converters.items() if each.is_plain}
+        self._is_flat = self._more_keywords is None and len(self._plain) == len(self._converters)
+        # An int needs a check of its range.
+        self._as_given = {name: cls for name, cls in self._plain.items() if cls is not int}
 
     @property
     def positions(self) -> Sequence[str]:
@@ -132,18 +136,26 @@ class Parameters:
             del arguments[self._positions[0]]
 
         for name, value in arguments.items():
+            if type(value) is self._as_given.get(name):
+                continue
             converter = self._converters.get(name) or self._more_keywords or UNTYPED
             try:
                 arguments[name] = converter.encode(value)
             except Mismatch as mismatch:
                 mismatch.inside(name)
                 raise
-        return move_to_parameter(arguments) if self._has_models else arguments
+        if self._is_flat:
+            return arguments
+        extras = [name for name in kwargs if name not in self._keywords] if kwargs else []
+        params = move_to_parameter(arguments) if self._has_models else arguments
+        return with_order(params, len(extras) > 1 and extras != sorted(extras))
 
     def decode_by_name(self, params: Mapping[str, Any]) -> dict[str, Any]:
         """Raises Mismatch. Every job passes through this method, so it avoids calls."""
-        if self._has_models and KEY in params:
-            params = move_from_parameter(params)
+        if KEY in params:
+            params = in_order(params)
+            if self._has_models and KEY in params:
+                params = move_from_parameter(params)
         arguments = {}
         plain = self._plain
         for name, value in params.items():

@@ -13,7 +13,7 @@ from .converter import REJECTIONS, Converter, Mismatch, Unsupported
 from .corrections import KEY, Correction, attach, can_attach, detach, grouped, ungrouped
 from .differences import EXCLUDED, check_same, corrections_for, is_same
 from .models import read_back
-from .restoring import changes_types, corrected, without_defaults
+from .restoring import changes_types, corrected, with_sorted_fields, without_defaults
 
 
 def pydantic_converter(cls: type, for_result: bool) -> Converter | None:
@@ -63,6 +63,7 @@ class Model(Converter):
             form = self._adapter.dump_python(value, warnings=False, **self._writing)
         except REJECTIONS as error:
             raise self._mismatch(error) from None
+        form = with_sorted_fields(value, form)
         if detach(form)[0] is not form:
             raise Mismatch(f"the key {KEY!r} is reserved; choose another name")
         try:
@@ -122,8 +123,7 @@ class Model(Converter):
     def _read(self, form: Any) -> Any:
         try:
             # In strict mode, pydantic accepts text for a UUID or a date only if it reads JSON.
-            # A store sorts the keys, so reading back must do the same.
-            text = json.dumps(form, default=datetime.isoformat, sort_keys=True)
+            text = json.dumps(form, default=datetime.isoformat)
             return self._adapter.validate_json(text, **self._reading)
         except REJECTIONS as error:
             raise self._mismatch(error) from None

@@ -33,7 +33,8 @@ class Record(Converter):
 
     def encode(self, value: Any) -> Any:
         self.check_exact_class(value)
-        return self._convert({name: getattr(value, name) for name in self.fields}, encoding=True)
+        form = self._convert({name: getattr(value, name) for name in self.fields}, encoding=True)
+        return dict(sorted(form.items()))  # The order of a sorted map need not be stored.
 
     def decode(self, plain: Any) -> Any:
         if type(plain) is not dict:
@@ -48,7 +49,7 @@ class Record(Converter):
         if not given.keys() >= self.required:
             missing = ", ".join(map(repr, sorted(self.required - given.keys())))
             raise Mismatch(f"{self.name} lacks {missing}")
-        converted = {}
+        converted = dict.fromkeys(given)
         items: Iterable[tuple[str, Any]] = given.items()
         if self.literals:
             # A union tries each member. If a wrong member first converted its nested values, the

@@ -146,6 +146,23 @@ def without_defaults(value: Any, form: Any) -> Any:
     return form
 
 
+def with_sorted_fields(value: Any, form: Any) -> Any:
+    """Sorts the fields of each model in the form of `value`, so that only dicts have an order."""
+    if type(form) not in (dict, list):
+        return form
+    if is_model(value) and value.__pydantic_root_model__:
+        return with_sorted_fields(value.root, form)
+    if type(form) is dict and (is_model(value) or dataclasses.is_dataclass(value)):
+        fields = getattr(value, "__dict__", {})
+        names = sorted(form) if form.keys() <= fields.keys() else form
+        return {name: with_sorted_fields(fields.get(name), form[name]) for name in names}
+    if type(form) is dict and isinstance(value, dict) and len(value) == len(form):
+        return dict(zip(form, map(with_sorted_fields, value.values(), form.values()), strict=True))
+    if type(form) is list and isinstance(value, list | tuple | deque) and len(value) == len(form):
+        return list(map(with_sorted_fields, value, form))
+    return form
+
+
 def _has_its_default(model: Any, name: str) -> bool:
     field = type(model).model_fields.get(name)
     if field is None or name in model.__pydantic_fields_set__:

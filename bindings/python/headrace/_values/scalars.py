@@ -20,6 +20,12 @@ def is_numpy(value: object, kind: str) -> bool:
     return numpy is not None and isinstance(value, getattr(numpy, kind))
 
 
+def is_lazy_text(value: object) -> bool:
+    """Whether `value` is a lazy string of Django, as from gettext_lazy() or reverse_lazy()."""
+    promise = getattr(sys.modules.get("django.utils.functional"), "Promise", ())
+    return isinstance(value, promise) and hasattr(value, "casefold")
+
+
 class Exact(Converter):
     """A type that parameters hold as it is."""
 
@@ -92,7 +98,9 @@ class Str(Exact):
 
     def encode(self, value: Any) -> Any:
         if not isinstance(value, str):
-            raise self.wrong_type(value)
+            if not is_lazy_text(value):
+                raise self.wrong_type(value)
+            value = str(value)
         return str.__str__(value)  # The text itself, also of an Enum.
 
 

@@ -9,7 +9,6 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from .._headrace import Invalid
-from .._reasons import PARAMS_TOO_LARGE, reason_of
 from .converter import Mismatch, Unsupported
 
 if TYPE_CHECKING:
@@ -96,15 +95,6 @@ class Signature:
             return (self._parameters or self.resolve()).result.decode(plain)
         except Mismatch as error:
             raise self._invalid(error, "result") from error.__cause__
-
-    def explain_size(self, error: Invalid) -> None:
-        """Rewrites the error for large parameters, which advises a payload. A task has none."""
-        if reason_of(error) == PARAMS_TOO_LARGE:
-            name = str(error).partition("params.")[2].partition(": ")[0]
-            error.args = (
-                f"{self.name}(): {name}{': ' if name else ''}the parameters exceed 1 MiB in total; "
-                "store large data in a file or a database, and pass its path or key",
-            )
 
     def _invalid(self, error: Exception, root: str) -> Invalid:
         if not isinstance(error, Mismatch):

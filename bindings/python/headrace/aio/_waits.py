@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from concurrent.futures import Future
 from typing import Any
 
 from .._headrace import Error, JobHandle, JobInfo, Timeout
@@ -16,13 +17,21 @@ async def job_info(handle: JobHandle, timeout: Seconds = 5.0) -> JobInfo:
     return await without_thread(handle._info_later, handle.info, timeout)
 
 
-async def job_outcomes(handles: list[JobHandle], seconds: float) -> dict[int, Any]:
+async def job_outcomes(
+    handles: list[JobHandle], seconds: float, poll: object = None
+) -> dict[int, Any]:
     """The async form of `JobHandle._outcomes()`."""
-    return await blocking_within(2 * seconds, lambda: handles[0]._outcomes(handles, seconds)) or {}
+    read = handles[0]._outcomes
+    return await blocking_within(2 * seconds, lambda: read(handles, seconds, poll)) or {}
 
 
-async def job_result(handle: JobHandle, timeout: Seconds | None = None) -> Any:
-    """Waits like `JobHandle.result()`. In a job handler, the wait lends the handler's slot."""
+async def job_result(
+    handle: JobHandle, timeout: Seconds | None = None, future: Future[Any] | None = None
+) -> Any:
+    """Waits like `JobHandle.result()`. In a job handler, the wait lends the handler's slot.
+
+    `future` replaces `handle.future()`.
+    """
 
     async def info_if_known() -> JobInfo | None:
         try:
@@ -31,7 +40,7 @@ async def job_result(handle: JobHandle, timeout: Seconds | None = None) -> Any:
             return None
 
     deadline = Deadline(timeout)
-    future = handle.future()
+    future = future or handle.future()
     done = when_done(future)
     try:
         if attempt := Attempt.current():

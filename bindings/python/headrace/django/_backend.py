@@ -17,10 +17,10 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from .. import outbox
 from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
-from .._job_context import mark_if_after_failure
 from .._sql.steps import explain_row_error
 from .._task_options import only_job_options, options_to_send, with_defaults
 from .._tasks.app import App
+from .._tasks.packing import pack
 from .._tasks.templates import Templates
 from . import _calls, _checks, _results
 from ._declarations import (
@@ -100,13 +100,13 @@ class Backend(BaseTaskBackend):
         declared, options, templates = self._enqueue_options(task)
         if templates is not None:
             options |= templates.fill(result.args, result.kwargs)
-        options = dict(options_to_send(declared, options))
-        topic, params = self.topic(task), mark_if_after_failure(_calls.job_params(result))
+        topic = self.topic(task)
+        params, sent = pack(topic, _calls.job_params(result), options_to_send(declared, options))
         add = partial(outbox.add, connections[self.database], topic, params, id=result.id)
         if hooks := self.app._enqueue_hooks:
-            hooks.run(topic, 1, lambda added: add(**added.to_options(options)))
+            hooks.run(topic, 1, lambda added: add(**added.to_options(sent)))
         else:
-            add(**options)
+            add(**sent)
         signals.task_enqueued.send(type(self), task_result=result)
         return result
 

@@ -14,6 +14,7 @@ from django.utils import timezone
 
 from .._headrace import Invalid
 from .._times import parse_datetime
+from .._values.metadata import in_order, with_order
 from .._values.parameters import named_parameters, positional_names
 from .._values.passing import PARTS
 from ._framework import backends, base
@@ -46,11 +47,12 @@ def job_params(result: Any) -> dict[str, Any]:
     }
     if task.run_after is not None:
         params["using"]["run_after"] = _aware(task.run_after).isoformat()
-    return dict(json.loads(json.dumps(params, allow_nan=False)))  # The keys become strings.
+    return with_order(json.loads(json.dumps(params, allow_nan=False)))  # The keys become strings.
 
 
 def new_result(task: Any, alias: str, id: str, params: Mapping[str, Any], added: datetime) -> Any:
     """Returns the TaskResult of a job that has not started. A scheduled job has no parameters."""
+    params = in_order(params)
     using = dict(params.get("using", {}))
     if "run_after" in using:
         using["run_after"] = local(parse_datetime(using["run_after"]))
@@ -76,6 +78,7 @@ def arguments_by_name(task: Any, params: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the arguments of a job. Those that `*args` takes are a list under the key "args"."""
     names = positional_names(named_parameters(task.func, skip=int(task.takes_context)))
     names = names[1:] if PARTS in params else names
+    params = in_order(params)
     args, kwargs = params.get("args", []), params.get("kwargs", {})
     if not isinstance(args, list) or not isinstance(kwargs, dict):
         raise Invalid("the job does not have the parameters of a Django task")

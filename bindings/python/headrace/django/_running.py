@@ -54,7 +54,14 @@ class _Backend(Protocol):
 class _Attempt:
     """One attempt at the job of a task. All methods except the constructor may block."""
 
-    def __init__(self, backend: _Backend, task: Any, watcher: RunWatcher, passed: object) -> None:
+    def __init__(
+        self,
+        backend: _Backend,
+        task: Any,
+        watcher: RunWatcher,
+        passed: object,
+        params: dict[str, Any],
+    ) -> None:
         self._backend = backend
         self._watcher = watcher
         self._job = job = current_job()
@@ -63,7 +70,7 @@ class _Attempt:
         self._is_async = inspect.iscoroutinefunction(task.func)
         self._worker = getattr(backend.app.client, "id", "")
         self._started = datetime.now(timezone.utc)
-        self._result = _calls.new_result(task, backend.alias, job.id, job.params, job.added)
+        self._result = _calls.new_result(task, backend.alias, job.id, params, job.added)
         _results.apply_attempt(self._result, job, self._worker, self._started)
         context = [base.TaskContext(task_result=self._result)] if task.takes_context else []
         first = [] if passed is _NOTHING_PASSED else [passed]
@@ -237,9 +244,9 @@ def define(backend: _Backend, task: Any, watcher: RunWatcher) -> None:
     defined._read_arguments = partial(_calls.arguments_by_name, task)
 
 
-def _runner(task: Any, begin: Callable[[object], _Attempt]) -> Callable[..., Any]:
+def _runner(task: Any, begin: Callable[..., _Attempt]) -> Callable[..., Any]:
     def run(_passed: Any = _NOTHING_PASSED, /, **params: Any) -> Any:
-        attempt = begin(_passed)
+        attempt = begin(_passed, params)
         attempt.start()
         try:
             value = attempt.to_json(task.func(*attempt.args, **attempt.kwargs))
@@ -252,9 +259,9 @@ def _runner(task: Any, begin: Callable[[object], _Attempt]) -> Callable[..., Any
     return run
 
 
-def _async_runner(task: Any, begin: Callable[[object], _Attempt]) -> Callable[..., Any]:
+def _async_runner(task: Any, begin: Callable[..., _Attempt]) -> Callable[..., Any]:
     async def run(_passed: Any = _NOTHING_PASSED, /, **params: Any) -> Any:
-        attempt = begin(_passed)
+        attempt = begin(_passed, params)
         await sync_to_async(attempt.start)()
         try:
             value = attempt.to_json(await task.func(*attempt.args, **attempt.kwargs))

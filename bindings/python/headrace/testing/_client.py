@@ -10,7 +10,7 @@ from .._headrace import Invalid, Node, NotFound, _to_seconds
 from .._reports import JobList, JobParts
 from .._tasks.jobs import JobRef
 from .._types import Seconds
-from ._job import QueuedJob, as_stored
+from ._job import QueuedJob, as_result, as_stored
 from ._store import MemoryStore
 
 _COPIED_OPTIONS = ("key", "tags", "title", "priority", "max_attempts", "correlation_id", "headers")
@@ -58,7 +58,7 @@ class CollectedJobs:
         return self._real.handle(id, timeout) if job is None else self._handle(job)
 
     def payload(self, id: str, timeout: Seconds = 30.0) -> Any:
-        return b"" if self._collected(id) else self._real.payload(id, timeout)
+        return job._payload if (job := self._collected(id)) else self._real.payload(id, timeout)
 
     def parts(self, id: str, timeout: Seconds = 30.0) -> Any:
         if (job := self._collected(id)) is None:
@@ -171,7 +171,8 @@ class CollectedJobs:
                 options = {
                     name: job.options[name] for name in _COPIED_OPTIONS if name in job.options
                 }
-                self._copies.jobs.add(job.topic, job.params, id=job.id, level="os", **options)
+                params = job._sent_params if job._payload else job.params
+                self._copies.jobs.add(job.topic, params, id=job.id, level="os", **options)
                 self._copied.add(job.id)
         return self._copies.jobs
 
@@ -243,7 +244,7 @@ class _Info:
             if (own := job.options.get("priority")) is None
             else own,
             "level": job.options.get("level") or "disk",
-            "result": as_stored(job._result),
+            "result": as_result(job._result),
             "error": job.error or "",
             "deliveries": job._deliveries,
             "log": copy(job.log),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Mapping
 from datetime import datetime, timezone
 from typing import Any
@@ -12,11 +11,13 @@ from .._headrace import Closed, Invalid, _to_seconds
 from .._job_context import AFTER_FAILURE
 from .._parts import PartReader
 from .._reports import Progress
-from .._sql.row import make_row
+from .._sql.row import row_id
 from .._task_info import TaskInfo, to_json
 from .._tasks.app import Task
+from .._tasks.packing import is_packed, unpack
 from .._types import JobState, Params, Seconds
 from .._values.corrections import KEY as CORRECTIONS
+from .._values.metadata import with_order
 from .._values.passing import PARTS
 from .._workflow_spec import WorkflowSpec
 from ._links import Wait
@@ -24,12 +25,17 @@ from ._links import Wait
 _native: Any = _headrace
 
 
-def as_stored(value: Any) -> Any:
+def as_result(value: Any) -> Any:
+    """Returns a copy of a result, whose dicts keep their order."""
+    return as_stored(value, list)
+
+
+def as_stored(value: Any, arrange: Callable[[Any], list[str]] = sorted) -> Any:
     """Returns a copy of a plain value, as it would come back from a store."""
     if isinstance(value, dict):
-        return {key: as_stored(value[key]) for key in sorted(value)}
+        return {key: as_stored(value[key], arrange) for key in arrange(value)}
     if isinstance(value, list | tuple):
-        return [as_stored(item) for item in value]
+        return [as_stored(item, arrange) for item in value]
     if isinstance(value, datetime):
         return value.astimezone(timezone.utc)
     return bytes(value) if isinstance(value, bytearray | memoryview) else value
@@ -66,15 +72,16 @@ class QueuedJob:
     def __init__(
         self, topic: str, task: Task[..., Any] | None, params: Params, options: Mapping[str, Any]
     ) -> None:
-        # A row of the outbox table has the same limits as a job, and its check needs no node.
-        row = make_row("job", topic, params, b"", {**options, "level": None})
-        self.id = row.id.replace("-", "").lower()
+        self.id = row_id(options.get("id")).replace("-", "").lower()
         self.topic = topic
         self.task = task
-        self._params = as_stored(params)
+        self._payload = bytes(options.get("payload") or b"")
+        self._params = self._sent_params = as_stored(dict(params))
+        if is_packed(params):
+            self._params = as_stored(with_order(unpack(params, self._payload), of_names=True))
         hidden = CORRECTIONS, PARTS, AFTER_FAILURE
         self.params = {name: value for name, value in self._params.items() if name not in hidden}
-        self.options = dict(options)
+        self.options = {name: value for name, value in options.items() if name != "payload"}
         self.state = "QUEUED"
         self.attempts = 0
         self.error = None
@@ -88,6 +95,7 @@ class QueuedJob:
         self._runs = 0
         self._deliveries = 0
         self._generation = 0  # The number of jobs in the chain that led to this job.
+        self._origin: Any = None  # In eager mode, the call of enqueue() that runs the job.
         self._result: Any = None
         self._exception: BaseException | None = None
         self._stop_as: JobState | None = None
@@ -115,7 +123,7 @@ class QueuedJob:
         """The result as a handle returns it. Raises `Invalid` unless the job has succeeded."""
         if self.state != "SUCCEEDED" or self.task is None:
             raise Invalid(f"the job at {self.topic} has no result, because it is {self.state}")
-        return self.task._signature.decode_result(as_stored(self._result))
+        return self.task._signature.decode_result(as_result(self._result))
 
     def _part_reader(self) -> PartReader:
         parts = [] if self._wait is None else self._wait.parts
@@ -125,7 +133,7 @@ class QueuedJob:
     def _outcome(self, index: int) -> tuple[Any, ...]:
         """Returns the fields of this job's JobPart."""
         error = "" if self.state == "SUCCEEDED" else self.error or ""
-        return index, self.id, self.state, as_stored(self._result), error, self._finished, None
+        return index, self.id, self.state, as_result(self._result), error, self._finished, None
 
     def _info(self) -> TaskInfo:
         return TaskInfo(
@@ -145,10 +153,17 @@ class QueuedJob:
         return dict(_native._row_options(self.options).get("headers", {}))
 
 
+def make_job(
+    spec: Mapping[str, Any], find_task: Callable[[str], Task[..., Any] | None]
+) -> QueuedJob:
+    """Takes an item of `Jobs.add_many()` that has passed a node's checks."""
+    options = {name: value for name, value in spec.items() if name not in ("topic", "params")}
+    return QueuedJob(spec["topic"], find_task(spec["topic"]), spec.get("params") or {}, options)
+
+
 class Attempt:
     """Has the members of RunningJob, and collects what commits with the job's success."""
 
-    payload = memoryview(b"")
     _has_outputs = False  # No owner node can refuse the outputs.
 
     def __init__(
@@ -160,7 +175,8 @@ class Attempt:
     ) -> None:
         self.id = job.id
         self.topic = job.topic
-        self.params = as_stored(job._params)
+        self.params = as_stored(job._sent_params)
+        self.payload = memoryview(job._payload)
         self.attempt = job.attempts + 1
         self.is_last_attempt = is_last
         self.deliveries = job._deliveries
@@ -173,6 +189,7 @@ class Attempt:
         self._make_workflow = make_workflow
         self._follow_ups: list[QueuedJob] = []
         self._events: list[tuple[str, dict[str, Any]]] = []
+        self._checks = _native._run_checks(job.kept)
         self._is_over = False
 
     @property
@@ -192,6 +209,8 @@ class Attempt:
         raise Invalid("the job of a task has no payload")
 
     def progress(self, done: int, of: int | None = None) -> None:
+        _native._to_steps(done, "done")
+        _native._to_steps(0 if of is None else of, "of")
         self._live().progress = Progress(done, of, None)
 
     def log(self, line: object) -> None:
@@ -199,7 +218,7 @@ class Attempt:
 
     def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
         _to_seconds(timeout, "timeout")
-        _native._check_params({name: value})
+        self._checks.keep(name, value)
         self._live().kept[name] = as_stored(value)
         return True
 
@@ -207,20 +226,18 @@ class Attempt:
         self, topic: str, params: Params | None = None, payload: object = b"", **options: Any
     ) -> str:
         self._live()
-        _native._check_params(params)
+        id: str = self._checks.publish(topic, params, payload, **options)
         self._events.append((topic, as_stored(dict(params or {}))))
-        return str(options.get("id") or os.urandom(16).hex())
+        return id
 
     def add(
         self, topic: str, params: Params | None = None, payload: object = b"", **options: Any
     ) -> str:
-        self._live()
-        job = QueuedJob(topic, self._find_task(topic), dict(params or {}), options)
-        self._follow_ups.append(job)
-        return job.id
+        return self._add_many([dict(options, topic=topic, params=params, payload=payload)])[0]
 
     def add_workflow(self, workflow: WorkflowSpec) -> str:
         self._live()
+        self._checks.add_workflow(workflow)
         root = self._make_workflow(workflow)
         self._follow_ups.append(root)
         return root.id
@@ -230,7 +247,11 @@ class Attempt:
         return self._live()._part_reader()
 
     def _add_many(self, jobs: list[dict[str, Any]]) -> list[str]:
-        return [self.add(**job) for job in jobs]
+        self._live()
+        self._checks.add_many(jobs)
+        made = [make_job(job, self._find_task) for job in jobs]
+        self._follow_ups += made
+        return [job.id for job in made]
 
     def _live(self) -> QueuedJob:
         if self._is_over:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, MutableMapping
 from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any
@@ -17,8 +17,9 @@ from .._reports import WorkflowCounts, workflow_counts
 from .._tasks.app import App, Task
 from .._tasks.failure_hooks import describe_failure
 from .._types import JobState, Seconds
+from .._values.metadata import ENQUEUED_BY, take_metadata
 from .._workflow_spec import WorkflowSpec
-from ._job import Attempt, QueuedJob, as_stored
+from ._job import Attempt, QueuedJob, as_result
 from ._links import Wait
 from ._transactions import Watch
 from ._workflows import make_jobs, parts_first, wait_for
@@ -39,10 +40,10 @@ class MemoryStore:
     def __init__(self) -> None:
         self.apps: set[App] = set()
         self._lock = threading.RLock()
-        self._jobs: dict[str, QueuedJob] = {}
+        self._jobs: MutableMapping[str, QueuedJob] = {}
         self._queued: dict[str, QueuedJob] = {}
         self._waiting: dict[str, QueuedJob] = {}  # The parents whose parts have not finished.
-        self._unique: dict[tuple[str, str], QueuedJob] = {}
+        self._unique: MutableMapping[tuple[str, str], QueuedJob] = {}
         self._transactions: dict[str, Watch] = {}  # Of the jobs that have not started.
 
     def all(self) -> list[QueuedJob]:
@@ -54,20 +55,21 @@ class MemoryStore:
             jobs = [*self._queued.values(), *self._waiting.values()]
             return [job for job in jobs if self._exists(job.id)]
 
-    def next_runnable(self) -> QueuedJob | None:
+    def next_runnable(self, origin: object = None) -> QueuedJob | None:
         with self._lock:
-            while job := next((job for job in self._queued.values() if job.task), None):
+            queued = self._queued.values()
+            while job := next((job for job in queued if job.task and job._origin is origin), None):
                 if self._exists(job.id):
                     return job
             return None
 
     def get(self, id: str) -> QueuedJob:
         with self._lock:
-            if not self._exists(id):
+            if (job := self._jobs.get(id)) is None or not self._exists(id):
                 raise NotFound(
-                    f"job {id} was not enqueued in this test, or was rolled back or removed"
+                    f"job {id} is unknown to this test or process, or was rolled back or removed"
                 )
-            return self._jobs[id]
+            return job
 
     async def refresh(self) -> None:
         """Asks the async connections whether their transactions have rolled back."""
@@ -124,7 +126,7 @@ class MemoryStore:
             else:
                 self._forget(job)
 
-    def retry_one(self, named: QueuedJob) -> QueuedJob:
+    def retry_one(self, named: QueuedJob, origin: object = None) -> QueuedJob:
         """Retries a job that the caller has named, or raises Invalid."""
         job = self._current_run(named)
         if job is not named and not _needs_retry(job):
@@ -134,14 +136,16 @@ class MemoryStore:
             raise Invalid(f"cannot retry job {job.id}, because it {why}")
         if job._wait is not None and job.state == "SUCCEEDED":
             raise Invalid(f"cannot retry job {job.id}, because it is a parent and has succeeded")
-        return self.retry(job)
+        return self.retry(job, origin)
 
-    def retry(self, job: QueuedJob) -> QueuedJob:
+    def retry(self, job: QueuedJob, origin: object = None) -> QueuedJob:
         """Copies `job` and the unsuccessful jobs below it. Each copy takes its original's place."""
         with self._lock:
             for old in parts_first(job, lambda each: each is job or _needs_retry(each)):
                 options = {name: value for name, value in old.options.items() if name != "id"}
-                new = QueuedJob(old.topic, old.task, old._params, options)
+                options["payload"] = old._payload
+                new = QueuedJob(old.topic, old.task, old._sent_params, options)
+                new._origin = origin
                 new._workflow, new._parent, new._wait = old._workflow, old._parent, old._wait
                 if (wait := old._wait) is not None and wait.mode != "on_error":
                     wait_for(new, wait)
@@ -164,15 +168,20 @@ class MemoryStore:
             if (earlier := self._earlier(job)) is not None:
                 return earlier
             for each in parts_first(job):
-                each._generation = job._generation
+                each._generation, each._origin = job._generation, job._origin
                 self._add_one(each, transaction)
             return job
 
     def _earlier(self, job: QueuedJob) -> QueuedJob | None:
-        if self._exists(job.id):
-            return self._jobs[job.id]
+        if (same := self._jobs.get(job.id)) is not None and self._exists(job.id):
+            if (same.topic, repr(same.params)) != (job.topic, repr(job.params)):
+                raise Invalid(
+                    f"the id {job.id} belongs to a job whose topic, parameters or payload differ "
+                    "from this job's: give each job its own id"
+                )
+            return same
         holder = self._unique.get((job.topic, job.options.get("unique") or ""))
-        is_held = holder is not None and _holds_key(holder) and self._exists(holder.id)
+        is_held = holder is not None and _holds_key(holder, job) and self._exists(holder.id)
         return holder if is_held else None
 
     def _add_one(self, job: QueuedJob, transaction: Watch | None) -> QueuedJob:
@@ -232,13 +241,13 @@ class MemoryStore:
             if isinstance(result, WorkflowSpec):
                 root = make_jobs(result, self._find_task, job)
             else:
-                _native._check_params({"result": result})
+                _native._check_result(result)
         except Invalid as error:
-            raise Cancel(str(error).removeprefix("params.")) from None
+            raise Cancel(f"its result cannot be stored: {error}") from None
         job.events = attempt._events
         with self._lock:
             if root is None:
-                job._result = as_stored(result)
+                job._result = as_result(result)
                 self._finish(job, "SUCCEEDED")
             else:
                 job._workflow = root._workflow
@@ -246,7 +255,7 @@ class MemoryStore:
                 self._waiting[job.id] = job
                 attempt._follow_ups.append(root)
             for follow_up in attempt._follow_ups:
-                follow_up._generation = job._generation + 1
+                follow_up._generation, follow_up._origin = job._generation + 1, job._origin
                 self.add(follow_up)
 
     def _finish(self, job: QueuedJob, state: JobState | None) -> None:
@@ -259,6 +268,7 @@ class MemoryStore:
                 if state in ("GIVEN_UP", "ERROR"):
                     self._add_failure_hooks(job)
                 if state != "SUCCEEDED" and job._on_error is not None:
+                    job._on_error._origin = job._origin
                     self._add_one(job._on_error, None)
                 if job._parent is None or (wait := job._parent._wait) is None:
                     return
@@ -283,7 +293,9 @@ class MemoryStore:
             if exception is not None and failed._started is not None:
                 params["traceback"] = describe(exception, _TRACEBACK_BYTES)[1]
             hook = app.tasks[topic]
-            self._add_one(QueuedJob(topic, hook, params, hook.options), None)
+            self._add_one(
+                QueuedJob(topic, hook, params, hook.options), None
+            )._origin = failed._origin
 
     def _decide(self, parent: QueuedJob, wait: Wait[QueuedJob]) -> JobState | None:
         """Queues a parent whose parts have finished, or returns the state in which it finishes."""
@@ -317,9 +329,11 @@ class MemoryStore:
         return next((app.tasks[topic] for app in list(self.apps) if topic in app.tasks), None)
 
 
-def _holds_key(job: QueuedJob) -> bool:
+def _holds_key(job: QueuedJob, against: QueuedJob) -> bool:
     if job.options.get("unique_for"):
         return True  # No time passes in a test.
+    if take_metadata(against._sent_params, ENQUEUED_BY)[1] == job.id:
+        return False
     until_started = job.options.get("unique_until") == "started"
     return job._started is None if until_started else job._finished is None
 

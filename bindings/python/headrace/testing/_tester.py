@@ -9,17 +9,20 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
+from .. import _headrace
 from .._headrace import JobFailed, Node, RunningJob, Timeout
+from .._job_context import running
 from .._reports import WorkflowCounts
+from .._sql.workflow_row import make_workflow_row
 from .._task_info import TaskInfo
 from .._tasks.app import App, Interceptor
 from .._tasks.jobs import JobRef
-from .._tasks.outbox import check_db
-from .._tasks.routes import FollowUpRoute, Options, Route
+from .._tasks.outbox import check_db, job_row
+from .._tasks.routes import Call, FollowUpRoute, Options, Route, _explaining_size, _specs
 from .._types import Params, Seconds
 from .._workflow_spec import WorkflowSpec
 from ._client import CollectedJobs, IsolatedNode
-from ._job import QueuedJob, as_stored
+from ._job import QueuedJob, as_result
 from ._runner import Runner
 from ._store import MemoryStore
 from ._transactions import Watch, awatch, watch
@@ -28,6 +31,7 @@ from ._workflows import is_tolerated, parts_first
 if TYPE_CHECKING:
     from typing_extensions import Self
 
+_native: Any = _headrace
 _Node = TypeVar("_Node", bound=Node)
 
 
@@ -103,7 +107,10 @@ class _Interceptor:
 
     def route(self, app: App, db: object, parent: RunningJob | None) -> Route:
         self.include(app)
-        return _MemoryRoute(self, app, db) if parent is None else FollowUpRoute(parent, self.find)
+        return self.new_route(app, db) if parent is None else FollowUpRoute(parent, self.find)
+
+    def new_route(self, app: App, db: object) -> Route:
+        return _MemoryRoute(self, app, db)
 
     def find(self, id: str) -> JobRef:
         return _MemoryJob(self, id)
@@ -134,28 +141,46 @@ class _MemoryRoute(Route):
         self._db = db
 
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
-        return self._store(QueuedJob(topic, self._app.tasks[topic], params, options))
+        return self.add_many(topic, [(params, options)])[0]
 
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
-        return await self._astore(QueuedJob(topic, self._app.tasks[topic], params, options))
+        return (await self.aadd_many(topic, [(params, options)]))[0]
+
+    def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
+        return self._store(self._checked_jobs(topic, calls, is_async=False))
+
+    async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
+        return await self._astore(self._checked_jobs(topic, calls, is_async=True))
 
     def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
-        return self._store(self._interceptor.store.make_workflow(workflow))
+        return self._store([self._checked_root(workflow, is_async=False)])[0]
 
     async def aadd_workflow(self, workflow: WorkflowSpec) -> JobRef:
-        return await self._astore(self._interceptor.store.make_workflow(workflow))
+        return (await self._astore([self._checked_root(workflow, is_async=True)]))[0]
 
-    def _store(self, job: QueuedJob) -> JobRef:
+    def _checked_jobs(self, topic: str, calls: list[Call], is_async: bool) -> list[QueuedJob]:
         if self._db is None:
-            return self._add(job, None)
-        check_db(self._db, False, "enqueue")
-        return self._add(job, watch(self._db, self._interceptor.cleanup))
+            with _explaining_size(calls):  # In a worker, a task has a node instead of a client.
+                _native._check_jobs(_specs(topic, calls), running.get() is None)
+        else:
+            check_db(self._db, is_async, "enqueue")
+            for call in calls:
+                job_row(topic, *call)
+        return [QueuedJob(topic, self._app.tasks[topic], *call) for call in calls]
 
-    async def _astore(self, job: QueuedJob) -> JobRef:
-        if self._db is None:
-            return self._add(job, None)
-        check_db(self._db, True, "enqueue")
-        return self._add(job, await awatch(self._db, self._interceptor.cleanup))
+    def _checked_root(self, workflow: WorkflowSpec, is_async: bool) -> QueuedJob:
+        if self._db is not None:
+            check_db(self._db, is_async, "enqueue")
+            make_workflow_row(workflow)
+        return self._interceptor.store.make_workflow(workflow)
+
+    def _store(self, jobs: list[QueuedJob]) -> list[JobRef]:
+        db, cleanup = self._db, self._interceptor.cleanup
+        return [self._add(job, None if db is None else watch(db, cleanup)) for job in jobs]
+
+    async def _astore(self, jobs: list[QueuedJob]) -> list[JobRef]:
+        db, cleanup = self._db, self._interceptor.cleanup
+        return [self._add(job, None if db is None else await awatch(db, cleanup)) for job in jobs]
 
     def _add(self, job: QueuedJob, transaction: Watch | None) -> JobRef:
         stored = self._interceptor.store.add(job, transaction)
@@ -244,7 +269,7 @@ def _passing_failure(
 
 def _result_of(job: QueuedJob) -> Any:
     if job.state == "SUCCEEDED":
-        return as_stored(job._result)
+        return as_result(job._result)
     if job._finished is None:
         what = "is already running" if job.state == "ACTIVE" else "waits for a running part"
         raise Timeout(f"job {job.id} {what}, so this test cannot wait for it")

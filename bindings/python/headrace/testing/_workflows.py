@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 from .. import _headrace
 from .._headrace import Invalid
 from .._tasks.app import Task
 from .._workflow_spec import WorkflowSpec
-from ._job import QueuedJob
+from ._job import QueuedJob, make_job
 from ._links import Wait
 
 _native: Any = _headrace
@@ -22,11 +23,7 @@ def make_jobs(
 ) -> QueuedJob:
     """Returns the root of the linked jobs of a workflow, or raises Invalid as a node would."""
     _native._check_workflow(workflow, returned_by is not None)
-
-    def make(job: Mapping[str, Any]) -> QueuedJob:
-        options = {name: job[name] for name in job.keys() - {"topic", "params", "payload"}}
-        return QueuedJob(job["topic"], find_task(job["topic"]), job.get("params") or {}, options)
-
+    make = partial(make_job, find_task=find_task)
     root = make(workflow.job)
     name = root.id if returned_by is None else returned_by._workflow or returned_by.id
     start = {"delay": workflow.delay, "not_before": workflow.not_before}

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "core/base/check.h"
+#include "core/call/job/task_params.h"
 
 namespace headrace::job {
 namespace {
@@ -13,7 +14,10 @@ struct JobContent {
   std::string_view topic;
   BytesView params;
   std::uint64_t payload_bytes = 0;
-  bool operator==(const JobContent&) const = default;
+  bool operator==(const JobContent& other) const {
+    return topic == other.topic && payload_bytes == other.payload_bytes &&
+           (params == other.params || without_metadata(params) == without_metadata(other.params));
+  }
 };
 
 JobContent content_of(const NewJob& job) { return {job.topic, job.params, job.payload.size()}; }
@@ -410,7 +414,7 @@ Result<void> JobAdmission::find_repeats(AddRequest& add) const {
   return {};
 }
 
-// A job that succeeds passes its unique key on to a job that it adds.
+// A job passes its unique key on to a job that it adds with its success, or that its task enqueues.
 std::optional<UniqueKeys::Holder> JobAdmission::holder_of(const Now& now, const AddRequest& add,
                                                           std::size_t index) const {
   const NewJob& job = add.jobs[index];
@@ -418,11 +422,14 @@ std::optional<UniqueKeys::Holder> JobAdmission::holder_of(const Now& now, const 
   const auto* holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
   if (holder == nullptr && add.inquiry) {
-    if (const auto elsewhere = add.inquiry->matches[index].key_holder)
+    const auto elsewhere = add.inquiry->matches[index].key_holder;
+    if (elsewhere &&
+        (job.extras->unique_for != Millis{} || !is_enqueued_by(job.params, *elsewhere)))
       return UniqueKeys::Holder{.id = *elsewhere, .level = job.level};
   }
   if (holder == nullptr || waiting_.outgoing().may_have_started(*holder, *job.extras)) return {};
   if (holder->number == add.parent && holder->until == StoreTime::max()) return {};
+  if (UniqueKeys::passes_on(*holder, job.params)) return {};
   return *holder;
 }
 

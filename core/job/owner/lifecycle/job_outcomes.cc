@@ -175,7 +175,7 @@ bool JobOutcomes::has_other_worker(const Job& job, const Lane& lane) {
     });
   };
   const auto windows = waiting_.rerouted().untried(
-      lane, {.tried = job.extended->tried, .reads_parts = static_cast<bool>(job.wait)});
+      lane, {.tried = job.extended->tried, .feature = WorkerNeeds::feature_for(job)});
   return !std::ranges::all_of(windows, is_taken_by_other_waits);
 }
 

@@ -184,7 +184,7 @@ void PlaceLender::start(Turn& turn, std::uint64_t run, const JobPtr& job, const 
 // Null if no window has credit, or if the job would wait for a slot although a lent slot is free.
 // Then the windows that could take the job are asked for credit.
 Window* PlaceLender::choose_window(const Lane& lane, const Lenders& lenders, const Job& job) {
-  const WorkerNeeds needs{.tried = job.extended->tried, .reads_parts = static_cast<bool>(job.wait)};
+  const WorkerNeeds needs{.tried = job.extended->tried, .feature = WorkerNeeds::feature_for(job)};
   const bool reroutes = !needs.tried.empty() && !waiting_.rerouted().untried(lane, needs).empty();
   Window* best = nullptr;
   std::vector<Window*> without_credit;

@@ -105,6 +105,7 @@ void ConsumerNodes::open_windows(Turn& turn, const NodeId& id, const Entry& node
                         .slots = std::max(advert.parallel, 1U),
                         .takes_orders = supports(node.facts.level, Feature::kJobOrders),
                         .takes_level = supports(node.facts.level, Feature::kLargeOutputs),
+                        .level = node.facts.level,
                         .can_kill = advert.can_kill,
                         .heard = turn.mono},
                        advertised_topics(node.consumers, advert.number));

@@ -44,7 +44,7 @@ std::vector<Window*> ReroutedJobs::untried(const Lane& lane, const WorkerNeeds& 
 std::optional<std::vector<Window*>> ReroutedJobs::suitable(const Lane& lane,
                                                            const WorkerNeeds& needs) const {
   if (auto windows = untried(lane, needs); !windows.empty()) return windows;
-  if (needs.reads_parts) return untried(lane, {.reads_parts = true});
+  if (needs.feature) return untried(lane, {.feature = needs.feature});
   return {};
 }
 
@@ -140,7 +140,7 @@ void ReroutedJobs::review(QueueNumber queue) {
     const Lane& lane = queues_.lane(job.lane);
     if (waiting != nullptr && waiting->needs.tried == job.needs.tried &&
         waiting->needs.refused <= job.needs.refused &&
-        waiting->needs.reads_parts == job.needs.reads_parts &&
+        waiting->needs.feature == job.needs.feature &&
         &queues_.lane(waiting->lane).lane_set == &lane.lane_set) {
       continue;
     }

@@ -9,8 +9,10 @@
 // The worker stays on their lists, so that a job which runs nowhere still comes to an end.
 //
 // A parent in a workflow goes only to a worker that can read its parts, and waits while none runs.
+// The same applies to a task whose arguments are in the payload.
 #pragma once
 
+#include "core/call/job/task_params.h"
 #include "core/job/dispatch/dispatcher.h"
 
 namespace headrace::job {
@@ -25,14 +27,19 @@ struct WorkerNeeds {
   TriedWorkers tried{};
   // The number in the token of the job's last run. A worker may have been repaired since then.
   std::uint64_t refused = UINT64_MAX;
-  bool reads_parts = false;
+  std::optional<Feature> feature{};
 
-  static WorkerNeeds of(const Job& job) {
-    return {job.extended->tried, job.answered.number, static_cast<bool>(job.wait)};
+  static std::optional<Feature> feature_for(const Job& job) {
+    if (job.payload_bytes != 0 && has_arguments_in_payload(job.params))
+      return Feature::kLargeArguments;
+    return job.wait ? std::optional(Feature::kWorkflows) : std::nullopt;
   }
-  static bool any_of(const Job& job) { return job.wait || !job.extended->tried.empty(); }
-  bool any() const { return reads_parts || !tried.empty(); }
-  bool is_able(const Window& window) const { return !reads_parts || window.takes_level; }
+  static WorkerNeeds of(const Job& job) {
+    return {job.extended->tried, job.answered.number, feature_for(job)};
+  }
+  static bool any_of(const Job& job) { return feature_for(job) || !job.extended->tried.empty(); }
+  bool any() const { return feature || !tried.empty(); }
+  bool is_able(const Window& window) const { return !feature || supports(window.level, *feature); }
   bool is_untried(const Window& window) const {
     return refused < window.repaired_at || !has_tried(tried, window);
   }

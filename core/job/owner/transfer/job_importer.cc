@@ -233,12 +233,16 @@ bool JobImporter::take_key(Turn& turn, Job& job, bool held_at_home) {
   UniqueKeys& keys = storage_.unique_keys();
   auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
   const auto* holder = keys.find(name, turn);
+  if (holder != nullptr && holder->predecessor == job.id) return true;
+  const bool inherits = holder != nullptr && UniqueKeys::passes_on(*holder, job.params);
   const bool outranks = held_at_home && job.extras->unique_until != UniqueUntil::kStarted;
-  if (holder == nullptr || holder->id == job.id || outranks ||
+  if (holder == nullptr || holder->id == job.id || outranks || inherits ||
       waiting_.outgoing().may_have_started(*holder, *job.extras)) {
     const auto until =
         held_for == Millis::max() ? StoreTime::max() : storage_.time(turn) + held_for;
-    keys.hold(turn, std::move(name), {job.id, job.number, job.level, until, job.extras->queue});
+    keys.hold(
+        turn, std::move(name),
+        {job.id, job.number, job.level, until, job.extras->queue, inherits ? holder->id : JobId{}});
     return true;
   }
   const QueueSpec& queue = queues_.table()->of(job.topic, job.extras->queue);

@@ -14,8 +14,10 @@ class JobQueries final {
   // kAwaited also finds a job that is past its retention, while the job's rows exist.
   enum class Look { kPlain, kWithPayload, kAwaited };
   using Seen = std::function<void(Result<JobInfo> info)>;
-  // Calls `seen` once, now or in a later turn. Fails with kNotFound or kStore.
-  void look(Turn& turn, const JobId& id, Seen seen, Look how = Look::kPlain);
+  // Calls `seen` once, now or in a later turn. Fails with kNotFound or kStore. The stored
+  // result is read only if it has at most `result_bytes`.
+  void look(Turn& turn, const JobId& id, Seen seen, Look how = Look::kPlain,
+            std::uint64_t result_bytes = UINT64_MAX);
   void find(Turn& turn, Search search);
 
   // --- These read nothing from the store.

@@ -39,7 +39,8 @@ std::vector<QueueWait> QueueInspector::waits(const Now& now) {
                        "the last one was job " + queue.hand_back_loop.job.hex()});
     } else if (lacks_reader) {
       found.push_back({&queue, WaitCause::kNotStarting,
-                       "a job of a workflow needs a worker of release 0.4 or later"});
+                       "a job of a workflow needs a worker of release 0.4 or later, or a task "
+                       "with arguments above 1 MiB needs release 0.5"});
     } else if (deadlocked.contains(&queue)) {
       found.push_back({&queue, WaitCause::kDeadlock});
     } else if (is_at_concurrency(queue) || is_paced) {
@@ -56,8 +57,7 @@ bool QueueInspector::lacks_worker_for_parent(const Queue& queue) {
   const auto* jobs = rerouted_.of(queue);
   if (jobs == nullptr || jobs->empty()) return false;
   const auto& first = jobs->begin()->second;
-  return first.needs.reads_parts &&
-         rerouted_.suitable(queues_.lane(first.lane), first.needs)->empty();
+  return first.needs.feature && rerouted_.suitable(queues_.lane(first.lane), first.needs)->empty();
 }
 
 QueueInspector::FirstRuns QueueInspector::first_runs(const Queue& queue, WallTime now) {

@@ -1,0 +1,60 @@
+"""Completes the parameters of a task's job, and moves large arguments to the job's payload.
+
+docs/internals/jobs.md describes the format.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from .. import _headrace
+from .._headrace import Error, Invalid
+from .._job_context import mark_if_after_failure, running
+from .._types import Params
+from .._values.metadata import ENQUEUED_BY, ORDER, take_metadata, with_metadata
+from .._values.passing import PARTS
+from .routes import Call, Options
+
+_native: Any = _headrace
+exceeds_params: Callable[[Params], bool] = _native._exceeds_params
+
+_IN_PAYLOAD = {"as": "payload"}
+_OVERFLOW = "#payload"  # A result can be slightly larger than a payload, and so can the arguments.
+_PAYLOAD_BYTES = 16 << 20  # limits::kJobPayloadBytes
+
+
+def pack(topic: str, params: Params, options: Options) -> Call:
+    """Returns the parameters and the options to send. The options may include `payload`."""
+    marked = _marked(topic, params, options)
+    if not exceeds_params(marked):
+        return marked, options
+    try:
+        encoded = _native._encode_arguments(take_metadata(params, ORDER)[0])  # Keeps the order.
+    except Invalid as error:
+        why = str(error).removeprefix("value").lstrip(".: ")
+        raise Invalid(f"cannot store the arguments of {topic}: {why}") from None
+    stub = {_OVERFLOW: encoded[_PAYLOAD_BYTES:].hex(), PARTS: _IN_PAYLOAD}
+    return _marked(topic, stub, options), {**options, "payload": encoded[:_PAYLOAD_BYTES]}
+
+
+def _marked(topic: str, params: Params, options: Options) -> Params:
+    """Adds what the new job inherits from the running job."""
+    if "unique" in options and (current := running.get()) and current[0].topic == topic:
+        params = with_metadata(params, ENQUEUED_BY, current[0].id)
+    return mark_if_after_failure(params)
+
+
+def is_packed(params: Mapping[str, Any]) -> bool:
+    return bool(params.get(PARTS) == _IN_PAYLOAD)
+
+
+def unpack(params: Mapping[str, Any], payload: bytes | memoryview) -> dict[str, Any]:
+    """Returns the parameters of a job for which `is_packed()` holds, or raises Invalid."""
+    marks = {name: value for name, value in params.items() if name not in (PARTS, _OVERFLOW)}
+    try:
+        overflow = bytes.fromhex(params.get(_OVERFLOW, ""))
+        encoded = bytes(payload) + overflow if overflow else payload
+        return {**marks, **_native._decode_arguments(encoded)}
+    except (Error, TypeError, ValueError) as error:
+        raise Invalid(f"cannot read the arguments in the job's payload: {error}") from None

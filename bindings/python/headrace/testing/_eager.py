@@ -1,0 +1,180 @@
+"""Runs the jobs of `App(eager=True)` inside `enqueue()`, with the parts of the test fixture."""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import math
+import threading
+import time
+from collections import deque
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from typing import Any
+from weakref import WeakValueDictionary
+
+from .. import _log
+from .._headrace import Invalid, Timeout, _to_seconds
+from .._task_info import TaskInfo
+from .._tasks.app import App
+from .._tasks.jobs import JobRef
+from .._tasks.routes import Route
+from .._types import Seconds
+from ._job import QueuedJob
+from ._runner import Runner
+from ._store import MemoryStore
+from ._tester import _Interceptor, _MemoryJob, _MemoryRoute, _passing_failure, _result_of
+from ._transactions import Watch
+
+_RECENT_JOBS = 1000
+_POLL_EVERY = 0.005
+
+
+class _EagerStore(MemoryStore):
+    """Forgets a finished job, unless the job is recent, has a handle or still holds its key."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._jobs = WeakValueDictionary()
+        self._unique = WeakValueDictionary()
+        self._recent: deque[QueuedJob] = deque(maxlen=_RECENT_JOBS)
+        self._windows: list[tuple[float, int, QueuedJob]] = []  # A heap by the end of `unique_for`.
+
+    def _earlier(self, job: QueuedJob) -> QueuedJob | None:
+        while self._windows and self._windows[0][0] <= time.monotonic():
+            holder = heapq.heappop(self._windows)[2]
+            if self._unique.get(key := (holder.topic, holder.options["unique"])) is holder:
+                del self._unique[key]
+        return super()._earlier(job)
+
+    def _add_one(self, job: QueuedJob, transaction: Watch | None) -> QueuedJob:
+        if (stored := super()._add_one(job, transaction)) is job:
+            self._recent.append(job)
+            if window := job.options.get("unique_for"):
+                end = time.monotonic() + _to_seconds(window, "unique_for")
+                heapq.heappush(self._windows, (end, id(job), job))
+        return stored
+
+
+class _Enqueue:
+    """One call of `enqueue()`. It runs only the jobs that it has caused, so threads do not meet."""
+
+    def __init__(self, store: MemoryStore) -> None:
+        self.thread = threading.current_thread()
+        self._store = store
+
+    def run(self) -> None:
+        with self._running() as runner:
+            while job := self._store.next_runnable(self):
+                with _passing_failure(job, _log_failure):
+                    runner.run(job)
+
+    async def arun(self) -> None:
+        with self._running() as runner:
+            while job := self._store.next_runnable(self):
+                with _passing_failure(job, _log_failure):
+                    await runner.arun(job)
+
+    @contextmanager
+    def _running(self) -> Iterator[Runner]:
+        try:
+            with closing(Runner(self._store)) as runner:
+                yield runner
+        finally:  # Nothing else would run these jobs. A stop can add an error handler.
+            while left := [job for job in self._store.queued() if job._origin is self]:
+                for job in left:
+                    job.error = "enqueue() was interrupted" if job.task else "no task has its topic"
+                    self._store.stop(job, "STOPPED")
+                    _log_failure(job)
+
+
+def _log_failure(job: QueuedJob) -> bool:
+    message = "job %s at %s ended %s in eager mode: %s"
+    details = job.id, job.topic, job.state, job.error
+    _log.error("task.eager_failed", message, *details, exception=job._exception)
+    return True
+
+
+class EagerInterceptor(_Interceptor):
+    """Serves all eager apps of a process, because a workflow may have tasks of several apps."""
+
+    def __init__(self) -> None:
+        store = _EagerStore()
+        super().__init__(store, Runner(store), ExitStack())
+
+    def new_route(self, app: App, db: object) -> Route:
+        return _EagerRoute(self, app, db)
+
+    def find(self, id: str) -> JobRef:
+        return _EagerJob(self, id)
+
+
+class _EagerRoute(_MemoryRoute):
+    def _store(self, jobs: list[QueuedJob]) -> list[JobRef]:
+        handles = [_EagerJob(self._interceptor, job.id, is_pending=True) for job in jobs]
+        db: Any = self._db
+        if getattr(db, "in_atomic_block", False) is True:  # A transaction of Django is open.
+            db.on_commit(lambda: self._begin(jobs, handles).run())
+        else:
+            self._begin(jobs, handles).run()
+        return list(handles)
+
+    async def _astore(self, jobs: list[QueuedJob]) -> list[JobRef]:
+        handles = [_EagerJob(self._interceptor, job.id) for job in jobs]
+        await self._begin(jobs, handles).arun()
+        return list(handles)
+
+    def _begin(self, jobs: list[QueuedJob], handles: list[_EagerJob]) -> _Enqueue:
+        enqueue = _Enqueue(store := self._interceptor.store)
+        for job, handle in zip(jobs, handles, strict=True):
+            job._origin = enqueue
+            handle.job = stored = store.add(job)
+            handle.id, handle.is_pending = stored.id, False
+            handle.existed = stored is not job and self._db is None
+        return enqueue
+
+
+class _EagerJob(_MemoryJob):
+    """A wait runs nothing, because an unfinished job belongs to another call of `enqueue()`."""
+
+    def __init__(self, interceptor: _Interceptor, id: str, is_pending: bool = False) -> None:
+        super().__init__(interceptor, id)
+        self.is_pending = is_pending
+        self.job: QueuedJob | None = None  # This reference keeps the job in the store.
+
+    def info(self, timeout: Seconds) -> TaskInfo:
+        if self.is_pending:
+            return TaskInfo(self.id, "PENDING", why="its transaction has not committed")
+        return super().info(timeout)
+
+    def result(self, timeout: Seconds | None) -> Any:
+        job = self._committed()
+        would_deadlock = job._origin.thread is threading.current_thread()
+        for pause in _pauses(job, 0 if would_deadlock else timeout):
+            time.sleep(pause)
+        return _result_of(job)
+
+    async def aresult(self, timeout: Seconds | None) -> Any:
+        job = self._committed()
+        for pause in _pauses(job, timeout):
+            await asyncio.sleep(pause)
+        return _result_of(job)
+
+    def retry(self, timeout: Seconds) -> JobRef:
+        enqueue = _Enqueue(self._store)
+        copy = self._store.retry_one(self._committed(), enqueue)
+        enqueue.run()
+        return self._find(copy.id)
+
+    def _committed(self) -> QueuedJob:
+        if self.is_pending:
+            raise Invalid(f"job {self.id} runs only when its transaction commits; commit first")
+        return self._store.get(self.id)
+
+
+def _pauses(job: QueuedJob, timeout: Seconds | None) -> Iterator[float]:
+    end = math.inf if timeout is None else time.monotonic() + _to_seconds(timeout, "timeout")
+    while job._finished is None:
+        if time.monotonic() >= end:
+            raise Timeout(f"job {job.id} is still {job.state} in another call of enqueue()")
+        yield _POLL_EVERY

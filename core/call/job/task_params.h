@@ -1,0 +1,21 @@
+// Reads the reserved parameters of Python's tasks, as docs/internals/jobs.md describes them. Each
+// function takes the encoded parameters of a job.
+#pragma once
+
+#include "headrace/bytes.h"
+#include "headrace/ids.h"
+
+namespace headrace {
+
+// Whether a task's arguments are in the job's payload, where an older worker would not find them.
+inline bool has_arguments_in_payload(BytesView params) {
+  return params.ends_with("\246$parts\201\242as\247payload");
+}
+
+// Whether a run of the job `enqueuer` has added this job, and offers its unique key.
+bool is_enqueued_by(BytesView params, const JobId& enqueuer);
+
+// Removes the metadata, such as the order of dicts, which may differ in the repeat of an add.
+Bytes without_metadata(BytesView params);
+
+}  // namespace headrace

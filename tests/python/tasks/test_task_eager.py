@@ -1,0 +1,135 @@
+"""App(eager=True). test_task_as_given.py compares its values and limits with those of a node."""
+
+import asyncio
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import headrace
+import pytest
+from processes import run_script
+from task_support import echo_function
+from waiting import wait_for
+
+
+@pytest.fixture
+def app(request):
+    return headrace.App(request.node.name[:40], eager=True)
+
+
+def test_enqueue_runs_retries_follow_ups_and_workflows(app):
+    seen = []
+    echo = app.task(echo_function(int))
+
+    @app.task
+    async def note(value) -> None:
+        seen.append(value)
+
+    @app.task
+    def begin() -> headrace.Workflow[None]:
+        note.using(delay="1h").enqueue(attempt := headrace.current_job().attempt)
+        if attempt == 1:
+            raise OSError
+        return headrace.gather(echo.bind(7), echo.bind(8)).then(note)
+
+    assert app.job(begin.enqueue().id).info().state == "SUCCEEDED"
+    asyncio.run(begin.aenqueue())
+    assert seen == [2, [7, 8]] * 2
+
+
+def test_a_failure_is_logged_and_reaches_hooks_handlers_and_the_handle(app, caplog):
+    seen = []
+
+    @app.task(max_attempts=1)
+    def fail(order: int) -> None:
+        raise ValueError("declined")
+
+    @app.task
+    def handle(error: headrace.JobFailed) -> None:
+        seen.append(error.state)
+
+    @app.on_failure
+    def note(failure):
+        seen.append(failure.arguments)
+
+    job = fail.bind(7).on_error(handle).enqueue()
+    assert seen == [{"order": 7}, "GIVEN_UP"]
+    assert "ValueError: declined" in caplog.text
+    with pytest.raises(headrace.JobFailed) as failure:
+        job.result()
+    assert isinstance(failure.value.__cause__, ValueError)
+    assert job.retry().info().state == "GIVEN_UP"
+
+
+def test_each_thread_runs_its_own_jobs(app):
+    barrier = threading.Barrier(4)
+
+    @app.task
+    def where(_=None) -> int:
+        barrier.wait(30)
+        return threading.get_ident()
+
+    def runs_here(_):
+        return where.bind().then(where).enqueue().result() == threading.get_ident()
+
+    with ThreadPoolExecutor(4) as pool:
+        assert all(pool.map(runs_here, range(4)))
+
+
+def test_old_jobs_are_forgotten_and_a_window_ends(app):
+    echo = app.task(echo_function(int))
+    kept, forgotten = echo.enqueue(1), echo.enqueue(2).id
+    long, short = echo.using(unique="a", unique_for="1h"), echo.using(unique="b", unique_for=0.05)
+    long.enqueue(3), short.enqueue(4)
+    echo.enqueue_many((n,) for n in range(1000))
+    assert (kept.result(), long.enqueue(5).result()) == (1, 3)
+    wait_for(lambda: short.enqueue(6).result() == 6)
+    with pytest.raises(headrace.NotFound):
+        app.job(forgotten).info()
+
+
+def test_an_endless_chain_ends_and_frees_its_key(app):
+    @app.task(unique="one")
+    def poll(goes_on: bool) -> None:
+        if goes_on:
+            poll.enqueue(True)
+
+    with pytest.raises(headrace.Invalid, match="1000 times"):
+        poll.enqueue(True)
+    assert not poll.enqueue(False).existed
+
+
+def test_the_job_of_another_app_reaches_its_node(app, node, monkeypatch):
+    monkeypatch.setenv("HEADRACE_NODE", node.endpoint)
+    remote = headrace.App("remote").task(echo_function(int))
+    app.task(lambda: remote.enqueue(1).id, name="send").enqueue().result()
+    remote.app.close()
+    assert node.jobs.count(topic="remote.echo") == 1
+
+
+def test_the_fixture_collects_the_jobs_of_an_eager_app(app, headrace_app):
+    app.task(echo_function(int)).enqueue(1)
+    assert len(headrace_app.jobs) == 1
+
+
+def test_djangos_transactions_and_lazy_strings():
+    done = run_script("""
+        import django, headrace
+        from django.conf import settings
+        from django.db import connection, transaction
+        from django.utils.translation import gettext_lazy, override
+
+        database = {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}
+        settings.configure(DATABASES={"default": database})
+        django.setup()
+
+        @headrace.App("shop", eager=True).task(unique="{subject}")
+        def mail(subject: str, lines: list[str | int], untyped) -> None:
+            print([subject, lines, untyped])
+
+        text = gettext_lazy("Monday")
+        for rolls_back in True, False:
+            with transaction.atomic(), override("de"):
+                print(mail.using(db=connection).enqueue(text, [text], text).info().state)
+                transaction.set_rollback(rolls_back)
+    """)
+    assert done.stdout == "PENDING\nPENDING\n['Montag', ['Montag'], 'Montag']\n", done.stderr
