@@ -246,7 +246,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   if (end.kind == JobEnd::Kind::kOk) {
     failures_ = {};
   } else if (!is_postponed && running.reason != StopReason::kStopped) {
-    failures_.add(turn.mono, took);
+    failures_.add(turn.mono, turn.mono - running.since);
   }
   WindowReceiver& window = consumer->second.window;
   // A hand-back that nobody asked the handler for is a completion: the owner may have to delay the job.

@@ -162,6 +162,10 @@ TEST_CASE("A blocked data port is named, and its job is requeued without countin
                                       "at tcp://10.0.0.3:7501"));
   CHECK(w.owner.peer->owner()->counts().dispatched == 1);
   CHECK(w.warnings() == 1);
+  using Work = call::WaitingWork;
+  const auto waits = w.owner.peer->progress().waits;
+  CHECK(std::ranges::count(waits, Work::Cause::kUnreachable, &Work::cause) == 1);
+  CHECK(std::ranges::count(waits, Work::Cause::kNoWorker, &Work::cause) == 0);
 
   w.blocks = {};
   REQUIRE(w.until([&] { return w.hidden.started.size() == 1; }));
