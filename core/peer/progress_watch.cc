@@ -162,17 +162,24 @@ void ProgressWatch::look_at_schedules() {
 
 // The clock runs from the first skip. The job may be at another owner, so a call reads it.
 void ProgressWatch::look_at_skips() {
+  constexpr std::int64_t kCallsOfALook = 32;
   auto known = std::exchange(skipped_for_, {});
+  const auto period = kLookAtProgress * (1 + std::ssize(known) / kCallsOfALook);
+  std::int64_t calls = 0;
   store_->scheduler->for_each_skipping([&](const auto& name, const auto& skips, const auto& of) {
     measure({Work::Cause::kScheduleSkips, name, {}, skips.times}, skips.job.low());
     Work& work = waits_.back();
     if (skips.times < kSkipsOfAStall) return waits_.pop_back();
-    const std::optional<JobInfo>& job = skipped_for_[skips.job] = known[skips.job];
+    auto& [ask_at, job] = skipped_for_[skips.job] = known[skips.job];
     if (job && is_terminal(job->state)) return waits_.pop_back();
-    router_.ask_own(
-        call::GetJob{skips.job},
-        [this, id = skips.job](const Answer& info) { skipped_for_[id] = std::get<JobInfo>(info); },
-        [this, id = skips.job](const Error&) { skipped_for_.erase(id); });
+    if (time() >= ask_at && ++calls <= kCallsOfALook) {
+      ask_at = time() + period;
+      const JobId id = skips.job;
+      router_.ask_own(
+          call::GetJob{id},
+          [this, id](const Answer& info) { skipped_for_[id].info = std::get<JobInfo>(info); },
+          [this, id](const Error&) { skipped_for_[id].info.reset(); });
+    }
     if (!job || excuses_skips(*job, of, store_->owner->queues(), node_.turn.wall))
       return waits_.pop_back();
     work.job = job->id;

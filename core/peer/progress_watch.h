@@ -49,6 +49,10 @@ class ProgressWatch final {
 
  private:
   using Key = std::pair<Part, std::string>;
+  struct AskedJob {
+    MonoTime ask_at{};
+    std::optional<JobInfo> info{};
+  };
   struct Clock {
     std::uint64_t done = 0;
     MonoTime since{};
@@ -77,7 +81,7 @@ class ProgressWatch final {
   // By cause and subject. The second map is filled only during a look.
   std::map<std::pair<call::WaitingWork::Cause, std::string>, Clock> clocks_, earlier_clocks_;
   std::vector<call::WaitingWork> waits_;                 // As of the last look.
-  std::map<JobId, std::optional<JobInfo>> skipped_for_;  // The jobs that hold up schedules.
+  std::map<JobId, AskedJob> skipped_for_;  // The jobs that hold up schedules.
   std::set<Key> logged_;
 };
 
