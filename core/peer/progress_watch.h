@@ -80,7 +80,7 @@ class ProgressWatch final {
   MonoTime look_at_{}, look_at_topics_at_{};
   // By cause and subject. The second map is filled only during a look.
   std::map<std::pair<call::WaitingWork::Cause, std::string>, Clock> clocks_, earlier_clocks_;
-  std::vector<call::WaitingWork> waits_;                 // As of the last look.
+  std::vector<call::WaitingWork> waits_;   // As of the last look.
   std::map<JobId, AskedJob> skipped_for_;  // The jobs that hold up schedules.
   std::set<Key> logged_;
 };

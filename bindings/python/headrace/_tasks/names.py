@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from importlib import import_module
 from typing import Any
 
 from .. import _headrace
@@ -54,3 +55,14 @@ def checked_modules(include: Sequence[str]) -> list[str]:
         if not isinstance(name, str) or "/" in name or not all(name.split(".")):
             raise Invalid(f'include: invalid module {name!r}; give a name such as "shop.tasks"')
     return names
+
+
+def import_modules(include: Sequence[str], load: Callable[[str], object] = import_module) -> None:
+    """Imports the modules of `App(include=...)`, and all modules in its packages."""
+    import pkgutil  # noqa: PLC0415 - a program that only enqueues does not need it
+
+    names = list(include)
+    while names:
+        name = names.pop(0)
+        inside = pkgutil.iter_modules(getattr(load(name), "__path__", []))
+        names += [f"{name}.{one.name}" for one in inside if one.name != "__main__"]

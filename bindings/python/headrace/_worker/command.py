@@ -259,10 +259,8 @@ def _check_may_count_jobs(node: Node) -> None:
 def _create_queues(options: Options, app: App, node: Node) -> None:
     """Creates the missing queues that a task or an option names, because a job needs its queue."""
     named = {task.options.get("queue") or "default" for task in app.tasks.values()}
-    named = named.union(options.queues, options.limit) - {
-        "default",
-        *app.queues,
-    }  # The app creates its own.
+    named.update(options.queues, options.limit)
+    named -= {"default", *app.queues}  # The app creates its own.
     for name in create_missing(named, node):
         _log.info("worker.queue_created", "created the queue %s with the default options", name)
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import importlib
 import os
-import pkgutil
 import sys
 from types import ModuleType
 
 from .._tasks.app import App
+from .._tasks.names import import_modules
 from .errors import UsageError, WorkerError
 
 
@@ -44,12 +44,7 @@ def load_app(target: str) -> App:
 
 
 def import_included(app: App) -> None:
-    """Imports the modules of `App(include=...)`, and all modules in its packages."""
-    names = list(app._include)
-    while names:
-        name = names.pop(0)
-        inside = pkgutil.iter_modules(getattr(_import(name), "__path__", []))
-        names += [f"{name}.{one.name}" for one in inside if one.name != "__main__"]
+    import_modules(app._include, _import)
 
 
 def _import(module_name: str) -> ModuleType:

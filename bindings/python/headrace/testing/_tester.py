@@ -18,6 +18,7 @@ from .._task_info import TaskInfo
 from .._tasks.app import App, Interceptor
 from .._tasks.jobs import JobRef
 from .._tasks.outbox import check_db, job_row
+from .._tasks.names import import_modules
 from .._tasks.routes import Call, FollowUpRoute, Options, Route, _explaining_size, _specs
 from .._types import Params, Seconds
 from .._workflow_spec import WorkflowSpec
@@ -103,7 +104,9 @@ class _Interceptor:
         self._node_lock = threading.Lock()
 
     def include(self, app: App) -> None:
-        self.store.apps.add(app)
+        if app not in self.store.apps:
+            import_modules(app._include)
+            self.store.apps.add(app)
 
     def route(self, app: App, db: object, parent: RunningJob | None) -> Route:
         self.include(app)
