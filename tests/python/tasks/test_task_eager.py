@@ -1,6 +1,7 @@
 """App(eager=True). test_task_as_given.py compares its values and limits with those of a node."""
 
 import asyncio
+import importlib
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -133,3 +134,20 @@ def test_djangos_transactions_and_lazy_strings():
                 transaction.set_rollback(rolls_back)
     """)
     assert done.stdout == "PENDING\nPENDING\n['Montag', ['Montag'], 'Montag']\n", done.stderr
+
+
+def test_the_hooks_of_included_modules_run(tmp_path, monkeypatch):
+    (tmp_path / "eager_shop.py").write_text(
+        "import headrace\n"
+        "app = headrace.App('eager_shop', eager=True, include=['eager_hooks'])\n"
+        "seen = []\n"
+        "@app.task\n"
+        "def fail(): raise headrace.GiveUp('declined')\n"
+    )
+    (tmp_path / "eager_hooks.py").write_text(
+        "from eager_shop import app, seen\n@app.on_failure\ndef note(failure): seen.append(1)\n"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+    shop = importlib.import_module("eager_shop")
+    shop.fail.enqueue()
+    assert shop.seen == [1]
