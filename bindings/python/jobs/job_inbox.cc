@@ -18,6 +18,7 @@
 #include "bindings/python/instances.h"
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/jobs/running_job.h"
+#include "bindings/python/worker/job_programs.h"
 #include "nodes/handlers/deferred_run.h"
 
 namespace headrace::python {
@@ -32,6 +33,7 @@ struct InboxJob {
   DeferredJob job;
   runtime::DeferredRun run;
   runtime::StartCheck check = runtime::StartCheck::of_this_thread();
+  std::uint64_t mark = 0;  // See job_programs.h.
 };
 
 // The part of the inbox that the node's threads share.
@@ -120,6 +122,7 @@ class JobInbox final {
     py::list ended;
     for (InboxJob& one : batch.jobs) {
       jobs.append(py::make_tuple(one.ticket, one.tag, to_running_job(one.job, one.check)));
+      one.mark = begin_job_programs();
       running_->emplace(one.ticket, std::move(one));
     }
     for (const InboxTicket ticket : batch.news) news.append(ticket);
@@ -170,7 +173,10 @@ class JobInbox final {
       return;
     }
     const auto hand_back = JobOutcome::hand_back();
-    for (const auto& [ticket, one] : std::exchange(*running_, {})) one.job.finish(hand_back);
+    for (const auto& [ticket, one] : std::exchange(*running_, {})) {
+      end_job_programs(one.mark, true);
+      one.job.finish(hand_back);
+    }
     for (const InboxJob& one : arrivals_->take_batch(true).jobs) one.job.finish(hand_back);
   }
 
@@ -185,7 +191,9 @@ class JobInbox final {
 
   std::optional<InboxJob> remove(InboxTicket ticket) {
     if (find(ticket) == nullptr) return std::nullopt;
-    return std::move(running_->extract(ticket).mapped());
+    InboxJob one = std::move(running_->extract(ticket).mapped());
+    end_job_programs(one.mark, one.job.job().stopping());
+    return one;
   }
 
   const unsigned forks_ = forks();

@@ -134,8 +134,6 @@ void kill_own_process() {
 void bind_job_programs(pybind11::module_& module) {
   module.def("_memory_file", memory_file);
   module.def("_track_programs", track_programs);
-  module.def("_begin_job_programs", begin_job_programs);
-  module.def("_end_job_programs", end_job_programs);
   module.def("_kill_own_process", kill_own_process);
   module.def("_kill_child", kill_child);
 }

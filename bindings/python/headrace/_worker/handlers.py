@@ -14,7 +14,7 @@ from typing import Any, Protocol, TypeVar
 
 from .. import _log
 from .._failure import original
-from .._headrace import RunningJob, _begin_job_programs, _end_job_programs
+from .._headrace import RunningJob
 from .._outcome import HandBack
 from .._tasks.app import Task
 from .logs import JobLogger
@@ -97,7 +97,7 @@ def thread_handler(
 def async_handler(
     tasks: Iterable[Task[Any, Any]], budgets: Sequence[Budget], log: JobLogger | None
 ) -> AsyncHandler:
-    handler = _tracked_by_topic({task.topic: task.arun_job for task in tasks})
+    handler: AsyncHandler = _by_topic({task.topic: task.arun_job for task in tasks})
     if log is not None:
         handler = _alogged(handler, log)
     return functools.reduce(_abudgeted, budgets, handler)
@@ -105,19 +105,6 @@ def async_handler(
 
 def _by_topic(runners: Mapping[str, Handler[T]]) -> Handler[T]:
     return lambda job: runners[job.topic](job)
-
-
-def _tracked_by_topic(runners: Mapping[str, AsyncHandler]) -> AsyncHandler:
-    """Tracks the job's programs, as the binding does for a plain handler."""
-
-    async def run(job: RunningJob) -> object:
-        mark = _begin_job_programs()
-        try:
-            return await runners[job.topic](job)
-        finally:
-            _end_job_programs(mark, job.stopping)
-
-    return run
 
 
 def _budgeted(handler: Handler[object], budget: Budget) -> Handler[object]:
