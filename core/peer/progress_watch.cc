@@ -170,6 +170,8 @@ void ProgressWatch::look_at_skips() {
     measure({Work::Cause::kScheduleSkips, name, {}, skips.times}, skips.job.low());
     Work& work = waits_.back();
     if (skips.times < kSkipsOfAStall) return waits_.pop_back();
+    work.loses_jobs = of.overlap == Overlap::kCancel;
+    if (work.loses_jobs) return;
     auto& [ask_at, job] = skipped_for_[skips.job] = known[skips.job];
     if (job && is_terminal(job->state)) return waits_.pop_back();
     if (time() >= ask_at && ++calls <= kCallsOfALook) {

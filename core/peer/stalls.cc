@@ -14,7 +14,7 @@ std::string first_sentence(const call::WaitingWork& work, const std::string& nod
   const std::string age = format_age(work.age);
   std::string queue = (work.topic.empty() ? "Queue " : "Topic " + work.topic + " of queue ") +
                       work.subject + " has made no progress at " + node + " for " + age +
-                      (work.loses_jobs ? ", and its jobs are dropped or expire"
+                      (work.loses_jobs ? ", and its jobs are dropped or run out of time"
                                        : ", with " + count_of(work.count, "unfinished job"));
   switch (work.cause) {
     case Cause::kUnfinishedWrite:
@@ -32,8 +32,10 @@ std::string first_sentence(const call::WaitingWork& work, const std::string& nod
     case Cause::kUnreachable:
       return "Worker " + work.subject + " has got no job from " + node + " for " + age;
     case Cause::kScheduleSkips:
-      return "Schedule " + work.subject + " has skipped " + count_of(work.count, "time") +
-             " in a row at " + node + ", for " + age + ", because an earlier job has not finished";
+      return "Schedule " + work.subject +
+             (work.loses_jobs ? " has stopped a job " : " has skipped ") +
+             count_of(work.count, "time") + " in a row at " + node + ", for " + age +
+             ", because an earlier job has not finished";
     case Cause::kDeadlock:
       return queue + ". Its running jobs fill its concurrency, and wait for jobs that cannot start";
     case Cause::kScheduleAhead:

@@ -160,10 +160,12 @@ void Scheduler::fired(Turn& turn, Entry& entry, const FiringContext& occasion,
     if (!occasion.by_hand) entry.skips = {entry.skips.times + 1, run->id};
   } else if (!mark.last || mark.last->id != run->id) {
     if (entry.record.definition.overlap == Overlap::kCancel && !run->event && mark.last &&
-        mark.last_is_open())
+        mark.last_is_open()) {
       port_.stop(mark.last->id);
-    // In a cluster queue at another owner, a skip shows only later, as a job that was dropped there.
-    if (mark.outcome && !mark.last_is_open() && mark.outcome->state == JobState::kDropped) {
+      entry.skips = {entry.skips.times + 1,
+                     entry.skips.times > 0 ? entry.skips.job : mark.last->id};
+    } else if (mark.outcome && !mark.last_is_open() && mark.outcome->state == JobState::kDropped) {
+      // In a cluster queue at another owner, a skip shows only as a job that was dropped there.
       ++entry.skips.times;
     } else {
       entry.skips = {0, mark.last ? mark.last->id : JobId{}};

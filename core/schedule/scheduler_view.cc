@@ -126,6 +126,8 @@ std::vector<std::pair<std::string, WallTime>> Scheduler::find_late(WallTime now)
 void Scheduler::for_each_skipping(const std::function<void(const std::string&, const Skips&,
                                                            const ScheduleDefinition&)>& use) const {
   for (const auto& [name, entry] : entries_) {
+    if (entry.record.definition.overlap == Overlap::kCancel && !entry.mark->last_is_open())
+      continue;
     if (entry.skips.times > 0 && is_armed(entry) && !entry.record.ended)
       use(name, entry.skips, entry.record.definition);
   }

@@ -9,7 +9,6 @@ import http.server
 import json
 import shlex
 import sqlite3
-import subprocess
 import sys
 import threading
 import time
@@ -19,7 +18,7 @@ from typing import NamedTuple
 import headrace
 import pytest
 from headrace import outbox
-from processes import run
+from processes import Process, run
 from scraping import ROOT, HttpDaemon, needs_promtool, promtool, samples
 from shim_control import overwrite, shim_in
 from waiting import wait_for
@@ -258,6 +257,30 @@ def schedule_that_skips_at_another_owner(farm):
     return skipping_schedule(farm, at_home=False)
 
 
+def run_until_stopped(done):
+    def handle(job):
+        while not done.wait(0.05):
+            if job.stopping:
+                raise headrace.HandBack
+
+    return handle
+
+
+def schedule_that_cancels_each_run(farm):
+    anvil, done = farm.ready_daemon("anvil"), farm.event()
+    farm.worker(run_until_stopped(done))
+    farm.run("schedule set hasty 'every 1s' --job frame --overlap cancel")
+    return anvil, lambda _: done.set()
+
+
+def runs_that_miss_their_deadlines(farm):
+    anvil, done = farm.ready_daemon("anvil"), farm.event()
+    node = farm.worker(run_until_stopped(done), parallel=1)
+    for seconds in range(1, 60):
+        node.jobs.add("frame", deadline=seconds)
+    return anvil, lambda _: done.set()
+
+
 class Stall(NamedTuple):
     cause: Callable
     troubles: tuple[str, ...]
@@ -273,6 +296,8 @@ STALLS = [
     Stall(failing_job_in_an_order, ("queue.stalled",), "Queue"),
     Stall(skipping_schedule, ("schedule.stalled",), "Schedule"),
     Stall(schedule_that_skips_at_another_owner, ("schedule.stalled",), "Schedule"),
+    Stall(schedule_that_cancels_each_run, ("schedule.stalled",), "Schedule"),
+    Stall(runs_that_miss_their_deadlines, ("queue.stalled",), "Queue"),
     Stall(corrected_clock, ("schedule.stalled",), "Schedule", is_logged_at_once=True),
     Stall(hung_webhook, ("durable.stalled",), "Delivery"),
     Stall(locked_outbox_table, ("relay.stalled",), "Relay"),
@@ -346,6 +371,19 @@ def check_busy_farm(farm, seconds):
     wait_for(stays_well, seconds + PATIENCE, interval=2)
 
 
+def check_restarting_worker(farm):
+    farm.ready_daemon("anvil")
+    for _ in range(5):
+        farm.run("job add frame")
+
+    def is_named_during_a_run():
+        with farm.worker(run_until_stopped(farm.event()), parallel=1):
+            time.sleep(2)
+            return "queue.stalled" in farm.troubles()
+
+    wait_for(is_named_during_a_run, PATIENCE)
+
+
 def check_one_status_of_an_idle_store(farm):
     anvil = farm.ready_daemon("anvil")
     overwrite(anvil.disk, HUNG)
@@ -403,6 +441,7 @@ CHECKS = {
     "busy_farm": lambda farm: check_busy_farm(farm, NAMED_WITHIN - 5),
     "one_status_of_an_idle_store": check_one_status_of_an_idle_store,
     "slow_disk": check_slow_disk,
+    "restarting_worker": check_restarting_worker,
     "paused_relay": check_paused_relay,
     "readiness_of_a_set": check_readiness_of_a_set,
 }
@@ -458,18 +497,18 @@ def test_a_batch_with_long_jobs_recycling_and_deploys_raises_nothing(tmp_path):
             client.jobs.add_many([{"topic": "shop.film"}] + [{"topic": "shop.batch"}] * 200)
         client.jobs.add("shop.behind")
 
-        def start():
+        def start_worker():
             options = ("--processes=1", "--max-jobs=20", "--leaf", "--node", anvil.endpoint)
             command = (sys.executable, "-m", "headrace", "worker", "shop:app", *options)
-            worker = farm.enter_context(subprocess.Popen(command, cwd=tmp_path))
+            worker = farm.enter_context(Process(command, cwd=tmp_path))
             farm.callback(worker.terminate)
             return worker
 
-        workers = [start(), start()]
+        workers = [start_worker(), start_worker()]
         for call in range(100):
             assert farm.troubles() == {}
             if call % 20 == 10:
                 workers.pop(0).terminate()
-                workers.append(start())
+                workers.append(start_worker())
             time.sleep(1)
         assert client.jobs.count(state="SUCCEEDED") > 200

@@ -99,11 +99,11 @@ Trouble trouble_of(const Survey& survey, const Criteria& criteria, const Member&
       return trouble("worker.unreachable", false, work.subject,
                      {{"To see the firewall's rules, on both hosts", "nft list ruleset"}});
     case Part::kSchedule:
-      if (work.cause == StallCause::kScheduleSkips) {
+      if (!work.job.is_zero()) {
         return trouble("schedule.stalled", false, work.subject,
                        {show_job, stop_job("If that job will never finish")});
       }
-      if (work.cause == StallCause::kScheduleOverdue) {
+      if (work.cause != StallCause::kScheduleAhead) {
         return trouble("schedule.stalled", false, work.subject,
                        {{"To see the schedule", command("schedule show " + word)}});
       }

@@ -110,18 +110,19 @@ class WorkChecker final {
     return topics;
   }
 
-  // The drained host of a worker that consumes the topic. Empty if there is none.
-  std::string drained_host_for(const std::string& topic) const {
+  // A worker that consumes the topic, on a drained host if possible. Null if there is none.
+  const Member* worker_for(const std::string& topic) const {
     const auto consumes = [&](const call::NodeReport::Consumer& consumer) {
       const auto pattern = TopicPattern::parse(consumer.topics);
       return pattern && Topic::check(topic) && pattern->matches(topic);
     };
+    const Member* found = nullptr;
     for (const SurveyedNode& node : survey_.nodes) {
-      if (node.member.draining && node.report &&
+      if ((found == nullptr || node.member.draining) && node.report &&
           std::ranges::any_of(node.report->consumers, consumes))
-        return host_of(node.member.name, node.member.tags);
+        found = &node.member;
     }
-    return {};
+    return found;
   }
 
   // The workers that have followed a daemon, and that no live node of the same name has replaced.
@@ -139,9 +140,15 @@ class WorkChecker final {
   }
 
   // Stopping the jobs is suggested only if the facts point to a mistake in the topic.
-  void advise_on_topic(const QueuePart& topic, std::string& message,
+  void advise_on_topic(const QueuePart& topic, const std::string& why, std::string& message,
                        std::vector<Remedy>& remedies) const {
-    if (const auto host = drained_host_for(topic.name); !host.empty()) {
+    if (const Member* worker = worker_for(topic.name)) {
+      if (!worker->draining) {
+        message += " Worker " + display_name(*worker) + " consumes that topic" +
+                   (why.empty() ? "" : ", but " + why) + '.';
+        return;
+      }
+      const auto host = host_of(worker->name, worker->tags);
       message += " Host " + host + " has a worker for that topic, but is drained.";
       return remedies.push_back(
           {"To use that host again", command("host resume " + shell_word(host))});
@@ -182,21 +189,23 @@ class WorkChecker final {
   struct Unconsumed {
     std::set<std::string> topics{};
     QueuePart worst{};
+    std::string why{};
     std::optional<Micros> age{}, losses{};  // Empty below the limit.
   };
 
   void add_unconsumed(const SurveyedNode& node, const QueueInfo& queue, Unconsumed& all) {
-    const auto add = [&](const std::string& topic, Micros age) {
+    const auto add = [&](const std::string& topic, Micros age, const std::string& why = {}) {
       stuck_topics_.insert(topic);
       if (all.age >= age) return;
       const auto part = std::ranges::find(queue.topics, topic, &QueuePart::name);
       all.worst = part != queue.topics.end() ? *part : QueuePart{topic};
       all.age = age;
+      all.why = why;
     };
     const auto waits = long_waits(node, Work::Cause::kNoWorker, queue.name);
     for (const Work& work : waits.value_or(std::vector<Work>{})) {
       if (work.loses_jobs) all.losses = std::max(all.losses, std::optional(work.age));
-      if (work.loses_jobs || queue.figures.unconsumed > 0) add(work.topic, work.age);
+      if (work.loses_jobs || queue.figures.unconsumed > 0) add(work.topic, work.age, work.detail);
     }
     for (const QueuePart& topic : queue.topics) {
       const auto& age = topic.figures.oldest_unconsumed;
@@ -225,8 +234,8 @@ class WorkChecker final {
     if (!all.topics.empty()) message += " and " + count_of(all.topics.size(), "other topic");
     const Micros oldest = figures.oldest_unconsumed.value_or(Micros{});
     if (all.losses) {
-      message +=
-          ". For " + format_age(*all.losses) + ", such jobs have been dropped or have expired.";
+      message += ". For " + format_age(*all.losses) +
+                 ", such jobs have been dropped or have run out of time.";
     } else if (oldest < criteria_.max_wait) {
       message += ". That topic has had jobs and no worker for " + format_age(*all.age) + '.';
     } else {
@@ -234,7 +243,7 @@ class WorkChecker final {
     }
     std::vector<Remedy> remedies{
         {"To see topics and workers", command("queue show " + shell_word(queue.name))}};
-    if (Topic::check(all.worst.name)) advise_on_topic(all.worst, message, remedies);
+    if (Topic::check(all.worst.name)) advise_on_topic(all.worst, all.why, message, remedies);
     warn("jobs.unconsumed", queue.name, std::move(message), std::move(remedies));
   }
 
@@ -293,6 +302,11 @@ class WorkChecker final {
                            ? std::nullopt
                            : long_waits(node, Work::Cause::kUndelivered, label);
     if (waits ? waits->empty() : destination.oldest < criteria_.max_wait) return;
+    const auto dropped = waits && destination.dropped > 0
+                             ? " None has been delivered for " + format_age(waits->front().age) +
+                                   ", and " + std::to_string(destination.dropped) +
+                                   " have been dropped in all."
+                             : "";
     Remedy remedy{"To see the destination", outbox("list")};
     if (destination.paused) remedy = {"To continue", outbox("resume")};
     if (stopped) remedy = {"To continue", command_at(member, "outbox start")};
@@ -301,7 +315,7 @@ class WorkChecker final {
     warn("durable.stalled", label,
          member.name + " has held " + count_of(destination.pending, "durable event") + " for " +
              label + " for up to " + format_age(destination.oldest.value_or(Micros{})) + ": " +
-             (stopped ? "sending is stopped" : destination.why) + '.',
+             (stopped ? "sending is stopped" : destination.why) + '.' + dropped,
          std::move(remedies));
   }
 

@@ -318,6 +318,15 @@ def test_jobs_whose_workers_are_down_get_the_advice_to_start_a_worker(site):
     assert "systemctl" not in str(site.expect("jobs.unconsumed"))
 
 
+def test_an_excluded_worker_is_named_and_no_stop_is_advised(site):
+    site.run("queue set gpu topics=frame nodes=gpu=1")
+    site.worker("render", "frame", "true")
+    site.add("frame")
+    trouble = site.expect("jobs.unconsumed", options=("--max-wait", "3s"))["jobs.unconsumed"]
+    assert "render consumes that topic, but" in trouble["message"]
+    assert "job stop" not in str(trouble)
+
+
 def test_a_backlog_is_a_warning_only_past_the_target_of_its_queue(site):
     worker = site.worker("mail", "mail", "sleep", "600")
     site.run("queue set mail topics=mail concurrency=1 target_wait=1h")

@@ -194,6 +194,36 @@ TEST_CASE("Runs that fail excuse no wait for their slots or their limit, however
   CHECK(w.longest_wait().age >= 70s);
 }
 
+TEST_CASE("Neither a rate nor another key's long job hides failing jobs") {
+  ProgressWorld w;
+  auto& worker = w.worker(2);
+  auto job = new_job("book");
+  if (GENERATE(false, true)) {
+    w.set({{"rate", "12/m"}});
+  } else {
+    job.extras.edit().key = "long";
+    w.add_jobs(2, job);
+    w.pass(1s);
+    w.ended.emplace(&worker, 0);
+    job.extras.edit().key = "failing";
+  }
+  w.add_jobs(30, job);
+  w.end_runs(worker, "book", failed_run(), 25s);
+  for (int second = 0; second < 10; ++second) {
+    w.end_runs(worker, "book", failed_run(), 1s);
+    CHECK(stalls_at(w.owner).size() == 1);
+  }
+}
+
+TEST_CASE("A stated time for the first retry is no stall of an order") {
+  ProgressWorld w;
+  w.set({{"type", "ordered"}});
+  auto& worker = w.worker(2);
+  w.add_jobs(3, new_job("book"));
+  w.end_runs(worker, "book", {JobEnd::Kind::kFail, {}, "too many requests", 5min}, 2s);
+  w.pass_without_stall(1min);
+}
+
 TEST_CASE("Long jobs that have failed together once are no stall") {
   ProgressWorld w;
   auto& worker = w.worker(2);

@@ -43,6 +43,8 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   if (job->extras && !job->extras->unique.empty() && job->extras->unique_for == Millis{})
     storage_.unique_keys().release(*job);
   if (!job->extended->removed) count(turn, lane, state);
+  if (state == JobState::kExpired || job->extended->stop_cause == FactKind::kDeadline)
+    lane.lane_set.progress.has_lost_job = true;
   if (const auto* node =
           is_failure(state) && job->consumer ? nodes_.find(*job->consumer) : nullptr) {
     job->extended.edit().worker = node->facts.name;
@@ -57,7 +59,6 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
 
 void JobFinisher::count(const Now& now, Lane& lane, JobState state) {
   const bool succeeded = state == JobState::kSucceeded, failed = is_failure(state);
-  if (state == JobState::kExpired) lane.lane_set.progress.has_lost_job = true;
   JobFigures& figures = Queues::figures_of(lane);
   ++(succeeded ? figures.succeeded : figures.cancelled);
   if (!succeeded) ++(failed ? figures.failed_jobs : figures.stopped);

@@ -24,19 +24,22 @@ void JobOutcomes::apply(Turn& turn, const JobPtr& job, const wire::JobDone& done
   }
   if (done.cannot_run && kind != JobEnd::Kind::kOk && reroute(turn, job, done.error)) return;
   finisher_.mark_if_stopped(turn, *job);
+  TopicProgress& progress = queues_.lane(job->lane).lane_set.progress;
+  const auto took = turn.wall - job->started.value_or(turn.wall);
   if (job->extended) {
     ExtendedState& extended = job->extended.edit();
     extended.silent_ends = extended.crashes = extended.hand_backs = 0;
     if (extended.ends_as) {
+      if (extended.stop_cause == FactKind::kDeadline)
+        progress.on_failure(turn.mono, took, job->number);
       storage_.log_delivery(turn, *job, DeliveryOutcome::kStopped);
       return finisher_.cancel(turn, job, *extended.ends_as,
                               why_ended(*extended.ends_as, extended.stop_cause));
     }
   }
-  TopicProgress& progress = queues_.lane(job->lane).lane_set.progress;
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done, inquiry) : Result<void>{};
   if (is_terminal(job->state) || job->waits()) return progress.on_success();
-  progress.on_failure(turn.mono, turn.wall - job->started.value_or(turn.wall), job->number);
+  progress.on_failure(turn.mono, took, job->number);
   ++job->attempts;
   job->error = added ? Bytes(done.error) : outputs_error(added.error());
   job->traceback = done.traceback;
@@ -132,6 +135,7 @@ void JobOutcomes::retry(Turn& turn, const JobPtr& job, std::optional<Millis> aft
   const Backoff backoff = queues_.table()->tasks().backoff_of(job->topic, lane.queue->spec);
   const Millis pause = after.value_or(backoff.pause(job->attempts, random_.unit()));
   waiting_.add_paused(turn, *job, pause);
+  if (after && job->attempts == 1) lane.failed_job = 0;  // The stated time excuses one pause.
   if (job->stored()) storage_.journal().failed(turn, *job);
   ++Queues::figures_of(lane).failed;
   ++retried_;

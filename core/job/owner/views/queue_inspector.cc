@@ -8,7 +8,7 @@ namespace {
 
 using WaitCause = call::WaitingWork::Cause;
 
-constexpr std::size_t kInspectedConsumers = 64;
+constexpr std::size_t kInspectedConsumers = 64, kInspectedKeys = 64;
 constexpr Millis kQuiet{3'000};
 
 bool is_at_concurrency(const Queue& queue) {
@@ -34,11 +34,20 @@ TopicWait QueueInspector::wait_of(const LaneSet& topic, const AreIdle& are_idle)
 
   const auto& failures = *topic.progress.failures;
   if (loops(topic) && topic.waiting == 0) return {WaitCause::kHandedBack, failures.last_job};
-  const Lane* oldest = topic.heads.first().lane;
-  if (topic.offered == 0 && oldest != nullptr && oldest->in && rerouted_job(topic) == nullptr)
-    return wait_in_order(*oldest->in->group);
-  if (topic.running > 0 ? failures.streak.repeats() && !runs().topics[&topic]
-                        : failures.streak.has_just_repeated(now_.mono))
+  if (topic.offered == 0 && topic.waiting > 0 && rerouted_job(topic) == nullptr) {
+    auto head = topic.heads.first();
+    for (auto left = kInspectedKeys; left > 0 && head.lane != nullptr && head.lane->in; --left) {
+      const TopicWait wait = wait_in_order(*head.lane->in->group);
+      if (wait.cause != WaitCause::kLimited) return wait;
+      head = topic.heads.after(head.key);
+    }
+    return {WaitCause::kLimited};
+  }
+  // A rate explains the time between two runs, but not that all of them fail.
+  const bool is_next =
+      topic.running > 0 || (queue.spec.interval != Nanos{} && queue.waiting == topic.waiting);
+  if (is_next ? failures.streak.repeats() && !runs().topics[&topic]
+              : failures.streak.has_just_repeated(now_.mono))
     return {loops(topic) ? WaitCause::kHandedBack : WaitCause::kFailing, failures.last_job};
 
   if (is_at_concurrency(queue)) {

@@ -96,6 +96,13 @@ void LostRuns::on_returned(Turn& turn, const ActiveJob& active, bool started) {
   if (started) {
     storage_.log_interrupted(turn, *active.job, DeliveryOutcome::kReturned,
                              "the worker interrupted the run");
+    // A deploy interrupts a job once, but a worker that keeps restarting does so again.
+    if (const Job& job = *active.job; job.extended->ends_as
+                                          ? job.extended->stop_cause == FactKind::kDeadline
+                                          : job.delivery_log->entries.size() > 1) {
+      TopicProgress& progress = queues_.lane(job.lane).lane_set.progress;
+      progress.on_failure(turn.mono, turn.wall - job.dispatch->started, job.number);
+    }
   } else if (was_resumed(*active.job)) {
     log_lost(turn, active, LossProof::kNone, false);
   }
