@@ -112,6 +112,15 @@ def test_arguments_can_be_as_large_as_results(app, running):
             echo.enqueue(largest + bytes(1000))
 
 
+def test_a_reused_id_needs_the_same_large_arguments_in_any_order(app, running):
+    task = app.task(echo_function(Any)).using(id="7" * 32)
+    with running():
+        task.enqueue([{"z": 1, "a": "a" * 2_000_000}]).result(60)
+        assert task.enqueue([{"a": "a" * 2_000_000, "z": 1}]).result(60)[0]["z"] == 1
+        with pytest.raises(headrace.Invalid, match="its own id"):
+            task.enqueue([{"z": 1, "a": "b" * 2_000_000}])
+
+
 def test_a_failure_hook_and_a_retry_get_large_arguments(app, node):
     seen = []
 

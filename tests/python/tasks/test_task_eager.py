@@ -2,6 +2,8 @@
 
 import asyncio
 import importlib
+import signal
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -88,15 +90,81 @@ def test_old_jobs_are_forgotten_and_a_window_ends(app):
         app.job(forgotten).info()
 
 
-def test_an_endless_chain_ends_and_frees_its_key(app):
+@pytest.mark.parametrize("now", [False, True])
+def test_an_endless_chain_ends_and_frees_its_key(app, now):
     @app.task(unique="one")
     def poll(goes_on: bool) -> None:
         if goes_on:
-            poll.enqueue(True)
+            poll.using(now=now).enqueue(True)
 
-    with pytest.raises(headrace.Invalid, match="1000 times"):
+    with pytest.raises(headrace.Invalid, match="1000 times.*run a worker"):
         poll.enqueue(True)
     assert not poll.enqueue(False).existed
+
+
+def test_a_job_with_now_can_be_awaited_and_outlives_a_failure(app):
+    echo, seen = app.task(echo_function(int)).using(now=True), []
+
+    @app.task(max_attempts=1)
+    async def outer() -> None:
+        seen.append(await (await echo.aenqueue(1)))
+        with ThreadPoolExecutor(1) as pool:
+            seen.append(pool.submit((await echo.aenqueue(2)).result, 10).result())
+        seen.append(await echo.aenqueue(3))
+        raise ValueError
+
+    outer.enqueue()
+    assert (seen.pop().info().state, seen) == ("SUCCEEDED", [1, 2])
+
+
+def test_a_plain_task_does_not_see_the_callers_loop(app):
+    task = app.task(lambda: asyncio.run(asyncio.sleep(0, 7)), name="plain")
+
+    async def view():
+        return task.enqueue().result()
+
+    assert asyncio.run(view()) == 7
+
+
+@pytest.mark.parametrize(("options", "attempts"), [({}, 2), ({"retry_on": OSError}, 1)])
+def test_an_exit_fails_the_attempt_unless_a_signal_caused_it(app, options, attempts):
+    def leave(*_):
+        sys.exit(3)
+
+    async def aleave():
+        leave()
+
+    for name, function in ("plain", lambda: sys.exit(3)), ("coroutine", aleave):
+        task = app.task(function, name=name, max_attempts=2, **options)
+        for job in task.enqueue(), asyncio.run(task.aenqueue()):
+            with pytest.raises(headrace.JobFailed, match="SystemExit") as failure:
+                app.job(job.id).result()
+            assert failure.value.attempts == attempts
+
+    task = app.task(lambda: signal.raise_signal(signal.SIGUSR1), name="signal", **options)
+    previous = signal.signal(signal.SIGUSR1, leave)
+    try:
+        with pytest.raises(SystemExit):
+            task.enqueue()
+    finally:
+        signal.signal(signal.SIGUSR1, previous)
+
+
+def test_an_async_task_uses_the_thread_of_a_synchronous_view():
+    done = run_script("""
+        import asyncio, headrace, threading
+        from asgiref.sync import sync_to_async
+
+        @headrace.App("shop", eager=True).task
+        async def where() -> int:
+            return await asyncio.wait_for(sync_to_async(threading.get_ident)(), 10)
+
+        def view():
+            return where.enqueue().result() == threading.get_ident()
+
+        print(view(), asyncio.run(sync_to_async(view)()))
+    """)
+    assert done.stdout == "True True\n", done.stderr
 
 
 def test_the_job_of_another_app_reaches_its_node(app, node, monkeypatch):
@@ -151,3 +219,9 @@ def test_the_hooks_of_included_modules_run(tmp_path, monkeypatch):
     shop = importlib.import_module("eager_shop")
     shop.fail.enqueue()
     assert shop.seen == [1]
+
+
+def test_an_app_factory_runs_the_tasks_of_its_latest_app():
+    for number in range(10):
+        task = headrace.App("factory", eager=True).task(lambda _, n=number: n, name="which")
+        assert task.bind(0).then(task).enqueue().result() == number

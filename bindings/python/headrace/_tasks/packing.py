@@ -20,6 +20,8 @@ _native: Any = _headrace
 exceeds_params: Callable[[Params], bool] = _native._exceeds_params
 
 _IN_PAYLOAD = {"as": "payload"}
+# The owner expects PARTS to be the last parameter, and "#" sorts before "$".
+_DIGEST = "#digest"  # When an ID is reused, the owner compares only the size of the payloads.
 _OVERFLOW = "#payload"  # A result can be slightly larger than a payload, and so can the arguments.
 _PAYLOAD_BYTES = 16 << 20  # limits::kJobPayloadBytes
 
@@ -29,13 +31,27 @@ def pack(topic: str, params: Params, options: Options) -> Call:
     marked = _marked(topic, params, options)
     if not exceeds_params(marked):
         return marked, options
+    arguments = take_metadata(params, ORDER)[0]
     try:
-        encoded = _native._encode_arguments(take_metadata(params, ORDER)[0])  # Keeps the order.
+        encoded = _native._encode_arguments(arguments)  # Keeps the order.
     except Invalid as error:
         why = str(error).removeprefix("value").lstrip(".: ")
         raise Invalid(f"cannot store the arguments of {topic}: {why}") from None
-    stub = {_OVERFLOW: encoded[_PAYLOAD_BYTES:].hex(), PARTS: _IN_PAYLOAD}
+    overflow = encoded[_PAYLOAD_BYTES:].hex()
+    stub = {_DIGEST: _digest(arguments), _OVERFLOW: overflow, PARTS: _IN_PAYLOAD}
     return _marked(topic, stub, options), {**options, "payload": encoded[:_PAYLOAD_BYTES]}
+
+
+def _digest(arguments: Params) -> str:
+    from hashlib import sha256  # noqa: PLC0415 - hashlib is slow to import
+
+    return sha256(_native._encode_arguments(_with_sorted_dicts(arguments))).hexdigest()
+
+
+def _with_sorted_dicts(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {name: _with_sorted_dicts(value[name]) for name in sorted(value)}
+    return list(map(_with_sorted_dicts, value)) if isinstance(value, list) else value
 
 
 def _marked(topic: str, params: Params, options: Options) -> Params:
@@ -51,7 +67,7 @@ def is_packed(params: Mapping[str, Any]) -> bool:
 
 def unpack(params: Mapping[str, Any], payload: bytes | memoryview) -> dict[str, Any]:
     """Returns the parameters of a job for which `is_packed()` holds, or raises Invalid."""
-    marks = {name: value for name, value in params.items() if name not in (PARTS, _OVERFLOW)}
+    marks = {name: params[name] for name in params if name not in (PARTS, _DIGEST, _OVERFLOW)}
     try:
         overflow = bytes.fromhex(params.get(_OVERFLOW, ""))
         encoded = bytes(payload) + overflow if overflow else payload

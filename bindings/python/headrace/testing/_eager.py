@@ -5,23 +5,29 @@ from __future__ import annotations
 import asyncio
 import heapq
 import math
+import signal
+import sys
 import threading
 import time
 from collections import deque
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
+from contextvars import Context
+from traceback import walk_tb
 from typing import Any
 from weakref import WeakValueDictionary
 
 from .. import _log
-from .._headrace import Invalid, Timeout, _to_seconds
+from .._failure import NotRetried, original
+from .._headrace import Invalid, RunningJob, Timeout, _to_seconds
+from .._job_context import running
 from .._task_info import TaskInfo
-from .._tasks.app import App
+from .._tasks.app import App, Task
 from .._tasks.jobs import JobRef
 from .._tasks.routes import Route
 from .._types import Seconds
-from ._job import QueuedJob
-from ._runner import Runner
+from ._job import Attempt, QueuedJob
+from ._runner import Runner, _outside_any_loop
 from ._store import MemoryStore
 from ._tester import _Interceptor, _MemoryJob, _MemoryRoute, _passing_failure, _result_of
 from ._transactions import Watch
@@ -32,6 +38,8 @@ _POLL_EVERY = 0.005
 
 class _EagerStore(MemoryStore):
     """Forgets a finished job, unless the job is recent, has a handle or still holds its key."""
+
+    _CHAIN_ADVICE = "eager mode stops such a chain, so use a loop in the task, or run a worker"
 
     def __init__(self) -> None:
         super().__init__()
@@ -56,36 +64,97 @@ class _EagerStore(MemoryStore):
         return stored
 
 
-class _Enqueue:
-    """One call of `enqueue()`. It runs only the jobs that it has caused, so threads do not meet."""
+class _EagerRunner(Runner):
+    def _call(self, task: Task[..., Any], job: RunningJob) -> Any:
+        with _exit_as_failure():
+            return _outside_any_loop(task.run_job, job)
 
-    def __init__(self, store: MemoryStore) -> None:
+    async def _acall(self, task: Task[..., Any], job: RunningJob) -> Any:
+        with _exit_as_failure():
+            return await task.arun_job(job)
+
+    def _run_async(self, task: Task[..., Any], job: RunningJob) -> Any:
+        if (asgiref := sys.modules.get("asgiref.sync")) is None:
+            return super()._run_async(task, job)
+        # This thread has Django's connection, and may be the only one that serves sync_to_async().
+        call = asgiref.async_to_sync(self._acall, force_new_loop=True)
+        return _outside_any_loop(Context().run, call, task, job)
+
+
+@contextmanager
+def _exit_as_failure() -> Iterator[None]:
+    """Lets `sys.exit()` end the calling program only if a signal handler has called it."""
+    try:
+        yield
+    except (SystemExit, NotRetried) as error:
+        if not isinstance(request := original(error), SystemExit):
+            raise
+        handlers = [getattr(signal.getsignal(each), "__code__", None) for each in signal.Signals]
+        if any(frame.f_code in handlers for frame, _ in walk_tb(request.__traceback__)):
+            raise
+        failure = RuntimeError(f"the task raised {request!r}")
+        failure.__cause__ = request
+        raise (failure if error is request else NotRetried(failure)) from request
+
+
+class _Origin:
+    """Marks the jobs that one call of `enqueue()` has caused."""
+
+    caller: _Caller | None = None
+
+
+class _Caller:
+    """Runs only the jobs of the origins that it claims first, so threads do not meet."""
+
+    def __init__(self, store: MemoryStore, *origins: _Origin) -> None:
         self.thread = threading.current_thread()
         self._store = store
+        self.origins = deque(filter(self._claim, origins))
 
     def run(self) -> None:
-        with self._running() as runner:
-            while job := self._store.next_runnable(self):
-                with _passing_failure(job, _log_failure):
-                    runner.run(job)
+        if self.origins:
+            with self._running() as runner:
+                for job in self._jobs():
+                    with _passing_failure(job, _log_failure):
+                        runner.run(job)
 
     async def arun(self) -> None:
-        with self._running() as runner:
-            while job := self._store.next_runnable(self):
-                with _passing_failure(job, _log_failure):
-                    await runner.arun(job)
+        if self.origins:
+            with self._running() as runner:
+                for job in self._jobs():
+                    with _passing_failure(job, _log_failure):
+                        await runner.arun(job)
+
+    def _claim(self, origin: _Origin) -> bool:
+        with self._store._lock:
+            origin.caller = origin.caller or self
+        return origin.caller is self
+
+    def _jobs(self) -> Iterator[QueuedJob]:
+        while self.origins:
+            if self._claim(origin := self.origins.popleft()):
+                while job := self._store.next_runnable(origin):
+                    yield job
 
     @contextmanager
     def _running(self) -> Iterator[Runner]:
         try:
-            with closing(Runner(self._store)) as runner:
+            with closing(_EagerRunner(self._store)) as runner:
                 yield runner
         finally:  # Nothing else would run these jobs. A stop can add an error handler.
-            while left := [job for job in self._store.queued() if job._origin is self]:
+            while self.origins:
+                self._claim(self.origins.popleft())
+            while left := [job for job in self._store.queued() if job._origin.caller is self]:
                 for job in left:
                     job.error = "enqueue() was interrupted" if job.task else "no task has its topic"
                     self._store.stop(job, "STOPPED")
                     _log_failure(job)
+
+
+def _running_job() -> QueuedJob | None:
+    attempt: object = (running.get() or [None])[0]
+    is_eager = isinstance(attempt, Attempt) and (job := attempt._job)._origin is not None
+    return job if is_eager and job.state == "ACTIVE" else None
 
 
 def _log_failure(job: QueuedJob) -> bool:
@@ -124,18 +193,21 @@ class _EagerRoute(_MemoryRoute):
         await self._begin(jobs, handles).arun()
         return list(handles)
 
-    def _begin(self, jobs: list[QueuedJob], handles: list[_EagerJob]) -> _Enqueue:
-        enqueue = _Enqueue(store := self._interceptor.store)
-        for job, handle in zip(jobs, handles, strict=True):
-            job._origin = enqueue
-            handle.job = stored = store.add(job)
-            handle.id, handle.is_pending = stored.id, False
-            handle.existed = stored is not job and self._db is None
-        return enqueue
+    def _begin(self, jobs: list[QueuedJob], handles: list[_EagerJob]) -> _Caller:
+        store, origin = self._interceptor.store, _Origin()
+        with store._lock:
+            if parent := _running_job():  # The jobs run later, or a chain would exhaust the stack.
+                parent._origin.caller.origins.append(origin)
+            for job, handle in zip(jobs, handles, strict=True):
+                job._origin, job._generation = origin, parent._generation + 1 if parent else 0
+                handle.job = stored = store.add(job)
+                handle.id, handle.is_pending = stored.id, False
+                handle.existed = stored is not job and self._db is None
+            return _Caller(store) if parent else _Caller(store, origin)
 
 
 class _EagerJob(_MemoryJob):
-    """A wait runs nothing, because an unfinished job belongs to another call of `enqueue()`."""
+    """A wait runs the job only if a task has enqueued it, and no caller has claimed it yet."""
 
     def __init__(self, interceptor: _Interceptor, id: str, is_pending: bool = False) -> None:
         super().__init__(interceptor, id)
@@ -149,21 +221,25 @@ class _EagerJob(_MemoryJob):
 
     def result(self, timeout: Seconds | None) -> Any:
         job = self._committed()
-        would_deadlock = job._origin.thread is threading.current_thread()
+        _Caller(self._store, job._origin).run()
+        caller, waiter = job._origin.caller, _running_job()
+        is_inside = waiter is not None and waiter._origin.caller is caller
+        would_deadlock = is_inside or caller.thread is threading.current_thread()
         for pause in _pauses(job, 0 if would_deadlock else timeout):
             time.sleep(pause)
         return _result_of(job)
 
     async def aresult(self, timeout: Seconds | None) -> Any:
         job = self._committed()
+        await _Caller(self._store, job._origin).arun()
         for pause in _pauses(job, timeout):
             await asyncio.sleep(pause)
         return _result_of(job)
 
     def retry(self, timeout: Seconds) -> JobRef:
-        enqueue = _Enqueue(self._store)
-        copy = self._store.retry_one(self._committed(), enqueue)
-        enqueue.run()
+        caller = _Caller(self._store, origin := _Origin())
+        copy = self._store.retry_one(self._committed(), origin)
+        caller.run()
         return self._find(copy.id)
 
     def _committed(self) -> QueuedJob:

@@ -26,8 +26,8 @@ class Runner:
         while job.state == "QUEUED":
             with self._store.attempt(job, retry) as attempt:
                 running = cast(RunningJob, attempt)
-                result = self._run_async(task, running) if task.is_async else task.run_job(running)
-                self._store.succeed(attempt, result)
+                call = self._run_async if task.is_async else self._call
+                self._store.succeed(attempt, call(task, running))
 
     async def arun(self, job: QueuedJob, retry: bool = True) -> None:
         task = _task_of(job)
@@ -36,9 +36,9 @@ class Runner:
                 running = cast(RunningJob, attempt)
                 # As in a worker, a plain task never sees a running loop. It may call asyncio.run().
                 outcome = (
-                    Context().run(asyncio.create_task, task.arun_job(running))
+                    Context().run(asyncio.create_task, self._acall(task, running))
                     if task.is_async
-                    else asyncio.to_thread(task.run_job, running)
+                    else asyncio.to_thread(self._call, task, running)
                 )
                 self._store.succeed(attempt, await outcome)
 
@@ -47,12 +47,18 @@ class Runner:
             _outside_any_loop(_close_loop, self._loop)
             self._loop = None
 
+    def _call(self, task: Task[..., Any], job: RunningJob) -> Any:
+        return task.run_job(job)
+
+    async def _acall(self, task: Task[..., Any], job: RunningJob) -> Any:
+        return await task.arun_job(job)
+
     def _run_async(self, task: Task[..., Any], job: RunningJob) -> Any:
         if self._loop is None:  # All jobs share one loop, as in a worker.
             self._loop = asyncio.new_event_loop()
         # The shared loop is running if an async task waits for this job.
         run = asyncio.run if self._loop.is_running() else self._loop.run_until_complete
-        return _outside_any_loop(Context().run, run, task.arun_job(job))
+        return _outside_any_loop(Context().run, run, self._acall(task, job))
 
 
 def _task_of(job: QueuedJob) -> Task[..., Any]:

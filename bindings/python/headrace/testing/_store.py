@@ -37,8 +37,10 @@ _MOST_GENERATIONS = 1000
 class MemoryStore:
     """Any thread may add jobs, because test clients of web frameworks use threads."""
 
+    _CHAIN_ADVICE = "to run one job of an endless chain, call result() on its handle"
+
     def __init__(self) -> None:
-        self.apps: set[App] = set()
+        self.apps: dict[App, int] = {}  # The order of last use decides between equal topics.
         self._lock = threading.RLock()
         self._jobs: MutableMapping[str, QueuedJob] = {}
         self._queued: dict[str, QueuedJob] = {}
@@ -204,7 +206,7 @@ class MemoryStore:
         if job._generation >= _MOST_GENERATIONS:
             raise Invalid(
                 f"tasks have enqueued each other {_MOST_GENERATIONS} times in a row, last "
-                f"{job.topic}; to run one job of an endless chain, call result() on its handle"
+                f"{job.topic}; {self._CHAIN_ADVICE}"
             )
         with self._lock:
             del self._queued[job.id]
@@ -326,7 +328,8 @@ class MemoryStore:
             table.pop(job.id, None)
 
     def _find_task(self, topic: str) -> Task[..., Any] | None:
-        return next((app.tasks[topic] for app in list(self.apps) if topic in app.tasks), None)
+        apps = [app for app in list(self.apps) if topic in app.tasks]
+        return max(apps, key=self.apps.__getitem__).tasks[topic] if apps else None
 
 
 def _holds_key(job: QueuedJob, against: QueuedJob) -> bool:

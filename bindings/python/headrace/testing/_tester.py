@@ -17,8 +17,8 @@ from .._sql.workflow_row import make_workflow_row
 from .._task_info import TaskInfo
 from .._tasks.app import App, Interceptor
 from .._tasks.jobs import JobRef
-from .._tasks.outbox import check_db, job_row
 from .._tasks.names import import_modules
+from .._tasks.outbox import check_db, job_row
 from .._tasks.routes import Call, FollowUpRoute, Options, Route, _explaining_size, _specs
 from .._types import Params, Seconds
 from .._workflow_spec import WorkflowSpec
@@ -106,7 +106,7 @@ class _Interceptor:
     def include(self, app: App) -> None:
         if app not in self.store.apps:
             import_modules(app._include)
-            self.store.apps.add(app)
+        self.store.apps[app] = max(self.store.apps.values(), default=0) + 1
 
     def route(self, app: App, db: object, parent: RunningJob | None) -> Route:
         self.include(app)
