@@ -52,24 +52,25 @@ std::string why_of(const py::object& exception) {
   return py::bytes(py::str(exception).attr("encode")("utf-8", "replace"));
 }
 
-std::string why_with_cause(const py::object& exception) {
-  return why_of(exception) + why_of(py::module_::import("headrace._failure").attr("cause_suffix")(exception));
+std::string why_with_cause(const py::object& exception, const py::object& raised) {
+  return why_of(py::module_::import("headrace._failure").attr("with_cause")(py::str(exception), raised));
 }
 
-JobOutcome failed(const py::object& exception, const Failure& failure) {
+JobOutcome failed(const py::object& exception, const py::object& raised, const Failure& failure) {
   const auto outcome = py::module_::import("headrace._outcome");
   if (py::isinstance(exception, outcome.attr("Cancel"))) {
     auto cancel = JobOutcome::cancel(why_of(exception), failure.traceback);
     if (py::isinstance(exception, outcome.attr("CannotRun"))) return JobOutcome::try_elsewhere(std::move(cancel));
     return cancel;
   }
-  if (py::isinstance(exception, outcome.attr("GiveUp"))) return JobOutcome::give_up(why_of(exception), failure.traceback);
+  if (py::isinstance(exception, outcome.attr("GiveUp")))
+    return JobOutcome::give_up(why_with_cause(exception, raised), failure.traceback);
   if (py::isinstance(exception, outcome.attr("HandBack"))) {
     const auto after = to_millis_or_none(exception.attr("after"), "HandBack: after");
     return after ? JobOutcome::hand_back(*after) : JobOutcome::hand_back();
   }
   if (py::isinstance(exception, outcome.attr("Retry"))) {
-    return JobOutcome::fail(why_with_cause(exception),
+    return JobOutcome::fail(why_with_cause(exception, raised),
                             to_millis_or_none(exception.attr("after"), "Retry: after"),
                             failure.traceback);
   }
@@ -92,7 +93,7 @@ JobOutcome failed_now(const RunningJob& job) {
   log_failure(exception, job);
   try {
     const auto deciding = py::module_::import("headrace._outcome").attr("deciding")(exception);
-    return failed(deciding, failure);
+    return failed(deciding, exception, failure);
   } catch (const std::exception& error) {  // a str() that raises, an `after` that is no duration
     PyErr_Clear();
     return JobOutcome::fail(failure.line + ": " + error.what(), {}, failure.traceback);

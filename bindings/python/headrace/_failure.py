@@ -14,6 +14,7 @@ from ._outcome import Cancel, CannotRun, GiveUp, HandBack, Retry, deciding, memb
 
 _LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, "<frozen ")
 _PACKAGES = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
+_ERROR_BYTES = 2000  # A node cuts a job's error at limits::kErrorBytes.
 
 in_worker = False
 """Whether this process runs tasks for `headrace worker`, which logs every permanent failure.
@@ -57,12 +58,23 @@ def describe(exception: BaseException, most: int) -> tuple[str, str]:
     return line, _cut(text, most)
 
 
-def cause_suffix(exception: BaseException) -> str:
-    """Returns the text that adds the exception's cause to a job's error, or an empty string."""
+def with_cause(text: str, raised: BaseException) -> str:
+    """Adds the exception's cause to a job's error, and shortens a long text to make room for it."""
+    suffix = _cut(_cause_suffix(raised), _ERROR_BYTES // 2)
+    return _cut(text, _ERROR_BYTES - _size(suffix)) + suffix if suffix else text
+
+
+def _cause_suffix(raised: BaseException) -> str:
+    try:
+        exception = deciding(raised)
+    except Exception:  # The job's error reports an invalid `after` itself.
+        return ""
     cause = exception.__cause__
     if isinstance(exception, Retry) and not exception.__suppress_context__:
         cause = exception.__context__
-    if cause is None:
+    if cause is None and not exception.__suppress_context__:
+        cause = raised.__cause__  # The cause of the group.
+    if cause is None or isinstance(exception, NotRetried):
         return ""
     own, line = (
         _line(one, traceback.TracebackException.from_exception(one)) for one in (exception, cause)
@@ -102,7 +114,7 @@ def log(
     else:
         _log.warning("job.handler_failed", *message, exception=None if is_final else exception)
     if is_final and (in_worker or not is_deliberate):
-        log_final(job, topic, line + cause_suffix(cause), exception)
+        log_final(job, topic, with_cause(line, exception), exception)
 
 
 def log_final(
@@ -144,7 +156,7 @@ def is_interrupted_wait(cause: BaseException, stop_reason: str | None) -> bool:
 
 
 def _located_line(exception: BaseException, told: traceback.TracebackException) -> str:
-    line = _line(exception, told) + cause_suffix(exception)
+    line = with_cause(_line(exception, told), exception)
     if frames := _own(told.stack) or told.stack:
         last = frames[-1]
         line += f" ({last.filename}:{last.lineno}, in {last.name})"

@@ -154,6 +154,11 @@ class JobInbox final {
     return one != nullptr && one->run.blocks(job);
   }
 
+  bool is_kill_ordered(InboxTicket ticket) const {
+    const InboxJob* one = find(ticket);
+    return one != nullptr && one->job.job().time_until_kill().has_value();
+  }
+
   py::tuple news(InboxTicket ticket) const {
     const InboxJob* one = find(ticket);
     const auto news = one != nullptr ? one->run.news() : runtime::OwnerReplies{.over = true};
@@ -236,6 +241,7 @@ void bind_job_inbox(py::module_& module) {
       .def("fail", &JobInbox::fail_with)
       .def("wait_for", &JobInbox::wait_for)
       .def("blocks", &JobInbox::blocks)
+      .def("is_kill_ordered", &JobInbox::is_kill_ordered)
       .def("news", &JobInbox::news)
       .def("close", &JobInbox::close);
 }

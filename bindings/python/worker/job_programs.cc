@@ -96,6 +96,12 @@ void kill_child(pid_t child, int file) {
   marks.kill(child);
 }
 
+std::uint64_t take_next_mark() {
+  if (!tracks_jobs()) return transport::kNoMark;
+  transport::set_mark(++job_tracker->marks.latest);
+  return job_tracker->marks.latest;
+}
+
 }  // namespace
 
 std::uint64_t begin_job_programs() {
@@ -134,6 +140,7 @@ void kill_own_process() {
 void bind_job_programs(pybind11::module_& module) {
   module.def("_memory_file", memory_file);
   module.def("_track_programs", track_programs);
+  module.def("_take_next_mark", take_next_mark);
   module.def("_kill_own_process", kill_own_process);
   module.def("_kill_child", kill_child);
 }

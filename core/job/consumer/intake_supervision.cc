@@ -58,6 +58,8 @@ void JobIntake::supervise(const Now& now) {
     const bool cleans_up = !kill_is_due && supervision_->cancellable.contains(running.job->topic) &&
                            now.mono < running.limit_at + kCancelWithin;
     if (cleans_up && !urgent) continue;
+    if (running.late && !running.refused && !kill_is_due && !running.job->terms->in_order)
+      watch(now, run).fail_at = now.mono;
     if (!std::exchange(running.is_reported_late, true))
       notify(kill_is_due ? Notice::kKilled : Notice::kLate, *running.job);
     if (!overrun_) {

@@ -138,7 +138,9 @@ JobEnd JobIntake::too_late(const HeldJob& job) {
 void JobIntake::fail_overdue(Turn& turn, RunId run) {
   Running& running = running_.at(run);
   const Terms& terms = *running.job->terms;
-  if (!std::exchange(running.late, true) && terms.in_order) {
+  // A coroutine first gets time to clean up, which supervise() ends.
+  const bool cleans_up = supervision_ && supervision_->cancellable.contains(running.job->topic);
+  if (!std::exchange(running.late, true) && (terms.in_order || cleans_up)) {
     // On a supervised node, the run keeps its place until it returns or its process is killed.
     watch(turn, run).fail_at = supervision_ ? kNever : turn.mono + terms.grace();
     if (overrun_) keep_reporting(run);

@@ -132,6 +132,17 @@ def test_what_a_handler_asks_for_is_no_warning(
         ("Retry(after=0)", "its handler asked for another attempt; caused by OSError: refused"),
         ("Retry('no mail') from error", "no mail; caused by OSError: refused"),
         ("Retry('no mail') from None", "no mail"),
+        ("GiveUp('no mail') from error", "no mail; caused by OSError: refused"),
+        pytest.param(
+            "Retry('x' * 9000)",
+            f"{'x' * 982}\n  ...\n{'x' * 982}; caused by OSError: refused",
+            id="long",
+        ),
+        pytest.param(
+            "ExceptionGroup('all', [Retry('no mail')]) from error",
+            "no mail; caused by OSError: refused",
+            marks=pytest.mark.skipif("sys.version_info < (3, 11)"),
+        ),
         ("TimeoutError from error", "TimeoutError; caused by OSError: refused"),
         ("TimeoutError(error) from error", "TimeoutError: refused"),
     ],
@@ -144,7 +155,7 @@ def test_the_final_error_keeps_its_cause(
         try:
             raise OSError("refused")
         except OSError as error:
-            exec(f"raise {statement}", {"Retry": headrace.Retry, "error": error})
+            exec(f"raise {statement}", {**vars(headrace), "error": error})
 
     job = node.jobs.add("work", max_attempts=1)
     with pytest.raises(headrace.JobFailed):

@@ -18,7 +18,7 @@ program="echo \\$\\$ >>$1; trap '' TERM; exec sleep 200"
 (env -i setsid sh -c "$program" &)
 """
 APP = """
-import ctypes, os, subprocess, headrace
+import asyncio, ctypes, os, subprocess, time, headrace
 app = headrace.App("site")
 
 @app.task
@@ -38,6 +38,22 @@ async def hang_with_gil() -> None:
     leave("doomed")
     subprocess.Popen(["sh", "-c", "echo $$ >>doomed; exec sleep 200"])
     ctypes.PyDLL(None).sleep(200)
+
+@app.task(max_attempts=2, backoff=0.01)
+async def wait(work: str, name: str = "doomed") -> int:
+    if headrace.current_job().attempt > 1:
+        return os.getpid()
+    if work == "daemons":
+        leave(name)
+        await asyncio.sleep(200)
+    if work == "thread":
+        await asyncio.to_thread(lambda: (os.system(f"sh start {name}"), time.sleep(200)))
+    program = await asyncio.create_subprocess_shell(f"echo $$ >>{name}; exec sleep 200")
+    try:
+        return await program.wait()
+    finally:
+        if work == "tidy":
+            program.kill()
 """
 
 
@@ -76,6 +92,32 @@ def test_the_programs_of_a_task(site, cause):
     wait_for(lambda: not is_running(process), DEADLINE)
     check_survivors(site)
     assert not (site.folder / "went_on").exists()
+
+
+@pytest.mark.parametrize("work", ["thread", "daemons"])
+def test_a_kill_ends_the_work_of_an_async_task(site, work):
+    _, client = site.back_end(app="programs:app")
+    job = client.jobs.add("site.wait", {"work": work})
+    site.started("doomed", 2)
+    job.stop(kill_after=0)
+    wait_for(lambda: not any(map(is_running, site.marks("doomed"))), DEADLINE)
+
+
+def test_the_retry_of_an_async_task_follows_the_end_of_its_program(site):
+    _, client = site.back_end(app="programs:app")
+    client.jobs.add("site.wait", {"work": "program"}, time_limit=1).result(DEADLINE)
+    assert not is_running(site.started("doomed"))
+
+
+def test_an_async_task_that_ends_its_program_saves_the_process(site):
+    _, client = site.back_end("--drain=0", app="programs:app")
+    job = client.jobs.add("site.wait", {"work": "tidy"})
+    site.started("doomed")
+    client.jobs.add("site.wait", {"work": "daemons", "name": "spared"})
+    site.started("spared", 2)
+    job.stop(kill_after=10)
+    wait_for(lambda: job.info().state == "STOPPED", DEADLINE)
+    check_survivors(site)
 
 
 def test_the_programs_of_a_shell_command(site):

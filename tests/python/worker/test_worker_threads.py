@@ -47,13 +47,12 @@ def test_a_process_is_replaced_if_a_job_that_timed_out_has_left_a_thread(site):
     late = client.jobs.add("hang", {"name": "program"}, time_limit=1, max_attempts=1)
     with pytest.raises(headrace.JobFailed, match="time limit"):
         late.result(DEADLINE)
-    worker.wait_for_log(f"job {late.id} at hang has left a call running")
     site.release("held")
     assert other.result(DEADLINE) == first
     assert client.jobs.add("site.async_pid").result(DEADLINE) != first
-    assert site.marks("async_hook.left") == site.marks("hook.left") == [first]
     wait_for(lambda: not is_running(site.started("program")))
-    assert "so it is killed" not in worker.log()
+    worker.wait_for_log("has failed permanently")
+    assert worker.log().count("has failed permanently") == 1
 
 
 def test_a_process_is_replaced_once_cancelled_calls_fill_a_pool(site):
@@ -65,6 +64,8 @@ def test_a_process_is_replaced_once_cancelled_calls_fill_a_pool(site):
     second = site.started("hook.entered", 2)
     assert client.jobs.add("site.async_pid").result(DEADLINE) == second
     assert worker.log().count("has left a call running") == 1
+    assert site.marks("async_hook.left") == site.marks("hook.left") == [first]
+    assert "so it is killed" not in worker.log()
 
 
 LINGERING = """
@@ -101,7 +102,8 @@ def test_a_job_that_outlasts_the_drain_of_such_a_process_counts_a_lost_worker(si
     _, client = start(site, POOLS, "--drain=0.5")
     other = client.jobs.add("site.hold", {"name": "held"})
     site.started("held")
-    client.jobs.add("hang", {"name": "program"}, time_limit=0.5, max_attempts=1)
+    for name in "one", "two":
+        client.jobs.add("give_up", {"name": name})
     site.started("held", 2)
     assert [delivery.outcome for delivery in other.info().delivery_log] == ["lost", "active"]
     site.release("held")

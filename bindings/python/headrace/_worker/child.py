@@ -62,7 +62,9 @@ class Child:
         with node, self._app.running_on(node):
             if self._app.needs_loop:
                 from .pool_calls import PoolCalls  # noqa: PLC0415 - only async tasks need it
+                from .programs import follow_programs  # noqa: PLC0415
 
+                follow_programs()
                 self._pool_calls = PoolCalls()
             self._consumers = Consumers(self._app, node, self._signals)
             log = logs.configure(given.log_level)

@@ -16,9 +16,9 @@ from typing import Any
 
 from .._headrace import RunningJob
 from .._job_context import running
+from ..aio._attempt import work_checks
 
-_AFTER_TIME_LIMIT = 3.0  # A cancelled coroutine gets the same time.
-_IN_FULL_POOL = 30.0  # A call that was cancelled for another reason may only be slow.
+_IN_FULL_POOL = 30.0  # A call that was cancelled before its time limit may only be slow.
 
 
 @dataclasses.dataclass
@@ -27,10 +27,6 @@ class _Call:
     pool: ThreadPoolExecutor
     is_cancelled: bool = False
     left_at: float | None = None
-
-    @property
-    def has_timed_out(self) -> bool:
-        return self.job.stop_reason == "time_limit"
 
 
 class PoolCalls:
@@ -48,6 +44,7 @@ class PoolCalls:
             return future
 
         ThreadPoolExecutor.submit = submit_and_follow  # type: ignore[method-assign, assignment]
+        work_checks.append(lambda job: any(call.job is job for call in self._calls.copy().values()))
 
     def find_hung_job(self) -> RunningJob | None:
         """Returns a job because of whose call the process must be replaced. Call it regularly."""
@@ -55,14 +52,12 @@ class PoolCalls:
         left = [
             call
             for future, call in self._calls.copy().items()
-            if (call.is_cancelled or call.has_timed_out) and future.running()
+            if call.is_cancelled and future.running()
         ]
         occupied: Counter[ThreadPoolExecutor] = Counter()
         for call in left:
             call.left_at = call.left_at or now
-            if call.has_timed_out and now - call.left_at >= _AFTER_TIME_LIMIT:
-                return call.job
-            if call.has_timed_out or now - call.left_at >= _IN_FULL_POOL:
+            if call.job.stop_reason == "time_limit" or now - call.left_at >= _IN_FULL_POOL:
                 occupied[call.pool] += 1
                 if occupied[call.pool] >= call.pool._max_workers:
                     return call.job

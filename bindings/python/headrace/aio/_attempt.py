@@ -24,6 +24,10 @@ _CANCELLING_REASONS = ("stopped", "lost", "time_limit")
 _BEFORE_LENDING = 0.01  # A quick job finishes before the slot is worth lending.
 _BEFORE_LENDING_AGAIN = 0.001  # The handler's next job may be waiting for the slot, too.
 _LEND_AGAIN = 1.0
+_FIRST_PAUSE, _LONGEST_PAUSE = 0.005, 0.2  # While a cancelled handler's work goes on.
+
+work_checks: list[Callable[[RunningJob], bool]] = []
+"""In a worker's child, each function tells whether work that a job has started still runs."""
 
 _handled: ContextVar[RunningJob | None] = ContextVar("headrace_async_job", default=None)
 _unfinished: dict[RunningJob, Attempt] = {}
@@ -73,6 +77,7 @@ class Attempt:
     """An attempt whose handler is a coroutine. Only the loop's thread uses it."""
 
     # Few attempts need the following members, so an instance creates them on demand.
+    program_marks: list[range] | None = None  # See _worker/programs.py.
     _cancelled_for: str | None = None
     _finished = False
     _has_slot = False
@@ -245,13 +250,26 @@ class Attempt:
             # other cancellation is the handler's own failure.
             by_headrace = self._cancelled_for is not None or self.runner.ended.done()
             is_requeued = by_headrace and isinstance(cause, asyncio.CancelledError)
+            await self.outlast_work()
             self._log_time_limit(error)
             inbox.fail(self._ticket, None if is_requeued else error)
         else:
-            self._log_time_limit(None)
+            if self.job.stop_reason is not None:
+                await self.outlast_work()
+                self._log_time_limit(None)
             inbox.succeed(self._ticket, result)
         finally:
             self._finish()
+
+    async def outlast_work(self) -> None:
+        """Keeps the attempt open while its threads or programs run, so that the node kills them."""
+        runner, job, pause = self.runner, self.job, _FIRST_PAUSE
+        if job.stop_reason != "time_limit" and not runner.inbox.is_kill_ordered(self._ticket):
+            return
+        while not runner.ended.done() and any(runs(job) for runs in work_checks):
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(pause)
+            pause = min(2 * pause, _LONGEST_PAUSE)
 
     def _log_time_limit(self, exception: BaseException | None) -> None:
         """The traceback of the cancellation shows where the handler was waiting."""

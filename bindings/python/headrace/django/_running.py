@@ -28,6 +28,7 @@ from .._tasks.app import App
 from .._tasks.templates import Templates
 from .._tasks.workflow import Workflow
 from .._worker.outcomes import Run, RunWatcher
+from ..aio._attempt import Attempt
 from . import _calls, _results
 from ._framework import base, signals
 from ._results import Status
@@ -266,6 +267,8 @@ def _async_runner(task: Any, begin: Callable[..., _Attempt]) -> Callable[..., An
         try:
             value = attempt.to_json(await task.func(*attempt.args, **attempt.kwargs))
         except BaseException as exception:
+            if (current := Attempt.current()) is not None:
+                await current.outlast_work()  # After a kill, only the parent process reports.
             await sync_to_async(attempt.fail)(exception)
             raise
         await sync_to_async(attempt.succeed)(value)

@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from .. import _headrace
-from .._failure import NotRetried, cause_suffix, describe, original
+from .._failure import NotRetried, describe, original, with_cause
 from .._headrace import Invalid, NotFound, _to_seconds
 from .._outcome import Cancel, GiveUp, HandBack, deciding
 from .._reports import WorkflowCounts, workflow_counts
@@ -220,7 +220,7 @@ class MemoryStore:
         try:
             yield attempt
         except BaseException as exception:
-            state = job._stop_as or _state_after(job, deciding(exception), is_last)
+            state = job._stop_as or _state_after(job, exception, is_last)
             if state != "QUEUED":
                 job._exception = original(exception)
                 self._finish(job, state)
@@ -346,15 +346,15 @@ def _is_last_attempt(job: QueuedJob) -> bool:
     return job._runs >= _MOST_DELIVERIES or (most != "unlimited" and job.attempts + 1 >= most)
 
 
-def _state_after(job: QueuedJob, exception: BaseException, is_last: bool) -> JobState:
+def _state_after(job: QueuedJob, raised: BaseException, is_last: bool) -> JobState:
+    exception = deciding(raised)
     if isinstance(exception, HandBack) and job._runs < _MOST_DELIVERIES:
         job._deliveries -= 1  # A node does not count a hand-back.
         return "QUEUED"
     job.error = f"{type(original(exception)).__name__}: {original(exception)}"
     if isinstance(exception, Cancel):
         return "ERROR"
-    if not isinstance(exception, GiveUp):
-        job.error += cause_suffix(exception)
+    job.error = with_cause(job.error, original(raised))
     job.attempts += 1
     # Ctrl-C, pytest.fail() and a cancellation are not Exceptions, and end the test at once.
     if is_last or isinstance(exception, GiveUp) or not isinstance(exception, Exception):
