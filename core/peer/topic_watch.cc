@@ -67,7 +67,10 @@ void TopicWatch::look_at(job::QueueInspector& inspector, const job::LaneSet& top
     Losses& losses = losses_.try_emplace(topic.queue->number, Losses{now}).first->second;
     losses = {losses.first, now, wait.cause, topic.name->topic};
   }
-  if (wait.cause == before || is_excused(before)) clock.cause = wait.cause;
+  // A short change, such as the restart of a failing worker, does not rename a stall.
+  const bool is_restart =
+      wait.cause == TopicCause::kNoWorker && streak.has_just_repeated(turn_.mono);
+  if ((wait.cause == before && !is_restart) || is_excused(before)) clock.cause = wait.cause;
   if (is_excused(before)) return;
   clock.age += passed;
   // The failed runs were taken for an excuse while they lasted.
