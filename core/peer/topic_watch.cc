@@ -60,7 +60,10 @@ void TopicWatch::look_at(job::QueueInspector& inspector, const job::LaneSet& top
   const Nanos passed = now - std::exchange(clock.looked_at, now);
   if (is_excused(wait.cause)) {
     // The short gaps between the runs of a long batch must not add up to a stall of another topic.
-    if (wait.cause != TopicCause::kSuspended && !streak.repeats()) clock.age = {};
+    // But one short run of a failing job does not end the wait behind that job.
+    const bool pauses = wait.cause == TopicCause::kSuspended || streak.repeats() ||
+                        before == TopicCause::kBehindFailures;
+    if (!pauses) clock.age = {};
     return;
   }
   if (topic.progress.has_lost_job) {

@@ -2,8 +2,8 @@
 // excuse for too long. The jobs come from the disks, and the outcomes from the handlers. Only the
 // options and halts of queues come from the node.
 //
-// Samples cannot tell whose slot a job needs, so any run that has not failed excuses all queued jobs.
-// No run excuses a job that keeps being handed back.
+// Samples cannot tell whose slot a job needs, and a node cannot foresee a first failure. So any run
+// excuses all queued jobs. No run excuses a job that keeps being handed back.
 //
 // Owned by StallFaults. One thread. The arguments must outlive this object.
 #pragma once
@@ -29,9 +29,10 @@ class StallRule final {
     Incarnation life = 0;
     std::map<std::string, std::uint64_t> useful_runs;  // At the last check.
     std::map<std::string, MonoTime> since;             // By topic.
+    std::uint64_t starts = 0;                          // Dispatches and runs, at the last check.
   };
 
-  std::set<std::string> unexcused_topics(const Machine& owner, bool has_useful_run);
+  std::set<std::string> unexcused_topics(const Machine& owner, bool has_run);
 
   Surroundings world_;
   std::map<MachineNumber, Owner> owners_;

@@ -101,7 +101,11 @@ void StallFaults::look() {
       const bool is_false = scenario_.standstills ? stall.part != expected && !follows
                                                   : !has_faults(scenario_) &&
                                                         stall.work.age >= progress::kUsualMaxWait;
-      if (!is_false) continue;
+      // A job that fails again and again is a fault, in any scenario.
+      const auto is_failing = [&](const Ledger::Tracked& job) {
+        return job.id == stall.work.job && job.plan.fails > 0;
+      };
+      if (!is_false || std::ranges::any_of(world_.ledger.jobs(), is_failing)) continue;
       const auto name = "m" + std::to_string(machine->plan().number);
       world_.ledger.broken(Check::kStalls, "a false alarm: " + progress::describe(stall, name));
     }
