@@ -155,7 +155,7 @@ def test_the_final_error_keeps_its_cause(
         try:
             raise OSError("refused")
         except OSError as error:
-            exec(f"raise {statement}", {**vars(headrace), "error": error})
+            exec(f"from headrace import GiveUp, Retry\nraise {statement}", {"error": error})
 
     job = node.jobs.add("work", max_attempts=1)
     with pytest.raises(headrace.JobFailed):
