@@ -42,7 +42,8 @@ struct TurnLog {
         stopping.insert(stop->run);
         const bool is_new_reason = stop_reasons.emplace(stop->run, stop->reason).second;
         MonoTime& kill_at = kill_times.try_emplace(stop->run, kNever).first->second;
-        CHECK((is_new_reason || stop->kill_at < kill_at));  // told once
+        const bool is_newly_over = stop->over && disowned.insert(stop->run).second;
+        CHECK((is_new_reason || is_newly_over || stop->kill_at < kill_at));  // told once
         kill_at = stop->kill_at;
       } else if (auto* note = std::get_if<Note>(&action)) {
         notes.push_back(std::move(note->text));
@@ -60,7 +61,7 @@ struct TurnLog {
   std::vector<ReadTask> reads;
   std::vector<std::pair<After, Continuation>> later;
   std::vector<std::pair<RunId, std::shared_ptr<const HeldJob>>> started;
-  std::set<RunId> stopping;
+  std::set<RunId> stopping, disowned;
   std::set<std::pair<RunId, StopReason>> stop_reasons;
   std::map<RunId, MonoTime> kill_times;
   std::vector<std::string> notes;
