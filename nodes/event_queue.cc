@@ -49,6 +49,12 @@ void EventQueue::push(ReceivedEvent event, std::size_t bytes) {
   std::vector<std::shared_ptr<runtime::Handling>> dropped_requests;
   std::unique_lock lock(mutex_);
   if (closed_) return;
+  if (!readers_.empty()) {
+    const auto first = readers_.extract(readers_.begin());
+    taken_.store(taken() + 1, std::memory_order_relaxed);
+    lock.unlock();
+    return first.mapped()(std::move(event));
+  }
   if (overflow_ == Overflow::kDropNewest && !fits(bytes)) {
     ++dropped_;
     return;
@@ -90,12 +96,36 @@ void EventQueue::close() {
 }
 
 void EventQueue::close(Error why) {
+  if (forks_ != transport::forks()) return;
   std::unique_lock lock(mutex_);
-  if (!closed_) closed_ = std::move(why);
+  if (!closed_) closed_ = why;
+  const auto readers = std::exchange(readers_, {});
   const bool watched = std::exchange(watched_, false);
   lock.unlock();
   changed_.notify_all();
   if (watched) ready_();
+  for (const auto& [number, reader] : readers) reader(fail(why));
+}
+
+std::uint64_t EventQueue::read(Reader reader) {
+  Result<std::optional<ReceivedEvent>> event;
+  if (forks_ != transport::forks()) {
+    event = of_parent_process();
+  } else if (std::unique_lock lock(mutex_); closed_ || !events_.empty()) {
+    event = take(lock);
+  } else {
+    return readers_.emplace(++last_read_, std::move(reader)).first->first;
+  }
+  event ? reader(std::move(**event)) : reader(fail(event.error()));
+  return 0;
+}
+
+void EventQueue::cancel(std::uint64_t read, Error why) {
+  if (forks_ != transport::forks()) return;
+  std::unique_lock lock(mutex_);
+  const auto found = readers_.extract(read);
+  lock.unlock();
+  if (found) found.mapped()(fail(std::move(why)));
 }
 
 Result<std::optional<ReceivedEvent>> EventQueue::next(Millis timeout) {

@@ -54,13 +54,6 @@ Result<job::ConsumerConfig> consumer_config(const std::string& topics,
   return config;
 }
 
-// What the job returned; kJobFailed if it ended otherwise.
-Result<Value> to_result(Result<JobInfo> info) {
-  if (!info) return fail(info.error());
-  if (info->state == JobState::kSucceeded) return std::move(info->result).value_or(Value{});
-  return fail(failure_of(*info));
-}
-
 Result<Bytes> local_headers(const PublishOptions& options) {
   if (options.retain)
     return fail(Code::kInvalid, "a `local` event can't be retained, since other nodes would receive it");
@@ -110,27 +103,12 @@ Result<WorkflowCounts> JobHandle::workflow_counts(Millis timeout) const {
 }
 
 Result<Value> JobHandle::result(std::optional<Millis> timeout) const {
-  return to_result(wait(timeout));
+  return result_or_failure(wait(timeout));
 }
 
 Result<JobInfo> JobHandle::wait(std::optional<Millis> timeout) const {
   if (!target_) return closed();
   return target_->wait(id_, limits::kResultBytes, timeout);
-}
-
-Result<void> JobHandle::result_async(std::function<void(Result<Value>)> done,
-                                     std::stop_token given_up) const {
-  if (!done) return no_function("`done`");
-  return wait_async(
-      [done = std::move(done)](Result<JobInfo> info) { done(to_result(std::move(info))); },
-      std::move(given_up));
-}
-
-Result<void> JobHandle::wait_async(std::function<void(Result<JobInfo>)> done,
-                                   std::stop_token given_up) const {
-  if (!done) return no_function("`done`");
-  if (!target_) return closed();
-  return target_->wait_async(id_, limits::kResultBytes, std::move(done), std::move(given_up));
 }
 
 // --- Registration
@@ -262,7 +240,11 @@ Node::~Node() {
   runtime_->end();
 }
 
-Result<Node> Node::open(NodeOptions options) { return runtime::open_node(std::move(options), {}); }
+Result<Node> Node::open(NodeOptions options) {
+  runtime::InternalOptions internal;
+  internal.logs_abandoned_jobs = true;
+  return runtime::open_node(std::move(options), std::move(internal));
+}
 
 Result<Node> runtime::open_node(NodeOptions options, InternalOptions internal) {
   if (!options.data.empty() && !internal.set) internal.make_hosting = hosting::make_host;
@@ -299,7 +281,14 @@ void runtime::watch(const Node& node, const std::shared_ptr<RelayHeartbeat>& hea
   if (runtime->usable()) runtime->board().watch(heartbeat);
 }
 
-Result<void> Node::close(Millis drain) { return runtime_->close(drain); }
+// The callback of close_async() may destroy this Node, so close() and run_ready() copy the pointer.
+Result<void> Node::close(Millis drain) { return std::shared_ptr(runtime_)->close(drain); }
+
+Result<void> Node::close_async(Millis drain, Completion<void> done) {
+  if (!done) return no_function("`done`");
+  return runtime_->close_async(drain, std::move(done));
+}
+
 Result<int> Node::descriptor() {
   if (!runtime_ || runtime_->board().closed()) return closed();
   if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
@@ -307,7 +296,7 @@ Result<int> Node::descriptor() {
 }
 
 void Node::run_ready() {
-  if (runtime_ && runtime_->usable() && !runtime_->in_callback()) runtime_->own_loop().run();
+  if (runtime_ && runtime_->usable() && !runtime_->in_callback()) std::shared_ptr(runtime_)->own_loop().run();
 }
 
 void Node::stop() { runtime_->stop(); }
@@ -437,6 +426,18 @@ Result<Stored> Node::publish_durable(const DurableEvent& event, Millis timeout) 
 Result<void> Node::publish_durable_async(const DurableEvent& event, std::function<void(Result<Stored>)> done) {
   if (!done) return no_function("`done`");
   return runtime_->publish_async(event, std::move(done));
+}
+
+Result<void> Node::try_publish_durable(const DurableEvent& event, Completion<Stored> done, Millis timeout) {
+  return control::begin_call(done, [&] { return control::try_publish_durable(*runtime_, event, timeout, std::move(done)); });
+}
+
+Result<void> Node::request_async(std::string_view topic, const ParamSet& params, BytesView payload,
+                                 Completion<Reply> done, Millis timeout, std::stop_token stop,
+                                 const PublishOptions& options) {
+  return control::begin_call(done, [&] {
+    return control::try_request(*runtime_, {topic, params, payload, timeout, options}, std::move(done), std::move(stop));
+  });
 }
 
 Result<Transaction> Node::transaction() { return Transaction::begin(runtime_); }

@@ -189,9 +189,12 @@ void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Byt
   }
   std::optional<Result<Answer>> answer;
   if (reply.code != 0) answer = fail(error_of(reply));
-  if (call->request.in_rounds) {
+  if (Request& request = call->request; request.in_rounds && now.mono < request.rounds_until) {
     if (!answer) answer = decode_answer(now.wall, call->request.call, body);
     if (const auto pause = pause_before_next_round(*answer, calls_.count())) {
+      request.patience = std::chrono::ceil<Millis>(
+          std::min<Nanos>(request.patience, request.rounds_until - now.mono));
+      std::get<call::WaitJob>(request.call).patience = request.patience;
       call->pauses = true;
       return calls_.set_due(reply.call, *call, now.mono + *pause);
     }

@@ -23,7 +23,8 @@ struct Request {
   Millis patience{0};  // How long the node may wait before it answers.
   Done done{};
   bool in_rounds = false;  // The call is a WaitJob that is repeated until the job has finished.
-  bool joins = false;      // An add may share its call with others, because nobody will cancel it.
+  MonoTime rounds_until = kNever;  // The first answer after this time ends such a call.
+  bool joins = false;  // An add may share its call with others, because nobody will cancel it.
   // While the call or its answer is in transit, the deadline is at least this long after the last
   // progress. It is 0 for a timeout that the user has chosen.
   Millis after_progress{0};

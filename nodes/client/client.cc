@@ -44,6 +44,7 @@ Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions&
 
 ClientSubscription::~ClientSubscription() {
   if (const auto connection = connection_.lock()) connection->unsubscribe(number_);
+  if (queue_) queue_->close();
 }
 
 Client::Client(std::shared_ptr<client::Connection> connection)
@@ -113,6 +114,32 @@ Result<Client::AddedJob> Client::add_workflow(Workflow workflow, Millis timeout)
     return AddedJob{root.id(), root.existed()};
   });
 }
+
+Result<void> Client::try_add(JobSpec spec, Completion<JobHandle> done, Millis timeout) {
+  return Jobs(connection_).try_add(std::move(spec), std::move(done), timeout);
+}
+
+Result<void> Client::try_add_many(std::vector<JobSpec> specs, Completion<std::vector<JobHandle>> done, Millis timeout) {
+  return Jobs(connection_).try_add_many(std::move(specs), std::move(done), timeout);
+}
+
+Result<void> Client::try_add_workflow(Workflow workflow, Completion<JobHandle> done, Millis timeout) {
+  return Jobs(connection_).try_add_workflow(std::move(workflow), std::move(done), timeout);
+}
+
+Result<void> Client::try_publish_durable(const DurableEvent& event, Completion<Stored> done, Millis timeout) {
+  return control::begin_call(done, [&] { return control::try_publish_durable(*connection_, event, timeout, std::move(done)); });
+}
+
+Result<void> Client::request_async(std::string_view topic, const ParamSet& params, BytesView payload,
+                                 Completion<Reply> done, Millis timeout, std::stop_token stop,
+                                 const PublishOptions& options) {
+  return control::begin_call(done, [&] {
+    return control::try_request(*connection_, {topic, params, payload, timeout, options}, std::move(done), std::move(stop));
+  });
+}
+
+JobHandle Client::handle(JobId id) const { return {connection_, id, Level::kMemory}; }
 
 JobControl Client::jobs() const { return JobControl(connection_); }
 Queues Client::queues() const { return Queues(connection_); }

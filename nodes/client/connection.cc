@@ -118,7 +118,8 @@ Request Connection::request_for(call::Any call, Millis timeout, Request::Done do
 }
 
 Result<void> Connection::call(Request request) {
-  const auto deadline = request.deadline;
+  // Only the client's thread makes room, so a callback on that thread must not wait.
+  const auto deadline = thread_id_.load() == std::this_thread::get_id() ? MonoTime{} : request.deadline;
   request.joins = true;
   const auto begun = begin(std::move(request), deadline);
   if (!begun) return fail(begun.error());
@@ -156,8 +157,8 @@ Result<bool> Connection::start(Request request, Then<Answer> done, MonoTime room
   if (!is_ours()) return fail(parents());
   if (auto started = callbacks_->start(); !started) return fail(started.error());
   const auto on_stop = std::make_shared<control::OnStop>();
-  request.done = [callbacks = callbacks_, on_stop, done = std::move(done)](Result<Answer> answer) {
-    callbacks->push([done, answer = std::move(answer)]() mutable { done(std::move(answer)); });
+  request.done = [callbacks = callbacks_, on_stop, done = std::move(done)](Result<Answer> answer) mutable {
+    callbacks->push([done = std::move(done), answer = std::move(answer)]() mutable { done(std::move(answer)); });
   };
   request.joins = !given_up.stop_possible();
   const auto begun = begin(std::move(request), room_deadline);
@@ -176,6 +177,8 @@ void Connection::forget(std::uint64_t number) {
   {
     const std::lock_guard lock(mutex_);
     forgotten = session_.cancel(number);
+    // This runs no code of the program. The lock keeps close() from ending the CallbackThread first.
+    if (forgotten) forgotten->request.done(fail(control::cancelled_wait()));
   }
   if (!forgotten) return;
   calls_changed_.notify_all();

@@ -88,7 +88,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
   Result<void> add_async(NewJob job, Then<JobHandle> done) override;
   Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
-                          std::stop_token given_up) override;
+                          MonoTime deadline, std::stop_token given_up) override;
   Result<bool> try_request(const OutgoingEvent& event, bool all, Then<std::vector<Reply>> done,
                            std::stop_token given_up) override;
   Result<bool> try_publish(const OutgoingEvent& event, Then<Published> done);
@@ -125,7 +125,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   // begin() with a callback of the program. Returns false if there was no place.
   Result<bool> start(Request request, Then<Answer> done, MonoTime room_deadline,
                      const std::stop_token& given_up);
-  // Drops a call without running its callback.
+  // Ends a wait of ask() or start() with kClosed.
   void forget(std::uint64_t number);
 
   // The remaining functions run on the client's thread, or in open() before that thread starts.
@@ -195,6 +195,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Queues queues_;  // Close a queue without the lock, because that can run a callback.
   bool closing_ = false;
   std::thread thread_;
+  std::atomic<std::thread::id> thread_id_{};
 };
 
 }  // namespace headrace::client

@@ -3,8 +3,10 @@
 #include <thread>
 #include <utility>
 
+#include "core/base/answer_time.h"
 #include "headrace/limits/clients.h"
 #include "nodes/client/connection.h"
+#include "nodes/control/job_failure.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/handlers/job_rounds.h"
 #include "nodes/threads/interrupt.h"
@@ -48,14 +50,12 @@ Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
       std::this_thread::sleep_for(kAskAgain);
     if (runtime::mono_now() < end) continue;
     if (!info) return info;
-    return fail(Code::kTimeout, "job " + id.hex() + " did not finish in time and is still " +
-                                    std::string(to_string(info->state)) +
-                                    (info->why.empty() ? "" : "; " + info->why));
+    return fail(timeout_of_wait(*info));
   }
 }
 
 Result<void> Connection::wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
-                                    std::stop_token given_up) {
+                                    MonoTime deadline, std::stop_token given_up) {
   const auto full = [] {
     return fail(Code::kFull, "this client cannot wait for another result: the limit is " +
                                  std::to_string(kMostWaits) + " futures and " +
@@ -66,10 +66,16 @@ Result<void> Connection::wait_async(const JobId& id, std::uint64_t result_bytes,
     const std::lock_guard lock(mutex_);
     if (session_.calls().waits() >= kMostWaits) return full();
   }
+  const auto patience = std::chrono::ceil<Millis>(
+      std::clamp<Nanos>(deadline - runtime::mono_now(), Nanos{0}, runtime::kRound));
   const auto begun = start(
-      {.call = call::WaitJob{id, runtime::kRound, result_bytes},
-       .patience = runtime::kRound,
-       .in_rounds = true},
+      {.call = call::WaitJob{id, patience, result_bytes},
+       .deadline = deadline == kNever
+                       ? kNever
+                       : runtime::deadline_after(deadline, time_to_answer(Millis{0})),
+       .patience = patience,
+       .in_rounds = true,
+       .rounds_until = deadline},
       [done = std::move(done)](Result<Answer> answer) {
         done(runtime::to_info(std::move(answer)));
       },

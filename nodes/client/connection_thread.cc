@@ -20,6 +20,7 @@ constexpr std::size_t kKeptCompletions = 2048;
 }  // namespace
 
 void Connection::run() {
+  thread_id_ = std::this_thread::get_id();
   for (;;) {
     has_fallbacks() ? choose_node() : dial_if_in_use();
     const bool all = flush();

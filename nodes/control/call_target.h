@@ -48,17 +48,18 @@ class CallTarget {
   virtual Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
                                  Then<Answer> done) = 0;
 
-  // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::wait_async().
+  // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::try_wait().
   // A wait may fail with Reason::kResultTooLarge if the result exceeds `result_bytes`.
   virtual Result<void> add_async(NewJob job, Then<JobHandle> done) = 0;
   virtual Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
                                std::optional<Millis> timeout) = 0;
+  // At `deadline`, `done` gets the unfinished job or the last error. After a stop, it gets kClosed.
   virtual Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
-                                  std::stop_token given_up) = 0;
+                                  MonoTime deadline, std::stop_token given_up) = 0;
 
   // Returns exactly one reply, unless `all` is set.
   virtual Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) = 0;
-  // Like request(), but returns as try_ask() does. A stop on `given_up` abandons the request.
+  // Like request(), but returns as try_ask() does. After a stop, `done` gets kClosed.
   virtual Result<bool> try_request(const OutgoingEvent& event, bool all,
                                    Then<std::vector<Reply>> done, std::stop_token given_up) = 0;
 

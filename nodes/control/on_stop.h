@@ -9,7 +9,11 @@
 #include <stop_token>
 #include <utility>
 
+#include "headrace/error.h"
+
 namespace headrace::control {
+
+inline Error cancelled_wait() { return {Code::kClosed, "the wait was cancelled"}; }
 
 class OnStop final {
  public:

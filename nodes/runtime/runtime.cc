@@ -23,6 +23,7 @@
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
+#include "nodes/threads/thread.h"
 #include "nodes/trust/adopted_users.h"
 #include "nodes/trust/credential_files.h"
 #include "transport/system/interfaces.h"
@@ -216,7 +217,9 @@ Result<void> Runtime::start_threads(std::unique_ptr<Storage> storage, Incarnatio
         callbacks_.push([this] { plane_->shut(); });
       }});
   if (auto opened = loop_->open(std::move(storage), incarnation); !opened) return opened;
-  return loop_->start();
+  auto started = loop_->start();
+  has_started_ = loop_->started();
+  return started;
 }
 
 void Runtime::schedule(RegistrationId id) {
@@ -235,6 +238,7 @@ Log Runtime::log() {
 
 Runtime::~Runtime() {
   end();
+  if (closer_.joinable()) closer_.detach();  // This is that thread.
   if (stop_fd_ >= 0) ::close(stop_fd_);
 }
 
@@ -245,39 +249,85 @@ Result<void> Runtime::close(Millis drain) {
                 "a callback cannot close its own node, because close() waits for callbacks; call "
                 "stop() instead");
   }
-  const std::lock_guard lock(close_mutex_);
-  auto drained_by = deadline_after(mono_now(), drain);
-  const auto sent_by = drained_by;
-  if (own_loop_.taken()) {  // nobody else runs what is due
-    while (mono_now() < drained_by && own_loop_.run()) continue;
-    drained_by = mono_now();
+  join_closer();
+  const auto drained_by = deadline_after(mono_now(), drain);
+  stop_consumers(own_loop_.taken());
+  // Without a drain time, no event callback starts on the program's thread any more.
+  if (const std::unique_lock lock(close_mutex_, std::try_to_lock); lock && drain <= Millis{0}) shut_down(drained_by);
+  Result<void> closed;
+  own_loop_.run_during([&] { closed = close_here(drained_by); });
+  return closed;
+}
+
+Result<void> Runtime::close_async(Millis drain, Then<void> done) {
+  if (auto ours = usable(); !ours) return ours;
+  const std::lock_guard lock(closer_mutex_);
+  if (is_closing_) return fail(Code::kClosed, "the node is closed, or is closing already");
+  const auto drained_by = deadline_after(mono_now(), drain);
+  auto thread = start_thread("hr-close", [this, self = shared_from_this(), drained_by, done = std::move(done)]() mutable {
+    stop_consumers(false);
+    // `done` does not count as a callback of the node, so it may destroy the node.
+    auto tell = [this, done = std::move(done), closed = close_here(drained_by)] { done_.call([&] { done(closed); }); };
+    if (own_loop_.taken()) return own_loop_.push(std::move(tell));
+    const SignalMask::Scope open(setup_.internal.signals);
+    tell();
+  });
+  if (!thread) return fail(thread.error());
+  closer_ = std::move(*thread);
+  is_closing_ = true;
+  return {};
+}
+
+void Runtime::join_closer() {
+  std::thread closer;
+  {
+    const std::lock_guard lock(closer_mutex_);
+    is_closing_ = true;
+    if (closer_.get_id() != std::this_thread::get_id()) closer.swap(closer_);
   }
-  if (!std::exchange(closed_, true)) shut_down(drained_by, sent_by);
+  if (closer.joinable()) own_loop_.run_during([&] { closer.join(); });
+}
+
+// With `waits`, no handler starts after this call.
+void Runtime::stop_consumers(bool waits) {
+  if (!has_started_) return;
+  loop_->post([](Loop& loop) {
+    loop.jobs().stop_consuming();
+    loop.jobs().runs().stop_all(StopReason::kClosing);
+  });
+  if (waits) loop_->wait_until([](Loop&) { return true; }, {});
+}
+
+// Other threads must run the callbacks meanwhile.
+Result<void> Runtime::close_here(MonoTime drained_by) {
+  const std::lock_guard lock(close_mutex_);
+  shut_down(drained_by);
   if (end_callbacks(std::max(drained_by, mono_now() + kReturnWithin))) return {};
   std::string left;
   for (const auto& text : running()) left += (left.empty() ? "" : ", ") + text;
   return fail(Code::kTimeout,
               "the node is closed and its jobs were requeued, but callbacks " +
                   std::string("are still running: ") +
-                  (left.empty() ? "a callback of add_async, or the log callback" : left));
+                  (left.empty() ? "a `done` callback, or the log callback" : left));
 }
 
 void Runtime::end() {
-  if (!close(Millis{0})) {
+  if (close(Millis{0})) return;
+  own_loop_.run_during([this] {
     const std::lock_guard lock(close_mutex_);
     end_callbacks(kNever);
-  }
+  });
 }
 
-void Runtime::shut_down(MonoTime drained_by, MonoTime sent_by) {
-  const bool open = loop_ != nullptr && loop_->started();
-  if (open) wind_down(drained_by, sent_by);
+void Runtime::shut_down(MonoTime drained_by) {
+  if (std::exchange(closed_, true)) return;
+  if (has_started_) wind_down(drained_by);
   stop();
   board_.set_closed();
   places_.close();
   for_plain_.close();
   if (plane_) plane_->close();
-  if (open) loop_->join(kLinger);
+  if (has_started_) loop_->join(kLinger);
   private_name_.reset();
   if (plane_) plane_->end_shared_memory();
 }
@@ -288,10 +338,14 @@ bool Runtime::end_callbacks(MonoTime until) {
     slots->end();
     const auto abandoned = slots->abandon();
     slots->withdraw();
+    if (!abandoned.empty() && setup_.internal.logs_abandoned_jobs) {
+      log()(LogCode::warning("node.jobs_abandoned"),
+            "requeued " + count_of(abandoned.size(), "deferred job") + " that had not finished, such as " +
+                abandoned.front() + "; allow more time with close(drain)");
+    }
     const std::lock_guard lock(slots_mutex_);
     abandoned_jobs_.insert(abandoned_jobs_.end(), abandoned.begin(), abandoned.end());
   }
-  while (own_loop_.run()) continue;  // none begins; answers of add_async are told
   const bool told = done_.wait_idle(until);
   notes_.close(std::max(until, mono_now() + kReturnWithin));
   return told && callbacks_.close(until) && jobs_.close(until);
@@ -321,11 +375,7 @@ std::vector<std::string> Runtime::running() {
 }
 
 // In this order: what began may end, then nothing begins, then what was done is written and said.
-void Runtime::wind_down(MonoTime drained_by, MonoTime sent_by) {
-  loop_->post([](Loop& loop) {
-    loop.jobs().stop_consuming();
-    loop.jobs().runs().stop_all(StopReason::kClosing);
-  });
+void Runtime::wind_down(MonoTime drained_by) {
   if (!durables_.names().empty()) {
     loop_->wait_until([](Loop& loop) { return loop.inboxes_empty(); }, std::min(drained_by, mono_now() + kInboxesWithin));
   }
@@ -339,7 +389,7 @@ void Runtime::wind_down(MonoTime drained_by, MonoTime sent_by) {
       drained_by);
   plane_->close();
   const auto flushed_by = mono_now() + kFlushWithin;
-  send_the_rest(std::max(sent_by, flushed_by));
+  send_the_rest(std::max(drained_by, flushed_by));
   loop_->wait_until([](Loop& loop) { return loop.relayed(); }, flushed_by);
   loop_->wait_until([](Loop& loop) { return loop.commits_idle(); }, mono_now() + kFlushWithin);
   loop_->post([](Loop& loop) { loop.resign(); });

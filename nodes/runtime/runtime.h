@@ -21,6 +21,7 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "headrace/limits/clients.h"
@@ -52,6 +53,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
   // As Node::close(). The next one waits for what was left running.
   Result<void> close(Millis drain);
+  Result<void> close_async(Millis drain, Then<void> done);
   // Closes it, and waits for all callbacks, however long they take: they may use what ends with it.
   void end();
   void stop();
@@ -80,7 +82,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
                        std::optional<Millis> timeout) override;
   Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
-                          std::stop_token given_up) override;
+                          MonoTime deadline, std::stop_token given_up) override;
   Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) override;
   Result<bool> try_request(const OutgoingEvent& event, bool all, Then<std::vector<Reply>> done,
                            std::stop_token given_up) override;
@@ -115,22 +117,26 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   // A program's callback, whatever it holds: ends on a worker, where it may call the node.
   void part_with(std::shared_ptr<const void> held);
   Log log();  // for the parts, which must not outlive this runtime
-  void wind_down(MonoTime drained_by, MonoTime sent_by);
+  void stop_consumers(bool waits);
+  void join_closer();
+  Result<void> close_here(MonoTime drained_by);
+  void wind_down(MonoTime drained_by);
   void send_the_rest(MonoTime until);
-  void shut_down(MonoTime drained_by, MonoTime sent_by);
+  void shut_down(MonoTime drained_by);
   bool end_callbacks(MonoTime until);
   std::vector<std::string> running();
   std::vector<std::shared_ptr<Slots>> all_slots();
   // `awaiting`: the run whose handler makes this WaitJob call.
   Result<Answer> ask_until(call::Any call, MonoTime deadline, DeadlineKind kind,
                            const std::shared_ptr<RunningJobState>& awaiting = {});
+  Result<void> take_async_place(std::size_t bytes);
   Result<void> ask_async(call::Any call, std::function<void(Result<Answer>)> done);
   // Returns the number of the request. `done` runs on any thread.
   Result<std::uint64_t> begin_request(const OutgoingEvent& event, bool all, OpenRequests::Done done);
   void hear_plain(const std::string& name, const Event& event);
   Result<void> step_aside(HandlerWait& absence, const JobId& id, bool first);
   struct OpenResult;
-  bool wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin);
+  bool wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin, bool is_last = false);
 
   Setup setup_;
   const unsigned forks_ = transport::forks();
@@ -157,6 +163,10 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::vector<std::string> abandoned_jobs_;  // guarded by slots_mutex_
   const std::shared_ptr<std::atomic<std::size_t>> open_results_ =
       std::make_shared<std::atomic<std::size_t>>(0);
+  bool has_started_ = false;  // Set before open() returns.
+  std::mutex closer_mutex_;
+  bool is_closing_ = false;  // guarded by closer_mutex_
+  std::thread closer_;       // The thread of close_async(). Guarded by closer_mutex_.
   std::mutex close_mutex_;
   bool closed_ = false;  // guarded by close_mutex_
   int stop_fd_ = -1;

@@ -19,6 +19,7 @@ namespace {
 constexpr Millis kBeforeLending{10};     // of a handler, in which quick jobs end
 constexpr Millis kBeforeLendingAgain{1};  // its next job may be waiting for its slot, too
 constexpr Millis kHandlerRound{1'000};   // its consumer may end meanwhile
+constexpr Millis kLookForStops{10};
 constexpr Millis kAsyncTimeout{30'000};  // for an answer from another node
 
 tl::unexpected<Error> node_closed() { return fail(Code::kClosed, "the node is closed"); }
@@ -80,9 +81,7 @@ Result<bool> Runtime::try_ask(call::Any call, Millis timeout, Then<Answer> done)
   if (auto ours = usable(); !ours) return fail(ours.error());
   const auto bytes = call::bytes_of(call);
   const auto now = mono_now();
-  if (auto place = places_.take(bytes, now); !place) {
-    return place.error().code == Code::kTimeout ? Result<bool>(false) : fail(place.error());
-  }
+  if (auto place = places_.try_take(bytes, in_callback()); !place || !*place) return place;
   Waiter waiter{std::move(done), true, bytes, call::changes(call)};
   const auto deadline = deadline_after(now, time_to_answer(timeout));
   if (loop_->call(std::move(waiter), begin(std::move(call), deadline, deadline_kind(timeout)))) return true;
@@ -107,15 +106,15 @@ Result<void> Runtime::begin_ask(call::Any call, Millis timeout, MonoTime room_de
   return node_closed();
 }
 
+// A callback must not wait for a place, because places become free only when callbacks return.
+Result<void> Runtime::take_async_place(std::size_t bytes) {
+  return in_callback() ? control::or_full(places_.try_take(bytes, true)) : places_.take(bytes, kNever);
+}
+
 Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>)> done) {
   if (auto ours = usable(); !ours) return fail(ours.error());
-  if (in_callback()) {
-    return fail(
-        Code::kInvalid,
-        "add_async may wait for other callbacks to end, so no callback may call it; use add");
-  }
   const auto bytes = call::bytes_of(job);
-  if (auto place = places_.take(bytes, kNever); !place) return place;
+  if (auto place = take_async_place(bytes); !place) return place;
   Waiter waiter;
   waiter.callback = control::with_handle(weak_from_this(), std::move(done));
   waiter.on_worker = true;
@@ -128,12 +127,8 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
 
 Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer>)> done) {
   if (auto ours = usable(); !ours) return ours;
-  if (in_callback())
-    return fail(Code::kInvalid,
-                "publish_durable_async may wait for other callbacks to end, so no callback may "
-                "call it; use publish_durable");
   const auto bytes = call::bytes_of(call);
-  if (auto place = places_.take(bytes, kNever); !place) return place;
+  if (auto place = take_async_place(bytes); !place) return place;
   const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
   if (loop_->call({std::move(done), true, bytes, true}, begin(std::move(call), deadline, DeadlineKind::kFromProgress)))
     return {};
@@ -224,12 +219,7 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
                           loop_->post([era, run](Loop& loop) { loop.jobs().job_has_notes(era, run); });
                         },
                         log(),
-                        [this](std::function<void()> task) {
-                          std::vector<Done> calls;
-                          calls.push_back({[task = std::move(task)](const auto&) { task(); },
-                                           Answer{}, 0, false});
-                          done_.push(calls);
-                        },
+                        [this, owner = slots.get()](std::function<void()> task) { done_.post(std::move(task), owner); },
                         weak_from_this()},
       [this](const ConsumerEntry* ended) {
         part_with(std::shared_ptr<const ConsumerEntry>(ended));
@@ -276,9 +266,17 @@ void ConsumerHandle::end() {
   const auto alive = runtime.lock();
   if (!alive || !alive->usable()) return;  // none runs, or it is the parent's
   slots->end();
-  slots->wait_idle(mono_now() + slots->grace());
+  // The program's loop may be the caller, so the stop callbacks must run here.
+  const auto wait = [&, &own_loop = alive->own_loop()](MonoTime until) {
+    while (own_loop.taken()) {
+      own_loop.run_tasks_of(slots.get());
+      if (slots->wait_idle(std::min(until, mono_now() + kLookForStops)) || mono_now() >= until) return;
+    }
+    slots->wait_idle(until);
+  };
+  wait(mono_now() + slots->grace());
   slots->abandon();
-  slots->wait_idle(kNever);
+  wait(kNever);
 }
 
 }  // namespace headrace::runtime

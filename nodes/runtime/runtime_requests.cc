@@ -24,22 +24,33 @@ Result<std::uint64_t> Runtime::begin_request(const OutgoingEvent& event, bool al
 Result<bool> Runtime::try_request(const OutgoingEvent& event, bool all,
                                   Then<std::vector<Reply>> done, std::stop_token given_up) {
   if (auto ours = usable(); !ours) return fail(ours.error());
+  // The outcome passes through the DoneQueue, whose callbacks all run before the node has closed.
+  const auto held = done_.hold();
   if (board_.closed()) return fail(Code::kClosed, "the node is closed");
-  const auto on_stop = std::make_shared<control::OnStop>();
-  // The replies pass through the DoneQueue, whose callbacks all run before the node has closed.
-  const auto number = begin_request(
-      event, all, [this, on_stop, done = std::move(done)](Result<std::vector<RawAnswer>> answers) {
-        auto replies = std::move(answers).map(to_replies);
-        std::vector<Done> one(1);
-        one.front().placed = false;
-        one.front().callback = [on_stop, done, replies = std::move(replies)](const Result<Answer>&) mutable {
-          done(std::move(replies));
-        };
-        done_.push(one);
-      });
+  struct Open {
+    Then<std::vector<Reply>> done;
+    std::atomic<bool> has_ended{false};
+    control::OnStop on_stop;
+  };
+  const auto open = std::make_shared<Open>();
+  open->done = std::move(done);
+  const auto finish = [this](const std::shared_ptr<Open>& request, Result<std::vector<Reply>> replies) {
+    const auto until_posted = done_.hold();
+    if (request->has_ended.exchange(true)) return;
+    done_.post([request, replies = std::move(replies)]() mutable {
+      std::exchange(request->done, nullptr)(std::move(replies));
+    });
+  };
+  const auto number = begin_request(event, all, [open, finish](Result<std::vector<RawAnswer>> answers) {
+    finish(open, std::move(answers).map(to_replies));
+  });
   if (!number) return fail(number.error());
-  on_stop->watch(given_up, [weak = weak_from_this(), request = *number] {
-    if (const auto self = weak.lock(); self && self->usable()) self->plane_->forget_request(request);
+  open->on_stop.watch(given_up, [node = weak_from_this(), weak = std::weak_ptr(open), finish, id = *number] {
+    const auto request = weak.lock();
+    const auto self = request ? node.lock() : nullptr;
+    if (!self || !self->usable()) return;
+    finish(request, fail(control::cancelled_wait()));
+    self->plane_->forget_request(id);
   });
   return true;
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/answer_time.h"
 #include "headrace/limits/node.h"
 #include "nodes/control/on_stop.h"
 #include "nodes/handlers/job_rounds.h"
@@ -36,11 +37,12 @@ struct Runtime::OpenResult {
   // The call of the latest round.
   const std::shared_ptr<std::atomic<CallNumber>> call =
       std::make_shared<std::atomic<CallNumber>>(0);
+  MonoTime deadline = kNever;
   control::OnStop on_stop;
 };
 
 Result<void> Runtime::wait_async(const JobId& id, std::uint64_t result_bytes,
-                                 std::function<void(Result<JobInfo>)> done,
+                                 std::function<void(Result<JobInfo>)> done, MonoTime deadline,
                                  std::stop_token given_up) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   if (*open_results_ >= limits::kPendingCalls) {
@@ -50,7 +52,7 @@ Result<void> Runtime::wait_async(const JobId& id, std::uint64_t result_bytes,
   const auto open = std::make_shared<OpenResult>(
       open_results_, call::WaitJob{.id = id, .result_bytes = result_bytes}, std::move(done),
       std::move(given_up));
-  // A stop between two rounds takes effect at the end of the next round.
+  open->deadline = deadline;
   open->on_stop.watch(open->given_up, [this, call = open->call] {
     if (usable() && *call != kAnswered)
       loop_->post([call](Loop& loop) { loop.cancel_call(*call); });
@@ -59,29 +61,34 @@ Result<void> Runtime::wait_async(const JobId& id, std::uint64_t result_bytes,
   return fail(Code::kClosed, "the node is closed");
 }
 
-// False if the loop has ended.
-bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin) {
-  const call::WaitJob question = open->question;
-  const auto current = open->call;
-  const auto until = std::max(begin, mono_now()) + kRound;
+// Returns false if the loop has ended. The last round follows the deadline, and only reads the job,
+// because a short timeout leaves a remote owner no time to answer.
+bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin, bool is_last) {
+  BeginCall ask = [question = open->question, current = open->call, deadline = open->deadline,
+                   stop = open->given_up, is_last](Peer& peer, const Now& now, CallNumber number) {
+    *current = number;
+    if (stop.stop_requested()) return peer.ask(now, number, question, now.mono);
+    if (!is_last) return peer.ask(now, number, question, std::min(deadline, now.mono + kRound));
+    peer.ask(now, number, call::GetJob{question.id, question.result_bytes},
+             now.mono + time_to_answer(Millis{0}));
+  };
   Waiter waiter;
   waiter.on_worker = true;
   waiter.placed = false;
   waiter.begin_at = begin;
-  waiter.callback = [this, open = std::move(open)](Result<Answer> answer) {
-    if (open->given_up.stop_requested()) return;
+  waiter.callback = [this, open = std::move(open), is_last](Result<Answer> answer) {
     auto info = to_info(std::move(answer));
-    const auto next = call::next_round(info);
-    if (next && wait_round(open, *next > Millis{0} ? mono_now() + *next : MonoTime{})) return;
-    if (next) info = fail(Code::kClosed, "the node is closed");
+    if (open->given_up.stop_requested()) info = fail(control::cancelled_wait());
+    if (const auto pause = call::next_round(info); pause && !is_last) {
+      const auto now = mono_now();
+      if (wait_round(open, *pause > Millis{0} ? now + *pause : MonoTime{}, now >= open->deadline))
+        return;
+      info = fail(Code::kClosed, "the node is closed");
+    }
     *open->call = kAnswered;
     open->done(std::move(info));
   };
-  return loop_->call(std::move(waiter),
-                     [question, until, current](Peer& peer, const Now& now, CallNumber number) {
-                       *current = number;
-                       peer.ask(now, number, question, until);
-                     });
+  return loop_->call(std::move(waiter), std::move(ask));
 }
 
 }  // namespace headrace::runtime

@@ -39,6 +39,7 @@ struct InternalOptions {
   // For a node with a data directory. open_node() fills this in.
   std::unique_ptr<Hosting> (*make_hosting)(HostParts parts) = nullptr;
   std::shared_ptr<const SetNodeOptions> set{};  // of the node of a replica set
+  bool logs_abandoned_jobs = false;  // Otherwise the program reports abandoned_jobs() itself.
 };
 
 // As Node::open, for those programs.

@@ -31,6 +31,22 @@ void DoneQueue::push(std::vector<Done>& done) {
   workers_.push(tasks);
 }
 
+void DoneQueue::post(std::function<void()> callback, const void* owner) {
+  workers_.push(
+      [this, held = hold(), callback = std::move(callback)]() mutable {
+        call(callback);
+        let_go();
+        held.reset();
+      },
+      owner);
+}
+
+std::shared_ptr<const void> DoneQueue::hold() {
+  const std::lock_guard lock(mutex_);
+  ++apart_;
+  return {this, [this](const void*) { end_apart(); }};
+}
+
 bool DoneQueue::idle() const {
   const std::lock_guard lock(mutex_);
   return all_ended();
@@ -63,6 +79,10 @@ void DoneQueue::run() {
 void DoneQueue::run_apart(Done& done) {
   call(done);
   let_go();
+  end_apart();
+}
+
+void DoneQueue::end_apart() {
   const std::lock_guard lock(mutex_);
   --apart_;
   if (all_ended()) ended_.notify_all();
@@ -74,15 +94,19 @@ bool DoneQueue::wait_idle(MonoTime until) {
 }
 
 void DoneQueue::call(Done& done) {
+  call([&done] { done.callback(std::move(done.answer)); });
+}
+
+void DoneQueue::call(const std::function<void()>& callback) {
   try {
     const transport::ChildEndsHere forked;
-    done.callback(std::move(done.answer));
+    callback();
   } catch (const std::exception& error) {
     note_(LogCode::warning("job.callback_threw"),
-          std::string("a callback of add_async, result_async or on_stop threw: ") + error.what());
+          std::string("a `done` or on_stop callback threw: ") + error.what());
   } catch (...) {
     note_(LogCode::warning("job.callback_threw"),
-          "a callback of add_async, result_async or on_stop threw an exception that is not a "
+          "a `done` or on_stop callback threw an exception that is not a "
           "std::exception");
   }
 }

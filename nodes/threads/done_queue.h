@@ -8,6 +8,7 @@
 
 #include <condition_variable>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -34,6 +35,12 @@ class DoneQueue final {
 
   // Takes them out of `done`.
   void push(std::vector<Done>& done);
+  // Runs one callback by itself. See OwnLoop::run_tasks_of() for `owner`.
+  void post(std::function<void()> callback, const void* owner = nullptr);
+  // Keeps the queue from being idle, and so the node from ending, while the result exists.
+  [[nodiscard]] std::shared_ptr<const void> hold();
+  // Runs a callback on the calling thread, and logs its exception.
+  void call(const std::function<void()>& callback);
   bool idle() const;
   // Until all that were pushed have run. False if `until` came first.
   bool wait_idle(MonoTime until = kNever);
@@ -41,6 +48,7 @@ class DoneQueue final {
  private:
   void run();
   void run_apart(Done& done);
+  void end_apart();
   bool all_ended() const { return !running_ && apart_ == 0; }
   void call(Done& done);
 

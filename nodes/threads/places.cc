@@ -25,6 +25,15 @@ Result<void> Places::take(std::size_t bytes, MonoTime deadline, bool callback) {
   return {};
 }
 
+Result<bool> Places::try_take(std::size_t bytes, bool callback) {
+  const std::lock_guard lock(mutex_);
+  if (closed_ || (shut_ && !callback)) return fail(Code::kClosed, "the node is closed");
+  if (!fits(bytes)) return false;
+  ++calls_;
+  bytes_ += bytes;
+  return true;
+}
+
 void Places::give_back(std::size_t calls, std::size_t bytes) {
   const std::lock_guard lock(mutex_);
   calls_ -= calls;

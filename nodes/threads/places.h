@@ -21,6 +21,8 @@ class Places final {
   // kTimeout, kClosed. A callback may hold up those that give places back, so it does not wait: it
   // gets one beyond the bounds if need be. There are only so many threads for callbacks.
   Result<void> take(std::size_t bytes, MonoTime deadline, bool callback = false);
+  // Never waits, and returns false at the bounds. A callback is also admitted after shut().
+  Result<bool> try_take(std::size_t bytes, bool callback);
   void give_back(std::size_t calls, std::size_t bytes);
   // From now on for callbacks only: others get kClosed.
   void shut();

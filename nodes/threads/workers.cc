@@ -7,6 +7,7 @@
 
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/thread.h"
+#include "transport/system/forks.h"
 
 namespace headrace::runtime {
 
@@ -60,12 +61,15 @@ void Workers::push(std::vector<Task>& tasks) {
   tasks.clear();
 }
 
-void Workers::push(Task task) {
-  if (by_program()) return own_loop_->push([this, task = std::move(task)] { run_as(task); });
+void Workers::push(Task task, const void* owner) {
   std::size_t idle = 0;
   {
     const transport::MutexLock lock(mutex_);
-    if (!closed_) tasks_.push_back(std::move(task));
+    if (closed_) return;
+    if (by_program())
+      return own_loop_->push([this, task = std::move(task)]() mutable { run_in_program(task); },
+                             owner);
+    tasks_.push_back(std::move(task));
     idle = full() ? 0 : idle_;
     call_watch();
   }
@@ -89,6 +93,20 @@ void Workers::run_as(const Task& task) const {
   const auto* before = std::exchange(employer, this);  // A callback may run another node's tasks.
   task();
   employer = before;
+}
+
+void Workers::run_in_program(Task& task) {
+  {
+    const transport::MutexLock lock(mutex_);
+    if (closed_) return;
+    ++in_program_;
+  }
+  const auto process = transport::forks();
+  run_as([&] { std::exchange(task, nullptr)(); });
+  if (transport::forks() != process) return;  // In a child, the mutex may be locked for ever.
+  const transport::MutexLock lock(mutex_);
+  --in_program_;
+  if (closed_) left_.notify_all();
 }
 
 void Workers::run() {
@@ -169,8 +187,9 @@ bool Workers::close(MonoTime until) {
     dropped.swap(tasks_);
     work_.notify_all();
     watched_.notify_all();
-    if (!wait_until(left_, lock.native(), until,
-                    [this]() HEADRACE_REQUIRES(mutex_) { return turns_.empty(); }))
+    if (!wait_until(left_, lock.native(), until, [this]() HEADRACE_REQUIRES(mutex_) {
+          return turns_.empty() && in_program_ == 0;
+        }))
       return false;
     threads.swap(threads_);
     if (watcher_.joinable()) threads.push_back(std::move(watcher_));

@@ -46,7 +46,7 @@ class Workers final {
   Result<Reservation> reserve(std::size_t threads);
   // Moves the tasks out of `tasks`. After close(), tasks are dropped.
   void push(std::vector<Task>& tasks);
-  void push(Task task);
+  void push(Task task, const void* owner = nullptr);  // See OwnLoop::run_tasks_of().
   // Runs the task on the calling thread of the node, which counts as a worker meanwhile.
   void run_here(const Task& task) const;
   // Drops the waiting tasks, and waits for the running ones. If it returns false, call it again.
@@ -64,6 +64,7 @@ class Workers final {
   };
 
   void run_as(const Task& task) const;
+  void run_in_program(Task& task);
   void run();
   void watch();
   void call_watch() HEADRACE_REQUIRES(mutex_);
@@ -84,6 +85,8 @@ class Workers final {
   bool watches_ HEADRACE_GUARDED_BY(mutex_) = false;
   std::vector<Turn*> turns_ HEADRACE_GUARDED_BY(mutex_);
   std::size_t replaced_ HEADRACE_GUARDED_BY(mutex_) = 0;  // The turns with an overflow worker.
+  std::size_t in_program_ HEADRACE_GUARDED_BY(mutex_) =
+      0;  // The tasks that the program is running.
   std::size_t idle_ HEADRACE_GUARDED_BY(mutex_) = 0;
   const std::shared_ptr<std::atomic<std::size_t>> reserved_ =
       std::make_shared<std::atomic<std::size_t>>(0);

@@ -2,7 +2,7 @@ set(sources node_close_test.cc node_durable_test.cc node_events_test.cc node_han
             node_loop_test.cc node_notes_test.cc node_open_test.cc node_payload_test.cc node_replicas_test.cc
             node_requests_test.cc node_results_test.cc node_runs_test.cc node_schedules_test.cc node_settings_test.cc node_stop_reasons_test.cc
             node_store_failure_test.cc node_travel_test.cc node_quick_jobs_test.cc node_workflows_test.cc
-            node_bulk_changes_test.cc node_slow_loop_test.cc)
+            node_bulk_changes_test.cc node_slow_loop_test.cc node_async_test.cc node_asio_test.cc)
 # The thread sanitizer can't follow forks of a program with threads, nor what its signal handlers do.
 if(NOT HEADRACE_SANITIZE MATCHES "thread")
   list(APPEND sources node_fork_test.cc node_process_test.cc)

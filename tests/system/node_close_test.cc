@@ -11,6 +11,7 @@ using namespace headrace::test;
 TEST_CASE("closing ends what others wait for with kClosed, and handles find a closed node") {
   TemporaryDirectory directory;
   auto node = open_owner(directory);
+  const BothModes modes(node);
   auto handle = must(node.jobs().add(spec("nobody")));
   auto waiting = std::async(std::launch::async, [&] { return handle.result(); });
   auto registration = must(node.on("a", [](const Event&) {}));
@@ -33,6 +34,7 @@ TEST_CASE("closing ends what others wait for with kClosed, and handles find a cl
 TEST_CASE("unregister returns true once, also after the node has closed") {
   TemporaryDirectory directory;
   auto node = open_owner(directory);
+  const BothModes modes(node);
   auto before = must(node.on("a", [](const Event&) {}));
   auto after = must(node.on("b", [](const Event&) {}));
   auto durable = must(node.on("c", [](const Event&) {}, {.durable = "c"}));
@@ -52,6 +54,7 @@ TEST_CASE("handles may outlive their node") {
   std::optional<Consumer> consumer;
   {
     auto node = open_owner(directory);
+    const BothModes modes(node);
     handle = must(node.jobs().add(spec("nobody")));
     registration = must(node.on("a", [](const Event&) {}));
     consumer = must(node.consume("b", [](RunningJob&) { return JobOutcome::ok(); }));
@@ -68,6 +71,7 @@ TEST_CASE("closing lets handlers end and stores what they came to") {
   std::optional<JobId> id;
   {
     auto node = open_owner(directory);
+    const BothModes modes(node);
     Slot<bool> started;
     Slot<bool> go;
     const auto consumer = must(node.consume("t", [&](RunningJob&) {
@@ -88,9 +92,11 @@ TEST_CASE("closing lets handlers end and stores what they came to") {
 }
 
 TEST_CASE("a handler that does not end in time is told to stop") {
-  CHECK(eventually([] {
+  const bool in_program = BothModes::choose();
+  CHECK(eventually([&] {
     TemporaryDirectory directory;
     auto node = open_owner(directory);
+    const BothModes modes(node, in_program);
     Slot<bool> started;
     std::atomic<bool> told{false};
     const auto consumer = must(node.consume("t", [&](RunningJob& job) {
@@ -111,6 +117,7 @@ TEST_CASE("handlers are told to stop when the drain begins, and what they return
   std::optional<JobId> id;
   {
     auto node = open_owner(directory);
+    const BothModes modes(node);
     Slot<bool> started;
     const auto consumer = must(node.consume("t", [&](RunningJob& job) {
       started.change([](bool& value) { value = true; });
@@ -138,6 +145,7 @@ TEST_CASE("closing returns after its drain, names what still runs, and others ge
   };
   {
     auto worker = open_worker(owner);
+    const BothModes modes(worker);
     auto consumer = must(worker.consume("hang.job", [&](RunningJob&) {
       hang();
       return JobOutcome::ok("late");
@@ -165,6 +173,7 @@ TEST_CASE("closing returns after its drain, names what still runs, and others ge
 TEST_CASE("the end of a consumer tells its handlers to stop and waits for them") {
   TemporaryDirectory directory;
   auto node = open_owner(directory);
+  const BothModes modes(node);
   Slot<bool> started;
   std::atomic<bool> ended{false};
   std::optional<JobHandle> handle;
@@ -183,9 +192,11 @@ TEST_CASE("the end of a consumer tells its handlers to stop and waits for them")
 }
 
 TEST_CASE("a handler that waits for another job does not keep its node from closing") {
-  CHECK(eventually([] {
+  const bool in_program = BothModes::choose();
+  CHECK(eventually([&] {
     TemporaryDirectory directory;
     auto node = open_owner(directory);
+    const BothModes modes(node, in_program);
     const auto other = must(node.jobs().add(spec("nobody")));
     Slot<bool> started;
     Slot<Code> got;
@@ -204,10 +215,12 @@ TEST_CASE("a handler that waits for another job does not keep its node from clos
 }
 
 TEST_CASE("a worker that closes is known as left, and its jobs go to another") {
-  CHECK(eventually([] {
+  const bool in_program = BothModes::choose();
+  CHECK(eventually([&] {
     TemporaryDirectory directory;
     auto owner = open_owner(directory);
     auto worker = open_worker(owner);
+    const BothModes modes(worker, in_program);
     Slot<bool> started;
     const auto consumer = must(worker.consume("t", [&](RunningJob& job) {
       started.change([](bool& value) { value = true; });
@@ -234,6 +247,7 @@ TEST_CASE("a worker that closes is known as left, and its jobs go to another") {
 
 TEST_CASE("a callback cannot close its node, but can end run()") {
   auto node = must(Node::open());
+  const BothModes modes(node);
   Slot<Code> refused;
   const auto registration = must(node.on("end", [&](const Event&) {
     const auto closed = node.close();
@@ -254,6 +268,7 @@ TEST_CASE(
   };
   const auto of_the_tests = ::signal(SIGTERM, SIG_DFL);
   auto node = must(Node::open());
+  const BothModes modes(node);
   auto sent = std::async(std::launch::async, [&] {
     const bool taken = eventually([&] { return action() != SIG_DFL; });
     if (taken) ::kill(::getpid(), SIGTERM);

@@ -86,6 +86,7 @@ TEST_CASE("A client's transaction and what its job publishes are stored whole, a
 TEST_CASE("Unregistering waits for a durable callback, and the next one goes on behind it") {
   const TemporaryDirectory directory;
   auto node = open_owner(directory);
+  const BothModes modes(node);
   std::atomic<int> begun{0}, ended{0};
   const auto slow = [&](const Event&) {
     ++begun;

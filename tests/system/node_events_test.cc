@@ -72,6 +72,7 @@ TEST_CASE("what nobody registered for goes nowhere, and that is no error") {
 
 TEST_CASE("after unregistering no callback starts") {
   auto node = must(Node::open());
+  const BothModes modes(node);
   Slot<int> heard;
   auto registration =
       must(node.on("a", [&](const Event&) { heard.change([](int& count) { ++count; }); }));
@@ -85,6 +86,7 @@ TEST_CASE("after unregistering no callback starts") {
 
 TEST_CASE("a registration that is kept outlives its handle, another does not") {
   auto node = must(Node::open());
+  const BothModes modes(node);
   {
     auto kept = must(node.on("kept", [](const Event&) {}));
     kept.keep();

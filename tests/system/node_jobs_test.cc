@@ -177,6 +177,7 @@ TEST_CASE("jobs outlive their owner's restart and are run after it") {
 TEST_CASE("a consumer that is stopped takes no more, and what runs there is answered") {
   TemporaryDirectory directory;
   auto node = open_owner(directory);
+  const BothModes modes(node);
   Slot<int> running;
   Slot<bool> go;
   auto consumer = must(node.consume("t", [&](RunningJob&) {

@@ -86,6 +86,91 @@ TEST_CASE("a node whose callbacks its program runs can be closed with some due")
   CHECK(node.descriptor().error().code == Code::kClosed);
 }
 
+TEST_CASE(
+    "Each kind of shutdown lets a deferred job finish, although the loop's only thread shuts "
+    "down") {
+  const bool in_program = GENERATE(false, true);
+  const std::string how = GENERATE("close", "close_async", "close_async and ~Node", "~Consumer");
+  CAPTURE(in_program, how);
+  const TemporaryDirectory directory;
+  auto owner = open_owner(directory);
+  must(owner.queues().set("default", {{"type", "ordered"}}));  // Gives ~Consumer a grace period.
+  std::atomic<int> begun = 0, closes = 0;
+  std::optional node = open_worker(owner);
+  const int descriptor = in_program ? must(node->descriptor()) : -1;
+  const auto wait = [&](const auto& holds) {
+    in_program ? run_until(*node, descriptor, holds) : static_cast<void>(eventually(holds));
+  };
+  std::optional consumer = must(node->consume("work", [&](RunningJob& job) {
+    job.on_stop([later = job.defer()](StopReason) {
+      std::this_thread::sleep_for(Millis{50});
+      later.finish(JobOutcome::ok(7));
+    });
+    ++begun;
+    return JobOutcome::later();
+  }));
+  const auto jobs = must(owner.jobs().add_many({spec("work"), spec("work")}));
+  wait([&] { return begun == 1; });
+  if (how == "close") must(node->close(kLong));
+  if (how == "~Consumer") consumer.reset();
+  if (how.starts_with("close_async")) {
+    const auto count = [&](const Result<void>& closed) { closes += closed ? 1 : 100; };
+    must(node->close_async(kLong, count));
+    CHECK(node->close_async(kLong, count).error().code == Code::kClosed);
+    how == "close_async" ? wait([&] { return closes > 0; }) : node.reset();
+    CHECK(closes == 1);
+  }
+  CHECK(must(jobs[0].result(kLong)) == Value(7));
+  CHECK(begun == 1);
+}
+
+TEST_CASE(
+    "The destructors of handles and of the node start no event callback in the program's loop") {
+  const TemporaryDirectory directory;
+  int events = 0;
+  const auto count = [&](const Event&) { ++events; };
+  {
+    auto node = open_owner(directory);
+    static_cast<void>(must(node.descriptor()));
+    must(node.subscribe("a", count)).keep();
+    const auto plain = must(node.subscribe("a", count));
+    const auto durable = must(node.subscribe("a", count, {.durable = "d"}));
+    const auto consumer = must(node.consume("b", [](RunningJob&) { return JobOutcome::ok(); }));
+    must(node.publish_durable({"a"}));
+    static_cast<void>(must(node.jobs().add(spec("b"))));
+  }
+  CHECK(events == 0);
+}
+
+TEST_CASE("A callback can begin to close its node, and the completion can destroy the node") {
+  const bool in_program = GENERATE(false, true);
+  const TemporaryDirectory directory;
+  Slot<std::string> codes;
+  const auto note = [&](const NodeNote& one) {
+    codes.change([&](std::string& all) { all += one.code; });
+  };
+  auto node = std::make_unique<Node>(must(Node::open({.data = directory.path(), .note = note})));
+  Node& open = *node;
+  const int descriptor = in_program ? must(open.descriptor()) : -1;
+  const auto job = must(open.jobs().add(spec("work")));
+  std::atomic<bool> is_set_up = false, is_gone = false;
+  std::optional<DeferredJob> unfinished;
+  const auto destroy = [&](const Result<void>&) {
+    eventually([&] { return is_set_up.load(); });
+    node.reset();
+    is_gone = true;
+  };
+  const auto consumer = must(open.consume("work", [&](RunningJob& run) {
+    unfinished = run.defer();
+    open.close_async(Millis{200}, destroy).value();
+    return JobOutcome::later();
+  }));
+  is_set_up = true;
+  if (in_program) run_until(open, descriptor, [&] { return is_gone.load(); });
+  REQUIRE(eventually([&] { return is_gone.load(); }));
+  CHECK(codes.get().find("node.jobs_abandoned") != std::string::npos);
+}
+
 TEST_CASE("a program that takes a signal by its loop gets it there, not in a callback") {
   sigset_t usr1;
   sigset_t before;

@@ -45,8 +45,10 @@ TEST_CASE("callbacks may ask, however many wait at a time") {
 }
 
 TEST_CASE("closing the node ends the wait for an answer") {
-  CHECK(eventually([] {
+  const bool in_program = BothModes::choose();
+  CHECK(eventually([&] {
     auto node = must(Node::open());
+    const BothModes modes(node, in_program);
     Slot<bool> entered, leave;
     const auto registration = must(node.on("slow", [&](const Event&) {
       entered.change([](bool& is) { is = true; });

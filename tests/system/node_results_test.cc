@@ -52,6 +52,7 @@ TEST_CASE("results come to whoever asked for them, at the owner and elsewhere") 
 TEST_CASE("a node that closes ends all waits, but for those that were given up") {
   TemporaryDirectory directory;
   auto node = open_owner(directory);
+  const BothModes modes(node);
   const auto job = must(node.jobs().add(spec("nobody.runs.this")));
   Outcomes outcomes;
   std::stop_source given_up;

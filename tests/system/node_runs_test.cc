@@ -86,6 +86,7 @@ TEST_CASE("A deferred run keeps its slot beyond its time limit") {
 TEST_CASE("When its consumer ends, a deferred run in an order has time to stop") {
   const TemporaryDirectory directory;
   auto owner = open_owner(directory);
+  const BothModes modes(owner);
   must(owner.queues().set("default", {{"type", "ordered"}}));
   Deferring runs(owner, 1);
   const auto job = must(owner.jobs().add(spec("work")));

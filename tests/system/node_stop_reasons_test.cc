@@ -91,6 +91,7 @@ TEST_CASE("The time limit is the last stop reason, although the job is then lost
 TEST_CASE("An interrupted handler hears of the closing, and of the loss when the drain ends") {
   const TemporaryDirectory directory;
   auto owner = open_owner(directory);
+  const BothModes modes(owner);
   StopRecorder recorder(owner);
   REQUIRE(owner.jobs().add(spec("work")));
   const auto run = recorder.run();

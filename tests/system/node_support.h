@@ -1,8 +1,12 @@
 // Whole nodes in one process, for tests of what they do together.
 #pragma once
 
+#include <poll.h>
+
 #include <catch2/catch.hpp>
 #include <string>
+#include <thread>
+#include <vector>
 
 #include "headrace/node.h"
 #include "tests/unit/nodes/support.h"
@@ -49,5 +53,23 @@ inline bool close_and_wait(Node& node, Millis drain) {
   must(late ? node.close(kLong) : std::move(closed));
   return !late;
 }
+
+// Runs the test case twice. In the second run, threads of the program run the node's callbacks. There are
+// three threads, because the tests let callbacks block. Destroy the object before the node.
+class BothModes final {
+ public:
+  static bool choose() { return GENERATE(false, true); }
+
+  explicit BothModes(Node& node, bool in_program = choose()) {
+    for (int count = 0; in_program && count < 3; ++count) {
+      threads_.emplace_back([&node, descriptor = must(node.descriptor())](const std::stop_token& stop) {
+        for (pollfd ready{descriptor, POLLIN, 0}; !stop.stop_requested(); node.run_ready()) ::poll(&ready, 1, 10);
+      });
+    }
+  }
+
+ private:
+  std::vector<std::jthread> threads_;
+};
 
 }  // namespace headrace::test

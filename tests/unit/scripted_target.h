@@ -34,7 +34,8 @@ class ScriptedTarget final : public CallTarget {
   Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>) override {
     return unused();
   }
-  Result<void> wait_async(const JobId&, std::uint64_t, Then<JobInfo>, std::stop_token) override {
+  Result<void> wait_async(const JobId&, std::uint64_t, Then<JobInfo>, MonoTime,
+                          std::stop_token) override {
     return unused();
   }
   Result<std::vector<Reply>> request(const OutgoingEvent&, bool) override { return unused(); }

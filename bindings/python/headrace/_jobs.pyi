@@ -275,7 +275,7 @@ class Jobs:
     ) -> Future[JobHandle]:
         """Adds a job like `add()`, but returns a future, so that many jobs share a disk sync.
 
-        Waits only while too many calls are pending. Do not call it from a callback.
+        Waits only while too many calls are pending. In a node's callback, raises `Full` instead.
         """
 
     def add_many(

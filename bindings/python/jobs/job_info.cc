@@ -49,10 +49,10 @@ py::object future_of(const HandleObject& object) {
 py::object outcome_future_of(const HandleObject& object) {
   const auto target = object.host->target();
   const Promise promise(*object.host, Promise::Cancel::kAllowed);
-  const auto done = [settle = promise.settler<Result<JobInfo>>(to_outcome)](Result<JobInfo> job) {
-    settle(Result<Result<JobInfo>>(tl::in_place, std::move(job)));
+  const auto done = [settle = promise.settler<Result<JobInfo>>(to_outcome), stop = promise.given_up()](Result<JobInfo> job) {
+    if (!stop.stop_requested()) settle(Result<Result<JobInfo>>(tl::in_place, std::move(job)));
   };
-  take(target->wait_async(object.id, kSmallResultBytes, done, promise.given_up()));
+  take(target->wait_async(object.id, kSmallResultBytes, done, kNever, promise.given_up()));
   return promise.future();
 }
 

@@ -11,6 +11,7 @@
 #include "headrace/limits/durable.h"
 #include "headrace/limits/workflows.h"
 #include "nodes/control/transaction.h"
+#include "nodes/control/try_calls.h"
 
 namespace headrace::python {
 namespace {
@@ -136,17 +137,14 @@ py::object add_workflow_now(const JobsObject& self, const py::object& spec,
 py::object add_workflow_later(const JobsObject& self, const py::object& spec,
                               const py::object& timeout) {
   const auto target = self.host->target();
-  auto made = take(control::to_call(to_workflow(spec)));
+  auto workflow = to_workflow(spec);
   const auto wait = to_transfer_timeout(timeout);
   const Promise promise(*self.host);
   auto settle = promise.settler<JobHandle>([kept = self.host->for_handles()](const JobHandle& job) {
     return to_job_handle(*kept, job);
   });
-  const auto done = [weak = std::weak_ptr(target), root = made.root,
-                     settle = std::move(settle)](const Result<Answer>& answer) {
-    settle(control::to_root_handle(weak.lock(), answer, root));
-  };
-  return promise.begin([&] { return target->try_ask(std::move(made.call), wait, done); });
+  return promise.begin(
+      [&] { return control::try_add_workflow(target, std::move(workflow), wait, settle); });
 }
 
 // Raises what adding or returning the workflow would raise, and needs no node.

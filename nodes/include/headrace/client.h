@@ -105,6 +105,8 @@ class [[nodiscard]] ClientSubscription {
   // The number of events that were dropped because the buffer was full. The buffer holds up to
   // 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events.
   std::uint64_t dropped() const { return queue_->dropped(); }
+  // The buffer, for a reader that must not block.
+  const std::shared_ptr<EventQueue>& buffer() const { return queue_; }
 
  private:
   friend Subscription client::to_shared(ClientSubscription subscription);
@@ -135,7 +137,7 @@ class Client {
   // Sends a job to the node and returns. `done` runs on the client's thread when the job is stored
   // or the add has failed. `done` must not block or throw. The call blocks only while
   // 16,384 calls (limits::kClientCalls) or 64 MiB are unanswered, and fails with kFull if that
-  // lasts for `timeout`.
+  // lasts for `timeout`. Inside such a `done` callback, it fails at once instead.
   Result<void> add_async(JobSpec spec, std::function<void(Result<JobId>)> done,
                          Millis timeout = Millis{30000});
   // One entry in the result of add_many().
@@ -149,6 +151,23 @@ class Client {
   Result<std::vector<AddedJob>> add_many(std::vector<JobSpec> specs, Millis timeout = Millis{30000});
   // Like Jobs::add_workflow(). The entry describes the root.
   Result<AddedJob> add_workflow(Workflow workflow, Millis timeout = Millis{30000});
+
+  // These calls never block, by the rules in headrace/node.h. Their `done` callbacks run one at a
+  // time on a second thread of the client, and may block. The limit is that of add_async().
+  Result<void> try_add(JobSpec spec, Completion<JobHandle> done, Millis timeout = Millis{30000});
+  Result<void> try_add_many(std::vector<JobSpec> specs, Completion<std::vector<JobHandle>> done,
+                            Millis timeout = Millis{30000});
+  Result<void> try_add_workflow(Workflow workflow, Completion<JobHandle> done,
+                                Millis timeout = Millis{30000});
+  Result<void> try_publish_durable(const DurableEvent& event, Completion<Stored> done,
+                                   Millis timeout = Millis{30000});
+  Result<void> request_async(std::string_view topic, const ParamSet& params, BytesView payload,
+                             Completion<Reply> done, Millis timeout = Millis{5000},
+                             std::stop_token stop = {}, const PublishOptions& options = {});
+  // Returns a handle without asking the node. So the handle's calls fail with kNotFound if the job
+  // does not exist, and its level() is kMemory, which promises nothing.
+  JobHandle handle(JobId id) const;
+
   // The objects that these four functions return work for as long as the Client exists.
   JobControl jobs() const;
   Queues queues() const;

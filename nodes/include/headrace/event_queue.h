@@ -11,6 +11,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -82,6 +83,11 @@ class EventQueue final {
   // calls the function that you gave to watch(), which must not block.
   Result<std::optional<ReceivedEvent>> poll();
   void watch(std::function<void()> ready);  // Call it once, before the first poll().
+  // Calls `reader` once, with the next event or with the error of next(). `reader` runs inside this
+  // call or on the thread that fills the buffer, and must not block. Returns a number for cancel().
+  using Reader = std::function<void(Result<ReceivedEvent>)>;
+  std::uint64_t read(Reader reader);
+  void cancel(std::uint64_t read, Error why);  // Passes `why` to the reader, if it still waits.
   std::uint64_t dropped() const;
 
   // The remaining functions are for the registration of a node that fills the buffer.
@@ -118,6 +124,8 @@ class EventQueue final {
   std::size_t bytes_ = 0;
   std::uint64_t dropped_ = 0;
   std::optional<Error> closed_{};
+  std::map<std::uint64_t, Reader> readers_;  // Empty while `events_` is not.
+  std::uint64_t last_read_ = 0;
   bool pauses_ = true;  // until stop_pausing()
   bool paused_ = false;
   bool watched_ = false;  // poll() has found the buffer empty

@@ -29,6 +29,10 @@ struct ConsumerHandle;
 struct RunningJobState;
 }  // namespace runtime
 
+// Receives the outcome of a call that never blocks. headrace/node.h has the rules.
+template <typename T>
+using Completion = std::function<void(Result<T>)>;
+
 // The options of Node::consume().
 struct ConsumerOptions {
   unsigned parallel = 1;  // Concurrency slots: how many handlers run at once, 1 to 1,024.
@@ -229,10 +233,16 @@ class [[nodiscard]] JobHandle {
   // Like result(), but returns the whole JobInfo, and accepts any final state.
   Result<JobInfo> wait(std::optional<Millis> timeout = {}) const;
 
-  // Non-blocking forms of result() and wait(). `done` runs on a thread of the node, and receives
-  // kClosed if the node closes first. To abandon the wait, request a stop on `given_up`: `done` is
-  // then destroyed some time later without being called. kFull: 65,536 such waits
-  // (limits::kPendingCalls) are already open.
+  // The forms of result(), wait() and info() that never block. kFull: 65,536 waits
+  // (limits::kPendingCalls) are already open, or 12,288 at a client.
+  Result<void> try_result(Completion<Value> done, std::optional<Millis> timeout = {},
+                          std::stop_token stop = {}) const;
+  Result<void> try_wait(Completion<JobInfo> done, std::optional<Millis> timeout = {},
+                        std::stop_token stop = {}) const;
+  Result<void> try_info(Completion<JobInfo> done, Millis timeout = Millis{5000}) const;
+
+  // Like try_result() and try_wait(), but after a stop on `given_up`, `done` is destroyed some time
+  // later without being called.
   Result<void> result_async(std::function<void(Result<Value>)> done,
                             std::stop_token given_up = {}) const;
   Result<void> wait_async(std::function<void(Result<JobInfo>)> done,
@@ -252,7 +262,8 @@ class [[nodiscard]] Consumer {
 
   // Unless keep() was called, stops the consumer, asks its handlers to stop, and blocks until they
   // return. JobHandle::result() then fails in those handlers with kClosed. The destructor does not
-  // block inside one of the handlers, or inside a callback that one of them waits for.
+  // block inside one of the handlers, or inside a callback that one of them waits for. With
+  // Node::descriptor(), it runs the callbacks of RunningJob::on_stop(), and no other callbacks.
   ~Consumer();
   Consumer(Consumer&&) noexcept;
   Consumer& operator=(Consumer&&) noexcept;
@@ -279,7 +290,8 @@ class Jobs : public JobControl {
 
   // Like add(), but does not wait for the store. Blocks only while 65,536 calls or 256 MiB are
   // pending (limits::kPendingCalls, kPendingCallBytes). The `done` callbacks run on a thread of the
-  // node, one at a time and in the order of the answers, so keep them short. [no callback]
+  // node, one at a time and in the order of the answers, so keep them short. In a callback, the
+  // call never blocks, and fails with kFull as try_add() does.
   Result<void> add_async(JobSpec spec, std::function<void(Result<JobHandle>)> done);
   // Like add(), but stores all jobs or none, in one commit. The limit is 100,000 jobs.
   Result<std::vector<JobHandle>> add_many(std::vector<JobSpec> specs,
@@ -289,6 +301,15 @@ class Jobs : public JobControl {
   // the root's handle. If the root's ID or deduplication key exists, nothing is stored.
   // kUnreachable: the owner node runs a release before 0.4.
   Result<JobHandle> add_workflow(Workflow workflow, Millis timeout = Millis{30000});
+
+  // The forms of add(), add_many(), add_workflow() and handle(id) that never block.
+  Result<void> try_add(JobSpec spec, Completion<JobHandle> done, Millis timeout = Millis{30000});
+  Result<void> try_add_many(std::vector<JobSpec> specs, Completion<std::vector<JobHandle>> done,
+                            Millis timeout = Millis{30000});
+  Result<void> try_add_workflow(Workflow workflow, Completion<JobHandle> done,
+                                Millis timeout = Millis{30000});
+  Result<void> try_handle(JobId id, Completion<JobHandle> done,
+                          Millis timeout = Millis{5000}) const;
 
   // Returns a job's current state, from whichever owner node has the job. kNotFound: no owner has
   // it. kUnreachable: an offline owner may have it.

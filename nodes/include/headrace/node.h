@@ -7,6 +7,10 @@
 // - Blocking: a function blocks only if it has a `timeout` or if its comment says so. A call that
 //   needs an answer from a node allows at least 1 s for it, even with a timeout of 0. Closing the
 //   node ends a wait with kClosed.
+// - A function that takes a Completion `done` never blocks, despite its `timeout`, and any callback
+//   may call it. If the function returns an error, such as kFull at the limit of pending calls,
+//   `done` does not run. Otherwise `done` runs exactly once as a callback, and never inside the
+//   call. A wait ends with kClosed if you request a stop on its `stop` token.
 // - Errors: functions return a Result (headrace/error.h) and do not throw. kInvalid (a bad
 //   argument), kTimeout and kClosed are not listed at every function. A call that needs a store
 //   fails with kNoStore if the node has no data directory and finds no owner node. After
@@ -185,8 +189,12 @@ class Node {
   // `drain` or for 5 s, whichever is later. A warning in the log reports the rest.
   // kTimeout: the node is closed, but the callbacks that the error names are still running, and
   // their results are lost. Call close() again to wait for them. A callback of this node cannot
-  // call close() (kInvalid). It can call stop().
+  // call close() (kInvalid). It can call stop() or close_async().
   Result<void> close(Millis drain = Millis{5000});
+  // Like close(), but never blocks, so that your event loop can finish its deferred jobs. `done`
+  // may destroy the node. With descriptor(), go on calling run_ready() until `done` has run. A later
+  // close() and the destructor wait for `done`. kClosed: closing has already begun.
+  Result<void> close_async(Millis drain, Completion<void> done);
 
   // Transfers all unfinished jobs, and the queues whose home node this is, to another node. Call it
   // before close(). Blocks, and returns the number of transferred jobs. It fails with kUnreachable
@@ -195,9 +203,10 @@ class Node {
   Result<std::uint64_t> hand_over(const HandOverOptions& options = {});
 
   // For a program with its own event loop (epoll, Asio, Qt). Returns a file descriptor that is
-  // readable while callbacks are due. From then on, callbacks run only inside run_ready() and
-  // close(), so call this before you register any. In this mode, a handler cannot wait for a job
-  // that its own node would have to run (kInvalid).
+  // readable while callbacks are due. From then on, callbacks run only inside run_ready(), close()
+  // and the destructors of the node and its consumers, so call this before you register any. In
+  // this mode, a handler cannot wait for a job that its own node would have to run (kInvalid).
+  // The node owns the descriptor until its destruction, so do not read or close the descriptor.
   Result<int> descriptor();
 
   // Runs the due callbacks on the calling thread: about 5 ms of events per registration, and one
@@ -282,9 +291,12 @@ class Node {
   Result<Stored> publish_durable(const DurableEvent& event, Millis timeout = Millis{30000});
 
   // Like publish_durable(), but passes the result to `done`. Blocks and calls `done` in the same
-  // way as Jobs::add_async(). A node with a store keeps the order of the calls. [no callback]
+  // way as Jobs::add_async(). A node with a store keeps the order of the calls.
   Result<void> publish_durable_async(const DurableEvent& event,
                                      std::function<void(Result<Stored>)> done);
+  // The form of publish_durable() that never blocks.
+  Result<void> try_publish_durable(const DurableEvent& event, Completion<Stored> done,
+                                   Millis timeout = Millis{30000});
   // Begins a transaction of durable events and jobs. kInvalid: this thread already has one open.
   Result<Transaction> transaction();
 
@@ -296,6 +308,10 @@ class Node {
   // - kTimeout: no reply arrived in time.
   Result<Reply> request(std::string_view topic, const ParamSet& params = {}, BytesView payload = {},
                         Millis timeout = Millis{5000}, const PublishOptions& options = {});
+  // The form of request() that never blocks. The arguments need not outlive the call.
+  Result<void> request_async(std::string_view topic, const ParamSet& params, BytesView payload,
+                             Completion<Reply> done, Millis timeout = Millis{5000},
+                             std::stop_token stop = {}, const PublishOptions& options = {});
 
   // Like request(), but collects replies until every receiver has answered or `timeout` has passed.
   // A timeout is not an error. A callback that threw yields a Reply with `error` set.

@@ -293,6 +293,6 @@ TEST_CASE("answers reach user code one at a time, in order, and give their place
   done.wait_idle();
   CHECK(ran.size() == 100);
   CHECK(std::is_sorted(ran.begin(), ran.end()));
-  CHECK(notes.get() == std::vector<std::string>{"a callback of add_async, result_async or on_stop threw: oops"});
+  CHECK(notes.get() == std::vector<std::string>{"a `done` or on_stop callback threw: oops"});
   CHECK(places.take(1'000, MonoTime{}));
 }
