@@ -10,7 +10,8 @@ namespace headrace {
 EventParcel::EventParcel(const wire::EventMessage& source, PayloadCopy shared)
     : payload(std::move(shared)), event(source) {
   if (payload) event.payload = {};
-  BytesView* const parts[] = {&event.topic, &event.params, &event.payload, &event.extras};
+  // The payload comes first, where it is aligned.
+  BytesView* const parts[] = {&event.payload, &event.topic, &event.params, &event.extras};
   std::size_t size = 0;
   for (const auto* part : parts) size += part->size();
   bytes.reserve(size);

@@ -150,11 +150,16 @@ void EventLane::stop_gathering() {
 
 [[gnu::flatten]] void EventLane::add(const wire::EventMessage& event, wire::EncodedEvent& encoded) {
   Frame& frame = this->frame(event.topic, cost(event));
-  const auto begin = frame.end;
-  char* const at = frame.bytes.data() + begin;
   ++frame.events;
   previous_.topic = {frame.bytes.data() + previous_topic_offset_, previous_.topic.size()};
-  if (takes_next_events && can_follow(previous_, event)) {
+  const bool follows = takes_next_events && can_follow(previous_, event);
+  if (event.payload.size() >= limits::kAlignedPayloadBytes) {
+    count(frame, encode_padding_at(frame.bytes.data() + frame.end, frame.end,
+                                   follows ? &previous_ : nullptr, event));
+  }
+  const auto begin = frame.end;
+  char* const at = frame.bytes.data() + begin;
+  if (follows) {
     added(frame, encode_next_at(at, previous_, event));
   } else {
     if (encoded.message.empty()) {

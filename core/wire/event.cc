@@ -36,8 +36,9 @@ class Put final {
     }
     raw(value);
   }
+  void bin_size(std::size_t bytes) { size(0xc4, bytes); }
   void bin(BytesView value) {
-    size(0xc4, value.size());
+    bin_size(value.size());
     raw(value);
   }
 
@@ -72,18 +73,32 @@ std::uint64_t unsigned_micros(WallTime time) {
   return static_cast<std::uint64_t>(time.time_since_epoch().count());
 }
 
-}  // namespace
-
-EncodedEvent encode_at(char* at, const EventMessage& event) {
-  Put put(at);
+// Writes the fields before the payload, and returns where the topic's text begins.
+const char* put_head(Put& put, const EventMessage& event) {
   put.byte(0x90 | (event.extras.empty() ? kEventFields : kEventFields + 1));
   put.number(number(Kind::kEvent));
   put.number(event.seq);
   put.time(event.time);
   put.text(event.topic);
-  const auto topic_offset = static_cast<std::size_t>(put.end() - at) - event.topic.size();
+  const char* const topic = put.end() - event.topic.size();
   put.number(event.depth);
   put.bin(event.params);
+  return topic;
+}
+
+void put_next_head(Put& put, const PreviousEvent& previous, const EventMessage& event) {
+  put.byte(0x90 | kNextEventFields);
+  put.number(number(Kind::kNextEvent));
+  put.number(event.seq - previous.seq);
+  put.number(unsigned_micros(event.time) - unsigned_micros(previous.time));
+  put.bin(event.params);
+}
+
+}  // namespace
+
+[[gnu::flatten]] EncodedEvent encode_at(char* at, const EventMessage& event) {
+  Put put(at);
+  const auto topic_offset = static_cast<std::size_t>(put_head(put, event) - at);
   put.bin(event.payload);
   put.number(event.blob);
   if (!event.extras.empty()) put.bin(event.extras);
@@ -111,13 +126,10 @@ void encode(Bytes& out, const EventMessage& event) {
   return in.ok();
 }
 
-std::size_t encode_next_at(char* at, const PreviousEvent& previous, const EventMessage& event) {
+[[gnu::flatten]] std::size_t encode_next_at(char* at, const PreviousEvent& previous,
+                                            const EventMessage& event) {
   Put put(at);
-  put.byte(0x90 | kNextEventFields);
-  put.number(number(Kind::kNextEvent));
-  put.number(event.seq - previous.seq);
-  put.number(unsigned_micros(event.time) - unsigned_micros(previous.time));
-  put.bin(event.params);
+  put_next_head(put, previous, event);
   put.bin(event.payload);
   return static_cast<std::size_t>(put.end() - at);
 }
@@ -136,6 +148,28 @@ std::size_t encode_next_at(char* at, const PreviousEvent& previous, const EventM
   event.extras = {};
   for (auto i = kNextEventFields; i < fields && in.ok(); ++i) in.skip();
   return in.ok();
+}
+
+[[gnu::noinline]] std::size_t encode_padding_at(char* at, std::size_t offset,
+                                                const PreviousEvent* previous,
+                                                const EventMessage& event) {
+  // The fields before the payload vary in size, so they are written once to measure them.
+  Put head(at);
+  if (previous != nullptr) {
+    put_next_head(head, *previous, event);
+  } else {
+    put_head(head, event);
+  }
+  head.bin_size(event.payload.size());
+  const auto excess = (offset + static_cast<std::size_t>(head.end() - at)) % limits::kPayloadAlignment;
+  if (excess == 0) return 0;
+  auto size = limits::kPayloadAlignment - excess;
+  if (size == 1) size += limits::kPayloadAlignment;  // The shortest message has two bytes.
+  Put put(at);
+  put.byte(0x90 | (size - 1));
+  put.number(number(Kind::kPadding));
+  std::memset(put.end(), 0, size - 2);
+  return size;
 }
 
 void encode(Bytes& bytes, const EventGone& gone) {

@@ -30,7 +30,7 @@ struct EventMessage {
 inline constexpr std::size_t kEventFields = 8;  // with the kind; extras are a ninth
 // The most that an encoded event takes.
 inline std::size_t encoded_bound(const EventMessage& event) {
-  constexpr std::size_t kFieldBytes = 64;  // all but the byte strings
+  constexpr std::size_t kFieldBytes = 64;  // all but the byte strings, and any padding
   return kFieldBytes + event.topic.size() + event.params.size() + event.payload.size() +
          event.extras.size();
 }
@@ -65,6 +65,12 @@ inline bool can_follow(const PreviousEvent& previous, const EventMessage& event)
 // Returns the size of the message.
 std::size_t encode_next_at(char* at, const PreviousEvent& previous, const EventMessage& event);
 bool decode_next(Reader& in, std::size_t fields, const PreviousEvent& previous, EventMessage& event);
+
+// Writes the kPadding message, if any, that aligns the payload of `event` within its frame. Returns
+// the size of that message. `at` is `offset` bytes into the frame, and has room for the event.
+// `previous` is null unless the event will have its short form.
+std::size_t encode_padding_at(char* at, std::size_t offset, const PreviousEvent* previous,
+                              const EventMessage& event);
 
 // Control lane: the receiver offered an event of that topic and depth to nobody. `version` is that
 // of its advert of registrations, so that a publisher with a newer one takes no harm.

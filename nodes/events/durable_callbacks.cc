@@ -2,6 +2,7 @@
 
 #include "core/call/event_row.h"
 #include "core/value/value_codec.h"
+#include "nodes/events/aligned_payload.h"
 #include "nodes/events/reading.h"
 #include "nodes/events/waits.h"
 #include "nodes/threads/host_lock.h"
@@ -24,9 +25,12 @@ std::optional<std::string> call_with(const std::function<void(const Event&)>& ca
   if (!params) return params.error().message;
   try {
     const transport::ChildEndsHere forked;
-    callback({row->topic, *params, row->payload, row->node, row->id, row->time, row->seq,
-              decode_headers(row->headers), nullptr, !row->has(EventRow::kPlain),
-              row->has(EventRow::kLocal), static_cast<unsigned>(failed + 1)});
+    const auto headers = decode_headers(row->headers);
+    Event event{row->topic, *params, row->payload, row->node, row->id, row->time, row->seq,
+                headers, nullptr, !row->has(EventRow::kPlain), row->has(EventRow::kLocal),
+                static_cast<unsigned>(failed + 1)};
+    const AlignedPayload aligned(event);
+    callback(event);
     return {};
   } catch (const std::exception& error) {
     return error.what();

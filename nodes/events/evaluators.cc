@@ -3,6 +3,7 @@
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/events.h"
+#include "nodes/events/aligned_payload.h"
 #include "nodes/events/already_reported.h"
 #include "nodes/threads/clock.h"
 
@@ -68,7 +69,8 @@ Bytes Evaluators::verdicts(const Route& route, const NodeId& self, const Selecto
   const auto params = decode_params(event.params);
   if (!params) return {};
   const auto headers = decode_headers(event.headers);
-  const Event whole{event.topic, *params, payload, self, {}, event.time, 0, headers};
+  Event whole{event.topic, *params, payload, self, {}, event.time, 0, headers};
+  const AlignedPayload aligned(whole);
   Bytes verdicts;
   std::size_t asked = 0;
   for (const auto& [where, phase, question] : route.conditions) {

@@ -7,6 +7,7 @@
 #include "core/value/value_codec.h"
 #include "core/wire/event_extras.h"
 #include "headrace/limits/shared_memory.h"
+#include "nodes/events/aligned_payload.h"
 #include "nodes/events/answering.h"
 #include "nodes/events/event_plane.h"
 #include "nodes/events/already_reported.h"
@@ -266,6 +267,7 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
     if (size >= limits::kSharedPayloadBytes && 2 * size >= origin.bytes && origin.hold) {
       plain.payload_owner = &origin.hold;
     }
+    const AlignedPayload aligned(plain);
     if (event.params.empty() && event.extras.empty()) {
       run_plain(runner, plain);
     } else {

@@ -47,7 +47,7 @@ class Replier {
 struct Event {
   std::string_view topic;
   const ParamSet& params;
-  BytesView payload;
+  BytesView payload;  // Aligned to 8 bytes if it has 4 KiB or more.
   NodeId node;  // The publisher.
   EventId id;
   WallTime time;      // When the event was published, by the publisher's clock.

@@ -19,6 +19,10 @@ inline constexpr std::size_t kRetainedBytes = 256 << 20;  // Per node: four maxi
 inline constexpr std::size_t kLatestSeen = 65'536;
 // A filter function's encoded parameters. As hex digits, they share kSelectorBytes with `where`.
 inline constexpr std::size_t kEvaluatorParamsBytes = 3'000;
+// A received payload of at least this size has this alignment, so that programs can read it in
+// place. Aligning smaller payloads would slow down streams of small events.
+inline constexpr std::size_t kAlignedPayloadBytes = 4 << 10;
+inline constexpr std::size_t kPayloadAlignment = 8;
 inline constexpr std::size_t kVerdicts = 256;          // Filter results per event, of 8 bytes each.
 inline constexpr std::size_t kExtrasBytes = 64 << 10;  // Per event, besides params and payload.
 inline constexpr std::size_t kHeaders = 64;            // Per event.
