@@ -351,7 +351,7 @@ Result<Registration> Node::add(const Result<Wanted>& wanted,
   }
   if (options.durability != DurableOptions{}) return fail(Code::kInvalid, "`durability` needs a name in `durable`");
   const auto id =
-      runtime_->plane().add_registration(*wanted, std::move(callback), std::move(options.evaluate), std::move(options.evaluator), buffer);
+      runtime_->plane().add_registration(*wanted, std::move(callback), std::move(options.evaluate), buffer);
   if (!id) return fail(id.error());
   return Registration(std::make_shared<runtime::RegistrationHandle>(
       runtime::RegistrationHandle{runtime_, *id, false}));

@@ -40,6 +40,9 @@ struct Publish {
   }
 };
 
+inline constexpr Need kNeedsClientEvaluators{Feature::kClientEvaluators,
+                                             "cannot apply a named evaluator for a client"};
+
 // Events arrive as wire::ClientEventMessage until Unsubscribe, or until the client falls silent.
 struct Subscribe {
   static constexpr Kind kKind{97};
@@ -49,10 +52,12 @@ struct Subscribe {
   std::uint64_t subscription = 0;  // Chosen by the client.
   Wanted wanted{};
 
+  const Need* needs() const { return wanted.evaluator.empty() ? nullptr : &kNeedsClientEvaluators; }
+
   template <typename Fields>
   void fields(Fields& f) {
     WantedFields registration{wanted};
-    f.number(subscription).one(registration);
+    f.number(subscription).one(registration).later(wanted.evaluator, Bytes{});
   }
 };
 

@@ -124,6 +124,7 @@ void Session::go_online(MonoTime now, const Greeting& greeting, Actions& out) {
   frames_.address_to(greeting);
   sender_.transfers() = {};
   alive_at_ = now;
+  end_unsupported_subscriptions(greeting, out);
   renew_subscriptions();
   sender_.send_all_again(now);
 }
@@ -246,6 +247,15 @@ void Session::say_alive(MonoTime now) {
   if (!is_in_use()) return;
   frames_.write_alive();
   if (may_have_expired) renew_subscriptions();
+}
+
+// An older node would ignore the fields that it does not know, and send events without filtering.
+void Session::end_unsupported_subscriptions(const Greeting& greeting, Actions& out) {
+  std::erase_if(subscriptions_, [&](const auto& entry) {
+    const auto supported = check_supported(greeting, call::Subscribe{entry.first, entry.second});
+    if (!supported) out.unsupported.emplace(entry.first, supported.error());
+    return !supported;
+  });
 }
 
 void Session::renew_subscriptions() {

@@ -39,6 +39,7 @@ struct Actions {
   };
 
   std::optional<Error> refusal;  // All subscriptions have ended for this reason.
+  std::map<std::uint64_t, Error> unsupported;  // These subscriptions have ended at an older node.
   std::vector<Event> events;
   std::optional<std::size_t> move_to;  // Use the search's connection to this endpoint from now on.
   std::vector<Bytes> revocations;      // Keep them, and call set_revocations() if they are new.
@@ -118,6 +119,7 @@ class Session final {
   bool says_hello() const;
   void say_hello(MonoTime now);
   void say_alive(MonoTime now);
+  void end_unsupported_subscriptions(const Greeting& greeting, Actions& out);
   void renew_subscriptions();
 
   const SessionOptions options_;

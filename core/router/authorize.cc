@@ -187,6 +187,8 @@ class ContentCheck final {
     const Wanted& wanted = call.wanted;
     if (identity_.role == trust::Role::kViewer && (!wanted.aside || !wanted.group.empty()))
       return refuse("take events from other subscribers; subscribe without --take and --group");
+    if (!wanted.evaluator.empty())
+      return refuse("name an evaluator, which runs code in other programs; filter with a selector");
     return check_topic(wanted.topic);
   }
 

@@ -174,10 +174,10 @@ Result<ClientSubscription> Client::hear(Result<Wanted> wanted, const OnOptions& 
   if (auto valid = to_registration(*wanted); !valid) return fail(valid.error());
   if (!options.durable.empty()) return fail(Code::kNoStore, "a durable registration needs a node with a data directory");
   if (options.requests) return fail(Code::kInvalid, "a client cannot answer requests; open a Node instead");
-  if (options.evaluate || !options.evaluator.name.empty()) {
+  if (options.evaluate) {
     return fail(Code::kInvalid,
-                "a client cannot use `evaluate` or an evaluator; use `where`, or filter the events "
-                "that next() returns");
+                "a client cannot use `evaluate`; use `where` or a named evaluator, or filter the "
+                "events that next() returns");
   }
   const auto number = connection_->new_subscription();
   auto queue = connection_->subscribe(number, std::move(*wanted), timeout);

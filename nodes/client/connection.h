@@ -166,6 +166,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   void on_end();
   void carry_out();
   void keep_revocations(const std::vector<Bytes>& revocations);
+  std::shared_ptr<EventQueue> queue_of(std::uint64_t subscription);  // Null after unsubscribe().
   void deliver(Actions::Event& arrived);
   void complete_calls();
   bool go_online(const Greeting& greeting);

@@ -151,6 +151,9 @@ void Connection::on_end() {
 }
 
 void Connection::carry_out() {
+  for (const auto& [number, why] : std::exchange(actions_.unsupported, {})) {
+    if (const auto queue = queue_of(number)) queue->close(why);
+  }
   for (Actions::Event& event : actions_.events) deliver(event);
   actions_.events.clear();
   const auto move_to = std::exchange(actions_.move_to, std::nullopt);
@@ -192,16 +195,17 @@ void Connection::keep_revocations(const std::vector<Bytes>& revocations) {
   }
 }
 
+std::shared_ptr<EventQueue> Connection::queue_of(std::uint64_t subscription) {
+  const std::lock_guard lock(mutex_);
+  const auto at = queues_.find(subscription);
+  return at == queues_.end() ? nullptr : at->second;
+}
+
 void Connection::deliver(Actions::Event& arrived) {
   const wire::ClientEventMessage& event = arrived.message;
   auto& payload = arrived.payload;
-  std::shared_ptr<EventQueue> queue;
-  {
-    const std::lock_guard lock(mutex_);
-    const auto at = queues_.find(event.subscription);
-    if (at == queues_.end()) return;
-    queue = at->second;
-  }
+  const auto queue = queue_of(event.subscription);
+  if (!queue) return;
   auto params = decode_params(event.params);
   if (!payload || !params) return queue->drop();
   const auto bytes =

@@ -12,8 +12,8 @@
 
 namespace headrace {
 
-// All but `evaluate`. kInvalid for a count or a queue of 0; the rest is checked by
-// to_registration().
+// All but `evaluate`. kInvalid for a count or a queue of 0, or an invalid evaluator; the rest is
+// checked by to_registration().
 inline Result<Wanted> to_wanted(std::string topic, const OnOptions& options) {
   if (options.count == 0U) {
     return fail(Code::kInvalid,
@@ -26,8 +26,14 @@ inline Result<Wanted> to_wanted(std::string topic, const OnOptions& options) {
   }
   // What is beyond the limits stays so, and does not overflow.
   const auto every = std::clamp(options.every, Millis{-1}, Millis{kEveryMost} + Millis{1});
-  return Wanted{std::move(topic), options.sink,   options.where,    options.phase,   every,
+  Wanted wanted{std::move(topic), options.sink,   options.where,    options.phase,   every,
                 options.count,    options.group,  options.latest,   options.overflow, options.queue};
+  if (const auto& [name, params] = options.evaluator; !name.empty() || !params.empty()) {
+    const auto filter = NamedFilter::make(name, params);
+    if (!filter) return fail(filter.error());
+    wanted.evaluator = (*filter)->text();
+  }
+  return wanted;
 }
 
 // Of Node::subscribe, and of clients.

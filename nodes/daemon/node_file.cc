@@ -120,7 +120,8 @@ std::optional<std::vector<std::string>> items_of(const toml::node& node, const c
 // A setting of a registration or a consumer, as it is written on the command line.
 std::optional<std::string> setting_text(const std::string& key, const toml::node& node) {
   if (auto text = text_of(node)) return text;
-  if (key == "body" && (node.is_table() || node.is_array())) return line(to_json(any_value(node)));
+  const bool is_json = key == "body" || key == "evaluator-params";
+  if (is_json && (node.is_table() || node.is_array())) return line(to_json(any_value(node)));
   const char* separator = is_list_key(key) ? "\n" : nullptr;
   if (key == "command") separator = " ";
   if (key == "to") separator = ", ";

@@ -8,6 +8,7 @@
 #include "core/base/words.h"
 #include "core/event/registration/registration.h"
 #include "core/selector/selector.h"
+#include "nodes/database/json_parse.h"
 
 namespace headrace::daemon {
 namespace {
@@ -32,6 +33,20 @@ DurableOptions take_durability(KeyValues& settings) {
   options.backoff = settings.seconds("backoff", options.backoff, Millis{1}, options.max_backoff);
   options.keep_sent = settings.seconds("keep-sent", options.keep_sent, Millis{0}, kLongestDuration);
   return options;
+}
+
+NamedEvaluator take_evaluator(KeyValues& settings) {
+  const auto name = settings.take("evaluator");
+  if (name) {
+    if (const auto good = check_evaluator_name(*name); !good) settings.refuse(good.error().message);
+  }
+  const auto json = settings.take("evaluator-params");
+  if (json && !name) settings.refuse("set `evaluator` to the name of the filter function, too");
+  const auto params = database::parse_json(json.value_or("{}")).and_then([](const Value& value) {
+    return value.as<ParamSet>();
+  });
+  if (!params) settings.refuse(params.error().message + R"(; give a JSON object such as {"km": 5})");
+  return {name.value_or(""), params.value_or(ParamSet{})};
 }
 
 wire::RegistrationText sorted(wire::RegistrationText text) {
@@ -62,10 +77,14 @@ OnOptions take_on_options(KeyValues& settings) {
   options.phase = settings.flag("phase", options.phase);
   options.every = settings.seconds("every", options.every, Millis{0}, kEveryMost);
   options.group = settings.text("group", {});
+  options.evaluator = take_evaluator(settings);
   const auto durable = settings.take(kDurableKey);
   if (!durable) return options;
   if (durable->empty() || *durable == "true" || *durable == "false") {
     settings.refuse("give the registration a name, such as \"alarms\", or leave this key out");
+  }
+  if (!options.evaluator.name.empty()) {
+    settings.refuse("a durable registration cannot use `evaluator`; filter with `where`");
   }
   if (!options.group.empty() || settings.take(kCountKey)) {
     settings.refuse("a durable registration takes neither `group` nor `count`");
@@ -96,7 +115,8 @@ bool are_alike(const wire::RegistrationText& one, const wire::RegistrationText& 
 bool hear_alike(const wire::RegistrationText& one, const wire::RegistrationText& other) {
   const auto events = [](const OnOptions& options) {
     return std::tuple(options.sink, options.where, options.phase, options.every, options.group,
-                      options.durable, options.durability);
+                      options.durable, options.durability, options.evaluator.name,
+                      options.evaluator.params);
   };
   return one.topic == other.topic && events(on_options_of(one)) == events(on_options_of(other));
 }

@@ -68,7 +68,7 @@ Clients::Clients(EventPlane& plane, WithPeer with_peer, Post post)
 
 Clients::~Clients() {
   for (const auto& [subscription, registration] : registrations_) {
-    plane_.remove_registration(registration);
+    plane_.remove_registration(registration, /*wait=*/false);
   }
 }
 
@@ -89,11 +89,11 @@ Result<void> Clients::subscribe(const ClientSubscribe& wanted) {
   return {};
 }
 
-// A callback that runs at this moment posts and ends: removing waits for no user's code.
+// A callback that runs at this moment may still post its event, which the Peer then ignores.
 void Clients::unsubscribe(const ClientUnsubscribe& unwanted) {
   const auto found = registrations_.find(unwanted.subscription);
   if (found == registrations_.end()) return;
-  plane_.remove_registration(found->second);
+  plane_.remove_registration(found->second, /*wait=*/false);
   registrations_.erase(found);
 }
 

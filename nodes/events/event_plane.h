@@ -133,7 +133,7 @@ class EventPlane final : public EventPort {
   // kInvalid, kFull, kClosed. `buffer` is the queue that the callback fills, if there is one. No
   // callback starts while the buffer asks for a pause.
   Result<RegistrationId> add_registration(const Wanted& wanted, Callback callback,
-                                          Evaluate evaluate = {}, NamedEvaluator named = {},
+                                          Evaluate evaluate = {},
                                           std::shared_ptr<EventQueue> buffer = {});
   // For a registration with a buffer. See Feeder.
   void resume(RegistrationId id) { hooks_.schedule(id); }
@@ -145,7 +145,8 @@ class EventPlane final : public EventPort {
   bool hears_jobs() const override { return hears_jobs_.load(std::memory_order_relaxed); }
   // True once, unless its count has run out. None of its callbacks starts afterwards; waits for one that runs, unless called
   // inside it, or inside one that it waits for itself.
-  bool remove_registration(RegistrationId id);
+  // The loop passes `wait` = false, because a callback or an evaluator may be waiting for the loop.
+  bool remove_registration(RegistrationId id, bool wait = true);
 
   void metrics(MetricList& out) const;
   // No event waits for a callback, and none runs.

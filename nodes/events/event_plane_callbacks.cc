@@ -40,18 +40,12 @@ EventIntake::Progress EventPlane::progress(RegistrationId id) const {
 }
 
 Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callback callback,
-                                                    Evaluate evaluate, NamedEvaluator named,
+                                                    Evaluate evaluate,
                                                     std::shared_ptr<EventQueue> buffer) {
-  NamedFilter::Shared question;
-  if (!named.name.empty() || !named.params.empty()) {
-    if (evaluate) return fail(Code::kInvalid, "give either `evaluate` or a named evaluator, not both");
-    auto made = NamedFilter::make(std::move(named.name), std::move(named.params));
-    if (!made) return fail(made.error());
-    question = std::move(*made);
-    evaluate = evaluators_.for_registration(question, wanted.phase);
-  }
-  auto registration = to_registration(wanted, evaluate != nullptr, question);
+  auto registration = to_registration(wanted, evaluate != nullptr);
   if (!registration) return fail(registration.error());
+  auto question = registration->question;
+  if (question) evaluate = evaluators_.for_registration(question, wanted.phase);
   Lock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
   const auto id = machine_.add(std::move(*registration), hooks_.mono());
@@ -116,7 +110,7 @@ std::vector<RegistrationInfo> EventPlane::list_registrations(std::size_t most) c
   return rows;
 }
 
-bool EventPlane::remove_registration(RegistrationId id) {
+bool EventPlane::remove_registration(RegistrationId id, bool wait) {
   std::shared_ptr<Runner> runner;  // ends after the lock, as what it holds may call the plane
   Lock lock(mutex_);
   const bool ended_by_close = ended_by_close_.erase(id) != 0;
@@ -128,7 +122,7 @@ bool EventPlane::remove_registration(RegistrationId id) {
   machine_.remove(id);
   leave(lock);
   lock.lock();
-  if (!runner->running) return true;
+  if (!wait || !runner->running) return true;
   const Waiting waiting(runner.get());
   if (waiting.possible())
     wait_until(ended_, lock.native(), kNever,

@@ -59,6 +59,7 @@ OnOptions to_options(const NodeObject& self, const Wishes& given) {
     options.evaluator = {std::string(to_text(given.evaluate.attr("name"), "name")),
                          to_params(given.evaluate.attr("params"))};
   } else if (!given.evaluate.is_none()) {
+    if (!self.node) raise_invalid("evaluate: a client runs no functions; give a name or an Evaluator");
     options.evaluate = event_evaluator(self.node->keep(to_function(given.evaluate, "evaluate")));
   }
   if (!given.evaluate.is_none() && !options.evaluate)
@@ -202,7 +203,7 @@ SubscriptionObject subscribe_client(OpenClient& self, const py::object& topic,
                                     const py::object& function, const py::object& where,
                                     const py::object& every, bool phase, const py::object& group,
                                     bool latest, const py::object& overflow,
-                                    const py::object& queue) {
+                                    const py::object& queue, const py::object& evaluate) {
   if (!function.is_none()) {
     raise_invalid(
         "fn: a client runs no callbacks; iterate over subscribe(topic), or open a headrace.Node");
@@ -210,9 +211,8 @@ SubscriptionObject subscribe_client(OpenClient& self, const py::object& topic,
   const auto open = self.get();
   std::string text(to_text(topic, "topic"));
   const py::none none;
-  // Only `evaluate` needs a node.
   auto options = to_options(
-      {}, {false, where, every, none, phase, none, group, latest, overflow, queue, none});
+      {}, {false, where, every, evaluate, phase, none, group, latest, overflow, queue, none});
   return {self.shared_from_this(), client::to_shared(waiting([&] {
             return open->subscribe(std::move(text), std::move(options),
                                    from_progress(Millis{5000}));
@@ -299,7 +299,8 @@ void bind_client_subscribe(ClientClass& client) {
   client.def("subscribe", subscribe_client, py::arg("topic"), py::arg("fn") = py::none(),
              py::kw_only(), py::arg("where") = py::none(), py::arg("every") = 0,
              py::arg("phase") = true, py::arg("group") = py::none(), py::arg("latest") = false,
-             py::arg("overflow") = "newest", py::arg("queue") = py::none());
+             py::arg("overflow") = "newest", py::arg("queue") = py::none(),
+             py::arg("evaluate") = py::none());
 }
 
 void bind_registrations(py::module_& module, NodeClass& node) {

@@ -7,6 +7,7 @@ from typing import Any, Literal, overload
 from typing_extensions import Self
 
 from ._durable import Stored, Transaction
+from ._evaluator import Evaluator
 from ._events import Reply, Subscription
 from ._jobs import Jobs, Queues
 from ._outbox import Outbox
@@ -156,12 +157,14 @@ class Client:
         latest: bool = False,
         overflow: Overflow = "newest",
         queue: int | None = None,
+        evaluate: Evaluator | str | None = None,
     ) -> Subscription:
         """Receives all events at `topic` and below, with the options of `Node.register()`.
 
         It returns when the node has made the registration. The subscription continues after a
         restart of the node, without the events in between. A forked child must subscribe again.
-        A client runs no callbacks, so `fn` must be `None`.
+        A client runs no callbacks, so `fn` must be `None`, and `evaluate` must name an evaluator.
+        With a limited credential, `evaluate` raises `Forbidden`.
         """
 
     # The methods named `_..._later`, here and in Node, Jobs and JobHandle, never block. Each

@@ -48,6 +48,12 @@ Result<NamedFilter::Shared> NamedFilter::make(std::string name, ParamSet params)
   return Shared(new NamedFilter(std::move(name), std::move(params), *encoded));
 }
 
+Result<NamedFilter::Shared> NamedFilter::parse(std::string_view text) {
+  const auto filter = take(text);
+  if (!filter || !text.empty()) return fail(Code::kInvalid, "malformed request: invalid evaluator");
+  return make(filter->name(), filter->params());
+}
+
 NamedFilter::Shared NamedFilter::take(std::string_view& where) {
   const auto name_end = where.find(' ');
   const auto end = where.find(' ', name_end + 1);

@@ -22,6 +22,7 @@ class NamedFilter final {
   using Shared = std::shared_ptr<const NamedFilter>;
 
   static Result<Shared> make(std::string name, ParamSet params);  // kInvalid
+  static Result<Shared> parse(std::string_view text);  // Reads a text(), with the checks of make().
   // Removes a text() from the front of `where`. If there is none, returns null and removes nothing.
   static Shared take(std::string_view& where);
 

@@ -44,7 +44,7 @@ Result<void> check(const LocalRegistration& registration) {
 
 }  // namespace
 
-Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program, NamedFilter::Shared question) {
+Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program) {
   if (wanted.every < Micros{0} || wanted.every > kEveryMost) {
     return fail(Code::kInvalid, "`every` must be between 0 and 365 days");
   }
@@ -62,7 +62,13 @@ Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program,
   registration.overflow = wanted.overflow;
   registration.queue = wanted.queue;
   registration.aside = wanted.aside;
-  registration.question = std::move(question);
+  if (!wanted.evaluator.empty()) {
+    if (by_program) return fail(Code::kInvalid, "give either `evaluate` or a named evaluator, not both");
+    auto question = NamedFilter::parse(wanted.evaluator);
+    if (!question) return fail(std::move(question.error()));
+    registration.question = std::move(*question);
+    registration.by_program = true;
+  }
   if (auto valid = check(registration); !valid) return fail(std::move(valid.error()));
   return registration;
 }

@@ -42,8 +42,7 @@ struct LocalRegistration {
 };
 
 // kInvalid for a topic or selector that is none, and for what contradicts itself. No id yet.
-Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program = false,
-                                          NamedFilter::Shared question = {});
+Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program = false);
 
 // What was asked for; nothing has been counted.
 RegistrationInfo info_of(const LocalRegistration& registration);

@@ -181,8 +181,9 @@ class Client {
 
   // subscribe() receives the same events as Node::subscribe(). on() claims events from less
   // specific registrations, like Node::on(). `topic` may be a wildcard pattern. Both block until
-  // the node has made the registration. A client cannot use the options `durable` (kNoStore),
-  // `evaluate` and `evaluator` (kInvalid).
+  // the node has made the registration. A client cannot use the options `durable` (kNoStore) and
+  // `evaluate` (kInvalid). `evaluator` is refused for a limited credential (kForbidden), and if the
+  // node is older than release 0.5 (kUnreachable).
   Result<ClientSubscription> subscribe(std::string topic, OnOptions options = {},
                                        Millis timeout = Millis{5000});
   Result<ClientSubscription> on(std::string topic, OnOptions options = {},

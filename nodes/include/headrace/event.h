@@ -127,6 +127,7 @@ struct OnOptions {
   // False inverts the filter: the callback runs for the events that do not pass.
   bool phase = true;
   // End the registration after this many events, whether they pass or not. Unset: no limit.
+  // In a daemon's registrations, `count` counts successful actions instead.
   std::optional<std::uint64_t> count{};
   // The name of a consumer group. Each event goes to only one of the group's registrations in the
   // cluster, on the least loaded node. Works with `where` and `sink`, but not with `every`,

@@ -3,9 +3,11 @@
 #include <iostream>
 #include <thread>
 
+#include "core/event/registration/named_filter.h"
 #include "headrace/topic.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/events/durable_reader.h"
+#include "tools/cli/inputs.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -24,6 +26,18 @@ void print(const ClientEvent& event, bool json) {
   if (!event.params.empty()) std::cout << ' ' << line(to_json(event.params));
   if (!event.payload.empty()) std::cout << ' ' << cell(event.payload);
   std::cout << std::endl;
+}
+
+Result<NamedEvaluator> evaluator_option(const Options& options) {
+  if (!options.has("evaluator")) {
+    if (param_arguments(options).empty()) return NamedEvaluator{};
+    return fail(Code::kInvalid, "parameters need --evaluator; to filter by a parameter, use --where");
+  }
+  const auto name = options.text("evaluator");
+  if (const auto good = check_evaluator_name(name); !good) return fail(good.error());
+  auto params = parse_params(param_arguments(options));
+  if (!params) return fail(params.error());
+  return NamedEvaluator{name, std::move(*params)};
 }
 
 Result<OnOptions> registration(const Options& options) {
@@ -51,13 +65,16 @@ Result<OnOptions> registration(const Options& options) {
   if (options.has("durable") && wanted.durable.empty()) {
     return fail(Code::kInvalid, "option --durable: give a name");
   }
-  for (const std::string other : {"group", "latest", "overflow", "queue"}) {
+  for (const std::string other : {"group", "latest", "overflow", "queue", "evaluator"}) {
     if (!options.has("durable") || !options.has(other)) continue;
     return fail(Code::kInvalid, "--durable keeps every event, so it excludes --" + other);
   }
   const auto every = options.duration("every");
   if (!every) return fail(every.error());
   wanted.every = *every;
+  auto evaluator = evaluator_option(options);
+  if (!evaluator) return fail(evaluator.error());
+  wanted.evaluator = std::move(*evaluator);
   return wanted;
 }
 
@@ -127,7 +144,11 @@ int run_sub(const Arguments& arguments) {
   filter("unless", text_value("SELECTOR"), "Print only events that do not match.");
   filter("every", text_value("DURATION"), "Print at most one event in this time.");
   filter("latest", "Begin with the retained event of each topic.");
-  filter("count", number_value(0), "Exit after N events. 0 means no limit.");
+  filter("count", number_value(0), "Exit after N printed events. 0 means no limit.");
+  auto function = options.group("Filter function");
+  function("evaluator", text_value("NAME"),
+           "Print only events that this filter function accepts. Publishers offer it by name.");
+  declare_params(options, "Filter function");
   auto delivery = options.group("Delivery");
   delivery("durable", text_value("NAME"),
            "Let the daemon keep durable events under NAME while this command does not run. To end "

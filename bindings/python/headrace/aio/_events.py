@@ -28,9 +28,7 @@ _Handler = Callable[[Event], object]
 _Decorated = TypeVar("_Decorated", bound=_Handler)
 
 
-class ClientSubscribeOptions(TypedDict, total=False):
-    """The options of a client's subscription, as for `headrace.Node.register()`."""
-
+class _CommonOptions(TypedDict, total=False):
     where: str | None
     every: Seconds
     phase: bool
@@ -40,7 +38,13 @@ class ClientSubscribeOptions(TypedDict, total=False):
     queue: int | None
 
 
-class SubscribeOptions(ClientSubscribeOptions, total=False):
+class ClientSubscribeOptions(_CommonOptions, total=False):
+    """The options of a client's subscription, as for `headrace.Node.register()`."""
+
+    evaluate: Evaluator | str | None
+
+
+class SubscribeOptions(_CommonOptions, total=False):
     """The options of a node's subscription, as for `headrace.Node.register()`."""
 
     evaluate: Callable[[Event], object] | Evaluator | str | None
