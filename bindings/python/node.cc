@@ -192,6 +192,7 @@ void bind_member(py::module_& module) {
       .def_property_readonly("host", [](const Member& member) { return from_text(member.host); })
       .def_property_readonly("version",
                              [](const Member& member) { return from_text(member.version); })
+      .def_readonly("protocol_level", &Member::protocol_level)
       .def_readonly("has_store", &Member::has_store)
       .def_readonly("revoked", &Member::revoked)
       .def_readonly("leaf", &Member::leaf)

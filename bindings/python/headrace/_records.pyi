@@ -305,6 +305,10 @@ class Member:
         """The member's release, or an empty string if this node does not know the release."""
 
     @property
+    def protocol_level(self) -> int:
+        """A number that grows with the features of the member's release, or 0 if it is unknown."""
+
+    @property
     def has_store(self) -> bool:
         """Whether the member has a data directory."""
 

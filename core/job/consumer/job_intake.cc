@@ -154,6 +154,9 @@ void JobIntake::on_mark(Turn&, const NodeId& from, Incarnation life, const wire:
 void JobIntake::on_announce(Turn&, const NodeId& from, Incarnation life, const wire::WindowId& window,
                             const wire::Announce& announce) {
   hear(from, life);
+  // An owner before release 0.5 also offers the jobs that this node would never start.
+  if (!queue_limits_.empty() && queue_limits_.of(window.queue.substr(0, window.queue.find('@'))) == 0)
+    return;
   const auto at = consumers_.find(window.consumer);
   if (at != consumers_.end()) at->second.window.on_announce({from, window.queue}, life, announce);
 }

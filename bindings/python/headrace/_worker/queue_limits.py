@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
-import re
 from collections.abc import Mapping
 
 from .. import _process_index
 from .._headrace import Node
 from .channel import Assignment
 from .errors import WorkerError
+
+_LEVEL_WITH_LIMITS = 5
 
 
 def limits_tag(limits: Mapping[str, int], index: int = 0, processes: int = 1) -> dict[str, str]:
@@ -35,9 +36,9 @@ def for_process(given: Assignment, index: int, processes: int) -> Assignment:
 
 
 def check_owners(node: Node) -> None:
-    """An older owner would send jobs to the processes that have no share, where they would wait."""
+    """An older owner sends a process more jobs than its share, and they delay other jobs."""
     for member in node.members():
-        is_older = re.match(r"0\.[1-4]\b", member.version)
+        is_older = 0 < member.protocol_level < _LEVEL_WITH_LIMITS
         if member.has_store and member.state == "alive" and is_older:
             raise WorkerError(
                 f"--limit needs release 0.5 at each node with a data directory, but {member.name} "
