@@ -1,5 +1,6 @@
 """Orders, sizes, keys and limits are the same with a node, under the fixture and in eager mode."""
 
+import asyncio
 import dataclasses
 import uuid
 from contextlib import closing, nullcontext
@@ -112,6 +113,17 @@ def test_arguments_can_be_as_large_as_results(app, running):
             echo.enqueue(largest + bytes(1000))
 
 
+def test_a_batch_takes_eight_jobs_whose_arguments_are_below_1_mib(app, running):
+    echo = app.task(echo_function(Any))
+    values = [{"z": n, "a": bytes(800_000)} for n in range(8)] + [{"z": 8, "a": b""}]
+    calls = [(value,) for value in values]
+    with running():
+        for jobs in echo.enqueue_many(calls), asyncio.run(echo.aenqueue_many(calls)):
+            assert [[*job.result(60).items()] for job in jobs] == [[*v.items()] for v in values]
+        with pytest.raises(headrace.Invalid, match="above 256 KiB"):
+            echo.enqueue_many(calls * 2)
+
+
 def test_a_reused_id_needs_the_same_large_arguments_in_any_order(app, running):
     task = app.task(echo_function(Any)).using(id="7" * 32)
     with running():
@@ -119,6 +131,15 @@ def test_a_reused_id_needs_the_same_large_arguments_in_any_order(app, running):
         assert task.enqueue([{"a": "a" * 2_000_000, "z": 1}]).result(60)[0]["z"] == 1
         with pytest.raises(headrace.Invalid, match="its own id"):
             task.enqueue([{"z": 1, "a": "b" * 2_000_000}])
+
+
+def test_a_reused_id_of_a_workflow_needs_the_same_large_arguments(app, running):
+    echo = app.task(echo_function(Any))
+    with running():
+        echo.using(id="7" * 32).enqueue("a" * 2_000_000)
+        assert echo.bind("a" * 2_000_000).using(id="7" * 32).enqueue().existed
+        with pytest.raises(headrace.Invalid, match="its own id"):
+            echo.bind("b" * 2_000_000).using(id="7" * 32).enqueue()
 
 
 def test_a_failure_hook_and_a_retry_get_large_arguments(app, node):

@@ -10,9 +10,8 @@ import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from contextvars import Context
-from importlib import import_module
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, ClassVar, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, overload
 
 from .._connect import connect, endpoint_list
 from .._headrace import Invalid, JobInfo, Node, RunningJob, _to_seconds
@@ -31,10 +30,12 @@ from .._task_options import (
 )
 from .._types import Seconds
 from .._values import Signature
+from . import interception
 from .celery_names import missing_attribute
 from .enqueue_hooks import EnqueueHooks
 from .handle import TaskHandle
 from .hooks import Hook, shared_job_hooks
+from .interception import Interceptor
 from .jobs import JobRef, StoredJob
 from .names import check_topic, checked_modules, choose_topic
 from .producer import P, R_co, TaskProducer
@@ -62,15 +63,6 @@ _FailureHook = TypeVar("_FailureHook", bound=Callable[["TaskFailure"], object])
 
 _Async = Callable[P, Coroutine[Any, Any, R]]
 """An `async def` function with the parameters `P` and the result `R`."""
-
-
-class Interceptor(Protocol):
-    """Replaces the node and the outbox table of an eager app, or of every app in a test."""
-
-    def include(self, app: App) -> None: ...
-    def route(self, app: App, db: object, parent: RunningJob | None) -> Route: ...
-    def find(self, id: str) -> JobRef: ...
-    def node(self) -> Node: ...
 
 
 _eager_by_process: dict[int, Interceptor] = {}
@@ -199,8 +191,6 @@ class App:
             `schedule`, `key` or the options of `unique`.
         queues: The options of queues by name, as for `Queue.set()`. Workers apply them.
     """
-
-    _interceptor: ClassVar[Interceptor | None] = None
 
     name: str
     """The prefix of the tasks' topics."""
@@ -366,8 +356,8 @@ class App:
         """The app's client or, in a worker, the worker's node. Use it for events and queues."""
         if self._worker is not None and self._worker[0] == os.getpid():
             return self._worker[1]
-        if App._interceptor is not None:
-            return App._interceptor.node()
+        if interception.of_test is not None:
+            return interception.of_test.node()
         if (client := self._clients.get(None)) is None:
             # If threads race, setdefault() picks one client. A lock is no alternative, because a
             # fork could copy the lock while another thread holds it.
@@ -473,12 +463,12 @@ class App:
 
     def _stand_in(self) -> Interceptor | None:
         """Returns the replacement for the node. A test and a worker both override `eager`."""
-        if not self.eager or App._interceptor is not None or self._worker is not None:
-            return App._interceptor
+        if not self.eager or interception.of_test is not None or self._worker is not None:
+            return interception.of_test
         if (found := _eager_by_process.get(os.getpid())) is None:
-            # The eager mode is built on this module, so it is loaded like a plugin.
-            made = import_module("headrace.testing._eager").EagerInterceptor()
-            found = _eager_by_process.setdefault(os.getpid(), made)
+            from ..testing._eager import EagerInterceptor  # noqa: PLC0415 - it is slow to import
+
+            found = _eager_by_process.setdefault(os.getpid(), EagerInterceptor())
         return found
 
     def _find_job(self, id: str, db: object = None) -> JobRef:
@@ -492,7 +482,7 @@ class App:
 
     def _route(self, db: object, now: bool) -> Route:
         """Chooses where a job goes: to the outbox table, to the running job, or to the node."""
-        parent, stand_in = None, self._stand_in() if self.eager else App._interceptor
+        parent, stand_in = None, self._stand_in() if self.eager else interception.of_test
         if db is None and not now and (current := running.get()) is not None:
             job, app = current
             # An app with an endpoint of its own may belong to another cluster.

@@ -14,7 +14,8 @@ from .._job_context import mark_if_after_failure, running
 from .._types import Params
 from .._values.metadata import ENQUEUED_BY, ORDER, take_metadata, with_metadata
 from .._values.passing import PARTS
-from .routes import Call, Options
+
+_Call = tuple[Params, Mapping[str, Any]]
 
 _native: Any = _headrace
 exceeds_params: Callable[[Params], bool] = _native._exceeds_params
@@ -24,13 +25,22 @@ _IN_PAYLOAD = {"as": "payload"}
 _DIGEST = "#digest"  # When an ID is reused, the owner compares only the size of the payloads.
 _OVERFLOW = "#payload"  # A result can be slightly larger than a payload, and so can the arguments.
 _PAYLOAD_BYTES = 16 << 20  # limits::kJobPayloadBytes
+_CHUNK_BYTES = 256 << 10  # limits::kChunkBytes
 
 
-def pack(topic: str, params: Params, options: Options) -> Call:
+def pack(topic: str, params: Params, options: Mapping[str, Any]) -> _Call:
     """Returns the parameters and the options to send. The options may include `payload`."""
     marked = _marked(topic, params, options)
-    if not exceeds_params(marked):
-        return marked, options
+    return _in_payload(topic, params, options) if exceeds_params(marked) else (marked, options)
+
+
+def pack_for_batch(topic: str, call: _Call) -> _Call:
+    """Moves the arguments to the payload if they then travel outside the batch's message."""
+    packed = call if is_packed(call[0]) else _in_payload(topic, *call)
+    return packed if len(packed[1]["payload"]) > _CHUNK_BYTES else call
+
+
+def _in_payload(topic: str, params: Params, options: Mapping[str, Any]) -> _Call:
     arguments = take_metadata(params, ORDER)[0]
     try:
         encoded = _native._encode_arguments(arguments)  # Keeps the order.
@@ -38,8 +48,17 @@ def pack(topic: str, params: Params, options: Options) -> Call:
         why = str(error).removeprefix("value").lstrip(".: ")
         raise Invalid(f"cannot store the arguments of {topic}: {why}") from None
     overflow = encoded[_PAYLOAD_BYTES:].hex()
-    stub = {_DIGEST: _digest(arguments), _OVERFLOW: overflow, PARTS: _IN_PAYLOAD}
+    stub = {_OVERFLOW: overflow, PARTS: _IN_PAYLOAD}
+    if "id" in options:
+        stub[_DIGEST] = _digest(arguments)
     return _marked(topic, stub, options), {**options, "payload": encoded[:_PAYLOAD_BYTES]}
+
+
+def with_digest(params: Params, payload: Any) -> Params:
+    """Completes the parameters of a job that gets its ID after `pack()`."""
+    if not is_packed(params) or _DIGEST in params:
+        return params
+    return {**params, _DIGEST: _digest(unpack({_OVERFLOW: params[_OVERFLOW]}, payload))}
 
 
 def _digest(arguments: Params) -> str:
@@ -54,7 +73,7 @@ def _with_sorted_dicts(value: Any) -> Any:
     return list(map(_with_sorted_dicts, value)) if isinstance(value, list) else value
 
 
-def _marked(topic: str, params: Params, options: Options) -> Params:
+def _marked(topic: str, params: Params, options: Mapping[str, Any]) -> Params:
     """Adds what the new job inherits from the running job."""
     if "unique" in options and (current := running.get()) and current[0].topic == topic:
         params = with_metadata(params, ENQUEUED_BY, current[0].id)

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
 from .._headrace import Closed, Full, Invalid, RunningJob
@@ -12,6 +11,7 @@ from .._reasons import BATCH_TOO_LARGE, reason_of
 from .._types import Params
 from .._workflow_spec import WorkflowSpec
 from .jobs import ClientSource, FollowUpJob, JobRef, StoredJob
+from .packing import pack_for_batch
 
 Options = Mapping[str, Any]
 Call = tuple[Params, Options]
@@ -67,16 +67,20 @@ class DirectRoute(Route):
         return StoredJob(self._source, handle.id, handle)
 
     def add_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
-        with _explaining_size(calls):
+        try:
             handles = self._source.client.jobs.add_many(_specs(topic, calls), timeout=None)
+        except Invalid as error:
+            return self.add_many(topic, smaller_batch(topic, calls, error))
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
     async def aadd_many(self, topic: str, calls: list[Call]) -> list[JobRef]:
         from ..aio._order import in_order  # noqa: PLC0415 - asyncio is slow to import
 
         client, specs = self._source.client, _specs(topic, calls)
-        with _explaining_size(calls):
+        try:
             handles = await in_order(client, client.jobs._add_many_later, specs, timeout=None)
+        except Invalid as error:
+            return await self.aadd_many(topic, smaller_batch(topic, calls, error))
         return [StoredJob(self._source, handle.id, handle) for handle in handles]
 
     def add_workflow(self, workflow: WorkflowSpec) -> JobRef:
@@ -91,20 +95,18 @@ class DirectRoute(Route):
         return StoredJob(self._source, handle.id, handle)
 
 
-@contextmanager
-def _explaining_size(calls: list[Call]) -> Iterator[None]:
-    """Replaces the client's advice about payloads and nodes, which does not apply to tasks."""
-    try:
-        yield
-    except Invalid as error:
-        if reason_of(error) != BATCH_TOO_LARGE:
-            raise
+def smaller_batch(topic: str, calls: list[Call], error: Invalid) -> list[Call]:
+    """Returns a refused batch with its large arguments in payloads, or raises the error."""
+    if reason_of(error) == BATCH_TOO_LARGE:
+        if (packed := [pack_for_batch(topic, call) for call in calls]) != calls:
+            return packed
+        # The client's advice about payloads and nodes does not apply to tasks.
         error.args = (
             f"cannot enqueue these {len(calls)} jobs in one commit, because they exceed 2 MiB with "
-            "their arguments, or have too many arguments above 1 MiB; none was enqueued; split "
+            "their arguments, or have too many arguments above 256 KiB; none was enqueued; split "
             "them over several calls of enqueue_many(), or call enqueue() for each job",
         )
-        raise
+    raise error
 
 
 def _specs(topic: str, calls: list[Call]) -> list[Any]:

@@ -29,7 +29,7 @@ from .._values.passing import PARTS, describe_parts
 from .._workflow_spec import WorkflowSpec
 from .celery_names import missing_attribute
 from .handle import TaskHandle
-from .packing import is_packed, pack, unpack
+from .packing import is_packed, pack, unpack, with_digest
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -188,6 +188,8 @@ class Workflow(Generic[R_co]):
             )
             warnings.warn(message, RuntimeWarning, stacklevel=2)
         job = root.job(old.job["params"] or {})
+        if "id" in job:
+            job["params"] = with_digest(job["params"], old.job.get("payload", b""))
         if "payload" in old.job:
             job["payload"] = old.job["payload"]
         spec = WorkflowSpec(job, old.parts, on_failure=old.on_failure, on_error=old.on_error)

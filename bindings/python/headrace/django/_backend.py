@@ -38,7 +38,7 @@ _ATTEMPTS_WITH_RETRY_ON = 10  # With the usual single attempt, `retry_on` would 
 
 # A row that waits is a second try, and says more than the row that failed.
 _FIND_ROW = f"""
-    SELECT state, error, topic, params FROM {outbox.TABLE}
+    SELECT state, error, topic, params, CASE kind WHEN 'job' THEN payload END FROM {outbox.TABLE}
     WHERE state IN ('PENDING', 'DEAD', 'DUPLICATE') AND kind IN ('job', 'workflow') AND id = %s
     ORDER BY state <> 'PENDING'
 """
@@ -131,12 +131,17 @@ class Backend(BaseTaskBackend):
         """Yields the messages of Django's system checks."""
         return _checks.check(self.alias, self.options, self.prefix, self.database)
 
-    def _from_row(self, id: str, state: str, error: str, topic: str, params: str | None) -> Any:
+    def _from_row(
+        self, id: str, state: str, error: str, topic: str, params: str | None, payload: Any
+    ) -> Any:
         if state == "DUPLICATE":  # The error is the ID of the job that held the `unique` key.
             return self._from_job(id, error)
         with suppress(Error):  # A relayed row can stay visible for a while.
             return self._from_job(id, id)
-        result = self._new_result(id, topic, json.loads(params or "{}"), _now())
+        call = _calls.with_large_arguments(
+            json.loads(params or "{}"), lambda: bytes(payload or b"")
+        )
+        result = self._new_result(id, topic, call, _now())
         if state == "DEAD":
             result.errors.append(_results.failure_without_exception(explain_row_error(error)))
             _results.update(result, status=_results.Status.FAILED)
@@ -144,7 +149,9 @@ class Backend(BaseTaskBackend):
 
     def _from_job(self, result_id: str, job_id: str) -> Any:
         info: JobInfo = self.app.client.jobs.get(job_id, timeout=None)
-        result = self._new_result(result_id, info.topic, info.params or {}, info.added)
+        payload = partial(self.app.client.jobs.payload, job_id)
+        call = _calls.with_large_arguments(info.params or {}, payload)
+        result = self._new_result(result_id, info.topic, call, info.added)
         _results.apply_info(result, info)
         return result
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 
 import json
 from bisect import bisect_right
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any
 
 from django.conf import settings
 from django.utils import timezone
 
-from .._headrace import Invalid
+from .._headrace import Invalid, NotFound
+from .._tasks.packing import is_packed, unpack
 from .._times import parse_datetime
 from .._values.metadata import in_order, with_order
 from .._values.parameters import named_parameters, positional_names
@@ -48,6 +49,14 @@ def job_params(result: Any) -> dict[str, Any]:
     if task.run_after is not None:
         params["using"]["run_after"] = _aware(task.run_after).isoformat()
     return with_order(json.loads(json.dumps(params, allow_nan=False)))  # The keys become strings.
+
+
+def with_large_arguments(params: dict[str, Any], payload: Callable[[], bytes]) -> dict[str, Any]:
+    """Adds the arguments that are in the job's payload, unless that is deleted or unreadable."""
+    try:
+        return unpack(params, payload()) if is_packed(params) else params
+    except (Invalid, NotFound):
+        return params
 
 
 def new_result(task: Any, alias: str, id: str, params: Mapping[str, Any], added: datetime) -> Any:

@@ -11,7 +11,7 @@ from asgiref.sync import sync_to_async
 from django.db import connections
 
 from .._headrace import Invalid
-from .._tasks.app import App
+from .._tasks import interception
 from .._tasks.jobs import JobRef
 from .._tasks.routes import WorkflowRoute
 from .._tasks.workflow import Step
@@ -44,8 +44,8 @@ def step_of(task: Any) -> Step:
             "is not headrace.django.Backend"
         )
 
-    if App._interceptor is not None:
-        App._interceptor.include(backend.app)
+    if interception.of_test is not None:
+        interception.of_test.include(backend.app)
         _define_for_test(backend, task)
 
     def encode(args: Sequence[Any], kwargs: Mapping[str, Any], _: bool) -> dict[str, Any]:

@@ -22,7 +22,7 @@ from .._failure import NotRetried, original
 from .._headrace import Invalid, RunningJob, Timeout, _to_seconds
 from .._job_context import running
 from .._task_info import TaskInfo
-from .._tasks.app import App, Task
+from .._tasks.interception import LocalApp, LocalTask
 from .._tasks.jobs import JobRef
 from .._tasks.routes import Route
 from .._types import Seconds
@@ -65,15 +65,15 @@ class _EagerStore(MemoryStore):
 
 
 class _EagerRunner(Runner):
-    def _call(self, task: Task[..., Any], job: RunningJob) -> Any:
+    def _call(self, task: LocalTask, job: RunningJob) -> Any:
         with _exit_as_failure():
             return _outside_any_loop(task.run_job, job)
 
-    async def _acall(self, task: Task[..., Any], job: RunningJob) -> Any:
+    async def _acall(self, task: LocalTask, job: RunningJob) -> Any:
         with _exit_as_failure():
             return await task.arun_job(job)
 
-    def _run_async(self, task: Task[..., Any], job: RunningJob) -> Any:
+    def _run_async(self, task: LocalTask, job: RunningJob) -> Any:
         if (asgiref := sys.modules.get("asgiref.sync")) is None:
             return super()._run_async(task, job)
         # This thread has Django's connection, and may be the only one that serves sync_to_async().
@@ -171,7 +171,7 @@ class EagerInterceptor(_Interceptor):
         store = _EagerStore()
         super().__init__(store, Runner(store), ExitStack())
 
-    def new_route(self, app: App, db: object) -> Route:
+    def new_route(self, app: LocalApp, db: object) -> Route:
         return _EagerRoute(self, app, db)
 
     def find(self, id: str) -> JobRef:

@@ -13,7 +13,7 @@ from .._parts import PartReader
 from .._reports import Progress
 from .._sql.row import row_id
 from .._task_info import TaskInfo, to_json
-from .._tasks.app import Task
+from .._tasks.interception import LocalTask
 from .._tasks.packing import is_packed, unpack
 from .._types import JobState, Params, Seconds
 from .._values.corrections import KEY as CORRECTIONS
@@ -48,8 +48,8 @@ class QueuedJob:
     """The job's ID."""
     topic: str
     """The job's topic."""
-    task: Task[..., Any] | None
-    """The task, or `None` if a task has added the job for another program with `job.add()`."""
+    task: Any
+    """The `Task`, or `None` if a task has added the job for another program with `job.add()`."""
     params: dict[str, Any]
     """The arguments by name, in their stored form."""
     options: dict[str, Any]
@@ -70,7 +70,7 @@ class QueuedJob:
     """The topic and the parameters of each `job.publish()`, once the job has succeeded."""
 
     def __init__(
-        self, topic: str, task: Task[..., Any] | None, params: Params, options: Mapping[str, Any]
+        self, topic: str, task: LocalTask | None, params: Params, options: Mapping[str, Any]
     ) -> None:
         self.id = row_id(options.get("id")).replace("-", "").lower()
         self.topic = topic
@@ -116,7 +116,8 @@ class QueuedJob:
         """
         if self.task is None:
             return self.params
-        return self.task._signature.resolve().decode_by_name(self._params)
+        task: LocalTask = self.task
+        return task._signature.resolve().decode_by_name(self._params)
 
     @property
     def result(self) -> Any:
@@ -153,9 +154,7 @@ class QueuedJob:
         return dict(_native._row_options(self.options).get("headers", {}))
 
 
-def make_job(
-    spec: Mapping[str, Any], find_task: Callable[[str], Task[..., Any] | None]
-) -> QueuedJob:
+def make_job(spec: Mapping[str, Any], find_task: Callable[[str], LocalTask | None]) -> QueuedJob:
     """Takes an item of `Jobs.add_many()` that has passed a node's checks."""
     options = {name: value for name, value in spec.items() if name not in ("topic", "params")}
     return QueuedJob(spec["topic"], find_task(spec["topic"]), spec.get("params") or {}, options)
@@ -169,7 +168,7 @@ class Attempt:
     def __init__(
         self,
         job: QueuedJob,
-        find_task: Callable[[str], Task[..., Any] | None],
+        find_task: Callable[[str], LocalTask | None],
         make_workflow: Callable[[WorkflowSpec], QueuedJob],
         is_last: bool,
     ) -> None:

@@ -9,7 +9,7 @@ from contextvars import Context
 from typing import Any, cast
 
 from .._headrace import Invalid, RunningJob
-from .._tasks.app import Task
+from .._tasks.interception import LocalTask
 from ._job import QueuedJob
 from ._store import MemoryStore
 
@@ -47,13 +47,13 @@ class Runner:
             _outside_any_loop(_close_loop, self._loop)
             self._loop = None
 
-    def _call(self, task: Task[..., Any], job: RunningJob) -> Any:
+    def _call(self, task: LocalTask, job: RunningJob) -> Any:
         return task.run_job(job)
 
-    async def _acall(self, task: Task[..., Any], job: RunningJob) -> Any:
+    async def _acall(self, task: LocalTask, job: RunningJob) -> Any:
         return await task.arun_job(job)
 
-    def _run_async(self, task: Task[..., Any], job: RunningJob) -> Any:
+    def _run_async(self, task: LocalTask, job: RunningJob) -> Any:
         if self._loop is None:  # All jobs share one loop, as in a worker.
             self._loop = asyncio.new_event_loop()
         # The shared loop is running if an async task waits for this job.
@@ -61,10 +61,11 @@ class Runner:
         return _outside_any_loop(Context().run, run, self._acall(task, job))
 
 
-def _task_of(job: QueuedJob) -> Task[..., Any]:
+def _task_of(job: QueuedJob) -> LocalTask:
     if job.task is None:
         raise Invalid(f"cannot run the job at {job.topic}, because no task has this topic")
-    return job.task
+    task: LocalTask = job.task
+    return task
 
 
 def _outside_any_loop(function: Callable[..., Any], *arguments: Any) -> Any:

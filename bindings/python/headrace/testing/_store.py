@@ -14,8 +14,8 @@ from .._failure import NotRetried, describe, original, with_cause
 from .._headrace import Invalid, NotFound, _to_seconds
 from .._outcome import Cancel, GiveUp, HandBack, deciding
 from .._reports import WorkflowCounts, workflow_counts
-from .._tasks.app import App, Task
 from .._tasks.failure_hooks import describe_failure
+from .._tasks.interception import LocalApp, LocalTask
 from .._types import JobState, Seconds
 from .._values.metadata import ENQUEUED_BY, take_metadata
 from .._workflow_spec import WorkflowSpec
@@ -40,7 +40,7 @@ class MemoryStore:
     _CHAIN_ADVICE = "to run one job of an endless chain, call result() on its handle"
 
     def __init__(self) -> None:
-        self.apps: dict[App, int] = {}  # The order of last use decides between equal topics.
+        self.apps: dict[LocalApp, int] = {}  # The order of last use decides between equal topics.
         self._lock = threading.RLock()
         self._jobs: MutableMapping[str, QueuedJob] = {}
         self._queued: dict[str, QueuedJob] = {}
@@ -327,7 +327,7 @@ class MemoryStore:
         for table in self._jobs, self._queued, self._waiting, self._transactions:
             table.pop(job.id, None)
 
-    def _find_task(self, topic: str) -> Task[..., Any] | None:
+    def _find_task(self, topic: str) -> LocalTask | None:
         apps = [app for app in list(self.apps) if topic in app.tasks]
         return max(apps, key=self.apps.__getitem__).tasks[topic] if apps else None
 

@@ -10,16 +10,17 @@ from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from .. import _headrace
-from .._headrace import JobFailed, Node, RunningJob, Timeout
+from .._headrace import Invalid, JobFailed, Node, RunningJob, Timeout
 from .._job_context import running
 from .._reports import WorkflowCounts
 from .._sql.workflow_row import make_workflow_row
 from .._task_info import TaskInfo
-from .._tasks.app import App, Interceptor
+from .._tasks import interception
+from .._tasks.interception import LocalApp
 from .._tasks.jobs import JobRef
 from .._tasks.names import import_modules
 from .._tasks.outbox import check_db, job_row
-from .._tasks.routes import Call, FollowUpRoute, Options, Route, _explaining_size, _specs
+from .._tasks.routes import Call, FollowUpRoute, Options, Route, _specs, smaller_batch
 from .._types import Params, Seconds
 from .._workflow_spec import WorkflowSpec
 from ._client import CollectedJobs, IsolatedNode
@@ -53,10 +54,9 @@ class AppTester:
         self._cleanup = ExitStack()
 
     def __enter__(self) -> Self:
-        self._cleanup.callback(setattr, App, "_interceptor", App._interceptor)
+        self._cleanup.callback(setattr, interception, "of_test", interception.of_test)
         self._cleanup.callback(self._runner.close)
-        interceptor: Interceptor = _Interceptor(self._store, self._runner, self._cleanup)
-        App._interceptor = interceptor
+        interception.of_test = _Interceptor(self._store, self._runner, self._cleanup)
         return self
 
     def __exit__(self, *exception: object) -> None:
@@ -103,16 +103,16 @@ class _Interceptor:
         self._node: Node | None = None
         self._node_lock = threading.Lock()
 
-    def include(self, app: App) -> None:
+    def include(self, app: LocalApp) -> None:
         if app not in self.store.apps:
             import_modules(app._include)
         self.store.apps[app] = max(self.store.apps.values(), default=0) + 1
 
-    def route(self, app: App, db: object, parent: RunningJob | None) -> Route:
+    def route(self, app: LocalApp, db: object, parent: RunningJob | None) -> Route:
         self.include(app)
         return self.new_route(app, db) if parent is None else FollowUpRoute(parent, self.find)
 
-    def new_route(self, app: App, db: object) -> Route:
+    def new_route(self, app: LocalApp, db: object) -> Route:
         return _MemoryRoute(self, app, db)
 
     def find(self, id: str) -> JobRef:
@@ -138,7 +138,7 @@ class _Interceptor:
 
 
 class _MemoryRoute(Route):
-    def __init__(self, interceptor: _Interceptor, app: App, db: object) -> None:
+    def __init__(self, interceptor: _Interceptor, app: LocalApp, db: object) -> None:
         self._interceptor = interceptor
         self._app = app
         self._db = db
@@ -163,8 +163,10 @@ class _MemoryRoute(Route):
 
     def _checked_jobs(self, topic: str, calls: list[Call], is_async: bool) -> list[QueuedJob]:
         if self._db is None:
-            with _explaining_size(calls):  # In a worker, a task has a node instead of a client.
+            try:  # In a worker, a task has a node instead of a client.
                 _native._check_jobs(_specs(topic, calls), running.get() is None)
+            except Invalid as error:
+                return self._checked_jobs(topic, smaller_batch(topic, calls, error), is_async)
         else:
             check_db(self._db, is_async, "enqueue")
             for call in calls:

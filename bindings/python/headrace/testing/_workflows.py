@@ -8,7 +8,7 @@ from typing import Any
 
 from .. import _headrace
 from .._headrace import Invalid
-from .._tasks.app import Task
+from .._tasks.interception import LocalTask
 from .._workflow_spec import WorkflowSpec
 from ._job import QueuedJob, make_job
 from ._links import Wait
@@ -18,7 +18,7 @@ _native: Any = _headrace
 
 def make_jobs(
     workflow: WorkflowSpec,
-    find_task: Callable[[str], Task[..., Any] | None],
+    find_task: Callable[[str], LocalTask | None],
     returned_by: QueuedJob | None = None,
 ) -> QueuedJob:
     """Returns the root of the linked jobs of a workflow, or raises Invalid as a node would."""
