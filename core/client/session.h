@@ -38,7 +38,7 @@ struct Actions {
     std::optional<Bytes> payload;      // Empty if a piece was lost.
   };
 
-  std::optional<Error> refusal;  // All subscriptions have ended for this reason.
+  std::optional<Error> refusal;                // All subscriptions have ended for this reason.
   std::map<std::uint64_t, Error> unsupported;  // These subscriptions have ended at an older node.
   std::vector<Event> events;
   std::optional<std::size_t> move_to;  // Use the search's connection to this endpoint from now on.

@@ -55,7 +55,7 @@ enum class Feature : std::uint8_t {
   kLeaves = 4,        // A store serves leaves, and any node tells a leaf where the stores are.
   kNextEvents = 4,    // A subscriber reads events that refer to the previous event of their frame.
 
-  kLargeArguments = 5,  // A worker reads the arguments of a task from the job's payload.
+  kLargeArguments = 5,    // A worker reads the arguments of a task from the job's payload.
   kClientEvaluators = 5,  // A node applies the named evaluator of a client's subscription.
   kKnownAdds =
       5,  // An owner tells other owners about its IDs and unique keys, and keeps their IDs.

@@ -26,8 +26,17 @@ std::optional<std::string> call_with(const std::function<void(const Event&)>& ca
   try {
     const transport::ChildEndsHere forked;
     const auto headers = decode_headers(row->headers);
-    Event event{row->topic, *params, row->payload, row->node, row->id, row->time, row->seq,
-                headers, nullptr, !row->has(EventRow::kPlain), row->has(EventRow::kLocal),
+    Event event{row->topic,
+                *params,
+                row->payload,
+                row->node,
+                row->id,
+                row->time,
+                row->seq,
+                headers,
+                nullptr,
+                !row->has(EventRow::kPlain),
+                row->has(EventRow::kLocal),
                 static_cast<unsigned>(failed + 1)};
     const AlignedPayload aligned(event);
     callback(event);

@@ -90,6 +90,8 @@ TEST_CASE("Calls have the bytes of the specification") {
   CHECK((publish.headers == headers && publish.answers == call::Publish::Answers::kFirst && publish.retain));
   const auto subscribe = check_call("call_subscribe", call::Subscribe{8, {"a.b", true}});
   CHECK((subscribe.subscription == 8 && subscribe.wanted == Wanted{"a.b", true}));
+  const Wanted named{.topic = "a.b", .sink = true, .evaluator = "@e 80 "};
+  CHECK(check_call("call_subscribe_with_evaluator", call::Subscribe{8, named}).wanted == named);
   CHECK(check_call("call_unsubscribe", call::Unsubscribe{8}).subscription == 8);
   check_bytes("client_alive", Kind::kClientAlive, ClientAlive{});
 }

@@ -30,6 +30,9 @@ TEST_CASE("Events and their lanes have the bytes of the specification") {
   Bytes short_form(encoded_bound(next), '\0');
   short_form.resize(encode_next_at(short_form.data(), PreviousEvent::of(event), next));
   CHECK(to_hex(short_form) == to_hex(golden("next_event")));
+  Bytes padding(encoded_bound(event), '\0');  // The event has 21 bytes before its payload.
+  padding.resize(encode_padding_at(padding.data(), 7, nullptr, event));
+  CHECK(to_hex(padding) == to_hex(golden("padding")));
   const auto extras = encode_extras({{"g"}});
   EventMessage shared = event;
   shared.extras = extras;

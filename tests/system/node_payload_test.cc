@@ -23,6 +23,19 @@ Bytes numbered(std::size_t size) {
   return bytes;
 }
 
+bool is_aligned_and_whole(BytesView payload) {
+  return reinterpret_cast<std::uintptr_t>(payload.data()) % 8 == 0 && payload.size() >= 4096 &&
+         payload == numbered(payload.size());
+}
+
+// Calls `send(topic, payload)` with misaligned payloads, and topics of different lengths.
+void with_odd_payloads(const auto& send) {
+  for (const std::size_t size : {4096U, 4097U, 40'001U, 300'001U}) {
+    const auto shifted = ' ' + numbered(size);
+    for (const char* topic : {"t.a", "t.ab", "t.abcd"}) send(topic, BytesView(shifted).substr(1));
+  }
+}
+
 }  // namespace
 
 TEST_CASE("the largest payloads cross whole between nodes, and small events beside them") {
@@ -63,4 +76,63 @@ TEST_CASE("clients publish and hear payloads as large as nodes do") {
   REQUIRE(event);
   CHECK((event->payload == payload));
   CHECK(publisher.publish("large", {}, payload + "x").error().code == Code::kInvalid);
+}
+
+TEST_CASE("Large payloads of events, requests and replies are aligned on every path") {
+  const std::string path = GENERATE("local", "tcp", "unix", "shared");
+  CAPTURE(path);
+  std::atomic<int> wrong{0};
+  const auto inspect = [&](const Event& event) {
+    if (!is_aligned_and_whole(event.payload) || !is_aligned_and_whole(event.view().bytes())) ++wrong;
+    return true;
+  };
+  NodeOptions options;
+  options.unix_sockets = path != "tcp";
+  options.shared_memory = path == "shared";
+  auto sender = must(Node::open(options));
+  options.join = {sender.endpoint()};
+  auto other = must(Node::open(options));
+  Node& receiver = path == "local" ? sender : other;
+  must(sender.offer_evaluator("e", [&](const Event& event, const auto&) { return inspect(event); }));
+  auto client = must(Client::connect({.endpoint = receiver.endpoint(), .timeout = kLong}));
+  auto remote = must(client.subscribe("t", {.evaluator = {"e"}}, kLong));
+  must(sender.wait_listener("t", kLong));
+  auto copies = must(receiver.subscribe("t", {.evaluate = inspect}));
+  auto views = must(receiver.subscribe("t", {.zero_copy = true}));
+  const auto echo = must(receiver.subscribe("t", [&](const Event& event) {
+    if (inspect(event) && event.is_request()) event.reply({}, event.payload).value();
+  }));
+  with_odd_payloads([&](const char* topic, BytesView payload) {
+    must(sender.publish(topic, {}, payload, kLong));
+    CHECK(is_aligned_and_whole(must(sender.request(topic, {}, payload, kLong)).payload));
+    for (int i = 0; i < 2; ++i) {
+      CHECK(is_aligned_and_whole(must(copies.next(kLong)).value().bytes()));
+      CHECK(is_aligned_and_whole(must(views.next(kLong)).value().bytes()));
+      CHECK(is_aligned_and_whole(must(remote.next(kLong)).value().bytes()));
+    }
+  });
+  CHECK(wrong == 0);
+}
+
+TEST_CASE("Large payloads of durable events and jobs are aligned") {
+  const TemporaryDirectory directory;
+  std::atomic<int> right{0};
+  auto owner = open_owner(directory);
+  auto worker = open_worker(owner);
+  const auto inspect = [&](BytesView payload) { right += is_aligned_and_whole(payload) ? 1 : 0; };
+  const auto registration =
+      must(owner.on("t", [&](const Event& event) { inspect(event.payload); }, {.durable = "d"}));
+  const auto consumer = must(worker.consume("t.*", [&](RunningJob& job) {
+    inspect(job.payload());
+    return JobOutcome::ok();
+  }));
+  int sent = 0;
+  with_odd_payloads([&](const char* topic, BytesView payload) {
+    must(owner.publish_durable({topic, {}, Bytes(payload)}));
+    auto job = spec(topic);
+    job.payload = payload;
+    must(owner.jobs().add(job));
+    sent += 2;
+  });
+  CHECK(eventually([&] { return right == sent; }));
 }

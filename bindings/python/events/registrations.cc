@@ -59,7 +59,8 @@ OnOptions to_options(const NodeObject& self, const Wishes& given) {
     options.evaluator = {std::string(to_text(given.evaluate.attr("name"), "name")),
                          to_params(given.evaluate.attr("params"))};
   } else if (!given.evaluate.is_none()) {
-    if (!self.node) raise_invalid("evaluate: a client runs no functions; give a name or an Evaluator");
+    if (!self.node)
+      raise_invalid("evaluate: a client runs no functions; give a name or an Evaluator");
     options.evaluate = event_evaluator(self.node->keep(to_function(given.evaluate, "evaluate")));
   }
   if (!given.evaluate.is_none() && !options.evaluate)

@@ -24,7 +24,7 @@ struct Wanted {
   Overflow overflow = Overflow::kDropNewest;
   // The most events that may wait, never 0. Unset: only the byte limit applies.
   std::optional<std::uint64_t> queue{};
-  bool aside = false;  // Made by subscribe(), so it claims no events.
+  bool aside = false;       // Made by subscribe(), so it claims no events.
   std::string evaluator{};  // OnOptions::evaluator in its encoded form, or empty.
 
   bool operator==(const Wanted&) const = default;

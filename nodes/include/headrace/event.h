@@ -48,7 +48,7 @@ struct Event {
   std::string_view topic;
   const ParamSet& params;
   BytesView payload;  // Aligned to 8 bytes if it has 4 KiB or more.
-  NodeId node;  // The publisher.
+  NodeId node;        // The publisher.
   EventId id;
   WallTime time;      // When the event was published, by the publisher's clock.
   std::uint64_t seq;  // The sequence number among the publisher's events.

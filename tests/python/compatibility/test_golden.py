@@ -198,6 +198,7 @@ EXPECTED = {
     "event_request": [[70, 1, TIME, "a.b", 2, b"", b"hi", 0, b"\x81\x03\x07"]],
     "event_answer": [[70, (1 << 62) + 1, 0, "", 0, b"", b"hi", 0, b"\x81\x04\x92\x07\x01"]],
     "event_latest": [[70, 1, TIME, "a.b", 2, b"", b"hi", 0, b"\x81\x05\x07"]],
+    "padding": [[77, 0, 0]],
     "next_event": [[76, 1, 300, b"", b"hi"]],
     "event_gone": [[71, "a.b", 2, 5]],
     "lane_state": [[72, [2000, 1, 1000, 4 << 20, 100, 50, 7]]],
@@ -233,6 +234,9 @@ EXPECTED = {
     "call_members": [[95, 5]],
     "call_members_of": [[95, 5, TWO]],
     "call_publish": [[96, 5, "a.b", b"", b"hi", 0, 1000, HEADERS, 1, True]],
+    "call_subscribe_with_evaluator": [
+        [97, 5, 8, ["a.b", True, "", True, 0, 0, "", False, 0, 0], b"@e 80 "]
+    ],
     "call_subscribe": [[97, 5, 8, ["a.b", True, "", True, 0, 0, "", False, 0, 0]]],
     "call_unsubscribe": [[98, 5, 8]],
     "client_event": [[99, 8, ONE, EVENT, TIME, 1, "a.b", b"", b"hi", 0, HEADERS]],

@@ -7,7 +7,10 @@ import urllib.error
 import urllib.request
 
 import headrace
+import numpy
 import pytest
+from headrace._worker.errors import WorkerError
+from headrace._worker.queue_limits import check_owners
 from other_build import Elsewhere
 from processes import Process, reserved_port
 from releases import RELEASES, TODAY, since
@@ -209,3 +212,39 @@ def test_an_older_node_never_drops_the_filter_by_credential(elsewhere, release, 
                 with pytest.raises(headrace.Unreachable, match="by credential or tenant"):
                     change(**{name: "thief"})
         assert job.info().state == "QUEUED"
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_payloads_of_a_release_are_aligned_and_a_release_skips_padding(elsewhere, release):
+    old = elsewhere(RELEASES[release])
+    old.do("node.register('t', lambda e: node.publish('back.' + e.topic, {}, e.payload))")
+    with headrace.Node(join=old.endpoint, shared_memory=False) as node:
+        echoes = node.subscribe("back")
+        node.wait_listener("t", PATIENCE)
+        wait_for(lambda: old.ask("node.match_count('back')"))
+        for length in range(1, 9):
+            node.publish("t." + "x" * length, payload=bytes([length]) * 40_000)
+        for length, view in enumerate([echoes.next(PATIENCE).view for _ in range(8)], 1):
+            assert view == bytes([length]) * 40_000
+            assert numpy.frombuffer(view, numpy.uint8).ctypes.data % 8 == 0
+
+
+def test_a_client_names_no_evaluator_at_a_node_of_release_0_4(elsewhere):
+    refusal = pytest.raises(headrace.Unreachable, match="named evaluator")
+    with headrace.connect(elsewhere(RELEASES["0.4.0"]).endpoint) as client, refusal:
+        client.subscribe("t", evaluate="above")
+
+
+def test_a_process_without_a_share_takes_no_jobs_from_an_owner_of_release_0_4(elsewhere):
+    old = elsewhere(RELEASES["0.4.0"])
+    with headrace.Node(join=old.endpoint, tags={"headrace.limits": "big=0"}) as node:
+        node.wait_ready(PATIENCE)
+        node.queues.set("big", topics="work.big")
+        node.consume("work.*", lambda job: "without")
+        jobs = node.jobs.add_many([{"topic": "work.big"}] * 20)
+        assert node.jobs.add("work.small").result(20) == "without"
+        with headrace.Node(join=old.endpoint, tags={"headrace.limits": "big=1"}) as other:
+            other.consume("work.*", lambda job: "with")
+            assert {job.result(20) for job in jobs} == {"with"}
+        with pytest.raises(WorkerError, match=r"runs 0\.4"):
+            check_owners(node)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import json
 import logging
 import threading
 from datetime import datetime, timezone
@@ -11,9 +13,10 @@ import pytest
 from commands import at
 from durable_site import Heard, plain
 from expectations import records
-from headrace import Evaluator
+from headrace import Evaluator, aio
 from job_support import DEADLINE, joined
-from processes import run
+from processes import Daemon, Program, run
+from registrations import kept, lines_of, register, table
 from waiting import wait_for
 
 
@@ -362,3 +365,73 @@ def test_an_offer_that_cannot_be_is_told_why(node):
     node.close()
     with pytest.raises(headrace.Closed):
         node.offer_evaluator("a", print)
+
+
+def test_a_client_names_an_evaluator_that_runs_at_the_publisher(two):
+    truck, depot = two
+    Above(truck)
+    with headrace.connect(depot.endpoint) as client:
+        events = client.subscribe("t", evaluate=above(5))
+        truck.wait_listener("t", DEADLINE)
+        assert publish(truck, 1, 9) == [0, 1]
+        assert events.next(DEADLINE).params == {"n": 9}
+        with pytest.raises(headrace.Invalid, match="runs no functions"):
+            client.subscribe("t", evaluate=print)
+        with pytest.raises(headrace.Invalid, match="group"):
+            client.subscribe("t", evaluate="above", group="g")
+
+
+def test_the_node_of_an_async_client_evaluates_the_events_of_clients(node):
+    async def first():
+        client = aio.connect(node.endpoint)
+        async with client, client.subscribe("t", evaluate=above(5)) as events:
+            for n in (1, 9):
+                await client.publish("t", {"n": n})
+            return await anext(events)
+
+    Above(node)
+    assert asyncio.run(first()).params == {"n": 9}
+
+
+def test_a_running_evaluator_does_not_block_the_node_when_its_client_unsubscribes(node):
+    began, may_end = threading.Event(), threading.Event()
+    node.offer_evaluator("slow", lambda event: began.set() or may_end.wait(2 * DEADLINE))
+    with headrace.connect(node.endpoint) as client:
+        with client.subscribe("t", evaluate="slow"):
+            client.publish("t")
+            assert began.wait(DEADLINE)
+        wait_for(lambda: not node.registrations())
+        assert client.members()
+        may_end.set()
+
+
+def test_the_command_sub_names_an_evaluator(node):
+    Above(node)
+    command = "sub", "t", "--json", "--count", "1", "-p", "limit:=5", *at(node)
+    with Program(*command, "--evaluator", "above") as sub:
+        node.wait_listener("t", DEADLINE)
+        assert publish(node, 1, 9) == [0, 1]
+        assert json.loads(sub.line())["params"] == {"n": 9}
+    assert "need --evaluator" in run(*command, code=2).stderr
+    assert "excludes" in run(*command, "--evaluator", "above", "--durable", "d", code=2).stderr
+
+
+def test_the_registrations_of_a_daemon_name_evaluators(tmp_path):
+    file, log = tmp_path / "node.toml", tmp_path / "events.log"
+    entry = table("t", action="log", file=log, name="high", evaluator="above")
+    file.write_text(entry + "evaluator_params = { limit = 5 }")
+    options = "--data", tmp_path / "data", "--config", file
+    with Daemon(*options) as daemon:
+        register(daemon, "u", "null", "evaluator=above", 'evaluator-params={"limit": 2}', "count=9")
+        for wrong in ("evaluator-params=[]", "evaluator-params={", "durable=d", "group=g"):
+            words = "register", "add", "u", "null", "evaluator=above", wrong, *at(daemon)
+            assert "evaluator" in run(*words, code=2).stderr
+    with Daemon(*options) as daemon, joined(daemon) as truck:
+        Above(truck)
+        truck.wait_listener("t", DEADLINE), truck.wait_listener("u", DEADLINE)
+        assert publish(truck, 4, 6) == publish(truck, 1, 4, topic="u") == [0, 1]
+        wait_for(lambda: [row["acted"] for row in kept(daemon)] == [1, 1] and lines_of(log))
+        assert [line["params"] for line in lines_of(log)] == [{"n": 6}]
+        file.write_text(entry + "evaluator_params = { limit = 0 }")
+        run("reload", *at(daemon))
+        wait_for(lambda: publish(truck, 1) == [1])

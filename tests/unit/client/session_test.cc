@@ -259,6 +259,20 @@ TEST_CASE("A session repeats its calls and subscriptions at a restarted node") {
   CHECK(client.out.completions.empty());
 }
 
+TEST_CASE("A subscription with an evaluator ends at an older node, and is not sent there") {
+  Driver client({"a"});
+  Greeting node = single_disk(1);
+  client.move_to(0, node);
+  client.session.remember_subscription(1, {.topic = "a", .evaluator = "@e 80 "});
+  client.session.remember_subscription(2, {.topic = "a"});
+  ++node.incarnation;
+  node.stated_level = 4;
+  client.greet(1000, node);
+  CHECK(client.others().size() == 1);
+  REQUIRE(client.out.unsupported.size() == 1);
+  CHECK(client.out.unsupported.at(1).code == Code::kUnreachable);
+}
+
 TEST_CASE("An open add is repeated at a restarted node only when that node names the same owner") {
   Driver client(GENERATE(std::vector<std::string>{"a"}, std::vector<std::string>{"a", "b"}));
   const bool is_same = GENERATE(false, true);

@@ -225,6 +225,11 @@ TEST_CASE("A client with topics may use only these topics and the topics below t
   }
 }
 
+TEST_CASE("A limited credential names no evaluator") {
+  CHECK(who_may(call::Subscribe{1, {.topic = "sensor", .aside = true, .evaluator = "@e 80 "}}) ==
+        "na");
+}
+
 TEST_CASE("A viewer takes no events from other subscribers") {
   CHECK(who_may(subscribe("sensor", false)) == "ncta");
   CHECK(who_may(subscribe("sensor", true, "team")) == "ncta");

@@ -178,3 +178,20 @@ TEST_CASE("an event that is cut short anywhere is refused") {
     CHECK_FALSE(decodes(BytesView(bytes).substr(0, size), Kind::kEvent, back));
   }
 }
+
+TEST_CASE("Padding aligns the payload of both forms of an event at every offset") {
+  const Bytes payload(GENERATE(4096U, 65536U), 'p'), params(GENERATE(0U, 70'000U), 'x');
+  const EventMessage event{UINT64_MAX, WallTime{Micros{-1}}, "a.b", 2, params, payload, 0, {}};
+  const PreviousEvent previous{1, event.time, event.topic, event.depth};
+  const bool is_short = GENERATE(false, true);
+  for (std::size_t offset = 0; offset < 8; ++offset) {
+    Bytes frame(offset + encoded_bound(event), '\0');
+    char* const at = frame.data() + offset;
+    const auto size = encode_padding_at(at, offset, is_short ? &previous : nullptr, event);
+    const auto rest = is_short ? encode_next_at(at + size, previous, event)
+                               : encode_at(at + size, event).message.size();
+    CHECK(size + rest <= encoded_bound(event));
+    CHECK(frame.rfind(payload) % 8 == 0);
+    CHECK(Reader(BytesView(at, size)).raw().size() == size);
+  }
+}
