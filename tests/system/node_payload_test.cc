@@ -131,7 +131,7 @@ TEST_CASE("Large payloads of durable events and jobs are aligned") {
     must(owner.publish_durable({topic, {}, Bytes(payload)}));
     auto job = spec(topic);
     job.payload = payload;
-    must(owner.jobs().add(job));
+    REQUIRE(owner.jobs().add(job));
     sent += 2;
   });
   CHECK(eventually([&] { return right == sent; }));

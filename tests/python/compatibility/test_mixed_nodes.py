@@ -239,7 +239,7 @@ def test_a_process_without_a_share_takes_no_jobs_from_an_owner_of_release_0_4(el
     old = elsewhere(RELEASES["0.4.0"])
     with headrace.Node(join=old.endpoint, tags={"headrace.limits": "big=0"}) as node:
         node.wait_ready(PATIENCE)
-        node.queues.set("big", topics="work.big")
+        node.queues["big"].set(topics="work.big")
         node.consume("work.*", lambda job: "without")
         jobs = node.jobs.add_many([{"topic": "work.big"}] * 20)
         assert node.jobs.add("work.small").result(20) == "without"

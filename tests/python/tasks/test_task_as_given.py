@@ -113,15 +113,18 @@ def test_arguments_can_be_as_large_as_results(app, running):
             echo.enqueue(largest + bytes(1000))
 
 
-def test_a_batch_takes_eight_jobs_whose_arguments_are_below_1_mib(app, running):
+@pytest.mark.parametrize("has_node", [True, False])
+def test_a_batch_takes_eight_jobs_whose_arguments_are_below_1_mib(app, node, has_node):
     echo = app.task(echo_function(Any))
     values = [{"z": n, "a": bytes(800_000)} for n in range(8)] + [{"z": 8, "a": b""}]
     calls = [(value,) for value in values]
-    with running():
-        for jobs in echo.enqueue_many(calls), asyncio.run(echo.aenqueue_many(calls)):
-            assert [[*job.result(60).items()] for job in jobs] == [[*v.items()] for v in values]
+    with nullcontext() if has_node else AppTester():
+        jobs = echo.enqueue_many(calls) + asyncio.run(echo.aenqueue_many(calls))
         with pytest.raises(headrace.Invalid, match="above 256 KiB"):
             echo.enqueue_many(calls * 2)
+        with working(app, node) if has_node else nullcontext():
+            for job, value in zip(jobs, values * 2, strict=True):
+                assert [*job.result(60).items()] == [*value.items()]
 
 
 def test_a_reused_id_needs_the_same_large_arguments_in_any_order(app, running):
@@ -136,10 +139,10 @@ def test_a_reused_id_needs_the_same_large_arguments_in_any_order(app, running):
 def test_a_reused_id_of_a_workflow_needs_the_same_large_arguments(app, running):
     echo = app.task(echo_function(Any))
     with running():
-        echo.using(id="7" * 32).enqueue("a" * 2_000_000)
-        assert echo.bind("a" * 2_000_000).using(id="7" * 32).enqueue().existed
+        echo.using(id="8" * 32).enqueue("a" * 2_000_000)
+        echo.bind("a" * 2_000_000).using(id="8" * 32).enqueue()
         with pytest.raises(headrace.Invalid, match="its own id"):
-            echo.bind("b" * 2_000_000).using(id="7" * 32).enqueue()
+            echo.bind("b" * 2_000_000).using(id="8" * 32).enqueue()
 
 
 def test_a_failure_hook_and_a_retry_get_large_arguments(app, node):

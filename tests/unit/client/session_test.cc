@@ -265,6 +265,7 @@ TEST_CASE("A subscription with an evaluator ends at an older node, and is not se
   client.move_to(0, node);
   client.session.remember_subscription(1, {.topic = "a", .evaluator = "@e 80 "});
   client.session.remember_subscription(2, {.topic = "a"});
+  client.begin(add_request());  // An overdue call makes the session say hello.
   ++node.incarnation;
   node.stated_level = 4;
   client.greet(1000, node);

@@ -186,3 +186,21 @@ TEST_CASE("garbage from a peer is counted and does no harm") {
   world.settle();
   CHECK(seen == Seen{"good"});
 }
+
+TEST_CASE("Large payloads are aligned within their frame, so the receiver copies none") {
+  World world(2);
+  std::vector<std::uintptr_t> addresses;
+  REQUIRE(world[1].add_registration({"*"}, [&](const Event& event) {
+    addresses.push_back(reinterpret_cast<std::uintptr_t>(event.payload.data()));
+  }));
+  world.settle();
+  const Bytes payload(4097, 'p');
+  for (const char* topic : {"a", "a", "a", "ab", "abc", "abc"})
+    REQUIRE(world[0].publish(topic, {}, payload, kPatience));
+  world.settle();
+  REQUIRE(addresses.size() == 6);
+  for (std::size_t i = 1; i < addresses.size(); ++i) {
+    CHECK(addresses[i] % 8 == 0);
+    CHECK(addresses[i] - addresses[i - 1] - payload.size() < 64);
+  }
+}
