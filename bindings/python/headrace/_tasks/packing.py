@@ -16,7 +16,6 @@ from .._values.metadata import ENQUEUED_BY, ORDER, take_metadata, with_metadata
 from .._values.passing import PARTS
 
 _Call = tuple[Params, Mapping[str, Any]]
-
 _native: Any = _headrace
 exceeds_params: Callable[[Params], bool] = _native._exceeds_params
 

@@ -138,9 +138,7 @@ class Backend(BaseTaskBackend):
             return self._from_job(id, error)
         with suppress(Error):  # A relayed row can stay visible for a while.
             return self._from_job(id, id)
-        call = _calls.with_large_arguments(
-            json.loads(params or "{}"), lambda: bytes(payload or b"")
-        )
+        call = _calls.with_large_arguments(json.loads(params or "{}"), lambda: payload or b"")
         result = self._new_result(id, topic, call, _now())
         if state == "DEAD":
             result.errors.append(_results.failure_without_exception(explain_row_error(error)))
