@@ -47,8 +47,8 @@ class Replier {
 struct Event {
   std::string_view topic;
   const ParamSet& params;
-  BytesView payload;
-  NodeId node;  // The publisher.
+  BytesView payload;  // Aligned to 8 bytes if it has 4 KiB or more.
+  NodeId node;        // The publisher.
   EventId id;
   WallTime time;      // When the event was published, by the publisher's clock.
   std::uint64_t seq;  // The sequence number among the publisher's events.
@@ -127,6 +127,7 @@ struct OnOptions {
   // False inverts the filter: the callback runs for the events that do not pass.
   bool phase = true;
   // End the registration after this many events, whether they pass or not. Unset: no limit.
+  // In a daemon's registrations, `count` counts successful actions instead.
   std::optional<std::uint64_t> count{};
   // The name of a consumer group. Each event goes to only one of the group's registrations in the
   // cluster, on the least loaded node. Works with `where` and `sink`, but not with `every`,
