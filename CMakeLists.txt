@@ -15,12 +15,14 @@ if(HEADRACE_PYTHON)
 endif()
 option(HEADRACE_TESTS "Build the tests" ${whole})
 option(HEADRACE_TOOLS "Build the programs headrace, headrace-bench and headrace-sim" ${tools})
+option(HEADRACE_DATABASE "Build the component database, also without the programs" OFF)
+option(HEADRACE_INSTALL "Let cmake --install install Headrace" ${PROJECT_IS_TOP_LEVEL})
 option(HEADRACE_WERROR "Treat warnings as errors, as the presets do" OFF)
 set(HEADRACE_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, as address,undefined")
 set(HEADRACE_SANITIZE_SKIP "" CACHE STRING "Checks of these sanitizers to leave out, for -fno-sanitize=")
 
-list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
-include(debian_packages)  # This check comes first, because the compiler may be missing too.
+# Files are included by their paths, because a parent project may have modules with the same names.
+include(cmake/debian_packages.cmake)  # This check comes first, because the compiler may be missing too.
 enable_language(CXX)
 
 set(CMAKE_CXX_STANDARD 20)
@@ -30,7 +32,6 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Functions may be inlined although the code is position independent.
 add_compile_options(-fno-semantic-interposition)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # Our own rules, never forced on those who link us, nor on those who build us as a part of theirs.
 # The quick build and the sanitizer builds leave these warnings out, which saves about 4% of their time.
@@ -62,6 +63,7 @@ if(HEADRACE_SANITIZE)
 endif()
 
 if(PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   # A failed check names its file relative to the root of the sources, so ccache can share objects between checkouts.
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
   # g++ collects its garbage only above this many kilobytes. The first size saves about 5% of its time, and the
@@ -87,9 +89,9 @@ if(HEADRACE_TOOLS)
   headrace_find_headers(toml++/toml.h)
 endif()
 
-include(parts)
-include(dependencies)
-include(headers)
+include(cmake/parts.cmake)
+include(cmake/dependencies.cmake)
+include(cmake/headers.cmake)
 include_directories(${PROJECT_SOURCE_DIR})  # for our own parts: programs that link us see the public headers alone
 # Ninja starts the units in this order. The two largest come first, so that no core is idle at the end.
 if(HEADRACE_PYTHON)
@@ -98,8 +100,10 @@ endif()
 add_subdirectory(nodes)
 add_subdirectory(core)
 add_subdirectory(transport)
-if(HEADRACE_TOOLS OR HEADRACE_PYTHON)
+if(HEADRACE_TOOLS OR HEADRACE_PYTHON OR HEADRACE_DATABASE)
   add_subdirectory(nodes/database)
+endif()
+if(HEADRACE_TOOLS OR HEADRACE_PYTHON)
   add_subdirectory(nodes/daemon)
 endif()
 if(HEADRACE_PYTHON)
@@ -113,5 +117,5 @@ if(HEADRACE_TESTS)
   add_subdirectory(tests)
 endif()
 if(HEADRACE_TESTS OR NOT HEADRACE_PYTHON)
-  include(install)
+  include(cmake/install.cmake)
 endif()

@@ -294,6 +294,21 @@ void runtime::warn_of_unprotected_authority(const Node& node) {
   std::static_pointer_cast<Runtime>(target_of(node))->warn_of_unprotected_authority();
 }
 
+Log runtime::log_of(const Node& node) {
+  return std::static_pointer_cast<Runtime>(target_of(node))->log();
+}
+
+std::string runtime::worker_topic(const Node& node) {
+  const auto& credential = setup_of(node).protection.security.credential;
+  if (!credential || credential->certificate.topics.empty()) return {};
+  return credential->certificate.topics.front();
+}
+
+std::shared_ptr<Node> runtime::EventAccess::share(const Node& node) {
+  const auto release = [](Node* handle) { std::unique_ptr<Node>(handle)->runtime_.reset(); };
+  return {new Node(node.runtime_), release};
+}
+
 void runtime::watch(const Node& node, const std::shared_ptr<RelayHeartbeat>& heartbeat) {
   const auto runtime = std::static_pointer_cast<Runtime>(target_of(node));
   if (runtime->usable()) runtime->board().watch(heartbeat);

@@ -100,21 +100,23 @@ database::TableName to_table(py::handle table) {
   return take(database::TableName::parse(to_text(table, "table")));
 }
 
-database::NoDestination to_no_destination(py::handle text) {
-  const auto choice = database::parse_no_destination(to_text(text, "no_destination"));
-  if (!choice) raise_invalid("no_destination: " + choice.error().message);
+auto to_relay_choice(py::handle text, const char* name, const auto& parse) {
+  const auto choice = parse(to_text(text, name));
+  if (!choice) raise_invalid(std::string(name) + ": " + choice.error().message);
   return *choice;
 }
 
 class RelayObject final {
  public:
   RelayObject(const NodeObject& node, py::handle table, py::handle batch, py::handle lease,
-              py::handle keep_sent, py::handle no_destination)
+              py::handle keep_sent, py::handle no_destination, py::handle order)
       : node_(node.node),
         options_{to_table(table),
                  static_cast<std::size_t>(to_int(batch, "batch", 1, database::kMostBatch)),
-                 to_millis(lease, "lease"), to_millis(keep_sent, "keep_sent"),
-                 to_no_destination(no_destination)} {
+                 to_millis(lease, "lease"),
+                 to_millis(keep_sent, "keep_sent"),
+                 to_relay_choice(no_destination, "no_destination", database::parse_no_destination),
+                 to_relay_choice(order, "order", database::parse_order)} {
     if (options_.lease < database::kLeastLease || options_.lease > database::kMostLease)
       raise_invalid("lease: give 0.2 to 3600 seconds");
   }
@@ -188,10 +190,11 @@ void bind_database(py::module_& module, NodeClass& node) {
       .def("create_queues", &RelayObject::create_queues)
       .def("run", &RelayObject::run)
       .def("once", &RelayObject::once);
-  module.def("_make_relay", [](const NodeObject& of, py::handle table, py::handle batch,
-                               py::handle lease, py::handle keep_sent, py::handle no_destination) {
-    return RelayObject(of, table, batch, lease, keep_sent, no_destination);
-  });
+  module.def("_make_relay",
+             [](const NodeObject& of, py::handle table, py::handle batch, py::handle lease,
+                py::handle keep_sent, py::handle no_destination, py::handle order) {
+               return RelayObject(of, table, batch, lease, keep_sent, no_destination, order);
+             });
   module.def("_check_row", check_row);
   module.def("_check_params", [](py::handle params) { to_params(params); });
   module.def("_table", [](py::handle table, const std::string& suffix) {

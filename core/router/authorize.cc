@@ -128,9 +128,11 @@ bool covers(const CallerIdentity& identity, std::string_view topic) {
 }
 
 // The settings that belong to one topic, which follows the prefix. Workers keep the options of their
-// tasks in the first kind, and mark the schedules that they have removed in the second.
+// tasks in the first kind, mark the schedules that they have removed in the second, and name the
+// outbox tables that they relay in the third.
 std::string_view prefix_of_topic_setting(std::string_view name) {
-  for (const auto prefix : std::array<std::string_view, 2>{job::kTaskRecords, "$outdated."}) {
+  for (const auto prefix :
+       std::array<std::string_view, 3>{job::kTaskRecords, "$outdated.", "$relay.worker:"}) {
     if (name.starts_with(prefix)) return prefix;
   }
   return {};

@@ -24,7 +24,10 @@ Result<void> Relays::add(KeyValues settings) {
   options.keep_sent = settings.seconds("keep-sent", options.keep_sent, Millis{0}, kLongestDuration);
   const auto unwanted = database::parse_no_destination(settings.text("no-destination", "drop"));
   if (!unwanted) settings.refuse(unwanted.error().message);
+  const auto order = database::parse_order(settings.text("order", "table"));
+  if (!order) settings.refuse(order.error().message);
   return settings.done().map([&] {
+    options.order = *order;
     options.no_destination = *unwanted;
     options.table = *table;
     wanted_.emplace_back(std::move(*source), std::move(options));

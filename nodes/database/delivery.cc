@@ -28,17 +28,9 @@ const JobSpec* job_of(const Row& row) {
   return row.item ? std::get_if<JobSpec>(&*row.item) : nullptr;
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): the depth is limited.
-void collect_queues(const Workflow& workflow, std::set<std::string>& names) {
-  names.insert(workflow.job.queue);
-  if (workflow.on_error) names.insert(workflow.on_error->queue);
-  for (const Workflow& part : workflow.parts) collect_queues(part, names);
-}
-
 std::set<std::string> queues_named_by(const Row& row) {
   std::set<std::string> names;
-  if (const auto* job = job_of(row)) names.insert(job->queue);
-  if (const auto* workflow = workflow_of(row)) collect_queues(*workflow, names);
+  for (const JobSpec* job : jobs_of(row)) names.insert(job->queue);
   names.erase("");
   return names;
 }

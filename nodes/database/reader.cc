@@ -69,7 +69,7 @@ Result<Rows> Reader::poll(const std::string& columns, std::size_t most) {
   return connection_.run(
       "SELECT CAST(seq AS TEXT) AS number, CASE WHEN " + (sqlite ? "NULL" : kIsHeld) +
           " THEN 'held' END" + columns + " FROM " + name_.sql() + " WHERE state = 'PENDING'" +
-          (but_.empty() ? "" : " AND NOT " + is_among(connection_.dialect(), but_)) +
+          range_ + (but_.empty() ? "" : " AND NOT " + is_among(connection_.dialect(), but_)) +
           " ORDER BY seq LIMIT " + std::to_string(most),
       sqlite ? Cells{} : Cells{name_.sql()});
 }
@@ -117,6 +117,34 @@ Result<Batch> Reader::batch(std::size_t most) {
     batch.rows = std::move(*rows);
   }
   return batch;
+}
+
+Result<Batch> Reader::batch_between(Seq first, Seq last, std::size_t most) && {
+  range_ = " AND seq BETWEEN " + std::to_string(first) + " AND " + std::to_string(last);
+  return batch(most);
+}
+
+// A writer locks the table before it draws a number, and unlocks the table after its commit.
+Result<void> Reader::advance(Horizon& horizon) {
+  const bool is_new = horizon.writers.empty();
+  if (is_new) {
+    const auto last = connection_.run("SELECT CAST(seq AS TEXT) AS number FROM " + name_.sql() +
+                                      " WHERE state = 'PENDING' ORDER BY seq DESC LIMIT 1");
+    if (!last) return fail(last.error());
+    if (!last->empty()) horizon.next = std::max(horizon.next, to_number(last->at(0).at(0)));
+  }
+  if (!connection_.is_sqlite() && horizon.next > horizon.settled) {
+    const auto open = connection_.run(
+        "SELECT virtualtransaction FROM pg_locks WHERE relation = to_regclass(?) AND mode = "
+        "'RowExclusiveLock' AND database = "
+        "(SELECT oid FROM pg_database WHERE datname = current_database())",
+        {name_.sql()});
+    if (!open) return fail(open.error());
+    if (is_new) horizon.writers = *open;
+    std::erase_if(horizon.writers, [&](auto& one) { return std::ranges::count(*open, one) == 0; });
+  }
+  if (horizon.writers.empty()) horizon.settled = horizon.next;
+  return {};
 }
 
 // One value that cannot be converted to UTF-8 fails the whole statement, so it is found by halving.

@@ -1,9 +1,10 @@
 // Reader: finds and reads the pending rows of an outbox table.
 //
-// Rows are found by their state, never by the last number seen, since numbers are not in the order
-// of commits. One thread; all calls block, and fail as the Connection does.
+// Rows are found by their state, since numbers are not in the order of commits. See Horizon.
+// One thread; all calls block, and fail as the Connection does.
 #pragma once
 
+#include <limits>
 #include <optional>
 #include <span>
 
@@ -19,6 +20,13 @@ struct Batch {
   bool more = false;  // The batch is full.
 };
 
+// How far a reader may go that does not start from the first row each time.
+struct Horizon {
+  Seq settled = std::numeric_limits<Seq>::min();  // No row up to this number can still commit.
+  Seq next = settled;  // This number is settled once the transactions in `writers` have ended.
+  Rows writers{};
+};
+
 class Reader final {
  public:
   struct First {
@@ -32,6 +40,8 @@ class Reader final {
 
   Result<First> first();  // Does not read the row's contents.
   Result<Batch> batch(std::size_t most);
+  Result<Batch> batch_between(Seq first, Seq last, std::size_t most) &&;
+  Result<void> advance(Horizon& horizon);
   // Describes the open transaction that blocks a row.
   Result<std::string> oldest_writer();
 
@@ -45,6 +55,7 @@ class Reader final {
   Connection& connection_;
   const TableName& name_;
   const std::vector<RowKey> but_;
+  std::string range_;  // A further condition of poll().
 };
 
 }  // namespace headrace::database

@@ -6,6 +6,7 @@
 #include "core/base/metric_list.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "nodes/database/delays.h"
 #include "nodes/database/delivery.h"
 #include "nodes/database/lease.h"
 #include "nodes/database/poll_backoff.h"
@@ -29,6 +30,7 @@ constexpr Millis kFirstRetry{100};  // Doubles up to kLastRetry or a quarter of 
 constexpr Millis kLastRetry{2'500};
 constexpr Millis kForStandby{250};      // Time for a standby relay to find a released lease.
 constexpr Millis kHeldLong{5'000};      // A longer wait for an open transaction is logged.
+constexpr Millis kDelayedLong{2'000};   // A longer delay of one destination is logged.
 constexpr Millis kPurgeEvery{60'000};   // The longest interval between two purges.
 constexpr Millis kStreamsEmpty{1'000};  // The wait for delivery before releasing the lease.
 constexpr Millis kSqliteMarks{1'000};   // Between two marks, but at most a fifth of the lease.
@@ -93,6 +95,14 @@ class Relay final {
   Result<Lease::Claim> claim(Seq first);
   Result<Pass> take_batch();
   Result<void> relay(Batch& batch);
+  Result<Pass> pass_by_destination();
+  Result<Pass> scan(Seq from);
+  Result<void> mark_before(const Batch& batch);
+  Result<void> deliver(const Batch& batch);
+  bool delays_only_destination(const Error& error) const {
+    return options_.order == RelayOrder::kDestination &&
+           (error.code == Code::kFull || error.code == Code::kNotFound);
+  }
   Result<void> mark_if_due();
   Result<void> mark();
   Result<void> purge();
@@ -122,6 +132,7 @@ class Relay final {
     const Error& error = answer.error();
     connection_.reset();
     ahead_.reset();
+    horizon_.reset();  // The next connection may find a restored table.
     return fail(error.code == Code::kInUse ? Code::kStore : error.code,
                 "the database: " + printable(error.message));
   }
@@ -142,9 +153,12 @@ class Relay final {
   RelayRecord record_;
   std::string full_name_;  // Of the table. Empty until the first inspection.
   std::optional<Connection> connection_;
-  std::optional<Batch> ahead_;  // Read ahead. Used only if the batch before it was fully marked.
-  RowOutcomes unmarked_;        // At most one batch of rows.
-  bool flowing_ = false;        // The last pass relayed rows, so the next one expects more.
+  std::optional<Batch> ahead_;    // Read ahead. Used only if the batch before it was fully marked.
+  RowOutcomes unmarked_;          // At most one batch of rows.
+  bool flowing_ = false;          // The last pass relayed rows, so the next one expects more.
+  std::optional<Delays> delays_;  // Set from a refusal until all destinations have caught up.
+  std::optional<Horizon> horizon_;  // Unset if the positions in delays_ are not valid.
+  Destinations destinations_;
   std::uint64_t sent_ = 0;
   std::string stands_behind_;              // The lease holder that was logged last.
   std::optional<MonoTime> refused_since_;  // The node has accepted no row since then.
@@ -161,6 +175,7 @@ void Relay::run() {
     delivery_.report(false);
     if (went) {
       retry = kFirstRetry;
+      if (delays_ && gives_way()) pause(kForStandby);
     } else if (!over()) {
       add_to_metrics(node_, {}, 1);
       report_trouble(went.error().message, mono_now());
@@ -177,6 +192,7 @@ Result<std::uint64_t> Relay::once() {
     const auto done = pass();
     if (!done) return fail(done.error());
     if (done->left == Left::kMore) continue;
+    if (const auto delay = delays_ ? delays_->longest() : std::nullopt) return fail(*delay->cause);
     if (done->left != Left::kToAnother || mono_now() > deadline || runtime::interrupted())
       return mark().map([&] { return sent_; });
     pause(kLook);
@@ -213,11 +229,12 @@ Result<Pass> Relay::pass() {
   const auto ready =
       open().and_then([&] { return mark_if_due(); }).and_then([&] { return purge(); });
   if (!ready) return fail(ready.error());
-  if (!flowing) {
+  if (!flowing || delays_) {
     const auto began = mono_now();
     const auto first = asked(reader(unmarked_.keys()).first());
     if (!first) return fail(first.error());
     if (!first->ready) {
+      if (!first->held) delays_.reset();
       return Pass{first->held ? Left::kHeld : Left::kEmpty, 0,
                   std::chrono::floor<Millis>(mono_now() - began)};
     }
@@ -225,7 +242,7 @@ Result<Pass> Relay::pass() {
     if (!claimed) return fail(claimed.error());
     if (*claimed == Lease::Claim::kRefused) return Pass{Left::kToAnother};
   }
-  return take_batch();
+  return delays_ ? pass_by_destination() : take_batch();
 }
 
 Result<Pass> Relay::take_batch() {
@@ -242,8 +259,61 @@ Result<Pass> Relay::take_batch() {
     return Pass{*claimed == Lease::Claim::kRefused ? Left::kToAnother : Left::kMore};
   return relay(*batch).map([&] {
     flowing_ = true;
-    return Pass{left, batch->rows.size()};
+    return Pass{delays_ ? Left::kMore : left, batch->rows.size()};
   });
+}
+
+Result<Pass> Relay::pass_by_destination() {
+  const auto rerouted = destinations_.refresh(node_, mono_now());
+  if (!rerouted) {
+    refused_since_ = refused_since_.value_or(mono_now());
+    return fail(rerouted.error().code, "the node: " + rerouted.error().message);
+  }
+  const bool starts_again = *rerouted || !horizon_;
+  if (starts_again) horizon_.emplace();
+  Reader table = reader(unmarked_.keys());
+  const auto first = asked(table.advance(*horizon_).and_then([&] { return table.first(); }));
+  if (!first) return fail(first.error());
+  // A row before all positions was retried, or the sequence has started again.
+  if (!first->ready || (!starts_again && delays_->has_passed(*first->ready))) {
+    horizon_.reset();
+    return Pass{Left::kMore};
+  }
+  if (starts_again) delays_->rewind(*first->ready);
+  const auto from = delays_->begin(horizon_->settled, mono_now());
+  return from ? scan(*from) : Pass{horizon_->writers.empty() ? Left::kEmpty : Left::kHeld};
+}
+
+// A scan ends at the first row that the node refuses.
+Result<Pass> Relay::scan(Seq from) {
+  const Seq last = horizon_->settled;
+  auto batch =
+      asked(reader(unmarked_.keys()).batch_between(from, last, options_.batch - unmarked_.size()));
+  if (!batch) return fail(batch.error());
+  const bool is_cut = batch->more || batch->held;
+  if (is_cut && batch->rows.empty()) return Pass{Left::kHeld};
+  Seq end = (is_cut ? batch->rows.back().key.seq : last) + 1;
+  if (end > last && delays_->has_work(last)) moved_ = mono_now();
+  delays_->select(batch->rows, destinations_);
+  std::size_t relayed = 0;
+  if (!batch->rows.empty()) {
+    const auto claimed = mark_before(*batch).and_then([&] { return claim(from); });
+    if (claimed != Lease::Claim::kKept) return claimed.map([](auto) { return Pass{Left::kMore}; });
+    const auto before = unmarked_.size();
+    const auto taken = deliver(*batch);
+    relayed = unmarked_.size() - before;
+    if (!taken) {
+      const Row& refused = batch->rows.at(relayed);
+      if (!delays_only_destination(taken.error()) || !refused.item)
+        return fail(taken.error().code, "the node: " + taken.error().message);
+      delays_->stop(destinations_.of(refused), refused.key.seq, taken.error());
+      end = refused.key.seq + 1;
+    }
+  }
+  delays_->finish(end, mono_now());
+  if (delays_->empty()) delays_.reset();
+  if (!delays_ || delays_->has_work(last)) return Pass{Left::kMore, relayed};
+  return Pass{horizon_->writers.empty() ? Left::kEmpty : Left::kHeld, relayed};
 }
 
 Result<void> Relay::open() {
@@ -276,17 +346,26 @@ Result<Lease::Claim> Relay::claim(Seq first) {
   return claimed;
 }
 
-// While the node stores one batch of a backlog, the next is read.
-Result<void> Relay::relay(Batch& batch) {
-  // Numbers must ascend within one mark, which they do unless the sequence has started again.
+// Numbers must ascend within one mark, because the sequence may have started again.
+Result<void> Relay::mark_before(const Batch& batch) {
   const auto passed = [&](const RowKey& key) { return key.seq >= batch.rows.front().key.seq; };
-  if (std::ranges::any_of(unmarked_.keys(), passed)) {
-    if (auto marked = mark(); !marked) return marked;
-  }
+  return std::ranges::any_of(unmarked_.keys(), passed) ? mark() : Result<void>{};
+}
+
+Result<void> Relay::deliver(const Batch& batch) {
   const auto began = mono_now();
   const auto before = unmarked_.size();
+  auto taken = delivery_.deliver(batch.rows, unmarked_);
+  if (taken || unmarked_.size() > before) refused_since_.reset();
+  if (!taken && !refused_since_) refused_since_ = began;
+  return taken;
+}
+
+// While the node stores one batch of a backlog, the next is read.
+Result<void> Relay::relay(Batch& batch) {
+  if (auto marked = mark_before(batch); !marked) return marked;
   Result<void> taken;
-  const auto hand = [&] { taken = delivery_.deliver(batch.rows, unmarked_); };
+  const auto hand = [&] { taken = deliver(batch); };
   Result<Batch> next;
   if (batch.more) {
     auto known = unmarked_.keys();
@@ -298,10 +377,13 @@ Result<void> Relay::relay(Batch& batch) {
   } else {
     hand();
   }
-  if (taken || unmarked_.size() > before) refused_since_.reset();
-  if (!taken && !refused_since_) refused_since_ = began;
   if (!next) return fail(next.error());
   if (auto marked = batch.more ? mark() : mark_if_due(); !marked) return marked;
+  if (!taken && delays_only_destination(taken.error())) {
+    delays_.emplace();
+    horizon_.reset();
+    return {};
+  }
   if (!taken) return fail(taken.error().code, "the node: " + taken.error().message);
   if (!next->rows.empty()) ahead_ = std::move(*next);
   return {};
@@ -366,23 +448,29 @@ Result<void> Relay::inspect() {
 Result<void> Relay::rest(const Pass& pass) {
   const auto now = mono_now();
   if (pass.rows > 0 || pass.left != Left::kHeld) moved_ = now;
-  if (pass.rows == 0) refused_since_.reset();
+  const bool stands_by = pass.left == Left::kToAnother;
+  if (pass.rows == 0 && (!delays_ || stands_by)) refused_since_.reset();
+  if (stands_by && now >= trusts_holder_from_) delays_.reset();
+  const auto delay = delays_ ? delays_->longest() : std::nullopt;
+  heartbeat_->delay(delay ? delay->since : MonoTime::max(), delay ? delay->cause->message : "");
   if (now - moved_ > kHeldLong) {
     const auto writer = asked(reader({}).oldest_writer());
     if (!writer) return fail(writer.error());
     report_trouble(*writer + " has written to the table and is still open", now);
-  } else if (pass.left != Left::kToAnother) {
+  } else if (delay) {
+    if (now - delay->since > kDelayedLong) trouble_.report(delay->cause->message, now);
+  } else if (!stands_by) {
     trouble_.end();
   } else if (lease_.holder_is_stuck(now)) {
-    report_trouble("node " + printable(lease_.holder()) +
-                       " keeps the lease but relays nothing. The log of that node says why",
+    const char* fault = options_.order == RelayOrder::kTable ? "relays nothing" : "delays a row";
+    report_trouble("node " + printable(lease_.holder()) + " keeps the lease but " + fault +
+                       ". The log of that node says why",
                    now);
   }
   // The node that has the lease reports its own stall.
-  const bool holder_works =
-      pass.left == Left::kToAnother && now >= trusts_holder_from_ && !lease_.holder_is_stuck(now);
+  const bool holder_works = stands_by && now >= trusts_holder_from_ && !lease_.holder_is_stuck(now);
   if (pass.left == Left::kEmpty || holder_works) heartbeat_->beat();
-  if (pass.left == Left::kToAnother) {
+  if (stands_by) {
     pause(kLook);
   } else if (pass.rows == 0 && pass.left != Left::kMore) {
     const auto idle = pace_.after_nothing(connection_->dialect(), pass.poll_took);
@@ -414,6 +502,12 @@ Result<NoDestination> parse_no_destination(std::string_view text) {
   if (name == "wait") return NoDestination::kWait;
   if (name == "dead") return NoDestination::kDead;
   return fail(Code::kInvalid, "give drop, wait or dead, not " + shown(text));
+}
+
+Result<RelayOrder> parse_order(std::string_view text) {
+  if (plain_name(text) == "table") return RelayOrder::kTable;
+  if (plain_name(text) == "destination") return RelayOrder::kDestination;
+  return fail(Code::kInvalid, "give table or destination, not " + shown(text));
 }
 
 void run_relay(Node& node, const Connect& connect, const RelayOptions& options,

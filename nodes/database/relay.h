@@ -10,7 +10,7 @@
 #include <stop_token>
 
 #include "core/base/log.h"
-#include "headrace/node.h"
+#include "headrace/database.h"
 #include "nodes/database/schema.h"
 
 namespace headrace::database {
@@ -18,9 +18,8 @@ namespace headrace::database {
 inline constexpr std::size_t kMostBatch = 10'000;  // One statement may list all rows of a batch.
 inline constexpr Millis kLeastLease{200}, kMostLease{3'600'000};
 
-// What becomes of an event that no durable registration wants.
-enum class NoDestination : std::uint8_t { kDrop, kWait, kDead };
 Result<NoDestination> parse_no_destination(std::string_view text);  // kInvalid
+Result<RelayOrder> parse_order(std::string_view text);              // kInvalid
 
 struct RelayOptions {
   TableName table{};
@@ -28,6 +27,7 @@ struct RelayOptions {
   Millis lease{10'000};  // Another relay takes over if the holder relays nothing for this long.
   Millis keep_sent{0};   // How long relayed rows stay in the table as SENT.
   NoDestination no_destination = NoDestination::kDrop;
+  RelayOrder order = RelayOrder::kTable;
   Log note = [](LogCode, const std::string&) {};
   bool create_queues = false;  // Creates a job's unknown queue, instead of marking the row DEAD.
 };

@@ -21,6 +21,21 @@ struct Row {
   Result<Item> item;
 };
 
+// The row's job, or all jobs of its workflow.
+inline std::vector<const JobSpec*> jobs_of(const Row& row) {
+  if (!row.item || std::holds_alternative<DurableEvent>(*row.item)) return {};
+  if (const auto* job = std::get_if<JobSpec>(&*row.item)) return {job};
+  std::vector<const JobSpec*> jobs;
+  for (std::vector left{&std::get<Workflow>(*row.item)}; !left.empty();) {
+    const Workflow& workflow = *left.back();
+    left.pop_back();
+    jobs.push_back(&workflow.job);
+    if (workflow.on_error) jobs.push_back(&*workflow.on_error);
+    for (const Workflow& part : workflow.parts) left.push_back(&part);
+  }
+  return jobs;
+}
+
 // A row that stays in the table, with the text for its column `error`.
 struct RowError {
   RowKey key;

@@ -11,7 +11,8 @@
 
 namespace headrace::database {
 
-// The table's name follows. The value has the relay's `node`, and the time `seen` in microseconds.
+// The table's name follows, or "worker:TOPIC.HASH" for a relay with the role worker. The value has
+// the `table`, the relay's `node`, and the time `seen` in microseconds.
 inline constexpr std::string_view kRelayRecords = "$relay.";
 inline constexpr Millis kInspectTableEvery{5'000};
 // While a relay runs, its record is at most this old.

@@ -19,6 +19,9 @@ struct EventAccess {
     kHandler,  // As kLoop. The reader also finishes each ReceivedEvent::handling.
   };
 
+  // Returns a second handle, which stays valid after `node` has gone and never closes the node.
+  static std::shared_ptr<Node> share(const Node& node);
+
   // With `claims`, the subscription claims its events as Node::on() does. Only kHandler may be
   // durable, and then the call blocks until the registration is on disk.
   static Result<Subscription> subscribe(Node& node, std::string topic, OnOptions options,

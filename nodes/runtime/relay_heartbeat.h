@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "core/base/log.h"
 #include "core/call/progress_report.h"
 #include "nodes/threads/clock.h"
 
@@ -38,6 +39,12 @@ class RelayHeartbeat final {
     const std::lock_guard lock(mutex_);
     cause_ = std::move(cause);
   }
+  // One destination has waited since then, whatever the others do. MonoTime::max() means none.
+  void delay(MonoTime since, std::string cause) {
+    const std::lock_guard lock(mutex_);
+    delayed_since_ = since;
+    delay_cause_ = std::move(cause);
+  }
   void describe(call::RelayedTable facts) {
     const std::lock_guard lock(mutex_);
     facts_ = std::move(facts);
@@ -45,21 +52,26 @@ class RelayHeartbeat final {
   void report_progress(call::ProgressReport& report) const {
     const std::lock_guard lock(mutex_);
     report.tables.push_back(facts_);
+    const auto since = std::min(last_beat_, delayed_since_);
     report.waits.push_back({.cause = call::WaitingWork::Cause::kUnrelayed,
                             .subject = table_,
-                            .age = std::chrono::floor<Micros>(mono_now() - last_beat_),
-                            .detail = cause_});
+                            .age = std::chrono::floor<Micros>(mono_now() - since),
+                            .detail = cause_.empty() ? delay_cause_ : cause_});
   }
 
  private:
   const std::string table_;
   mutable std::mutex mutex_;
-  MonoTime last_beat_ = mono_now();  // These three are guarded by mutex_.
-  std::string cause_;
+  MonoTime last_beat_ = mono_now();  // The members from here on are guarded by mutex_.
+  MonoTime delayed_since_ = MonoTime::max();
+  std::string cause_, delay_cause_;
   call::RelayedTable facts_;
 };
 
 // The node reports on `heartbeat` for as long as the heartbeat exists.
 void watch(const Node& node, const std::shared_ptr<RelayHeartbeat>& heartbeat);
+Log log_of(const Node& node);
+// The first topic of the node's credential. Empty unless the node has the role worker.
+std::string worker_topic(const Node& node);
 
 }  // namespace headrace::runtime

@@ -38,6 +38,11 @@ list(TRANSFORM program_folders PREPEND tests/python/)
 headrace_add_test(python_other_programs COMMAND ${HEADRACE_PYTEST} -m "ci and not long" ${program_folders}
                   NEEDS headrace_cli LABELS ci TIMEOUT 900 COST 100)
 
+add_executable(use_database ../system/consumer/use_database.cc)
+headrace_kind(use_database cold)
+target_link_libraries(use_database PRIVATE headrace::database PkgConfig::libpq PkgConfig::sqlite3)
+set(needs_database use_database)
+
 set(cost_database 200)
 set(cost_cluster 100)
 set(labels_package online)
@@ -45,6 +50,6 @@ foreach(folder IN LISTS folders)
   if(NOT DEFINED cost_${folder})
     set(cost_${folder} 30)
   endif()
-  headrace_add_test(python_${folder} COMMAND ${HEADRACE_PYTEST} tests/python/${folder} NEEDS headrace_cli
+  headrace_add_test(python_${folder} COMMAND ${HEADRACE_PYTEST} tests/python/${folder} NEEDS headrace_cli ${needs_${folder}}
                     LABELS ${labels_${folder}} TIMEOUT 1500 COST ${cost_${folder}})
 endforeach()

@@ -514,6 +514,7 @@ class Node:
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
         no_destination: Literal["drop", "wait", "dead"] = "drop",
+        order: Literal["table", "destination"] = "table",
         password_file: str | os.PathLike[str] | None = None,
     ) -> Relay:
         """Starts and returns a `headrace.outbox.Relay`, which describes the arguments."""

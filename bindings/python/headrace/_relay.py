@@ -39,6 +39,8 @@ class Relay:
         keep_sent: How long a relayed row stays in the table as `SENT`.
         no_destination: What happens to an event that matches no durable registration. `"drop"`
             loses it, `"dead"` marks its row `DEAD`, and `"wait"` holds it and all later rows.
+        order: With `"table"`, a row that must wait delays all later rows. With `"destination"`, it
+            delays only the later rows of its own queues, or only the later events.
         password_file: A file that holds the password for a PostgreSQL URL in `connect`. The relay
             reads the file for each new connection.
     """
@@ -53,10 +55,13 @@ class Relay:
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
         no_destination: Literal["drop", "wait", "dead"] = "drop",
+        order: Literal["table", "destination"] = "table",
         password_file: str | os.PathLike[str] | None = None,
     ) -> None:
         new_connection = to_connect(connect, password_file)
-        self._relay = _native._make_relay(node, table, batch, lease, keep_sent, no_destination)
+        self._relay = _native._make_relay(
+            node, table, batch, lease, keep_sent, no_destination, order
+        )
         self._open: Callable[[], Driver] = lambda: Driver(new_connection)
         self._table = table
         self._node_id = node.id

@@ -158,11 +158,16 @@ std::vector<QueueStatus> queues_of(const Survey& survey) {
 }
 
 void count_durable_events(const Survey& survey, Status& status) {
+  std::set<std::string> tables;
   for (const SurveyedNode& node : survey.nodes) {
     status.durable_pending += node.outbox.unrouted;
     for (const DestinationInfo& destination : node.outbox.destinations) {
       status.durable_pending += destination.pending;
       status.durable_dead += destination.dead;
+    }
+    if (!node.progress) continue;
+    for (const call::RelayedTable& table : node.progress->tables) {
+      if (table.dead > 0 && tables.insert(table.name).second) status.dead_outbox_rows += table.dead;
     }
   }
   status.durable_known = std::ranges::all_of(survey.owners, [&](const OwnerInfo& owner) {

@@ -96,7 +96,8 @@ struct Status {
   std::optional<ScheduleTotals> schedules{};
   WorkflowTotals workflows{};
   std::uint64_t durable_pending = 0, durable_dead = 0;
-  bool durable_known = true;  // If not set, an owner is missing from the two counts.
+  std::uint64_t dead_outbox_rows = 0;  // In the tables that have a running relay.
+  bool durable_known = true;           // If not set, an owner is missing from the two counts.
 };
 
 struct Criteria {

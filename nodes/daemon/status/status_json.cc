@@ -114,6 +114,7 @@ Json status_json(const Status& status) {
              {{"pending", status.durable_pending},
               {"dead", status.durable_dead},
               {"complete", status.durable_known}}}};
+  if (status.dead_outbox_rows > 0) json["outbox_tables"] = {{"dead", status.dead_outbox_rows}};
   if (!status.replica_sets.empty()) json["replica_sets"] = json_list(status.replica_sets);
   if (const WorkflowTotals& all = status.workflows; all.waiting > 0) {
     json["workflows"] = {

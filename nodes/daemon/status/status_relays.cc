@@ -1,8 +1,10 @@
 // Finds the outbox tables that have DEAD rows, an outdated relay, or no relay any more.
+#include <map>
 #include <set>
 
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "nodes/daemon/status/status_troubles.h"
@@ -10,6 +12,11 @@
 
 namespace headrace::status {
 namespace {
+
+std::string text_in(const Setting& record, const char* key, const std::string& fallback) {
+  const auto value = record.value.as<ParamSet>().value_or(ParamSet{});
+  return printable(value.get<std::string>(key).value_or(fallback), 300);
+}
 
 Trouble dead_rows(const Member& relay, const call::RelayedTable& table) {
   const char* has = table.dead < call::RelayedTable::kMostDead ? " has " : " has at least ";
@@ -35,21 +42,26 @@ std::vector<Trouble> find_table_troubles(const Survey& survey, const Criteria& c
         troubles.push_back(dead_rows(node.member, table));
     }
   }
-  // A relay that has not reached its database may serve any table. It counts as stalled instead.
-  if (relayed.contains("")) return troubles;
+  std::map<std::string, std::vector<Setting>> by_table;
   for (const Setting& record : survey.relay_records) {
     if (!record.name.starts_with(database::kRelayRecords)) continue;
-    const auto name = record.name.substr(database::kRelayRecords.size());
-    const auto age = std::chrono::floor<Millis>(survey.time - database::relay_seen_at(record));
+    const auto own_name = record.name.substr(database::kRelayRecords.size());
+    by_table[text_in(record, "table", own_name)].push_back(record);
+  }
+  for (const auto& [name, records] : by_table) {
+    const Setting& newest = *std::ranges::max_element(records, {}, database::relay_seen_at);
+    const auto age = std::chrono::floor<Millis>(survey.time - database::relay_seen_at(newest));
     if (relayed.contains(name) || age - database::kRelayRecordAge < criteria.max_wait) continue;
-    const auto node = record.value.as<ParamSet>().value_or(ParamSet{}).get<std::string>("node");
-    const auto message = "The outbox table " + name + " has no relay, so its rows wait until you " +
-                         "start one. A relay was last seen " + format_age(age) + " ago, at " +
-                         node.value_or("an unknown node") + '.';
-    const Remedy dismiss{
-        "If the table is no longer in use",
-        "headrace settings remove " + shell_word(record.name) + node_option(criteria)};
-    troubles.push_back({"relay.missing", Severity::kWarning, name, message, {dismiss}});
+    auto message = "The outbox table " + name + " has no relay, so its rows wait until you " +
+                   "start one. A relay was last seen " + format_age(age) + " ago, at " +
+                   text_in(newest, "node", "an unknown node") + '.';
+    if (relayed.contains("")) message += " Its relay may be running without a connection.";
+    troubles.push_back({"relay.missing", Severity::kWarning, name, message, {}});
+    for (const Setting& record : records) {
+      troubles.back().remedies.push_back(
+          {"If the table is no longer in use",
+           "headrace settings remove " + shell_word(record.name) + node_option(criteria)});
+    }
   }
   return troubles;
 }

@@ -8,6 +8,7 @@ import json
 import shlex
 
 import headrace
+import postgres
 import pytest
 from processes import Daemon, run
 from relay_site import POSTGRESQL, SQLITE, each, quiet_server  # noqa: F401 - two fixtures
@@ -30,6 +31,8 @@ def test_dead_rows_outlast_their_relay_and_are_a_trouble_until_they_are_retried(
         (trouble,) = wait_for(lambda: relay_troubles(node), interval=0.5)
         assert trouble["code"] == "relay.dead"
         assert "2 DEAD rows" in trouble["message"] and "no such queue" in trouble["message"]
+        text = run("status", "--timeout", "20s", "--node", node.endpoint, code=None).stdout
+        assert "Outbox tables: 2 DEAD rows." in text
         shop.sql("UPDATE headrace_outbox SET state = 'PENDING'")
         wait_for(lambda: not relay_troubles(node), interval=1)
 
@@ -37,7 +40,7 @@ def test_dead_rows_outlast_their_relay_and_are_a_trouble_until_they_are_retried(
 def test_a_table_without_a_relay_is_a_trouble_until_it_is_dismissed(tmp_path):
     path = tmp_path / "my shop.db"
     path.touch()
-    record = f"$relay.headrace_outbox@{tmp_path}/my_shop.db"
+    prefix = f"$relay.headrace_outbox@{tmp_path}/my_shop.db:"
     with (
         Daemon("--data", str(tmp_path / "data")) as daemon,
         headrace.connect(daemon.endpoint) as owner,
@@ -45,7 +48,7 @@ def test_a_table_without_a_relay_is_a_trouble_until_it_is_dismissed(tmp_path):
         with headrace.Node(name="web", join=[owner.endpoint]) as program:
             program.wait_ready(20)
             program.relay(f"sqlite:{path}")
-            value = wait_for(lambda: owner.settings.get(record))
+            ((record, value),) = wait_for(lambda: owner.settings.items(prefix))
         assert relay_troubles(owner) == []
         owner.settings.set(record, value | {"seen": value["seen"] - 75_000_000})
         (trouble,) = relay_troubles(owner)
@@ -54,3 +57,11 @@ def test_a_table_without_a_relay_is_a_trouble_until_it_is_dismissed(tmp_path):
         assert relay_troubles(owner) == []
         daemon.wait_for_log("remove the setting")
         assert "set the setting" not in daemon.log()
+
+
+@pytest.mark.ci
+def test_equal_names_on_two_servers_are_two_tables(quiet_server, tmp_path):
+    with postgres.Server("fsync=off") as other, headrace.Node(data=tmp_path) as node:
+        for server in quiet_server, other:
+            node.relay(server.url(), table="twin")
+        wait_for(lambda: len(node.settings.items("$relay.public.twin@postgres:")) == 2)

@@ -152,3 +152,16 @@ def test_a_revocation_requeues_the_running_job_and_stops_the_leaf(machines, daem
         ["shop"],
         True,
     ]
+
+
+@pytest.mark.ci
+def test_the_relay_of_a_worker_leaves_a_record_under_its_topic(machines, daemon, farm, tmp_path):
+    (tmp_path / "shop.db").touch()
+    with headrace.Node(join=daemon.endpoint, credential=farm) as node:
+        node.wait_ready(DEADLINE)
+        node.relay(f"sqlite:{tmp_path}/shop.db")
+        ((_, value),) = wait_for(lambda: node.settings.items("$relay.worker:shop."))
+        assert value["table"].startswith(f"headrace_outbox@{tmp_path}/shop.db:")
+        for foreign in "$relay.worker:pay.1", "$relay.shop.headrace_outbox@db":
+            with pytest.raises(headrace.Forbidden):
+                node.settings.set(foreign, value)

@@ -5,9 +5,11 @@ import re
 import sqlite3
 import textwrap
 from collections import Counter
+from contextlib import closing
 
 import headrace
 import pytest
+from headrace import outbox
 from processes import closed_port
 from waiting import wait_for
 from worker_site import DEADLINE, LEAF, LOOPBACK, site  # noqa: F401 - fixture
@@ -114,6 +116,16 @@ def test_the_log_escapes_the_control_characters_of_a_job(site):
         wait_for(lambda: "ValueError: a\\u009b2J\\u001b[0m" in worker.log())
         assert "own a\\u009b2J\x1b[0m" in worker.log()  # The application may use colours.
         assert "\x9b" not in worker.log()
+
+
+def test_database_order_lets_rows_pass_a_full_queue(site):
+    with closing(sqlite3.connect(site.folder / "shop.db", isolation_level=None)) as db:
+        outbox.create(db)
+        _, client = site.back_end("--database=sqlite:shop.db", "--database-order=destination")
+        client.queues["reports"].set(topics="report", max_length=1)
+        for topic in "report", "report", "invoice":
+            outbox.add(db, topic)
+        wait_for(lambda: client.jobs.count(topic="invoice") == 1)
 
 
 def test_a_password_on_the_command_line_gets_a_warning(site):

@@ -345,6 +345,11 @@ TEST_CASE("An outbox table may lack a relay for a short time") {
   survey.time += Millis{1};
   tables = {{"t@other"}};
   CHECK(codes_of(survey) == "relay.missing ");
+  tables = {{""}};  // A relay that has never reached its database.
+  CHECK(codes_of(survey) == "relay.missing ");
+  survey.relay_records.push_back(
+      {"$relay.worker:a.1", ParamSet{{"seen", 9'000}, {"table", "t@shop"}}});
+  CHECK(codes_of(survey).empty());
   tables = {{"t@shop", 3}, {"t@shop", 3}};
   CHECK(codes_of(survey) == "relay.dead ");
 }

@@ -2,7 +2,9 @@
 #include "nodes/database/relay.h"
 
 #include <catch2/catch.hpp>
+#include <random>
 
+#include "nodes/database/delays.h"
 #include "nodes/database/drivers.h"
 #include "tests/unit/nodes/support.h"
 
@@ -163,6 +165,96 @@ TEST_CASE_METHOD(Shop, "A batch ends after 64 workflows") {
   };
   CHECK(relay_once(node, with(count_marks), {}, false) == count);
   CHECK(marks == count - 63);
+}
+
+TEST_CASE_METHOD(Shop, "A delayed destination costs one scan of its rows, and delays no other") {
+  node.queues().set("full", {{"topics", "b.>"}, {"max_length", 1}}).value();
+  sql(R"(WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 5000)
+         INSERT INTO headrace_outbox (kind, topic, params) SELECT 'job', 'b.' || i, '{"n":0}' FROM c)");
+  std::atomic<int> reads = 0;
+  const auto count = [&](const std::string& statement) {
+    if (statement.find("AS stamp") != std::string::npos) ++reads;
+  };
+  const std::jthread relay([&](const std::stop_token& stop) {
+    run_relay(node, with(count), {.batch = 20, .order = RelayOrder::kDestination}, stop);
+  });
+  for (int n = 1; n <= 10; ++n) {
+    add(n, n);
+    REQUIRE(test::eventually([&] { return std::ssize(jobs_at(node)) == n + 1; }));
+  }
+  CHECK(reads < 3 * 5000 / 20);
+}
+
+TEST_CASE_METHOD(Shop, "Each destination keeps its order through random refusals and restarts") {
+  for (const char* name : {"0", "1", "2", "3"}) node.queues().set(name, {}).value();
+  Destinations destinations;
+  destinations.refresh(node, {}).value();
+  for (unsigned seed = 0; seed < 100; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    const auto job = [&] { return JobSpec{.topic = "a", .queue = std::to_string(random() % 4)}; };
+    constexpr Seq kLast = 60;
+    std::map<Seq, Row> table;
+    std::map<std::string, std::vector<Seq>> expected, relayed;
+    std::set<std::string> stuck;
+    for (Seq seq = 1; seq <= kLast; ++seq) {
+      const Row row{{seq}, random() % 8 == 0 ? Item(Workflow{job(), {{job()}}}) : Item(job())};
+      table.emplace(seq, row);
+      const auto names = destinations.of(row);
+      if (seq == 20 || std::ranges::any_of(names, [&](auto& one) { return stuck.contains(one); })) {
+        stuck.insert(names.begin(), names.end());
+      } else {
+        for (const auto& name : names) expected[name].push_back(seq);
+      }
+    }
+    Delays delays;
+    MonoTime now{};
+    for (int step = 0; step < 600; ++step, now += Millis{50}) {
+      if (step < 100 && random() % 30 == 0) delays = {};
+      if (step < 100 && random() % 30 == 0) delays.rewind(table.begin()->first);
+      const auto from = delays.begin(kLast, now);
+      if (!from) continue;
+      std::vector<Row> rows;
+      auto next = table.lower_bound(*from);
+      for (; next != table.end() && rows.size() < 5; ++next) rows.push_back(next->second);
+      Seq end = (next == table.end() ? kLast : rows.back().key.seq) + 1;
+      delays.select(rows, destinations);
+      for (const Row& row : rows) {
+        if (row.key.seq == 20 || (step < 200 && random() % 2 == 0)) {
+          delays.stop(destinations.of(row), row.key.seq, {Code::kFull, "full"});
+          end = row.key.seq + 1;
+          break;
+        }
+        for (const auto& name : destinations.of(row)) relayed[name].push_back(row.key.seq);
+        table.erase(row.key.seq);
+      }
+      delays.finish(end, now);
+    }
+    REQUIRE(relayed == expected);
+    CHECK(now - delays.longest().value().since > Millis{15'000});
+  }
+}
+
+TEST_CASE_METHOD(Shop, "A DatabaseRelay checks its options, and may outlive its moved node") {
+  const auto url = "sqlite:" + (folder.path() / "shop.db").string();
+  for (const DatabaseRelayOptions& wrong : std::vector<DatabaseRelayOptions>{
+           {.table = "a.b"}, {.batch = 0}, {.lease = Millis{199}}, {.password_file = "f"}})
+    CHECK(DatabaseRelay::start(node, url, wrong).error().code == Code::kInvalid);
+  auto relay = DatabaseRelay::start(node, url).value();
+  {
+    Node moved = std::move(node);
+    add(1, 2);
+    REQUIRE(test::eventually([&] { return jobs_at(moved).size() == 2; }));
+  }
+  node = open("node");
+  relay = DatabaseRelay::start(node, url).value();
+  add(3, 3);
+  REQUIRE(test::eventually([&] { return jobs_at(node).size() == 3; }));
+  relay.stop();
+  CHECK(sql("SELECT state FROM headrace_outbox").empty());
+  CHECK(jobs_at(node) == std::vector{1, 2, 3});
+  node.close().value();
+  CHECK(DatabaseRelay::start(node, url).error().code == Code::kClosed);
 }
 
 }  // namespace headrace::database

@@ -237,8 +237,10 @@ std::string schedules_sentence(const std::optional<status::ScheduleTotals>& tota
 
 std::string durable_sentence(const status::Status& all) {
   const std::string doubt = all.durable_known ? "" : "?";
+  const auto rows = " Outbox tables: " + count_of(all.dead_outbox_rows, "DEAD row") + '.';
   return "Durable events: " + std::to_string(all.durable_pending) + doubt + " waiting, " +
-         std::to_string(all.durable_dead) + doubt + " DEAD.";
+         std::to_string(all.durable_dead) + doubt + " DEAD." +
+         (all.dead_outbox_rows > 0 ? rows : "");
 }
 
 }  // namespace

@@ -8,6 +8,8 @@ Result<daemon::Relays> relays_of(const Options& options, const daemon::NodeFile&
   daemon::Relays relays;
   for (const auto& url : options.all("database")) {
     std::vector<daemon::KeyValue> settings{{"database", url, "option --"}};
+    if (options.has("database-order"))
+      settings.push_back({"order", options.text("database-order"), "option --database-"});
     const auto parsed = database::parse_url(url);
     if (has_password_file && parsed && parsed->dialect == database::Dialect::kPostgresql) {
       settings.push_back(
@@ -23,6 +25,9 @@ Result<daemon::Relays> relays_of(const Options& options, const daemon::NodeFile&
                 "--database-password-file needs a PostgreSQL URL in --database; in a [[relay]] "
                 "table, use the key password-file");
   }
+  if (options.has("database-order") && options.all("database").empty())
+    return fail(Code::kInvalid,
+                "--database-order needs --database; in [[relay]], use the key order");
   for (const auto& relay : file.relays) {
     if (auto added = relays.add(daemon::KeyValues(relay.settings)); !added) {
       return fail(added.error());

@@ -82,6 +82,8 @@ void declare_node(Options& options) {
        "The program that sends mail if an action names no SMTP server.");
   work("database", texts_value("URL"),
        "Relay the outbox table of this database: sqlite:FILE or postgresql://... May be repeated.");
+  work("database-order", text_value("ORDER"),
+       "table (default), or destination: a full queue delays only its own rows of --database.");
   work("database-password-file", text_value("FILE"),
        "Read the password for each PostgreSQL URL of --database from FILE.");
 

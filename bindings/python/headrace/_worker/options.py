@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields
 from functools import partial
-from typing import Any, NoReturn
+from typing import Any, Literal, NoReturn
 
 from .._headrace import Invalid, __version__, _complete_address, _parse_size, _to_seconds
 from .errors import UsageError
@@ -45,6 +45,7 @@ class Options:
     owner: str | None
     data: str | None
     database: list[str]
+    database_order: Literal["table", "destination"]
     database_password_file: str | None
     name: str | None
     leaf: bool
@@ -291,6 +292,13 @@ def _add_node_options(add: Callable[..., object]) -> None:
     add("--owner", metavar="NAME", help="The replica set or node that stores the added jobs.")
     add("--data", type=_path, metavar="DIR", help="Store the jobs here, so no daemon is needed.")
     repeated("--database", metavar="URL", help="Relay an outbox: sqlite:FILE or postgresql://...")
+    add(
+        "--database-order",
+        choices=["table", "destination"],
+        default="table",
+        metavar="ORDER",
+        help="table (default), or destination: a full queue delays only its own outbox rows.",
+    )
     add(
         "--database-password-file",
         metavar="FILE",

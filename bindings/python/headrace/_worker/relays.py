@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from urllib.parse import parse_qs, urlsplit
 
 from .. import _log
@@ -28,19 +29,20 @@ def relaying(options: Options, table: str, node: Node) -> Iterator[None]:
             "the app uses the database outbox, but this worker runs no relay; unless another "
             "process runs one, jobs that are enqueued with db= wait until you pass --database URL",
         )
+    relay = partial(node.relay, table=table, order=options.database_order)
     with ExitStack() as waits:
         for url in options.database:
             if is_postgresql(url):
-                _relay_postgresql(url, options, table, node)
+                relay(url, password_file=options.database_password_file)
+                _warn_of_password(url)
             elif os.path.exists(sqlite_file(url)):
-                node.relay(url, table=table)
+                relay(url)
             else:
-                waits.enter_context(_relay_once_created(url, table, node))
+                waits.enter_context(_relay_once_created(url, relay))
         yield
 
 
-def _relay_postgresql(url: str, options: Options, table: str, node: Node) -> None:
-    node.relay(url, table=table, password_file=options.database_password_file)
+def _warn_of_password(url: str) -> None:
     parts = urlsplit(url)
     if parts.password or "password" in parse_qs(parts.query):
         _log.warning(
@@ -51,7 +53,7 @@ def _relay_postgresql(url: str, options: Options, table: str, node: Node) -> Non
 
 
 @contextmanager
-def _relay_once_created(url: str, table: str, node: Node) -> Iterator[None]:
+def _relay_once_created(url: str, relay: Callable[[str], object]) -> Iterator[None]:
     """Waits for the application to create the file. Creating it here would hide a wrong path."""
     _log.warning(
         "worker.database_missing",
@@ -65,7 +67,7 @@ def _relay_once_created(url: str, table: str, node: Node) -> Iterator[None]:
     def wait() -> None:
         while not stop.acquire(timeout=_LOOK_EVERY):
             if os.path.exists(sqlite_file(url)):
-                node.relay(url, table=table)
+                relay(url)
                 return
 
     thread = NativeThread(wait, "hr-relay-wait")

@@ -300,6 +300,7 @@ class Node(Common, NodeEvents):
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
         no_destination: Literal["drop", "wait", "dead"] = "drop",
+        order: Literal["table", "destination"] = "table",
         password_file: str | os.PathLike[str] | None = None,
     ) -> Relay:
         """Starts and returns a relay, with the arguments of `headrace.outbox.Relay`."""
@@ -312,6 +313,7 @@ class Node(Common, NodeEvents):
                 lease=lease,
                 keep_sent=keep_sent,
                 no_destination=no_destination,
+                order=order,
                 password_file=password_file,
             )
         )

@@ -18,8 +18,8 @@ from .._worker.django_connections import outside_pool
 class QueueCreatingRelay(Relay):
     """A relay that creates the queue of a job if that queue does not exist."""
 
-    def __init__(self, node: Node, connect: str | Callable[[], Any]) -> None:
-        super().__init__(node, connect)
+    def __init__(self, node: Node, connect: str | Callable[[], Any], **options: Any) -> None:
+        super().__init__(node, connect, **options)
         self._relay.create_queues()
 
 

@@ -60,7 +60,7 @@ class Project(App):
                     raise Invalid(f"the project declares the queue {name} twice; remove one")
         self.queues = queues
 
-    def prepare(self, node: Node) -> None:
+    def prepare(self, node: Node, **relay_options: Any) -> None:
         """Creates the backend's queues and starts the relay, on the node of the parent process."""
         self._warn_of_async_tasks_under_gevent()
         backend = self._backend
@@ -69,9 +69,9 @@ class Project(App):
         _database.retry_dead_rows(backend.database, f"{backend.prefix}.")
         for table in sorted({app.table for app in self._apps}):
             if table == outbox.TABLE and _takes_any_queue(backend.database):
-                _database.QueueCreatingRelay(node, source).start()
+                _database.QueueCreatingRelay(node, source, **relay_options).start()
             else:
-                node.relay(source, table=table)
+                node.relay(source, table=table, **relay_options)
 
     def declare_schedules(self, node: Node) -> None:
         for app in self._apps:

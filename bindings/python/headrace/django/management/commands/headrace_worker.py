@@ -48,7 +48,8 @@ class Command(BaseCommand):
             _check_project(backend)
         given["app"] = f"{_project.__name__}:{backend}"
         if code := command.run(
-            lambda: options.from_values(given), lambda node: _project.load(backend).prepare(node)
+            lambda: options.from_values(given),
+            lambda node: _project.load(backend).prepare(node, order=given["database_order"]),
         ):
             sys.exit(code)
 
