@@ -562,8 +562,7 @@ class Node:
     ) -> list[Reply]:
         """Publishes a request and returns all replies that arrive within `timeout`.
 
-        Returns early when all receivers have answered. A failed callback gives a reply with `error`
-        set.
+        Returns early when all receivers have answered. The reply of a failed callback has `error`.
         """
 
     # See Client for the contract of these methods.

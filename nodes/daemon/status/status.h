@@ -97,7 +97,7 @@ struct Status {
   WorkflowTotals workflows{};
   std::uint64_t durable_pending = 0, durable_dead = 0;
   std::uint64_t dead_outbox_rows = 0;  // In the tables that have a running relay.
-  bool durable_known = true;           // If not set, an owner is missing from the two counts.
+  bool durable_known = true;           // If not set, the counts of events lack an owner.
 };
 
 struct Criteria {

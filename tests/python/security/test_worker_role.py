@@ -1,12 +1,15 @@
 """The role worker, tried with real processes at a secure daemon on loopback."""
 
 import json
+import sqlite3
 import sys
 import textwrap
+from contextlib import closing
 
 import headrace
 import pytest
 from credentials import keygen
+from headrace import outbox
 from processes import DEADLINE, Process, run
 from secure_machines import machines  # noqa: F401 - a fixture
 from waiting import wait_for
@@ -165,3 +168,19 @@ def test_the_relay_of_a_worker_leaves_a_record_under_its_topic(machines, daemon,
         for foreign in "$relay.worker:pay.1", "$relay.shop.headrace_outbox@db":
             with pytest.raises(headrace.Forbidden):
                 node.settings.set(foreign, value)
+
+
+@pytest.mark.ci
+def test_the_relay_of_a_worker_lets_events_pass_a_full_queue(machines, daemon, farm, tmp_path):
+    machines.command(daemon, "queue", "set", "default", "--max-length", "1")
+    with (
+        closing(sqlite3.connect(tmp_path / "shop.db", isolation_level=None)) as db,
+        headrace.Node(join=daemon.endpoint, credential=farm) as node,
+    ):
+        outbox.create(db)
+        for write in outbox.add, outbox.add, outbox.publish:
+            write(db, "shop.order")
+        node.wait_ready(DEADLINE)
+        with pytest.raises(headrace.Full, match="rows for all queues"):
+            outbox.Relay(node, f"sqlite:{tmp_path}/shop.db", order="destination").once()
+        assert db.execute("SELECT seq FROM headrace_outbox").fetchall() == [(2,)]
