@@ -71,6 +71,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
   const Setup& setup() const { return setup_; }
   Board& board() { return board_; }
+  Log log();  // for the parts, which must not outlive this runtime
   EventPlane& plane() { return *plane_; }
   bool is_sending_to(const NodeId& node);  // See Links::sending_to(). Waits for the loop.
 
@@ -116,7 +117,6 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   void schedule(RegistrationId id);
   // A program's callback, whatever it holds: ends on a worker, where it may call the node.
   void part_with(std::shared_ptr<const void> held);
-  Log log();  // for the parts, which must not outlive this runtime
   void stop_consumers(bool waits);
   void join_closer();
   Result<void> close_here(MonoTime drained_by);

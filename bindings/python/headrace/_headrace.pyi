@@ -514,6 +514,7 @@ class Node:
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
         no_destination: Literal["drop", "wait", "dead"] = "drop",
+        order: Literal["table", "destination"] = "table",
         password_file: str | os.PathLike[str] | None = None,
     ) -> Relay:
         """Starts and returns a `headrace.outbox.Relay`, which describes the arguments."""
@@ -561,8 +562,7 @@ class Node:
     ) -> list[Reply]:
         """Publishes a request and returns all replies that arrive within `timeout`.
 
-        Returns early when all receivers have answered. A failed callback gives a reply with `error`
-        set.
+        Returns early when all receivers have answered. The reply of a failed callback has `error`.
         """
 
     # See Client for the contract of these methods.
