@@ -21,8 +21,11 @@ struct FailingWorker {
 bool failures_still_matter(const FailingWorker& worker) {
   const QueueInfo& queue = *worker.queue;
   if (worker.member->draining) return false;
-  // With `keep_failed`, the queue may delete failed jobs before anybody has seen them.
-  if (queue.figures.unhandled > 0 || queue.options.contains("keep_failed")) return true;
+  // With a retention of its own, the queue may delete failed jobs before anybody has seen them.
+  const auto spec = spec_of(queue);
+  const bool deletes =
+      spec.keep_failed || spec.keep_failed_count.value_or(job::kNoLimit) != job::kNoLimit;
+  if (queue.figures.unhandled > 0 || deletes) return true;
   if (queue.topics.empty()) return unfinished_in(queue.figures) > 0;
   return std::ranges::any_of(queue.topics, [](const QueuePart& topic) {
     return unfinished_in(topic.figures) > 0 && topic.figures.failed + topic.figures.cancelled > 0;

@@ -267,6 +267,15 @@ def test_no_host_is_blamed_if_all_workers_fail(site):
     assert "host drain" not in json.dumps(site.wait(compared))
 
 
+def test_a_worker_is_failing_although_its_queue_keeps_no_failed_jobs(site):
+    site.run("queue set default keep_failed_count=0")
+    site.worker("broken", "frame", "false")
+    site.add("frame", 10)
+    counts = ("queued", "delayed", "active", "unhandled")
+    site.wait(lambda status: not any(status["queues"][0][count] for count in counts))
+    site.expect("worker.failing")
+
+
 def test_failed_jobs_and_their_worker_are_warnings(site):
     broken = site.worker("broken", "frame", "false")
     site.add("frame", 10)
