@@ -24,10 +24,9 @@ std::string first_names(std::vector<std::string> names) {
   return control::listed_names(names);
 }
 
-class SecurityFinder final {
+class SecurityFinder final : Finder {
  public:
-  SecurityFinder(const Survey& survey, const Criteria& criteria)
-      : survey_(survey), criteria_(criteria) {
+  SecurityFinder(const Survey& survey, const Criteria& criteria) : Finder(survey, criteria) {
     // The node of a replica set has the credential and the mode of its primary.
     for (const SurveyedNode& node : survey.nodes) {
       if (is_live(node.member) && !is_replica_set(survey, node.member)) nodes_.push_back(&node);
@@ -43,8 +42,7 @@ class SecurityFinder final {
 
  private:
   Remedy list_members() const {
-    return {"To see each member's mode and credential",
-            "headrace members --wide" + node_option(criteria_)};
+    return {"To see each member's mode and credential", command("members --wide")};
   }
 
   void check_modes() {
@@ -132,7 +130,7 @@ class SecurityFinder final {
   void report_revocations(const std::string& name, std::size_t missing,
                           const std::string& not_saved) {
     const Remedy repeat{"To send the revocations again, on the machine with the authority",
-                        "headrace revoke --resend" + node_option(criteria_)};
+                        command("revoke --resend")};
     if (missing > 0) {
       found_.push_back({"security.revocation_missing",
                         Severity::kWarning,
@@ -143,18 +141,15 @@ class SecurityFinder final {
                         {repeat}});
     }
     if (not_saved.empty()) return;
-    found_.push_back({"security.revocation_unsaved",
-                      Severity::kWarning,
-                      name,
-                      name + " would forget a revocation at its next start: " + not_saved + '.',
-                      {{"To make it try again, after you have removed the cause",
-                        "headrace status" + node_option(criteria_)}}});
+    found_.push_back(
+        {"security.revocation_unsaved",
+         Severity::kWarning,
+         name,
+         name + " would forget a revocation at its next start: " + not_saved + '.',
+         {{"To make it try again, after you have removed the cause", command("status")}}});
   }
 
-  const Survey& survey_;
-  const Criteria& criteria_;
   std::vector<const SurveyedNode*> nodes_;
-  std::vector<Trouble> found_;
 };
 
 }  // namespace

@@ -13,10 +13,10 @@ namespace {
 
 constexpr std::size_t kMostNamedSchedules = 5;
 
-class SingleDiskFinder final {
+class SingleDiskFinder final : Finder {
  public:
   SingleDiskFinder(const Survey& survey, const Criteria& criteria, const ReplicaSetInfo& set)
-      : survey_(survey), criteria_(criteria), set_(set) {}
+      : Finder(survey, criteria), set_(set) {}
 
   std::vector<Trouble> find() && {
     for (const OwnerInfo& owner : survey_.owners) {
@@ -28,10 +28,6 @@ class SingleDiskFinder final {
   }
 
  private:
-  std::string command(const std::string& words) const {
-    return "headrace " + words + node_option(criteria_);
-  }
-
   // The set that the node hosts, if any.
   const ReplicaSetInfo* set_of(const OwnerInfo& owner) const {
     const auto at = std::ranges::find_if(survey_.replica_sets, [&](const ReplicaSetInfo& set) {
@@ -143,10 +139,7 @@ class SingleDiskFinder final {
     found_.push_back(std::move(note));
   }
 
-  const Survey& survey_;
-  const Criteria& criteria_;
   const ReplicaSetInfo& set_;  // The remedies move work there.
-  std::vector<Trouble> found_;
 };
 
 }  // namespace

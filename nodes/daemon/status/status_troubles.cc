@@ -10,12 +10,10 @@
 #include "core/store/space.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_replicas.h"
-#include "nodes/daemon/status/status_work.h"
 
 namespace headrace::status {
 namespace {
 
-constexpr Severity kWarning = Severity::kWarning, kCritical = Severity::kCritical;
 // A busy node answers pings late, so a smaller difference may be an error of the measurement.
 constexpr Millis kLargestSkew{5'000};
 
@@ -32,34 +30,22 @@ std::string last_backup_sentence(const std::optional<Micros>& age) {
   return age ? "Its last backup was " + format_age(*age) + " ago." : "No backup of it is known.";
 }
 
-class TroubleFinder final {
+class TroubleFinder final : Finder {
  public:
   TroubleFinder(const Survey& survey, const std::vector<QueueStatus>& queues,
                 const Criteria& criteria)
-      : survey_(survey), queues_(queues), criteria_(criteria) {}
+      : Finder(survey, criteria), queues_(queues) {}
 
   std::vector<Trouble> find() && {
     for (const ReplicaSetInfo& set : survey_.replica_sets) check_replica_set(set);
     for (const OwnerInfo& owner : survey_.owners) check_owner(owner);
     for (const SurveyedNode& node : survey_.nodes) check_node(node);
     for (const QueueStatus& queue : queues_) check_home(queue);
-    std::ranges::move(find_waiting_work(survey_, queues_, criteria_),
-                      std::back_inserter(troubles_));
-    return std::move(troubles_);
+    std::ranges::move(find_waiting_work(survey_, queues_, criteria_), std::back_inserter(found_));
+    return std::move(found_);
   }
 
  private:
-  void add(const char* code, Severity severity, std::string subject, std::string message,
-           std::vector<Remedy> remedies) {
-    troubles_.push_back(
-        {code, severity, std::move(subject), std::move(message), std::move(remedies)});
-  }
-
-  // A command that any node can serve.
-  std::string command(const std::string& words) const {
-    return "headrace " + words + node_option(criteria_);
-  }
-
   // An owner that could take over a queue: the node that was asked, if possible.
   const OwnerInfo* new_home() const {
     const OwnerInfo* found = nullptr;
@@ -187,7 +173,7 @@ class TroubleFinder final {
     facts.is_reached = node != nullptr && node->report.has_value();
     facts.node_option = node_option(criteria_);
     for (Trouble& trouble : replica_troubles(survey_, set, facts))
-      troubles_.push_back(std::move(trouble));
+      found_.push_back(std::move(trouble));
   }
 
   void check_node(const SurveyedNode& node) {
@@ -322,10 +308,7 @@ class TroubleFinder final {
         std::move(remedies));
   }
 
-  const Survey& survey_;
   const std::vector<QueueStatus>& queues_;
-  const Criteria& criteria_;
-  std::vector<Trouble> troubles_;
 };
 
 }  // namespace

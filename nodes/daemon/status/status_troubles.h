@@ -10,7 +10,9 @@ namespace headrace::status {
 
 std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<QueueStatus>& queues,
                                    const Criteria& criteria);
-// These rules are in status_workers.cc and status_relays.cc.
+// These rules are in status_work.cc, status_workers.cc and status_relays.cc.
+std::vector<Trouble> find_waiting_work(const Survey& survey, const std::vector<QueueStatus>& queues,
+                                       const Criteria& criteria);
 std::vector<Trouble> find_failing_workers(const Survey& survey, const Criteria& criteria);
 std::vector<Trouble> find_table_troubles(const Survey& survey, const Criteria& criteria);
 std::vector<Trouble> find_outdated_relays(const Survey& survey, const Criteria& criteria);
@@ -30,6 +32,26 @@ std::string command_at(const Member& member,
                        const std::string& words);  // For the store of one node.
 // The name of an owner for a command, or its ID if another node has the same name.
 std::string owner_word(const Survey& survey, const OwnerInfo& owner);
+
+// The common part of the classes that apply rules to a survey. The arguments must outlive it.
+class Finder {
+ protected:
+  Finder(const Survey& survey, const Criteria& criteria) : survey_(survey), criteria_(criteria) {}
+
+  void add(const char* code, Severity severity, std::string subject, std::string message,
+           std::vector<Remedy> remedies) {
+    found_.push_back({code, severity, std::move(subject), std::move(message), std::move(remedies)});
+  }
+  // A command that any node can serve.
+  std::string command(const std::string& words) const {
+    return "headrace " + words + node_option(criteria_);
+  }
+
+  static constexpr Severity kWarning = Severity::kWarning, kCritical = Severity::kCritical;
+  const Survey& survey_;
+  const Criteria& criteria_;
+  std::vector<Trouble> found_;
+};
 
 // Calls use(owner, queue) for each queue of each owner that answered.
 template <typename Use>

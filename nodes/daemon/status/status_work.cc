@@ -1,5 +1,4 @@
-#include "nodes/daemon/status/status_work.h"
-
+// The troubles of queues, schedules and durable events. status_stalls.h adds their stalls.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -16,11 +15,11 @@
 namespace headrace::status {
 namespace {
 
-class WorkChecker final {
+class WorkChecker final : Finder {
  public:
   WorkChecker(const Survey& survey, const std::vector<QueueStatus>& queues,
               const Criteria& criteria)
-      : survey_(survey), queues_(queues), criteria_(criteria) {}
+      : Finder(survey, criteria), queues_(queues) {}
 
   std::vector<Trouble> find() && {
     for (const QueueStatus& queue : queues_) check_queue(queue);
@@ -34,21 +33,11 @@ class WorkChecker final {
     for (const SurveyedNode& node : survey_.nodes) {
       for (const auto& destination : node.outbox.destinations) check_destination(node, destination);
     }
-    return std::move(troubles_);
+    return std::move(found_);
   }
 
  private:
   using Work = call::WaitingWork;
-
-  void warn(const char* code, std::string subject, std::string message,
-            std::vector<Remedy> remedies) {
-    troubles_.push_back(
-        {code, Severity::kWarning, std::move(subject), std::move(message), std::move(remedies)});
-  }
-
-  std::string command(const std::string& words) const {
-    return "headrace " + words + node_option(criteria_);
-  }
 
   // The waits that have lasted for the limit by the node's clocks. Nothing if the age of the work
   // must decide, because the node is too old, or the limit is finer than its clocks.
@@ -70,21 +59,21 @@ class WorkChecker final {
     const auto word = shell_word(queue.name);
     if (figures.unhandled > 0) {
       const auto selection = " --failed --queue " + word + " --everywhere";
-      warn("jobs.failed", queue.name,
-           count_of(figures.unhandled, "job") + " of queue " + queue.name + " failed for good.",
-           {{"To see why", command("job list" + selection)},
-            {"To retry", command("job retry" + selection)},
-            {"To dismiss", command("job remove" + selection)}});
+      add("jobs.failed", kWarning, queue.name,
+          count_of(figures.unhandled, "job") + " of queue " + queue.name + " failed for good.",
+          {{"To see why", command("job list" + selection)},
+           {"To retry", command("job retry" + selection)},
+           {"To dismiss", command("job remove" + selection)}});
     }
     if (queue.draining) {
-      warn("queue.draining", queue.name,
-           "Queue " + queue.name + " is draining, so it refuses new jobs.",
-           {{"To accept jobs again", command("queue resume " + word)}});
+      add("queue.draining", kWarning, queue.name,
+          "Queue " + queue.name + " is draining, so it refuses new jobs.",
+          {{"To accept jobs again", command("queue resume " + word)}});
     } else if (queue.suspended && figures.oldest >= criteria_.max_wait) {
-      warn("queue.suspended", queue.name,
-           "Queue " + queue.name + " is suspended with " + count_of(figures.queued, "waiting job") +
-               ". The oldest has waited " + format_age(figures.oldest.value_or(Micros{})) + '.',
-           {{"To continue", command("queue resume " + word)}});
+      add("queue.suspended", kWarning, queue.name,
+          "Queue " + queue.name + " is suspended with " + count_of(figures.queued, "waiting job") +
+              ". The oldest has waited " + format_age(figures.oldest.value_or(Micros{})) + '.',
+          {{"To continue", command("queue resume " + word)}});
     }
     if (!queue.home_offline && !queue.suspended) check_consumers(queue);
   }
@@ -93,12 +82,12 @@ class WorkChecker final {
     const auto spec = spec_of(queue);
     const Micros oldest = queue.figures.oldest.value_or(Micros{});
     if (spec.target_wait == Millis{} || oldest <= spec.target_wait) return;
-    warn("queue.late", queue.name,
-         "The oldest of " + count_of(queue.figures.queued, "due job") + " of queue " + queue.name +
-             " at " + node.member.name + " has waited " + format_age(oldest) +
-             ", which is longer than the queue's target_wait of " +
-             format_duration(spec.target_wait) + (queue.why.empty() ? "" : ": " + queue.why) + '.',
-         {{"To see its workers and limits", command("queue show " + shell_word(queue.name))}});
+    add("queue.late", kWarning, queue.name,
+        "The oldest of " + count_of(queue.figures.queued, "due job") + " of queue " + queue.name +
+            " at " + node.member.name + " has waited " + format_age(oldest) +
+            ", which is longer than the queue's target_wait of " +
+            format_duration(spec.target_wait) + (queue.why.empty() ? "" : ": " + queue.why) + '.',
+        {{"To see its workers and limits", command("queue show " + shell_word(queue.name))}});
   }
 
   std::vector<std::string> consumed_topics() const {
@@ -194,7 +183,7 @@ class WorkChecker final {
   };
 
   void add_unconsumed(const SurveyedNode& node, const QueueInfo& queue, Unconsumed& all) {
-    const auto add = [&](const std::string& topic, Micros age, const std::string& why = {}) {
+    const auto note = [&](const std::string& topic, Micros age, const std::string& why = {}) {
       stuck_topics_.insert(topic);
       if (all.age >= age) return;
       const auto part = std::ranges::find(queue.topics, topic, &QueuePart::name);
@@ -205,18 +194,18 @@ class WorkChecker final {
     const auto waits = long_waits(node, Work::Cause::kNoWorker, queue.name);
     for (const Work& work : waits.value_or(std::vector<Work>{})) {
       if (work.loses_jobs) all.losses = std::max(all.losses, std::optional(work.age));
-      if (work.loses_jobs || queue.figures.unconsumed > 0) add(work.topic, work.age, work.detail);
+      if (work.loses_jobs || queue.figures.unconsumed > 0) note(work.topic, work.age, work.detail);
     }
     for (const QueuePart& topic : queue.topics) {
       const auto& age = topic.figures.oldest_unconsumed;
       if (age) all.topics.insert(topic.name);
       if (!age || *age < criteria_.max_wait) continue;
-      if (!waits) add(topic.name, *age);
+      if (!waits) note(topic.name, *age);
       if (all.age) stuck_topics_.insert(topic.name);
     }
     if (const auto& age = queue.figures.oldest_unconsumed;
         !waits && queue.topics.empty() && age && *age >= criteria_.max_wait)
-      add({}, *age);
+      note({}, *age);
   }
 
   void check_consumers(const QueueStatus& queue) {
@@ -244,7 +233,7 @@ class WorkChecker final {
     std::vector<Remedy> remedies{
         {"To see topics and workers", command("queue show " + shell_word(queue.name))}};
     if (Topic::check(all.worst.name)) advise_on_topic(all.worst, all.why, message, remedies);
-    warn("jobs.unconsumed", queue.name, std::move(message), std::move(remedies));
+    add("jobs.unconsumed", kWarning, queue.name, std::move(message), std::move(remedies));
   }
 
   void check_length(const SurveyedNode& node, const QueueInfo& queue) {
@@ -252,12 +241,12 @@ class WorkChecker final {
     const auto parents = std::min(waiting_parents_in(node, queue.name), queue.figures.delayed);
     const auto length = queue.figures.queued + queue.figures.delayed - parents;
     if (spec.drop_oldest || length < spec.max_length) return;
-    warn("queue.full", queue.name,
-         "Queue " + queue.name + " has reached its max_length of " +
-             std::to_string(spec.max_length) + " at " + node.member.name +
-             ", so it refuses new jobs there.",
-         {{"To raise the limit", command("queue set " + shell_word(queue.name) +
-                                         " max_length=" + std::to_string(2 * length))}});
+    add("queue.full", kWarning, queue.name,
+        "Queue " + queue.name + " has reached its max_length of " +
+            std::to_string(spec.max_length) + " at " + node.member.name +
+            ", so it refuses new jobs there.",
+        {{"To raise the limit", command("queue set " + shell_word(queue.name) +
+                                        " max_length=" + std::to_string(2 * length))}});
   }
 
   void check_schedule(const ScheduleInfo& schedule) {
@@ -270,15 +259,15 @@ class WorkChecker final {
         !schedule.remark.empty() && (lacks_queue || schedule.counts.refused > 0);
     if (schedule.state == ScheduleState::kSuspended) return;
     if (schedule.state == ScheduleState::kWaiting || loses_runs) {
-      warn("schedule.blocked", schedule.name,
-           "Schedule " + schedule.name + " cannot run: " + schedule.remark + '.', {show});
+      add("schedule.blocked", kWarning, schedule.name,
+          "Schedule " + schedule.name + " cannot run: " + schedule.remark + '.', {show});
     } else if (job && schedule.last && stuck_topics_.contains(job->topic) &&
                (!schedule.outcome || schedule.outcome->job != schedule.last->id)) {
-      warn("schedule.late", schedule.name,
-           "The job of schedule " + schedule.name + " that was due at " +
-               format_time(schedule.last->due) + " has not started. No worker takes " + job->topic +
-               '.',
-           {show});
+      add("schedule.late", kWarning, schedule.name,
+          "The job of schedule " + schedule.name + " that was due at " +
+              format_time(schedule.last->due) + " has not started. No worker takes " + job->topic +
+              '.',
+          {show});
     }
   }
 
@@ -289,12 +278,12 @@ class WorkChecker final {
       return command_at(member, "outbox " + verb + ' ' + shell_word(label));
     };
     if (destination.dead > 0) {
-      warn("durable.dead", label,
-           member.name + " has given up " + count_of(destination.dead, "durable event") + " for " +
-               label + '.',
-           {{"To see why", outbox("rows")},
-            {"To retry", outbox("retry")},
-            {"To dismiss", outbox("discard")}});
+      add("durable.dead", kWarning, label,
+          member.name + " has given up " + count_of(destination.dead, "durable event") + " for " +
+              label + '.',
+          {{"To see why", outbox("rows")},
+           {"To retry", outbox("retry")},
+           {"To dismiss", outbox("discard")}});
     }
     const bool stopped = !node.outbox.running && !destination.inbox;
     if (destination.pending == 0 || (!stopped && destination.why.empty())) return;
@@ -312,18 +301,15 @@ class WorkChecker final {
     if (stopped) remedy = {"To continue", command_at(member, "outbox start")};
     auto remedies = suggest_forward(survey_, node, destination);
     remedies.insert(remedies.begin(), std::move(remedy));
-    warn("durable.stalled", label,
-         member.name + " has held " + count_of(destination.pending, "durable event") + " for " +
-             label + " for up to " + format_age(destination.oldest.value_or(Micros{})) + ": " +
-             (stopped ? "sending is stopped" : destination.why) + '.' + dropped,
-         std::move(remedies));
+    add("durable.stalled", kWarning, label,
+        member.name + " has held " + count_of(destination.pending, "durable event") + " for " +
+            label + " for up to " + format_age(destination.oldest.value_or(Micros{})) + ": " +
+            (stopped ? "sending is stopped" : destination.why) + '.' + dropped,
+        std::move(remedies));
   }
 
-  const Survey& survey_;
   const std::vector<QueueStatus>& queues_;
-  const Criteria& criteria_;
   std::set<std::string> stuck_topics_;  // Filled by check_queue(), for check_schedule().
-  std::vector<Trouble> troubles_;
 };
 
 }  // namespace
