@@ -69,13 +69,16 @@ struct OrderWait {
     kListedQueues,  // `owner` has released the other queues.
   };
   static constexpr std::size_t kMostGroups = 10'000;  // In all queues together.
+  static constexpr std::size_t kMostFailing = 500;    // In all queues together.
   using Hashes = std::vector<std::uint32_t>;          // Of job::hash_of_key(), ascending.
   struct Groups {
     std::string queue{};
     Hashes hashes{};
+    Hashes failing{};  // The groups among `hashes` that a failing job holds up.
 
     void fields(auto& f) {
       f.text(queue, limits::kQueueNameBytes).numbers(hashes, kMostGroups, UINT32_MAX);
+      f.later_if(!failing.empty(), [&] { f.numbers(failing, kMostGroups, UINT32_MAX); });
     }
   };
   NodeId at{}, owner{};

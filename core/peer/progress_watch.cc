@@ -4,6 +4,7 @@
 
 #include "core/base/words.h"
 #include "core/peer/topic_watch.h"
+#include "core/schedule/firing.h"
 
 namespace headrace::progress {
 namespace {
@@ -172,22 +173,48 @@ void ProgressWatch::look_at_skips() {
     if (skips.times < kSkipsOfAStall) return waits_.pop_back();
     work.loses_jobs = of.overlap == Overlap::kCancel;
     if (work.loses_jobs) return;
-    auto& [ask_at, job] = skipped_for_[skips.job] = known[skips.job];
-    if (job && is_terminal(job->state)) return waits_.pop_back();
+    auto& [ask_at, job] = skipped_for_[name] = known[name];
     if (time() >= ask_at && ++calls <= kCallsOfALook) {
       ask_at = time() + period;
-      const JobId id = skips.job;
-      router_.ask_own(
-          call::GetJob{id},
-          [this, id](const Answer& info) { skipped_for_[id].info = std::get<JobInfo>(info); },
-          [this, id](const Error&) { skipped_for_[id].info.reset(); });
+      skips.job.is_zero() ? read_key_holder(name, of) : read_job(name, skips.job);
     }
-    if (!job || excuses_skips(*job, of, store_->owner->queues(), node_.turn.wall))
+    // A full queue drops jobs too. The holder of the key is then too young to have caused that.
+    const WallTime now = node_.turn.wall;
+    if (!job || is_terminal(job->state) ||
+        (skips.job.is_zero() && now - job->added < work.age / 2) ||
+        excuses_skips(*job, of, store_->owner->queues(), now))
       return waits_.pop_back();
     work.job = job->id;
     work.error = job->error;
     work.detail = job->why.empty() ? "the job is " + std::string(to_string(job->state)) : job->why;
   });
+}
+
+void ProgressWatch::read_job(const std::string& schedule, const JobId& id) {
+  router_.ask_own(
+      call::GetJob{id},
+      [this, schedule](const Answer& job) { skipped_for_[schedule].info = std::get<JobInfo>(job); },
+      [this, schedule](const Error&) { skipped_for_[schedule].info.reset(); });
+}
+
+// Asks the home of the queue which job holds the schedule's unique key.
+void ProgressWatch::read_key_holder(const std::string& schedule,
+                                    const ScheduleDefinition& definition) {
+  const auto spec = to_spec(definition).job;
+  if (!spec) return;
+  const PlacementTable& where = store_->job_transfer->where();
+  const NodeId home = where.home(store_->owner->queues().of(spec->topic, spec->queue).name).node;
+  const auto forget = [this, schedule](const auto&...) { skipped_for_[schedule].info.reset(); };
+  if (!where.is_there(home) || !where.knows_adds(home)) return forget();
+  const auto key = spec->unique.empty() ? std::string(schedule::kTag) + schedule : spec->unique;
+  const auto use = [this, schedule, forget](const Answer& answer) {
+    call::FindAdds::Found found;
+    if (!call::from_bytes(std::get<Bytes>(answer), found) || found.matches.empty()) return;
+    const auto& holder = found.matches.front().key_holder;
+    holder ? read_job(schedule, *holder) : forget();
+  };
+  router_.ask_own(call::FindAdds{home, {{.key = job::UniqueKeys::name_of(spec->topic, key)}}}, use,
+                  forget);
 }
 
 // --- What the node reports.

@@ -65,6 +65,8 @@ class ProgressWatch final {
   void look_at_destinations();
   void look_at_schedules();
   void look_at_skips();
+  void read_job(const std::string& schedule, const JobId& id);
+  void read_key_holder(const std::string& schedule, const ScheduleDefinition& definition);
   // Sets the age of `work` to the time for which the counter `done` has not changed.
   void measure(call::WaitingWork work, std::uint64_t done = 0);
   void log_stalls();
@@ -80,8 +82,8 @@ class ProgressWatch final {
   MonoTime look_at_{}, look_at_topics_at_{};
   // By cause and subject. The second map is filled only during a look.
   std::map<std::pair<call::WaitingWork::Cause, std::string>, Clock> clocks_, earlier_clocks_;
-  std::vector<call::WaitingWork> waits_;   // As of the last look.
-  std::map<JobId, AskedJob> skipped_for_;  // The jobs that hold up schedules.
+  std::vector<call::WaitingWork> waits_;         // As of the last look.
+  std::map<std::string, AskedJob> skipped_for_;  // The job that holds up each schedule.
   std::set<Key> logged_;
 };
 

@@ -88,7 +88,7 @@ class Scheduler final {
   // A schedule that this node fires has skipped `times` in a row, because `job` had not finished.
   struct Skips {
     std::uint64_t times = 0;
-    JobId job{};
+    JobId job{};  // Zero if only the home of the queue knows the job.
   };
   void for_each_skipping(const std::function<void(const std::string& name, const Skips& skips,
                                                   const ScheduleDefinition& of)>& use) const;

@@ -166,9 +166,9 @@ void Scheduler::fired(Turn& turn, Entry& entry, const FiringContext& occasion,
                      entry.skips.times > 0 ? entry.skips.job : mark.last->id};
     } else if (mark.outcome && !mark.last_is_open() && mark.outcome->state == JobState::kDropped) {
       // In a cluster queue at another owner, a skip shows only as a job that was dropped there.
-      ++entry.skips.times;
+      entry.skips = {entry.skips.times + 1};
     } else {
-      entry.skips = {0, mark.last ? mark.last->id : JobId{}};
+      entry.skips = {};
     }
     mark.last = {occasion.due, turn.wall, run->id, self_};
     ++mark.counts.fired;

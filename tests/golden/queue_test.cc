@@ -130,6 +130,8 @@ TEST_CASE("A hold and a wait have the bytes of the specification") {
   CHECK(to_hex(call::to_bytes(with_key)) == to_hex(golden("hold_with_key_body")));
   const OrderWait for_group{kOne, kTwo, wait.stage, {"q"}, true, {{"q", {7}}}, kOne};
   CHECK(to_hex(call::to_bytes(for_group)) == to_hex(golden("order_wait_for_group_body")));
+  const OrderWait failing{kOne, kTwo, wait.stage, {"q"}, true, {{"q", {7, 8}, {8}}}};
+  CHECK(to_hex(call::to_bytes(failing)) == to_hex(golden("order_wait_failing_body")));
 }
 
 TEST_CASE("Questions and verdicts have the bytes of the specification") {

@@ -247,7 +247,8 @@ void OrderWaits::release(Turn& turn, const OrderWait& wait, Watch& watch) {
                             ? *watch.below
                             : watch.below.emplace(arrived_below_);
   OrderWait rest{wait.at, wait.owner, Stage::kListedQueues, {}, wait.only_listed};
-  std::size_t room = OrderWait::kMostGroups;
+  std::size_t room = OrderWait::kMostGroups, failing_room = OrderWait::kMostFailing;
+  auto inspector = owner_.inspector(turn);
   std::set<NodeId> holders;
   for (const auto& [name, spec] : owner_.queues().all()) {
     if (!wait.covers(spec)) continue;
@@ -262,7 +263,12 @@ void OrderWaits::release(Turn& turn, const OrderWait& wait, Watch& watch) {
     rest.queues.push_back(name);
     if (!groups || groups->size() > room) continue;
     room -= groups->size();
-    rest.groups.push_back({name, std::move(*groups)});
+    OrderWait::Hashes failing;
+    std::ranges::set_intersection(*groups, inspector.failing_groups(queue),
+                                  std::back_inserter(failing));
+    failing.resize(std::min(failing.size(), failing_room));
+    failing_room -= failing.size();
+    rest.groups.push_back({name, std::move(*groups), std::move(failing)});
   }
   if (holders.size() == 1 && !holders.contains(self_)) rest.moved_to = *holders.begin();
   // Each store gets each version of the record, so a long list of groups changes rarely.

@@ -80,9 +80,11 @@ bool RemotePlaces::apply(Turn& turn, const OrderWait& wait) {
     job::PlacesElsewhere* places = places_for(turn, where_.successor(wait.owner), queue);
     if (places == nullptr) continue;
     holds = true;
-    const auto groups = wait.groups_of(name);
-    places->all_groups |= !groups;
-    if (groups) places->full_groups.insert(groups->begin(), groups->end());
+    const auto groups = std::ranges::find(wait.groups, name, &OrderWait::Groups::queue);
+    places->all_groups |= groups == wait.groups.end();
+    if (groups == wait.groups.end()) continue;
+    places->full_groups.insert(groups->hashes.begin(), groups->hashes.end());
+    places->failing_groups.insert(groups->failing.begin(), groups->failing.end());
   }
   return holds;
 }

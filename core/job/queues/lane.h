@@ -45,7 +45,8 @@ struct PlacesElsewhere {
   bool all_groups = false;                                     // No job of any group may start.
   std::uint64_t running = 0;                                   // Counts for the concurrency.
   std::string node{};                                          // The name of that owner.
-  std::set<std::uint32_t> full_groups{};  // No job of these groups may start. By hash_of_key().
+  std::set<std::uint32_t> full_groups{};     // No job of these groups may start. By hash_of_key().
+  std::set<std::uint32_t> failing_groups{};  // The full groups that a failing job holds up there.
 
   std::uint64_t in_group(std::string_view name) const {
     if (all_groups || (!full_groups.empty() && full_groups.contains(hash_of_key(name))))

@@ -436,6 +436,7 @@ EXPECTED = {
     "hold_body": [[ONE, TWO, "q", [[30, True, "k", False]]]],
     "hold_with_key_body": [[ONE, TWO, "q", [[30, False, "", False, 7]]]],
     "order_wait_for_group_body": [[ONE, TWO, 2, ["q"], True, [["q", [7]]], ONE]],
+    "order_wait_failing_body": [[ONE, TWO, 2, ["q"], True, [["q", [7, 8], [8]]]]],
     "order_wait_body": [[ONE, TWO, 2, ["q"]]],
     "failing_queue_body": [[[FAILING_QUEUE], [], [], []]],
     "call_add_extras": [[91, 5, False, [[JOB, "a.b", 4, None, 10, 3, b"", b"", 0, EXTRAS]]]],

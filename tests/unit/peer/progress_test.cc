@@ -1,6 +1,6 @@
 // Which waits of whole nodes are stalls, and which are not.
 #include "core/peer/stalls.h"
-#include "tests/unit/peer/job_world.h"
+#include "tests/unit/peer/travel_world.h"
 
 namespace headrace {
 namespace {
@@ -180,6 +180,64 @@ TEST_CASE("A failing job that halts an order is named with its error, until it s
   CHECK(w.longest_wait().detail.ends_with("the job ahead waits for its next attempt"));
   w.end_runs(worker, "book", {}, 120s);
   w.pass_without_stall(20s);
+}
+
+TEST_CASE("A short second run of a failing job keeps the clock of the jobs behind it") {
+  ProgressWorld w;
+  w.set({{"type", "ordered"}, {"backoff", 20}});
+  auto& worker = w.worker(2);
+  w.add_jobs(1, new_job("book"));
+  w.add_jobs(1, new_job("other"));
+  w.end_runs(worker, "book", failed_run(), 40s);
+  REQUIRE(worker.started.size() == 2);
+  CHECK(w.longest_wait().age >= 35s);
+}
+
+TEST_CASE("A job that was handed over stalls the later jobs of its key only while it fails") {
+  TravelWorld w;
+  const auto pass = [&](int seconds) {
+    for (; seconds > 0; --seconds) w.advance(1s);
+  };
+  const auto add = [&](const char* key) {
+    auto job = new_job(key);
+    job.extras.edit().key = key;
+    w.add_at(w.owner, job);
+  };
+  w.set({{"backoff", 60}});
+  add("long");
+  add("failing");
+  REQUIRE(w.until([&] { return w.headway(w.owner, call::HandOver{})->awaited.empty(); }));
+  w.headway(w.owner, call::HandOver{call::HandOver::Step::kStay}).value();
+  auto& worker = w.worker(4);
+  REQUIRE(w.until([&] { return worker.started.size() == 2; }));
+  w.finish(worker, worker.started[0].job->topic == "failing" ? 0 : 1, failed_run());
+  add("long");
+  pass(15);
+  CHECK(stalls_at(w.owner).empty());
+  add("failing");
+  pass(15);
+  REQUIRE(stalls_at(w.owner) == StallCauses{StallCause::kBehindFailures});
+  CHECK(w.owner.peer->progress().waits.front().detail.ends_with("node-2 have not finished"));
+  pass(50);
+  REQUIRE(worker.started.size() == 3);
+  CHECK(stalls_at(w.owner).empty());
+}
+
+TEST_CASE("After a restart, a schedule finds the job at the queue's home that causes its skips") {
+  TravelWorld w;
+  w.share();
+  auto& worker = w.worker();
+  JobSpec job{"work"};
+  job.unique = GENERATE("", "own key");
+  call::ChangeSchedule set{call::ChangeSchedule::How::kSet, "s", wire::ChangeId::from_halves(1, 1)};
+  set.definition = to_definition({.when = {"every 1s"}, .job = job}).value();
+  w.call_at(w.other, set).value();
+  for (int start = 0; start < 2; ++start) {
+    for (int step = 0; step < 250; ++step) w.advance(100ms);
+    REQUIRE(stalls_at(w.other) == StallCauses{StallCause::kScheduleSkips});
+    CHECK(w.other.peer->progress().waits.front().job == worker.started.at(0).job->id);
+    w.start_again(w.other);
+  }
 }
 
 TEST_CASE("Runs that fail excuse no wait for their slots or their limit, however long they take") {

@@ -60,12 +60,23 @@ TopicWait QueueInspector::wait_of(const LaneSet& topic, const AreIdle& are_idle)
   return wait_for_consumers(topic, are_idle);
 }
 
+std::set<std::uint32_t> QueueInspector::failing_groups(const Queue& queue) {
+  auto groups = queue.elsewhere.failing_groups;
+  for (const auto& [name, group] : queue.groups) {
+    if (group.busy > 0 && wait_in_order(group).cause != WaitCause::kLimited)
+      groups.insert(hash_of_key(name));
+  }
+  return groups;
+}
+
 bool QueueInspector::loops(const LaneSet& topic) const {
   return topic.unfinished > topic.parents && now_.mono < topic.progress.failures->loops_until;
 }
 
 // If the job ahead is due itself, the clock of that job's topic stands for the whole order.
 TopicWait QueueInspector::wait_in_order(const Group& group) {
+  if (group.queue->elsewhere.failing_groups.contains(hash_of_key(group.name)))
+    return {WaitCause::kBehindFailures};
   if (const Lane* paused = group.paused) {
     const LaneSet& ahead = paused->lane_set;
     if (loops(ahead)) return {WaitCause::kHandedBack, ahead.progress.failures->last_job};

@@ -2,7 +2,7 @@
 // excuse. docs/reference/status.md states the rule.
 //
 // It looks at no job in a lane, and at most once at the running jobs. JobOwner::inspector() makes
-// an inspector for use between two turns of the owner.
+// an inspector, which is valid until the owner's jobs change.
 #pragma once
 
 #include <functional>
@@ -38,6 +38,8 @@ class QueueInspector final {
   bool has_due_jobs(const LaneSet& topic);
   // Without `are_idle`, all consumers count as busy.
   TopicWait wait_of(const LaneSet& topic, const AreIdle& are_idle);
+  // The groups that a failing job holds up, here or at another owner. By hash_of_key().
+  std::set<std::uint32_t> failing_groups(const Queue& queue);
 
  private:
   // Where jobs run. The value is true if one of those runs may succeed.
