@@ -362,6 +362,8 @@ Report World::report() const {
   if (scenario_.is_farm) figures.durable["ms until the farm worked again"] = static_cast<std::uint64_t>(farm_resumed_after_.count());
   figures.exemptions = ledger_.exemptions();
   figures.stalls = standstills_->seen();
+  for (const auto& [excuse, count] : standstills_->rule().excuses())
+    figures.exemptions["no stall: " + excuse] = count;
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();
   return report;

@@ -7,36 +7,55 @@
 #include "core/peer/stalls.h"
 
 namespace headrace::sim {
+namespace {
 
-std::set<std::string> StallRule::unexcused_topics(const Machine& owner, bool has_run) {
+job::Standing standing_in(BytesView row) {
+  job::Standing job;
+  BytesView tail;
+  HEADRACE_CHECK(job::decode_standing(row, job, tail));
+  return job;
+}
+
+bool has_workflow_with_key(const Shadow* shadow) {
+  return std::ranges::any_of(shadow->written().jobs, [](const auto& one) {
+    return !is_terminal(one.second.state) && standing_in(one.second.body).holds_key();
+  });
+}
+
+}  // namespace
+
+std::map<std::string, std::string_view> StallRule::due_topics(const Machine& owner, bool has_run) {
   const Shadow::Image& disk = owner.shadow().written();
   job::JobOwner& jobs = *owner.peer()->store()->owner;
-  bool is_held = has_run || std::ranges::any_of(world_.ledger.shadows(), [](auto* shadow) {
-                   return !shadow->written().active.empty();
-                 });
-  std::set<std::string> queued, looping;
+  const auto& shadows = world_.ledger.shadows();
+  has_run |= std::ranges::any_of(shadows, [](auto* one) { return !one->written().active.empty(); });
+  const auto excuse_of = [&](const job::Queue& queue, bool loops) -> std::string_view {
+    if (queue.spec.suspended) return "suspension";
+    if (queue.spec.interval != Nanos{}) return "rate";
+    if (!queue.halted.empty()) return "halted queue";
+    if (loops) return {};
+    if (has_run) return "run";
+    const bool is_split = queue.elsewhere != job::PlacesElsewhere{};
+    if (is_split ? std::ranges::any_of(shadows, has_workflow_with_key)
+                 : has_workflow_with_key(&owner.shadow()))
+      return "workflow with a key";
+    // A crash or a partition can keep the other owner from saying that its job fails.
+    return is_split && !world_.calm ? "other owner during the faults" : "";
+  };
+  std::map<std::string, std::string_view> topics;
   for (const auto& [number, row] : disk.jobs) {
     if (is_terminal(row.state)) continue;
-    job::Standing job;
-    BytesView tail;
-    HEADRACE_CHECK(job::decode_standing(row.body, job, tail));
-    is_held |= job.holds_key();
+    const job::Standing job = standing_in(row.body);
     const Tag tag = disk.tags.at(number);
     if (tag == 0 || tag > world_.ledger.jobs().size() || job.waits()) continue;
     const JobPlan& plan = world_.ledger.job(tag).plan;
-    const job::Queue& queue = jobs.queue(jobs.queues().of(plan.topic, {}));
-    if (queue.spec.suspended || queue.spec.interval != Nanos{} || !queue.halted.empty()) continue;
-    // An owner does not know whether the job that holds a place at another owner runs.
-    if (queue.elsewhere != job::PlacesElsewhere{}) continue;
-    if (job.extended->hand_backs > plan.hand_backs() + 1 && job.extended->tried.empty() &&
-        job.before_due(owner.now().wall, jobs.time(owner.now()))) {
-      looping.insert(plan.topic);
-    } else if (!job.dispatch && !job.before_due(owner.now().wall, jobs.time(owner.now()))) {
-      queued.insert(plan.topic);
-    }
+    const bool pauses = job.before_due(owner.now().wall, jobs.time(owner.now()));
+    const bool loops =
+        pauses && job.extended->hand_backs > plan.hand_backs() + 1 && job.extended->tried.empty();
+    if (loops || (!pauses && !job.dispatch && !topics.contains(plan.topic)))
+      topics[plan.topic] = excuse_of(jobs.queue(jobs.queues().of(plan.topic, {})), loops);
   }
-  if (!is_held) looping.merge(queued);
-  return looping;
+  return topics;
 }
 
 void StallRule::check(const Machine& owner, const call::ProgressReport& report) {
@@ -54,15 +73,22 @@ void StallRule::check(const Machine& owner, const call::ProgressReport& report) 
   if (before.life != state.life) return;
   const MonoTime now = world_.events.now();
   auto useful_runs = state.useful_runs;
-  for (const auto& topic : unexcused_topics(
-           owner, before.starts != state.starts || before.useful_runs != useful_runs)) {
+  for (const auto& [topic, excuse] :
+       due_topics(owner, before.starts != state.starts || before.useful_runs != useful_runs)) {
     if (before.useful_runs[topic] != useful_runs[topic]) continue;
-    const MonoTime since = state.since[topic] = before.since.emplace(topic, now).first->second;
+    Wait& wait = state.waits[topic] = before.waits.emplace(topic, Wait{now, now}).first->second;
+    wait.unexcused_since = std::min(wait.unexcused_since, now);
+    if (!excuse.empty()) wait = {wait.since, kNever, excuse};
     const auto& queue = owner.peer()->owner()->queues().of(topic, {}).name;
     const auto reports_it = [&](const Work& work) {
       return work.subject == queue && work.age >= progress::kShortestStall;
     };
-    if (now - since < kReportedWithin || std::ranges::any_of(report.waits, reports_it)) continue;
+    if (now - wait.since < kReportedWithin || std::ranges::any_of(report.waits, reports_it))
+      continue;
+    if (now - kReportedWithin < wait.unexcused_since) {
+      ++excuses_[std::string(wait.last_excuse)];
+      continue;
+    }
     world_.ledger.broken(Check::kStalls, "m" + std::to_string(owner.plan().number) +
                                              " does not report that topic " + topic +
                                              " stands still");

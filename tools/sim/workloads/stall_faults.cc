@@ -80,6 +80,21 @@ void StallFaults::end(Standstill kind) {
   set(kind, false);
 }
 
+// Repeated failures are a fault in any scenario. The stall must name a job that has failed. One
+// failure is enough only if the same stall has named another such job before.
+bool StallFaults::follows_failures(const Machine& owner, const call::WaitingWork& work) {
+  const auto& jobs = world_.ledger.jobs();
+  const auto named =
+      std::ranges::find_if(jobs, [&](const auto& one) { return one.id == work.job; });
+  const unsigned failures = named != jobs.end() ? std::min(named->plan.fails, named->runs) : 0;
+  if (failures == 0) return false;
+  const MonoTime now = world_.events.now();
+  auto& blamed = blamed_[{owner.plan().number, work.topic}];
+  std::erase_if(blamed, [&](const auto& one) { return one.second < now - work.age; });
+  blamed[named->plan.tag] = now;
+  return failures > 1 || blamed.size() > 1;
+}
+
 void StallFaults::look() {
   world_.events.after(std::chrono::seconds{2}, [this] { look(); });
   const auto expected = part_stalled_by(current_);
@@ -104,11 +119,7 @@ void StallFaults::look() {
       const bool is_false = scenario_.standstills ? stall.part != expected && !follows
                                                   : !has_faults(scenario_) &&
                                                         stall.work.age >= progress::kUsualMaxWait;
-      // A job that fails again and again is a fault, in any scenario.
-      const auto is_failing = [&](const Ledger::Tracked& job) {
-        return job.id == stall.work.job && job.plan.fails > 0;
-      };
-      if (!is_false || std::ranges::any_of(world_.ledger.jobs(), is_failing)) continue;
+      if (follows_failures(*machine, stall.work) || !is_false) continue;
       const auto name = "m" + std::to_string(machine->plan().number);
       world_.ledger.broken(Check::kStalls, "a false alarm: " + progress::describe(stall, name));
     }

@@ -8,6 +8,7 @@
 // Owned by a World. One thread. The arguments must outlive this object.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <set>
 #include <vector>
@@ -27,11 +28,13 @@ class StallFaults final {
   void plan();
   // The causes of all stalls that any node has reported in this run.
   const std::set<call::WaitingWork::Cause>& seen() const { return seen_; }
+  const StallRule& rule() const { return rule_; }
 
  private:
   void set(Standstill kind, bool on);
   void end(Standstill kind);
   void look();
+  bool follows_failures(const Machine& owner, const call::WaitingWork& work);
 
   Surroundings world_;
   StallRule rule_{world_};
@@ -40,6 +43,8 @@ class StallFaults final {
   Standstill current_ = Standstill::kNone;  // It stays for a while after the fault has ended.
   std::set<progress::Part> reported_;       // The parts that have stalled during `current_`.
   std::set<call::WaitingWork::Cause> seen_;
+  // By owner and topic, the failing jobs that a stall has named, and when it last named each.
+  std::map<std::pair<MachineNumber, std::string>, std::map<Tag, MonoTime>> blamed_;
 };
 
 }  // namespace headrace::sim
