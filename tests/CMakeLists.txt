@@ -19,7 +19,7 @@ file(GLOB folders CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt
 # and the simulator.
 if(HEADRACE_SANITIZE MATCHES "thread")
   list(FILTER folders INCLUDE REGEX
-       "/(client|daemon|database|event_plane|nodes|python|shared_memory|store|system|transport)/CMakeLists.txt$")
+       "/(client|daemon|database|event_plane|nodes|programs|python|shared_memory|store|system|transport)/CMakeLists.txt$")
 endif()
 foreach(list IN LISTS folders)
   get_filename_component(folder ${list} DIRECTORY)

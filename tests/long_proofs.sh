@@ -134,6 +134,12 @@ prove_python() {
   pytest_all tests/python --ignore tests/python/replicas -m 'long and not released'
 }
 
+subject cpp "The C++ examples that need other libraries, such as protobuf"
+prove_cpp() {
+  setup_groups=cpp setup_apt
+  pytest_all tests/manual/test_pages.py -m long
+}
+
 subject released "The programs and the nodes of each release, beside today's"
 prove_released() { tools/test-released; }
 

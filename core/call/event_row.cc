@@ -1,7 +1,9 @@
 #include "core/call/event_row.h"
 
 #include "core/call/fields.h"
+#include "core/call/job/job_options.h"
 #include "core/call/workflow/item.h"
+#include "core/value/value_codec.h"
 #include "headrace/endian.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/events.h"
@@ -133,6 +135,27 @@ Result<Items> read_items(BytesView bytes, std::size_t most) {
   }
   if (auto good = check_new(items.jobs); !good) return fail(good.error());
   return items;
+}
+
+JobSpec to_job_spec(NewJob job) {
+  JobSpec spec{.topic = std::move(job.topic),
+               .params = decode_params(job.params).value_or(ParamSet{}),
+               .payload = std::move(job.payload),
+               .priority = job.priority,
+               .max_attempts = job.max_attempts,
+               .fixed_priority = job.fixed_priority,
+               .fixed_attempts = job.fixed_attempts};
+  restore_options(*job.extras, spec);
+  return spec;
+}
+
+DurableEvent to_durable_event(const EventRow& row) {
+  return {.topic = std::string(row.topic),
+          .params = decode_params(row.params).value_or(ParamSet{}),
+          .payload = Bytes(row.payload),
+          .headers = decode_headers(row.headers),
+          .require = row.require,
+          .retain = row.has(EventRow::kRetain)};
 }
 
 bool has_local_event(BytesView items) {

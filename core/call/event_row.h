@@ -70,6 +70,9 @@ struct Items {
 // Both return kInvalid with the value and the broken rule, or kForbidden for a topic under `$sys`.
 Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId& id);
 Result<Items> read_items(BytesView items, std::size_t most);
+// These two restore an item, without the ID, the level and the start time.
+JobSpec to_job_spec(NewJob job);
+DurableEvent to_durable_event(const EventRow& row);
 // Reads `items` only as far as it is well-formed, and decodes no item.
 bool has_local_event(BytesView items);
 

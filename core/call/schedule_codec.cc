@@ -31,27 +31,6 @@ Result<void> put_item(Bytes& item, ScheduleSpec& spec) {
   return append_item(item, *spec.event, EventId::from_halves(0, 1));
 }
 
-JobSpec to_job_spec(NewJob job) {
-  JobSpec spec{.topic = std::move(job.topic),
-               .params = decode_params(job.params).value_or(ParamSet{}),
-               .payload = std::move(job.payload),
-               .priority = job.priority,
-               .max_attempts = job.max_attempts,
-               .fixed_priority = job.fixed_priority,
-               .fixed_attempts = job.fixed_attempts};
-  restore_options(*job.extras, spec);
-  return spec;
-}
-
-DurableEvent to_durable_event(const EventRow& row) {
-  return {.topic = std::string(row.topic),
-          .params = decode_params(row.params).value_or(ParamSet{}),
-          .payload = Bytes(row.payload),
-          .headers = decode_headers(row.headers),
-          .require = row.require,
-          .retain = row.has(EventRow::kRetain)};
-}
-
 }  // namespace
 
 Result<void> check_schedule_name(std::string_view name) {

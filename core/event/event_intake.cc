@@ -386,7 +386,7 @@ bool EventIntake::take_whole(Source& source, const EventOrigin& origin, wire::Ev
 // False if there is no room for it.
 bool EventIntake::take_event(Source& source, const EventOrigin& origin,
                              const wire::EventMessage& event, std::size_t left, MonoTime now) {
-  const bool special = !event.extras.empty();
+  const bool special = !event.extras.empty() && !wire::has_only_headers(event.extras);
   if (special && take_answer(origin, event)) return true;
   const auto placed = special ? place_special(origin, event, left, now)
                               : place(audience(event.topic, event.depth), origin, event, left, now);

@@ -162,11 +162,13 @@ void EventLane::stop_gathering() {
     } else {
       encoded.message.copy(at, encoded.message.size());
     }
+    if (takes_repeated_extras && !event.extras.empty()) previous_extras_ = event.extras;
     previous_topic_offset_ = begin + encoded.topic_offset;
     added(frame, encoded.message.size());
     encoded.message = {frame.bytes.data() + begin, encoded.message.size()};
   }
   previous_ = wire::PreviousEvent::of(event);
+  if (!event.extras.empty()) previous_.extras = takes_repeated_extras ? BytesView(previous_extras_) : BytesView();
 }
 
 void EventLane::add(const wire::EventMessage& event, const PayloadCopy& payload) {

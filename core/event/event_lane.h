@@ -142,6 +142,7 @@ class EventLane final {
   bool tell = false;
   MonoTime sending_at{};  // When the connection was last seen to advance.
   bool takes_next_events = false;  // The node reads the short form of an event.
+  bool takes_repeated_extras = false;  // The node also reads that form for an event with extras.
   bool offers_pool = false;  // The lane's queries carry the offer, until the node accepts it.
   bool shares = false;       // The node has mapped the pool.
   std::uint64_t events_sent = 0;  // The events that the socket has taken, in all lives of that node.
@@ -195,6 +196,7 @@ class EventLane final {
   // The last event of the last frame. The frame's memory can move, so add() renews the topic's view.
   wire::PreviousEvent previous_;
   std::size_t previous_topic_offset_ = 0;
+  Bytes previous_extras_;  // What `previous_.extras` refers to.
   LinkSpeed speed_;
   std::size_t gathered_topic_ = 0;  // The hash of the topic of the last large event.
 };

@@ -421,6 +421,7 @@ Result<void> EventSender::set_member(const NodeId& node, Incarnation life, Proto
   if (auto set = router_.set_advert(node, interests); !set) return set;
   note_latest(*lane, interests);
   lane->takes_next_events = supports(level, Feature::kNextEvents);
+  lane->takes_repeated_extras = supports(level, Feature::kRepeatedExtras);
   lane->open = true;
   lane->window.on_alive();
   beat_ = true;

@@ -66,6 +66,7 @@ class Put final {
 unsigned read_depth(Reader& in) { return static_cast<unsigned>(in.u64(limits::kTopicWords)); }
 
 constexpr std::size_t kNextEventFields = 5;  // The kind is the first field.
+constexpr std::uint64_t kRepeatsExtras = 1;  // A flag in the optional sixth field.
 
 // Steps of time use unsigned arithmetic, which is defined for any input.
 std::uint64_t unsigned_micros(WallTime time) {
@@ -113,12 +114,13 @@ void encode(Bytes& out, const EventMessage& event) {
 
 std::size_t encode_next_at(char* at, const PreviousEvent& previous, const EventMessage& event) {
   Put put(at);
-  put.byte(0x90 | kNextEventFields);
+  put.byte(0x90 | (event.extras.empty() ? kNextEventFields : kNextEventFields + 1));
   put.number(number(Kind::kNextEvent));
   put.number(event.seq - previous.seq);
   put.number(unsigned_micros(event.time) - unsigned_micros(previous.time));
   put.bin(event.params);
   put.bin(event.payload);
+  if (!event.extras.empty()) put.number(kRepeatsExtras);
   return static_cast<std::size_t>(put.end() - at);
 }
 
@@ -133,8 +135,9 @@ std::size_t encode_next_at(char* at, const PreviousEvent& previous, const EventM
   event.params = in.bin(limits::kParamsBytes);
   event.payload = in.bin(limits::kChunkBytes);
   event.blob = 0;
-  event.extras = {};
-  for (auto i = kNextEventFields; i < fields && in.ok(); ++i) in.skip();
+  const bool repeats = fields > kNextEventFields && (in.u64() & kRepeatsExtras) != 0;
+  event.extras = repeats ? previous.extras : BytesView();
+  for (auto i = kNextEventFields + 1; i < fields && in.ok(); ++i) in.skip();
   return in.ok();
 }
 

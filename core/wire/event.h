@@ -51,16 +51,17 @@ struct PreviousEvent {
   WallTime time;
   BytesView topic;  // Empty if there is no previous event.
   unsigned depth = 0;
+  BytesView extras{};  // The short form can repeat these. See Feature::kRepeatedExtras.
 
   static PreviousEvent of(const EventMessage& event) {
-    return {event.seq, event.time, event.topic, event.depth};
+    return {event.seq, event.time, event.topic, event.depth, event.extras};
   }
 };
 // Whether `event` has a short form after `previous`. That form is never longer than encoded_bound().
 inline bool can_follow(const PreviousEvent& previous, const EventMessage& event) {
   return !previous.topic.empty() && event.topic == previous.topic && event.depth == previous.depth &&
          event.seq > previous.seq && event.time >= previous.time && event.blob == 0 &&
-         event.extras.empty();
+         (event.extras.empty() || event.extras == previous.extras);
 }
 // Returns the size of the message.
 std::size_t encode_next_at(char* at, const PreviousEvent& previous, const EventMessage& event);

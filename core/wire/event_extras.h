@@ -42,5 +42,7 @@ struct EventExtras {
 Bytes encode_extras(const EventExtras& extras);
 // Views into `bytes`. False if they are no extras. Empty bytes are none.
 bool decode_extras(BytesView bytes, EventExtras& extras);
+// Whether the encoded extras are a map whose only key is that of the headers.
+inline bool has_only_headers(BytesView extras) { return extras.starts_with("\x81\x02"); }
 
 }  // namespace headrace::wire

@@ -56,6 +56,7 @@ enum class Feature : std::uint8_t {
   kNextEvents = 4,    // A subscriber reads events that refer to the previous event of their frame.
 
   kLargeArguments = 5,  // A worker reads the arguments of a task from the job's payload.
+  kRepeatedExtras = 5,  // A subscriber reads short events that have the previous event's extras.
   kKnownAdds =
       5,  // An owner tells other owners about its IDs and unique keys, and keeps their IDs.
   kStoredStops =

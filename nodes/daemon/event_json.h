@@ -12,20 +12,17 @@
 
 #include "headrace/event_queue.h"
 #include "headrace/value.h"
+#include "nodes/json/value_json.h"
 
 namespace headrace::daemon {
 
-using Json = nlohmann::ordered_json;
+using value_json::base64;
+using value_json::Json;
+using value_json::line;
+using value_json::to_json;
 
-Json to_json(const Value& value);
-Json to_json(const ParamSet& params);
 Json to_json(const ClientEvent& event);
 // Name and value. Bytes that are no text have another name, so that nobody takes one for the other.
 std::pair<const char*, Json> payload_member(const Bytes& payload);
-
-// Without line breaks, however long: control characters are escaped, what is no UTF-8 is replaced.
-std::string line(const Json& json);
-
-std::string base64(BytesView bytes);
 
 }  // namespace headrace::daemon

@@ -2,7 +2,7 @@
 # Python module add this folder. Only the program has the drivers: Python brings its own connections.
 find_package(nlohmann_json REQUIRED)
 
-add_library(headrace_database STATIC connection.cc delivery.cc file_watch.cc item.cc json_parse.cc lease.cc
+add_library(headrace_database STATIC connection.cc delivery.cc file_watch.cc item.cc lease.cc
             row_updater.cc reader.cc relay.cc row_sql.cc schema.cc secret_file.cc survey.cc typed_json.cc url.cc
             table_report.cc watchdog.cc workflow_lines.cc)
 headrace_groups(headrace_database)

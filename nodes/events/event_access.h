@@ -32,6 +32,9 @@ struct EventAccess {
                                    const Loan* loan = nullptr);
   // Drops the event for the destinations that still have no room.
   static void withdraw(Node& node, const WaitingPublish& waiting);
+
+  // Unlike target_of(), this function changes no reference count.
+  static Runtime& runtime_of(Node& node) { return *node.runtime_; }
 };
 
 }  // namespace headrace::runtime

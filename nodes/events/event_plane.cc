@@ -124,8 +124,9 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
     wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
     return publish(event, copy, timeout, options);
   };
-  if (options.headers.empty() && payload.size() < limits::kSharedPayloadBytes && !evaluators_.any())
-    return send({}, {});
+  const bool is_encoded = options.headers.empty() || !options.extras.empty();
+  if (is_encoded && payload.size() < limits::kSharedPayloadBytes && !evaluators_.any())
+    return send(options.extras, {});
   const auto [extras, copy] =
       prepare(topic, payload, options, verdicts(topic, params, payload, options));
   return send(extras, copy);

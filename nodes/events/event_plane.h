@@ -81,6 +81,7 @@ struct EventOptions {
   bool local = false;
   const PayloadCopy* loan = nullptr;  // the payload is this result of loan()
   std::string_view holder{};          // of a retained event: see Shares
+  BytesView extras{};                 // Optional: `headers` as encoded extras, which saves that work.
 };
 
 class NodePool;
@@ -232,6 +233,10 @@ class EventPlane final : public EventPort {
     bool quick HEADRACE_GUARDED_BY(&EventPlane::mutex_) = true;
     std::array<Nanos, 2> requests
         HEADRACE_GUARDED_BY(&EventPlane::mutex_){};  // what the last ones took
+    // The last extras that had only a program's headers, and those headers. Events tend to repeat
+    // their headers. Only the thread that runs the callback uses these two.
+    Bytes last_extras{};
+    Headers last_headers{};
   };
   // Of a callback.
   struct Failure {

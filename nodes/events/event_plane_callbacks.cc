@@ -259,14 +259,15 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
     if (runner.buffer && runner.buffer->must_pause()) break;
     const wire::EventMessage& event = batch.events[batch.next++];
     const auto id = EventId::from_halves(id_base, event.seq);
+    const bool repeats = !event.extras.empty() && event.extras == runner.last_extras;
     Event plain{event.topic, none,       event.payload, origin.node,
-                id,          event.time, event.seq,     no_headers};
+                id,          event.time, event.seq,     repeats ? runner.last_headers : no_headers};
     // A view must not keep much more memory alive than it shows.
     const auto size = event.payload.size();
     if (size >= limits::kSharedPayloadBytes && 2 * size >= origin.bytes && origin.hold) {
       plain.payload_owner = &origin.hold;
     }
-    if (event.params.empty() && event.extras.empty()) {
+    if (event.params.empty() && (repeats || event.extras.empty())) {
       run_plain(runner, plain);
     } else {
       run_callback(runner, plain, event, origin.asked);
@@ -321,10 +322,11 @@ std::optional<EventPlane::Failure> EventPlane::invoke(Runner& runner, const Even
     const auto params = decode_params(sent.params);
     if (!params) return Failure{params.error().message};
     wire::EventExtras extras;
-    if (!sent.extras.empty()) decode_extras(sent.extras, extras);
+    const bool repeats = !event.headers.empty();
+    if (!sent.extras.empty() && !repeats) decode_extras(sent.extras, extras);
     auto headers = decode_headers(extras.headers);
     Event whole{event.topic, *params, event.payload, event.node, event.id, event.time, event.seq,
-                headers, replier ? &replier : nullptr};
+                repeats ? event.headers : headers, replier ? &replier : nullptr};
     whole.payload_owner = event.payload_owner;
     if (!headers.empty()) {
       const auto id = headers.extract(kDurableHeader);
@@ -333,6 +335,10 @@ std::optional<EventPlane::Failure> EventPlane::invoke(Runner& runner, const Even
       whole.local = headers.erase(kLocalHeader) > 0;
     }
     act(runner, whole, runner.question ? runner.question->verdict_in(extras.verdicts) : std::nullopt);
+    if (!repeats && !whole.durable && !whole.local && wire::has_only_headers(sent.extras)) {
+      runner.last_extras = sent.extras;
+      runner.last_headers = std::move(headers);
+    }
     return {};
   } catch (...) {
     return Failure::caught();

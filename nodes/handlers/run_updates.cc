@@ -272,6 +272,11 @@ void RunUpdates::abandon(const std::function<void()>& before) {
   watchers = take_watchers();
 }
 
+Bytes RunUpdates::outputs() {
+  const transport::MutexLock lock(mutex_);
+  return outputs_;
+}
+
 Bytes RunUpdates::close() {
   const transport::MutexLock lock(mutex_);
   closed_ = true;

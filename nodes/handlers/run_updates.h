@@ -62,6 +62,7 @@ class RunUpdates final {
   void abandon(const std::function<void()>& before);
   // Returns the encoded jobs and events that the handler has added and published.
   Bytes close();
+  Bytes outputs();  // Returns a copy of those jobs and events, and leaves the run open.
 
  private:
   Result<void> add_outputs(BytesView items, std::size_t count);

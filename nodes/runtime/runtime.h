@@ -68,6 +68,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<void> usable_for_events() const { return setup_.options.leaf ? has_no_events() : usable(); }
 
   const Setup& setup() const { return setup_; }
+  Log log();  // for the parts, which must not outlive this runtime
   Board& board() { return board_; }
   EventPlane& plane() { return *plane_; }
   bool is_sending_to(const NodeId& node);  // See Links::sending_to(). Waits for the loop.
@@ -114,7 +115,6 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   void schedule(RegistrationId id);
   // A program's callback, whatever it holds: ends on a worker, where it may call the node.
   void part_with(std::shared_ptr<const void> held);
-  Log log();  // for the parts, which must not outlive this runtime
   void wind_down(MonoTime drained_by, MonoTime sent_by);
   void send_the_rest(MonoTime until);
   void shut_down(MonoTime drained_by, MonoTime sent_by);

@@ -33,6 +33,15 @@ TEST_CASE("Events and their lanes have the bytes of the specification") {
   const auto extras = encode_extras({{"g"}});
   EventMessage shared = event;
   shared.extras = extras;
+  EventMessage repeated = next;
+  repeated.extras = extras;
+  REQUIRE(can_follow(PreviousEvent::of(shared), repeated));
+  short_form.resize(encoded_bound(repeated));
+  short_form.resize(encode_next_at(short_form.data(), PreviousEvent::of(shared), repeated));
+  CHECK(to_hex(short_form) == to_hex(golden("next_event_with_extras")));
+  Reader fields(BytesView(short_form).substr(2));
+  REQUIRE(decode_next(fields, 6, PreviousEvent::of(shared), read));
+  CHECK(read == repeated);
   in = check_bytes("event_for_a_group", Kind::kEvent, shared);
   REQUIRE(decode(in, kEventFields + 1, read));
   CHECK(read == shared);

@@ -14,9 +14,12 @@ PAGES = [
 EXAMPLES = sorted(folder for folder in (ROOT / "examples").iterdir() if folder.is_dir())
 IGNORED = (ROOT / "examples/.gitignore").read_text().splitlines()
 LEFT_BY_RUNS = shutil.ignore_patterns(*(line.rstrip("/").rpartition("/")[2] for line in IGNORED))
+# These examples need libraries that only `tools/test --long cpp` installs.
+LONG = {"protobuf-events"}
+CASES = [pytest.param(x, marks=pytest.mark.long) if x.parent.name in LONG else x for x in PAGES]
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+@pytest.mark.parametrize("page", CASES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_a_page_does_what_it_shows(page, reader, request):
     text = page.read_text()
     if page.parent in EXAMPLES:

@@ -7,7 +7,8 @@ set(sources node_close_test.cc node_durable_test.cc node_events_test.cc node_han
 if(NOT HEADRACE_SANITIZE MATCHES "thread")
   list(APPEND sources node_fork_test.cc node_process_test.cc)
 endif()
-headrace_test(system_node SOURCES ${sources}
+# The stream operators of headrace/print.h must come before any assertion of their unit.
+headrace_test(system_node SOURCES typed_test.cc ${sources}
   LIBRARIES headrace::client headrace::node headrace_test_fault_env
   LABELS system ci TIMEOUT 900 COST 100)
 # Rules about the sources themselves, and the installed tree: once, in a build without sanitizers.

@@ -39,8 +39,9 @@ Result<Measured> rate(const Result<double>& result) {
 }
 
 Result<Measured> events_of(const CompareOptions& options, unsigned subscribers,
-                         const Progress& progress) {
+                         const Progress& progress, bool typed = false) {
   EventsOptions events;
+  events.typed = typed;
   events.size = options.size;
   events.count = options.count;
   events.subscribers = subscribers;
@@ -131,6 +132,9 @@ const std::vector<Sides>& all_sides() {
          limits.messages *= kFanOut;
          return rate(measure_pub_sub(limits, kFanOut, progress));
        }},
+      {"typed", "typed_per_s", "untyped_per_s",
+       [](const auto& options, const auto& progress) { return events_of(options, 1, progress, true); },
+       [](const auto& options, const auto& progress) { return events_of(options, 1, progress); }},
       {"latency", "p50_us", "zmq_rtt_p50_us", latency_of, round_trip_of},
       // An owner's own adds cross no link, so a secure comparison also runs the jobs.
       {.what = "jobs", .headrace_figure = "adds_per_s", .limit_figure = "leveldb_sync_1000_per_s",
@@ -184,12 +188,12 @@ Result<CompareOptions> checked(CompareOptions options) {
   if (find_sides(options) == nullptr) {
     return fail(Code::kInvalid,
                 "cannot compare " + shown(options.what) +
-                    (options.secure ? " with --secure: give events, fanout, latency or jobs"
-                                    : ": give events, fanout, latency, jobs or outbox"));
+                    (options.secure ? " with --secure: give events, typed, fanout, latency or jobs"
+                                    : ": give events, typed, fanout, latency, jobs or outbox"));
   }
   if (options.tcp && (options.what == "jobs" || options.what == "outbox")) {
     return fail(Code::kInvalid,
-                "cannot compare " + options.what + " with --tcp: give events, fanout or latency");
+                "cannot compare " + options.what + " with --tcp: give events, typed, fanout or latency");
   }
   if (options.rounds < 1 || options.rounds > kMaxRounds) {
     return fail(Code::kInvalid, "rounds " + std::to_string(options.rounds) + ": give 1 to 100");

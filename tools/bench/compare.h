@@ -19,7 +19,7 @@
 namespace headrace::bench {
 
 struct CompareOptions {
-  std::string what;         // events, fanout, latency, jobs or outbox
+  std::string what;         // events, typed, fanout, latency, jobs or outbox
   unsigned rounds = 5;      // 1 to 100
   std::size_t size = 100;   // bytes of a payload
   std::uint64_t count = 0;  // of events, round trips or jobs in a round; 0: what each bench takes

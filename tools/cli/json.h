@@ -9,7 +9,7 @@
 #include "headrace/job.h"
 #include "headrace/value.h"
 #include "nodes/daemon/event_json.h"
-#include "nodes/database/json_parse.h"
+#include "nodes/json/json_parse.h"
 
 namespace headrace::cli {
 
@@ -17,7 +17,7 @@ using daemon::base64;
 using daemon::Json;
 using daemon::line;
 using daemon::to_json;
-using database::parse_json;
+using headrace::parse_json;
 
 Json to_json(const JobInfo& info);
 Json to_json(const Member& member);

@@ -28,6 +28,8 @@ class TaskOptions(_CommonJobOptions, total=False):
 
     name: str | None
     """The topic of the task's jobs. By default, the app's name, a dot and the function's name."""
+    external: bool | None
+    """Another program, such as a C++ worker, runs the task. No Python worker consumes its jobs."""
     expires: Seconds | None
     """A duration from enqueueing, after which no attempt starts."""
     deadline: Seconds | None
@@ -83,7 +85,7 @@ RETRY_KEYWORDS = ("retry_on", *BACKOFF_KEYWORDS)
 TEMPLATE_KEYWORDS = ("key", "unique")
 TASK_KEYWORDS = sorted(TaskOptions.__optional_keys__)
 # These options make sense only for a single task.
-_NO_DEFAULT = ("name", "schedule", "key", "unique", "unique_until", "unique_for")
+_NO_DEFAULT = ("name", "schedule", "key", "unique", "unique_until", "unique_for", "external")
 USING_KEYWORDS = sorted([*_native._JOB_OPTIONS, "db", "now"])
 # An owner node gives these options of a task to each job that does not set them.
 DECLARED_OPTIONS = ("max_attempts", "time_limit", "soft_time_limit", "queue", "priority")
@@ -106,6 +108,18 @@ def check_jitter(options: Mapping[str, Any]) -> None:
         _native._to_seconds(options["jitter"], "jitter")
 
 
+def check_external(options: Mapping[str, Any]) -> None:
+    """Raises Invalid if an external task has an option that only its worker can apply."""
+    if not isinstance(external := options.get("external"), bool | None):
+        raise Invalid(f"external: expected True or False, found {external!r:.80}")
+    for name in RETRY_KEYWORDS if external else ():
+        if options.get(name) is not None:
+            raise Invalid(
+                f"{name}: the worker of an external task decides about its retries; remove the "
+                "option, and set the backoff in the C++ TaskOptions or on the queue"
+            )
+
+
 def exception_classes(retry_on: Any) -> tuple[type[BaseException], ...]:
     """Returns the classes of the option `retry_on`, or raises Invalid."""
     is_collection = isinstance(retry_on, Iterable) and not isinstance(retry_on, str)
@@ -124,7 +138,7 @@ def backoff_options(options: Mapping[str, Any]) -> dict[str, float]:
 
 def only_job_options(options: Mapping[str, Any]) -> dict[str, Any]:
     """Leaves out the options that belong to the task, and that no single job has."""
-    others = (*SCHEDULE_KEYWORDS, *RETRY_KEYWORDS)
+    others = (*SCHEDULE_KEYWORDS, *RETRY_KEYWORDS, "external")
     return {name: value for name, value in options.items() if name not in others}
 
 

@@ -4,6 +4,7 @@
 #include "bindings/python/events/durable.h"
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/jobs/workflows.h"
+#include "core/call/job/argument_limit.h"
 #include "core/base/reason.h"
 #include "core/router/add_parts.h"
 #include "core/value/value_codec.h"
@@ -11,9 +12,6 @@
 
 namespace headrace::python {
 namespace {
-
-// As much as a result, and room for the name of its parameter.
-constexpr std::size_t kArgumentBytes = limits::kResultBytes + 512;
 
 // An upper bound for the encoded size of a value in its stored form.
 Py_ssize_t size_bound(PyObject* value, std::size_t depth) {

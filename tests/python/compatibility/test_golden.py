@@ -199,6 +199,7 @@ EXPECTED = {
     "event_answer": [[70, (1 << 62) + 1, 0, "", 0, b"", b"hi", 0, b"\x81\x04\x92\x07\x01"]],
     "event_latest": [[70, 1, TIME, "a.b", 2, b"", b"hi", 0, b"\x81\x05\x07"]],
     "next_event": [[76, 1, 300, b"", b"hi"]],
+    "next_event_with_extras": [[76, 1, 300, b"", b"hi", 1]],
     "event_gone": [[71, "a.b", 2, 5]],
     "lane_state": [[72, [2000, 1, 1000, 4 << 20, 100, 50, 7]]],
     "lane_mark": [[73, [2000, 1, 100]]],

@@ -250,7 +250,8 @@ def mesh_restart():
 
 def compare():
     def check(folder):
-        for what, count in ("events", 2000), ("fanout", 1000), ("latency", 50), ("jobs", 500), ("outbox", 500):
+        for what, count in (("events", 2000), ("typed", 2000), ("fanout", 1000), ("latency", 50), ("jobs", 500),
+                            ("outbox", 500)):
             report = measure("compare", what, "--rounds", "2", "--count", str(count), "--dir", folder)
             expect(report, {"what": what, "rounds": 2, "size": 100, "count": count, "secure": False},
                    ["ratio", "headrace", "limit"])

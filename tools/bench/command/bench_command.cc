@@ -416,7 +416,7 @@ constexpr std::string_view kHowToReadSecure =
 int run_compare(const cli::Arguments& arguments) {
   Options options("bench compare", "WHAT [OPTION...]",
                   "Measure Headrace in turn with libzmq, LevelDB or the disk alone. WHAT is events, "
-                  "fanout, latency, jobs or outbox.");
+                  "fanout, latency, jobs or outbox. With typed, measure typed events in turn with untyped events.");
   options.positional("what");
   add_number(options, "rounds", 5, "Rounds of both measurements. The results are medians.");
   add_number(options, "size", 100, "Bytes in each payload.");

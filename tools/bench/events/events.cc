@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "core/selector/selector.h"
+#include "headrace/channel.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/messages.h"
 #include "headrace/node.h"
@@ -27,6 +28,11 @@ constexpr Millis kSilence{2'000};    // after the last publish: nothing more wil
 constexpr Millis kPoll{1};
 constexpr char kTopic[] = "bench.events";
 constexpr std::uint32_t kMaxRegistrations = limits::kRegistrations;
+
+struct TypedSample {
+  static constexpr auto kType = "bench.Sample.v1";
+  std::array<char, 100> bytes{};
+};
 
 std::string topic_of(std::uint32_t number) { return kTopic + ("." + std::to_string(number)); }
 
@@ -60,6 +66,7 @@ Result<void> publish(Board& board, const EventsOptions& options) {
   }
   board.known_bytes = resident_bytes() - before;
   const std::string payload(options.size, 'x');
+  const TypedSample sample;
   ParamSet params;
   if (options.params) params = {{"a", 4}, {"b", "x"}};
   std::vector<std::string> topics;
@@ -72,7 +79,8 @@ Result<void> publish(Board& board, const EventsOptions& options) {
   const auto own = thread_cpu_time();
   auto topic = topics.begin();
   for (std::uint64_t i = 0; i < options.count; ++i) {
-    auto published = node->publish(*topic, params, payload, kPatience);
+    auto published = options.typed ? Channel<TypedSample>(*topic).publish(*node, sample, kPatience)
+                                   : node->publish(*topic, params, payload, kPatience);
     if (!published) return fail(published.error());
     dropped += published->dropped;
     if (++topic == topics.end()) topic = topics.begin();
@@ -115,6 +123,10 @@ Result<void> subscribe(Board& board, const EventsOptions& options, Tally& tally)
     if (tally.count.load(std::memory_order_relaxed) + 1 == options.count) tally.end();
     tally.hit();
   };
+  const auto count_typed = [&](const TypedSample& sample, const Event& event) {
+    if (sample.bytes.back() != 0) wrong = true;
+    count(event);
+  };
   const auto before = resident_bytes();
   std::vector<Registration> registrations;
   // The last topic comes last: the publisher waits for it.
@@ -123,8 +135,10 @@ Result<void> subscribe(Board& board, const EventsOptions& options, Tally& tally)
     const auto behind = all - 1 - i;
     const auto callback = behind < options.topics ? std::function<void(const Event&)>(count)
                                                   : [](const Event&) {};
-    auto registration = node->on(topic_of(options.topics - 1 - behind % options.topics), callback,
-                                 {.where = options.where});
+    const auto topic = topic_of(options.topics - 1 - behind % options.topics);
+    auto registration = options.typed && behind < options.topics
+                            ? Channel<TypedSample>(topic).on(*node, count_typed)
+                            : node->on(topic, callback, {.where = options.where});
     if (!registration) return fail(registration.error());
     registrations.push_back(std::move(*registration));
   }
@@ -160,6 +174,10 @@ Result<EventsOptions> checked(EventsOptions options) {
   if (options.size < 1 || options.size > limits::kEventPayloadBytes) {
     return fail(Code::kInvalid, "size " + std::to_string(options.size) + ": give 1 to " +
                                     std::to_string(limits::kEventPayloadBytes) + " bytes");
+  }
+  if (options.typed && options.size != sizeof(TypedSample)) {
+    return fail(Code::kInvalid, "size " + std::to_string(options.size) +
+                                    ": a typed event has 100 bytes; leave out --size");
   }
   if (options.subscribers < 1 || options.subscribers > kMaxSubscribers) {
     return fail(Code::kInvalid, "subscribers " + std::to_string(options.subscribers) +

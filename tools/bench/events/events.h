@@ -31,6 +31,7 @@ struct EventsOptions {
   bool secure = false;              // The nodes use secure links.
   bool tcp = false;                 // The nodes use only TCP, as between machines.
   Machines machines{};              // The publisher is on machine 0, and the subscribers follow.
+  bool typed = false;               // The events go through a Channel, as structs of 100 bytes.
 };
 
 struct EventsResult {

@@ -24,6 +24,7 @@ from .._task_options import (
     FailureHookOptions,
     TaskOptions,
     backoff_options,
+    check_external,
     check_keywords,
     checked_defaults,
     checked_queues,
@@ -90,6 +91,8 @@ class Task(TaskProducer[P, R_co]):
     """The topic of the task's jobs."""
     is_async: bool
     """Whether the function is defined with `async def`."""
+    is_external: bool
+    """Whether another program runs the task, so that no Python worker consumes its jobs."""
     options: Mapping[str, Any]
     """The `JobOptions` of the task's jobs."""
 
@@ -101,6 +104,7 @@ class Task(TaskProducer[P, R_co]):
         self.app = app
         self.function = signature.function
         self.is_async = signature.is_async
+        self.is_external = bool(options.get("external"))
         self._backoff = backoff_options(options)
         self._retry_filter = retry_filter(options.get("retry_on"))
         self._read_arguments: Callable[[Any], Any] = signature.decode_by_name
@@ -297,6 +301,7 @@ class App:
         function returns a `Workflow`, the job waits for that workflow and takes over its outcome.
         """
         check_keywords("task", options, TASK_KEYWORDS)
+        check_external(options)
         options = with_defaults(self._defaults, options)
         if function is None:
             return lambda function: self._define(function, options)
@@ -407,7 +412,7 @@ class App:
     @property
     def needs_loop(self) -> bool:
         """Whether a task or a worker hook is async, so that a worker needs an event loop."""
-        return any(task.is_async for task in self._tasks.values()) or any(
+        return any(task.is_async for task in self._consumed_tasks.values()) or any(
             hook.is_async for hook in self._worker_hooks
         )
 
@@ -462,6 +467,10 @@ class App:
         self._tasks[topic] = task
         self._failure_hooks.discard(topic)
         return task
+
+    @property
+    def _consumed_tasks(self) -> dict[str, Task[..., Any]]:
+        return {topic: task for topic, task in self.tasks.items() if not task.is_external}
 
     def _failure_hooks_of(self, topic: str) -> list[str]:
         """A hook has no hooks, so that its own failure cannot cause a loop."""

@@ -16,10 +16,12 @@ def declare(app_name: str, tasks: Mapping[str, Any], own_queues: queues.Queues, 
     options_by_topic = {}
     topics_by_hook: dict[str, list[str]] = {}
     for topic, task in tasks.items():
-        options_by_topic[topic] = options = {**task.options, **task._backoff}
+        options = {} if task.is_external else {**task.options, **task._backoff}
+        options_by_topic[topic] = options
         if hooks := task.app._failure_hooks_of(topic):
             options["on_failure"] = hooks
         for hook in hooks:
             topics_by_hook.setdefault(hook, []).append(topic)
-    records.declare(options_by_topic, node)
+    external = {topic for topic, task in tasks.items() if task.is_external}
+    records.declare(options_by_topic, node, external)
     hook_records.declare(app_name, topics_by_hook, node)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 from .. import _headrace, _log
@@ -33,12 +33,17 @@ READY_WITHIN = 30.0
 _LOG_FAILURE_AFTER = 30.0  # A shorter failure is usual while the owner node restarts.
 
 
-def declare(options_by_topic: Mapping[str, Mapping[str, Any]], node: Node) -> None:
-    """Stores the options now, and again whenever a worker with other options has stopped."""
+def declare(
+    options_by_topic: Mapping[str, Mapping[str, Any]], node: Node, external: Collection[str] = ()
+) -> None:
+    """Stores the options now, and again whenever a worker with other options has stopped.
+
+    For the `external` topics, only the failure hooks are stored. Their own workers store the rest.
+    """
     wanted = {topic: _declared_options(options) for topic, options in options_by_topic.items()}
     node.wait_ready(READY_WITHIN)
     try:
-        _store(wanted, node, overrule=True)
+        _store(wanted, node, external, overrule=True)
     except Full as error:  # The worker must start, because its work may free the disk.
         _log.warning(
             "task.options_not_applied",
@@ -49,7 +54,9 @@ def declare(options_by_topic: Mapping[str, Mapping[str, Any]], node: Node) -> No
     if any(wanted.values()):
         only_at_owner = any(name in one for one in wanted.values() for name in _OWNER_OPTIONS)
         _warn_of_old_owners(node, only_at_owner)
-    keep_checking("the task options", lambda: _store(wanted, node, overrule=False), _CHECK_EVERY)
+    keep_checking(
+        "the task options", lambda: _store(wanted, node, external, overrule=False), _CHECK_EVERY
+    )
 
 
 def setting_name(prefix: str, topic: str) -> str:
@@ -95,22 +102,33 @@ def _declared_options(options: Mapping[str, Any]) -> dict[str, Any]:
     return dict(_native._row_options(declared)) | for_owner
 
 
-def _store(wanted: Mapping[str, dict[str, Any]], node: Node, *, overrule: bool) -> bool:
+def _store(
+    wanted: Mapping[str, dict[str, Any]],
+    node: Node,
+    external: Collection[str] = (),
+    *,
+    overrule: bool,
+) -> bool:
     """Stores the options that differ, and returns whether any are left for a later check.
 
     Without `overrule`, the options of another worker stay for as long as that worker runs.
     """
     stored = dict(node.settings.items(_PREFIX, READY_WITHIN))
     remain = False
-    for topic, options in wanted.items():
+    for topic, own in wanted.items():
         name = setting_name(_PREFIX, topic)
         record = stored[name] if isinstance(stored.get(name), dict) else {}
+        options, author = own, "worker"
+        if topic in external:
+            theirs = record["options"] if isinstance(record.get("options"), dict) else {}
+            options = {key: value for key, value in theirs.items() if key != "on_failure"} | own
+            author = "hook_worker"
         if record.get("options", {}) == options:
             continue
-        if not overrule and is_running(record.get("worker"), node):
+        if not overrule and is_running(record.get(author), node):
             remain = True
         else:
-            node.settings[name] = {"topic": topic, "options": options, "worker": node.id}
+            node.settings[name] = {**record, "topic": topic, "options": options, author: node.id}
     return remain
 
 

@@ -50,7 +50,7 @@ class Child:
         """Returns `False` if interrupted jobs are still running."""
         given = self._assignment
         key = bytes.fromhex(given.node_key)
-        cancellable = [topic for topic, task in self._app.tasks.items() if task.is_async]
+        cancellable = [topic for topic, task in self._app._consumed_tasks.items() if task.is_async]
         kind = LeafNode if given.node_keywords.get("leaf") else Node
         node = open_on_admitted_ports(
             given.node_keywords,

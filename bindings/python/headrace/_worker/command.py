@@ -185,7 +185,7 @@ def _run(
     with Signals(signal.SIGCHLD) as signals, node, service.watching(node), at_end:
         service.set_trouble("the worker has not started its processes yet")
         node._warn_of_unprotected_authority()
-        for topic in app.tasks:  # Otherwise each child would fail with a traceback.
+        for topic in app._consumed_tasks:  # Otherwise each child would fail with a traceback.
             _check_may_consume(node, topic)
         if options.burst and child_keywords["leaf"]:
             _check_may_count_jobs(node)
@@ -203,7 +203,9 @@ def _run(
             # Generated names coincide by chance, and the processes of two workers must differ.
             name = options.name or f"{node.name}-{node.id[:4]}"
             runner = Supervisor(launcher, assign, options.processes, name, signals, outcomes)
-        burst = Burst(BacklogSurvey(node, app.tasks, options.queues), options.max_wait, signals)
+        burst = Burst(
+            BacklogSurvey(node, app._consumed_tasks, options.queues), options.max_wait, signals
+        )
 
         def on_ready() -> None:
             _announce(options, app, node, endpoint, service)
@@ -266,14 +268,14 @@ def _create_queues(options: Options, app: App, node: Node) -> None:
 
 
 def _announce(options: Options, app: App, node: Node, endpoint: str, service: Service) -> None:
-    tasks = sorted(app.tasks)
+    tasks = sorted(app._consumed_tasks)
     place = f"has joined {endpoint}" + ("" if node.endpoint else " as a leaf")
     if options.data is not None:
         place = f"stores jobs in {options.data} and listens on {endpoint}"
     sizes = "in the foreground" if options.foreground else f"processes: {options.processes}"
-    if not all(task.is_async for task in app.tasks.values()):
+    if not all(task.is_async for task in app._consumed_tasks.values()):
         sizes += f", threads: {options.threads}"
-    if any(task.is_async for task in app.tasks.values()):
+    if any(task.is_async for task in app._consumed_tasks.values()):
         sizes += f", async jobs: {options.async_jobs}"
     if options.queues:
         sizes += f", queues: {','.join(options.queues)}"

@@ -28,7 +28,7 @@ _SEND_WITHIN = 600.0  # A limit is needed, because the application's connections
 def _tasks_of(app: App) -> Mapping[str, Task[..., Any]]:
     registry = sys.modules.get("django.apps")
     if registry is None or not registry.apps.ready or sys.modules["django"].VERSION < (4, 1):
-        return app.tasks
+        return app._consumed_tasks
     from .django_connections import managed_tasks  # noqa: PLC0415 - it imports Django
 
     return managed_tasks(app)

@@ -231,5 +231,5 @@ def managed_tasks(app: App) -> Mapping[str, Any]:
     skips_async = app._django_database is None and threads_are_greenlets()
     return {
         topic: task if task.is_async and skips_async else _ManagedTask(task, connections)
-        for topic, task in app.tasks.items()
+        for topic, task in app._consumed_tasks.items()
     }

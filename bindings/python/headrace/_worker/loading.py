@@ -40,6 +40,11 @@ def load_app(target: str) -> App:
             f"{module_name}:{attribute} has no tasks; define them with @{attribute}.task, and "
             f"import their modules in {module_name} or name them in App(include=[...])"
         )
+    if not app._consumed_tasks:
+        raise WorkerError(
+            f"{module_name}:{attribute} has only external tasks, which a Python worker does not "
+            "run; start their own worker, and store the jobs with `headrace node --data DIR`"
+        )
     return app
 
 

@@ -41,7 +41,7 @@ _Decorated = TypeVar("_Decorated")
 """A function or a Django task."""
 
 # Django's own decorator has the priority and the queue, and an outbox has one durability level.
-_KEYWORDS = [name for name in TASK_KEYWORDS if name not in ("name", "priority", "queue", "level")]
+_KEYWORDS = sorted(set(TASK_KEYWORDS) - {"name", "priority", "queue", "level", "external"})
 _ATTRIBUTE = "_headrace_options"
 
 

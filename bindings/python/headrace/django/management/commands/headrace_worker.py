@@ -58,7 +58,7 @@ def _check_project(backend: str) -> None:
         project = _project.load(backend)
     except Invalid as error:
         raise CommandError(str(error)) from None
-    if not project.tasks:
+    if not project._consumed_tasks:
         raise CommandError(
             "the project has no tasks; declare them in the module `tasks` of an installed "
             "app, or list their modules in the backend's option IMPORTS"

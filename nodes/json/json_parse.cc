@@ -1,9 +1,9 @@
-#include "nodes/database/json_parse.h"
+#include "nodes/json/json_parse.h"
 
 #include <charconv>
 #include <nlohmann/json.hpp>
 
-namespace headrace::database {
+namespace headrace {
 namespace {
 
 // Called by nlohmann's parser for each piece. Returning false ends the parse; error_ says why.
@@ -98,4 +98,4 @@ Result<Value> parse_json(std::string_view text, std::size_t depth) {
   return builder.take();
 }
 
-}  // namespace headrace::database
+}  // namespace headrace

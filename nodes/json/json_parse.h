@@ -6,9 +6,9 @@
 #include "headrace/limits/messages.h"
 #include "headrace/value.h"
 
-namespace headrace::database {
+namespace headrace {
 
 // kInvalid says what is wrong and where. An integer outside of 64 bits is refused, not rounded.
 Result<Value> parse_json(std::string_view text, std::size_t depth = limits::kValueDepth);
 
-}  // namespace headrace::database
+}  // namespace headrace

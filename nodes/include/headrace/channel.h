@@ -1,0 +1,126 @@
+// Channel<T>: a topic whose events have the type T. Codec<T> encodes the events, and the header
+// `content-type` names their type.
+//
+// A channel is a constant that any thread may use. Each function blocks and fails like the function
+// of Node or Client that has the same name. See docs/reference/cpp-typed.md.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "headrace/codec.h"
+#include "headrace/node.h"
+
+namespace headrace {
+
+class Client;
+
+namespace runtime {
+
+// The header `content-type` of one type. It is encoded once, so that an event needs no allocation.
+class EventType final {
+ public:
+  explicit EventType(std::string name);
+  bool matches(const Headers& headers) const;
+  Error mismatch(const Headers& headers) const;
+  PublishOptions added_to(PublishOptions options) const;
+  Result<Published> publish(Node& node, std::string_view topic, const ParamSet& params,
+                            BytesView payload, Millis timeout, const PublishOptions& options) const;
+  const ParamSet& no_params() const { return no_params_; }
+
+ private:
+  std::string name_;
+  Bytes headers_, extras_;  // Both are empty if `name_` is not a valid header.
+  ParamSet no_params_;
+};
+
+}  // namespace runtime
+
+template <typename T>
+class Channel {
+ public:
+  // The channel does not copy `topic`. For receiving, `topic` may be a wildcard pattern.
+  constexpr explicit Channel(std::string_view topic) : topic_(topic) {}
+  template <std::same_as<std::string> Temporary>
+  explicit Channel(Temporary&&) = delete;
+  constexpr std::string_view topic() const { return topic_; }
+
+  Result<Published> publish(Node& node, const T& value, Millis timeout = kPublishTimeout,
+                            const PublishOptions& options = {}) const {
+    return encode(value, [&](const ParamSet& params, BytesView payload) {
+      return type().publish(node, topic_, params, payload, timeout, options);
+    });
+  }
+  Result<Published> try_publish(Node& node, const T& value,
+                                const PublishOptions& options = {}) const {
+    return publish(node, value, Millis{0}, options);
+  }
+  Result<Published> publish(std::same_as<Client> auto& client, const T& value,
+                            Millis timeout = kPublishTimeout,
+                            const PublishOptions& options = {}) const {
+    return encode(value, [&](const ParamSet& params, BytesView payload) {
+      return client.publish(topic_, params, payload, timeout, type().added_to(options));
+    });
+  }
+  // Returns an event for publish_durable(), a Transaction or RunningJob::publish().
+  DurableEvent durable(const T& value) const {
+    return encode(value, [&](const ParamSet& params, BytesView payload) {
+      return DurableEvent{std::string(topic_), params, Bytes(payload), type().added_to({}).headers};
+    });
+  }
+
+  // `callback` takes (const T&) or (const T&, const Event&), and may be move-only. An event that
+  // decode() refuses counts as a failed callback, and the node logs the reason.
+  template <typename F>
+  Result<Registration> subscribe(Node& node, F callback, OnOptions options = {}) const {
+    return node.subscribe(std::string(topic_), decoding(std::move(callback)), std::move(options));
+  }
+  template <typename F>
+  Result<Registration> on(Node& node, F callback, OnOptions options = {}) const {
+    return node.on(std::string(topic_), decoding(std::move(callback)), std::move(options));
+  }
+
+  // Decodes an event that you have received yourself, for example from a client's subscription.
+  // kInvalid: the event has another type or is malformed.
+  static Result<T> decode(const Event& event) {
+    return decode(event.headers, event.params, event.payload);
+  }
+  static Result<T> decode(const ReceivedEvent& event) {
+    return decode(event.headers, event.params, event.bytes());
+  }
+
+ private:
+  static const runtime::EventType& type() {
+    // The object is never destroyed, because the callbacks of a static Node can run during exit.
+    static const auto* const kType = new runtime::EventType(std::string(Codec<T>::type()));
+    return *kType;
+  }
+  static auto encode(const T& value, const auto& send) {
+    const auto encoded = Codec<T>::encode(value);
+    if constexpr (std::same_as<decltype(encoded), const ParamSet>) {
+      return send(encoded, BytesView());
+    } else {
+      return send(type().no_params(), encoded);
+    }
+  }
+  static Result<T> decode(const Headers& headers, const ParamSet& params, BytesView payload) {
+    if (!type().matches(headers)) return fail(type().mismatch(headers));
+    return Codec<T>::decode(params, payload);
+  }
+  template <typename F>
+  static auto decoding(F callback) {
+    return [shared = std::make_shared<F>(std::move(callback))](const Event& event) {
+      if constexpr (std::invocable<F&, T, const Event&>) {
+        (*shared)(decode(event).value(), event);
+      } else {
+        (*shared)(decode(event).value());
+      }
+    };
+  }
+
+  std::string_view topic_;
+};
+
+}  // namespace headrace

@@ -1,0 +1,74 @@
+// Codec<T> decides how a Channel<T> sends its events. To send another kind of type, specialize it:
+//
+//   template <>
+//   struct headrace::Codec<Image> {
+//     static std::string type();  // The header `content-type`. A program asks only once.
+//     static Bytes encode(const Image& image);  // A payload (Bytes or BytesView), or a ParamSet.
+//     static Result<Image> decode(const ParamSet& params, BytesView payload);
+//   };
+//
+// Any thread may call these functions. See docs/reference/cpp-typed.md.
+#pragma once
+
+#include <cstring>
+#include <string>
+#include <type_traits>
+
+#include "headrace/pack.h"
+
+namespace headrace {
+
+template <typename T>
+concept ProtobufMessage = requires(T& message) {
+  message.GetTypeName();
+  message.SerializeAsString();
+  message.ParseFromArray("", 0);
+};
+
+// A trivially copyable struct travels as its bytes, including any padding. The struct must hold no
+// pointers, and all programs must agree on its layout. T::kType names the type.
+template <typename T>
+struct Codec {
+  static_assert(std::is_trivially_copyable_v<T>,
+                "describe this type with headrace_fields(), or specialize headrace::Codec");
+
+  static std::string type() { return std::string(T::kType) + ";size=" + std::to_string(sizeof(T)); }
+  static BytesView encode(const T& value) {
+    return {reinterpret_cast<const char*>(&value), sizeof(T)};
+  }
+  static Result<T> decode(const ParamSet& /*params*/, BytesView payload) {
+    Result<T> value;
+    if (payload.size() == sizeof(T)) {
+      std::memcpy(&*value, payload.data(), sizeof(T));
+    } else {
+      value = fail(Code::kInvalid, "expected " + type() + ", found a payload of " +
+                                       std::to_string(payload.size()) + " bytes");
+    }
+    return value;
+  }
+};
+
+// A described struct travels as parameters, which selectors can read. T::kType names the type.
+template <Described T>
+struct Codec<T> {
+  static std::string type() { return std::string(T::kType); }
+  static ParamSet encode(const T& value) { return packing::Form<T>::write(value); }
+  static Result<T> decode(const ParamSet& params, BytesView /*payload*/) {
+    return unpack<T>(params);
+  }
+};
+
+template <ProtobufMessage T>
+struct Codec<T> {
+  static std::string type() {
+    return "application/x-protobuf;type=" + std::string(T().GetTypeName());
+  }
+  static Bytes encode(const T& message) { return message.SerializeAsString(); }
+  static Result<T> decode(const ParamSet& /*params*/, BytesView payload) {
+    T message;
+    if (message.ParseFromArray(payload.data(), static_cast<int>(payload.size()))) return message;
+    return fail(Code::kInvalid, "cannot parse the payload as " + type());
+  }
+};
+
+}  // namespace headrace

@@ -1,0 +1,147 @@
+// docs/internals/jobs.md describes the reserved parameters, which Python's tasks share.
+#include "headrace/task.h"
+
+#include <algorithm>
+
+#include "core/base/reason.h"
+#include "core/call/job/argument_limit.h"
+#include "core/value/value_codec.h"
+#include "headrace/limits/fields.h"
+#include "nodes/events/event_access.h"
+#include "nodes/runtime/runtime.h"
+#include "nodes/typed/sha256.h"
+#include "nodes/typed/task_declaration.h"
+
+namespace headrace {
+namespace {
+
+constexpr const char* kPartsParam = "$parts";
+constexpr const char* kDigestParam = "#digest";
+constexpr const char* kOverflowParam = "#payload";
+
+// Arguments that break a limit stay in a form that the add refuses.
+void move_large_arguments(JobSpec& spec) {
+  const auto plain = encode(spec.params);
+  if (plain || plain.error().reason != Reason::kParamsTooLarge || !spec.payload.empty()) return;
+  auto encoded = encode(Value(spec.params), SIZE_MAX);
+  if (!encoded) return;
+  const auto cut = encoded->size() > kArgumentBytes
+                       ? encoded->size()
+                       : std::min(encoded->size(), limits::kJobPayloadBytes);
+  spec.params = {{kDigestParam, runtime::sha256_hex(*encoded)},
+                 {kOverflowParam, to_hex(BytesView(*encoded).substr(cut))},
+                 {kPartsParam, {{"as", "payload"}}}};
+  encoded->resize(cut);
+  spec.payload = std::move(*encoded);
+}
+
+Result<JobOutcome> run_with_arguments(const runtime::UntypedTask::Run& run, RunningJob& job) {
+  const ParamSet& params = job.params();
+  const Value* parts = params.lookup(kPartsParam);
+  if (parts == nullptr || *parts != Value{{"as", "payload"}}) return run(params, job);
+  const auto hex = params.get<std::string>(kOverflowParam).value_or("");
+  const auto arguments = from_hex(hex, hex.size() / 2).and_then([&](const Bytes& overflow) {
+    if (overflow.empty()) return decode_value(job.payload(), kArgumentBytes);
+    return decode_value(Bytes(job.payload()) + overflow, kArgumentBytes);
+  });
+  const auto map = arguments.and_then([](const Value& value) { return value.as_map(); });
+  if (map) return run(**map, job);
+  return fail(Code::kInvalid, "cannot read the job's payload: " + map.error().message);
+}
+
+// The topics let a Python parent decode each result by the annotation of the part's task.
+ParamSet describe_parts(const TaskParts& parts) {
+  ParamSet description{{"as", parts.is_list ? "list" : "one"}};
+  Value::Array topics;
+  std::string order;  // One code point in UTF-8 for each part.
+  for (const Workflow& part : parts.parts) {
+    const auto number = std::ranges::find(topics, Value(part.job.topic)) - topics.begin();
+    if (number == std::ssize(topics)) topics.emplace_back(part.job.topic);
+    const auto code = '0' + number;
+    if (code >= 0x800) return description;  // Without topics, the parent's annotation applies.
+    if (code >= 0x80) order += static_cast<char>(0xc0 | (code >> 6));
+    order += static_cast<char>(code >= 0x80 ? 0x80 | (code & 0x3f) : code);
+  }
+  if (topics.size() > 1) description.set("order", std::move(order));
+  description.set("topics", std::move(topics));
+  return description;
+}
+
+}  // namespace
+
+TaskParts::TaskParts(std::vector<JobSpec> all) {
+  for (JobSpec& job : all) parts.push_back({std::move(job)});
+}
+
+std::stop_token stop_token(RunningJob& job) {
+  std::stop_source source;
+  if (job.stopping()) {
+    source.request_stop();
+  } else {
+    job.on_stop([source](StopReason) mutable { source.request_stop(); });
+  }
+  return source.get_token();
+}
+
+namespace runtime {
+
+JobSpec UntypedTask::bind(ParamSet arguments, JobSpec spec) const {
+  const JobSpec usual;
+  spec.topic = topic;
+  for (const auto& [name, value] : spec.params) arguments.set(name, value);
+  spec.params = std::move(arguments);
+  move_large_arguments(spec);
+  if (spec.queue.empty()) spec.queue = options.queue;
+  if (options.priority && !spec.fixed_priority && spec.priority == usual.priority) {
+    spec.priority = *options.priority;
+    spec.fixed_priority = true;
+  }
+  if (options.max_attempts && !spec.fixed_attempts && spec.max_attempts == usual.max_attempts) {
+    spec.max_attempts = *options.max_attempts;
+    spec.fixed_attempts = true;
+  }
+  if (spec.time_limit == Millis{}) spec.time_limit = options.time_limit.value_or(Millis{});
+  if (spec.soft_time_limit == Millis{})
+    spec.soft_time_limit = options.soft_time_limit.value_or(Millis{});
+  return spec;
+}
+
+Workflow UntypedTask::after(TaskParts parts, ParamSet arguments, JobSpec spec) const {
+  arguments.set(kPartsParam, describe_parts(parts));
+  return {bind(std::move(arguments), std::move(spec)), std::move(parts.parts)};
+}
+
+Result<Consumer> UntypedTask::consume(Node& node, Run run, ConsumerOptions consumer) const {
+  const auto declaration = std::make_shared<TaskDeclaration>(node, *this);
+  if (auto declared = declaration->declare(node); !declared) return fail(declared.error());
+  auto handler = [declaration, run = std::move(run),
+                  log = EventAccess::runtime_of(node).log()](RunningJob& job) {
+    declaration->review();
+    auto outcome = run_with_arguments(run, job);
+    if (outcome) return std::move(*outcome);
+    const auto why =
+        "invalid arguments for " + std::string(job.topic()) + ": " + outcome.error().message;
+    log(LogCode::warning("task.invalid_arguments"),
+        "job " + job.id().hex() +
+            " goes to another worker, or fails without a retry if none is left: " + why);
+    return JobOutcome::try_elsewhere(JobOutcome::cancel(why));
+  };
+  return node.consume(std::string(topic), std::move(handler), std::move(consumer));
+}
+
+Result<Value> part_results(const RunningJob& job, Millis timeout) {
+  auto parts = job.parts(timeout);
+  if (!parts) return fail(parts.error());
+  Value::Array results;
+  for (JobPart& part : *parts) {
+    if (part.state != JobState::kSucceeded) {
+      return fail(Code::kJobFailed, "part " + std::to_string(part.index) + " has finished as " +
+                                        std::string(to_string(part.state)) + ": " + part.error);
+    }
+    results.push_back(std::move(part.result));
+  }
+  return Value(std::move(results));
+}
+
+}  // namespace runtime
+}  // namespace headrace
