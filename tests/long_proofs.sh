@@ -134,9 +134,14 @@ prove_python() {
   pytest_all tests/python --ignore tests/python/replicas -m 'long and not released'
 }
 
-subject cpp "The C++ examples that need other libraries, such as protobuf"
+subject cpp "The C++ examples that need protobuf and Qt"
 prove_cpp() {
   setup_groups=cpp setup_apt
+  mkdir -p build/proto
+  protoc -Iexamples/protobuf-events --cpp_out=build/proto pose.proto
+  # shellcheck disable=SC2046  # a word for each flag
+  step "clang-tidy" clang-tidy-16 --quiet examples/{protobuf-events,qt-worker}/main.cc -- -std=c++20 -fPIC \
+    -Icore/include -Inodes/include -Ibuild/proto $(pkg-config --cflags Qt6Core)
   pytest_all tests/manual/test_pages.py -m long
 }
 

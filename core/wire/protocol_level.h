@@ -57,7 +57,7 @@ enum class Feature : std::uint8_t {
 
   kLargeArguments = 5,    // A worker reads the arguments of a task from the job's payload.
   kClientEvaluators = 5,  // A node applies the named evaluator of a client's subscription.
-  kRepeatedExtras = 5,  // A subscriber reads short events that have the previous event's extras.
+  kRepeatedExtras = 5,    // A subscriber reads short events that have the previous event's extras.
   kKnownAdds =
       5,  // An owner tells other owners about its IDs and unique keys, and keeps their IDs.
   kStoredStops =

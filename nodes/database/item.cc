@@ -10,9 +10,9 @@
 #include "core/call/job/new_job.h"
 #include "core/call/workflow/item.h"
 #include "headrace/limits/messages.h"
-#include "nodes/json/json_parse.h"
 #include "nodes/database/typed_json.h"
 #include "nodes/database/workflow_lines.h"
+#include "nodes/json/json_parse.h"
 
 namespace headrace::database {
 namespace {

@@ -15,7 +15,7 @@ EXAMPLES = sorted(folder for folder in (ROOT / "examples").iterdir() if folder.i
 IGNORED = (ROOT / "examples/.gitignore").read_text().splitlines()
 LEFT_BY_RUNS = shutil.ignore_patterns(*(line.rstrip("/").rpartition("/")[2] for line in IGNORED))
 # These examples need libraries that only `tools/test --long cpp` installs.
-LONG = {"protobuf-events"}
+LONG = {"protobuf-events", "qt-worker"}
 CASES = [pytest.param(x, marks=pytest.mark.long) if x.parent.name in LONG else x for x in PAGES]
 
 

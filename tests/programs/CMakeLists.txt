@@ -16,6 +16,7 @@ function(headrace_example folder)
   set_tests_properties(example_${folder} PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 endfunction()
 
+headrace_example(asio-service)
 headrace_example(sensor-pipeline)
 
 headrace_user_program(example_native-worker ${PROJECT_SOURCE_DIR}/examples/native-worker/main.cc)

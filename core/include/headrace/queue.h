@@ -55,6 +55,9 @@ struct QueuePart {
   JobFigures figures{};
 };
 
+#pragma push_macro("slots")  // Qt defines this macro.
+#undef slots
+
 // A consumer that serves a queue.
 struct QueueConsumer {
   NodeId node{};
@@ -74,7 +77,11 @@ struct QueueConsumer {
   // The consumer receives no jobs from this queue until then, because it has failed many jobs in a
   // row while other consumers succeeded. See ConsumerOptions::pause_when_failing.
   std::optional<WallTime> paused_until{};
+
+  unsigned slot_count() const { return slots; }  // For programs that use Qt.
 };
+
+#pragma pop_macro("slots")
 
 struct QueueInfo {
   std::string name{};
