@@ -8,7 +8,7 @@
 #include "core/base/words.h"
 #include "core/event/registration/registration.h"
 #include "core/selector/selector.h"
-#include "nodes/database/json_parse.h"
+#include "nodes/json/json_parse.h"
 
 namespace headrace::daemon {
 namespace {
@@ -42,7 +42,7 @@ NamedEvaluator take_evaluator(KeyValues& settings) {
   }
   const auto json = settings.take("evaluator-params");
   if (json && !name) settings.refuse("set `evaluator` to the name of the filter function, too");
-  const auto params = database::parse_json(json.value_or("{}")).and_then([](const Value& value) {
+  const auto params = parse_json(json.value_or("{}")).and_then([](const Value& value) {
     return value.as<ParamSet>();
   });
   if (!params) settings.refuse(params.error().message + R"(; give a JSON object such as {"km": 5})");

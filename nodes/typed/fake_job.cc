@@ -40,7 +40,8 @@ class FakeOwner final : public CallTarget {
   Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>) override {
     return no_node();
   }
-  Result<void> wait_async(const JobId&, std::uint64_t, Then<JobInfo>, std::stop_token) override {
+  Result<void> wait_async(const JobId&, std::uint64_t, Then<JobInfo>, MonoTime,
+                          std::stop_token) override {
     return no_node();
   }
   Result<std::vector<Reply>> request(const OutgoingEvent&, bool) override { return no_node(); }
