@@ -193,7 +193,10 @@ EventIntake::Placed EventIntake::push(const std::vector<Taker*>& takers, const E
       return Placed::kNoRoom;
     }
   }
-  const auto expect = std::min(left / wire::encoded_bound(event) + 1, kExpectAtMost);
+  // A short header, such as the type of a channel, usually travels only once in a frame.
+  constexpr std::size_t kRepeatedExtrasBytes = 64;
+  const auto each = wire::encoded_bound(event) - std::min(event.extras.size(), kRepeatedExtrasBytes);
+  const auto expect = std::min(left / each + 1, kExpectAtMost);
   auto placed = Placed::kTaken;
   for (Taker* taker : takers) {
     auto& queue = taker->queue;

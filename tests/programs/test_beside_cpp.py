@@ -110,7 +110,7 @@ def node(tmp_path_factory):
         app.declare_tasks(node)
         for task in app.tasks.values():
             if not task.is_external:
-                stack.enter_context(node.consume(task.topic, task.run_job))
+                node.consume(task.topic, task.run_job)
         peer = stack.enter_context(Process([BIN / "typed_peer", node.endpoint]))
         assert peer.line() == "ready"
         yield node
@@ -128,7 +128,7 @@ def test_each_type_passes_both_ways_in_the_same_form(node, value):
     job = forward.enqueue(value)
     assert job.result(60) == value
     [from_cpp] = node.jobs.find(topic=echo.topic, newest=True, limit=1)
-    assert repr(from_cpp.params["value"]) == repr(job.info().params["value"])
+    assert repr(from_cpp.params["value"]) == repr(node.jobs.get(job.id).params["value"])
 
 
 @pytest.mark.parametrize("size", [1 << 20, 16 << 20])
@@ -137,7 +137,7 @@ def test_large_arguments_pass_both_ways_in_the_same_form(node, size):
     job = forward_bytes.enqueue(value)
     assert job.result(100) == value
     [from_cpp] = node.jobs.find(topic=echo_bytes.topic, newest=True, limit=1)
-    assert from_cpp.params == job.info().params
+    assert from_cpp.params == node.jobs.get(job.id).params
 
 
 def test_a_python_parent_decodes_each_part_by_its_task(node):
@@ -179,11 +179,11 @@ def test_only_the_cpp_worker_of_the_example_renders(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
     command = [sys.executable, "-m", "headrace", "worker", "movie:app", "--processes", "1"]
     with (
-        Process([*command, "--data", tmp_path / "data", "--listen", endpoint]),
+        Process([*command, "--data", tmp_path / "data", "--listen", endpoint]) as worker,
         Process([BIN / "example_native-worker", endpoint]) as renderer,
         headrace.connect(endpoint, timeout=60) as client,
     ):
-        client.members()
+        worker.wait_for_log("stores jobs in")
         monkeypatch.setenv("HEADRACE_NODE", endpoint)
         assert "24 frames with 2400 pixels" in run_command([sys.executable, "movie.py"]).stdout
         assert {job.deliveries for job in client.jobs.find(topic="native.render")} == {1}
