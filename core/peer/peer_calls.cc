@@ -11,7 +11,7 @@ void Peer::ask(const Now& now, CallNumber number, call::Any call, MonoTime deadl
   router_.ask(number, std::move(call), deadline, kind);
 }
 
-void Peer::forget_call(CallNumber number) { router_.pending_calls().close_of_program(number); }
+void Peer::forget_call(CallNumber number) { router_.forget(number); }
 
 void Peer::serve(Ticket ticket, call::Any& call) { service_->serve(ticket, call); }
 

@@ -17,6 +17,8 @@ constexpr unsigned kPutOff = 30;      // repeats of a call
 constexpr unsigned kAskInSearch = 2;  // then an owner that is silent is passed over
 constexpr Millis kPieceWithin{3'000};
 constexpr Millis kOwnerWait{20'000};  // then it is asked again
+// The owner keeps a wait this long after its deadline here, because another round may follow.
+constexpr Millis kWaitOutlasts{2'000};
 
 // Whether a retired store that has done the call accepts its repeat. The store knows a list of jobs
 // only in part if one of them was the duplicate of a unique job.
@@ -175,7 +177,10 @@ void CallRouter::send_call(Ticket ticket) {
     }
   }
   if (auto* wait = std::get_if<call::WaitJob>(&*call.question)) {
-    wait->patience = call.waits ? kOwnerWait : Millis{0};
+    const auto left = std::clamp(call.deadline, turn_.mono, turn_.mono + kOwnerWait) - turn_.mono;
+    wait->patience = call.waits
+                         ? std::min(kOwnerWait, std::chrono::ceil<Millis>(left) + kWaitOutlasts)
+                         : Millis{0};
     wait->result_bytes = call.caller.result_bytes_to_read();
   } else if (auto* get = std::get_if<call::GetJob>(&*call.question)) {
     get->result_bytes = call.caller.result_bytes_to_read();
@@ -210,6 +215,20 @@ void CallRouter::send_call(Ticket ticket) {
   ++call.copies;
   call.repeated = call.state == PendingCalls::State::kAsked;
   call.state = PendingCalls::State::kAsked;
+}
+
+// A repeated wait replaces the deadline at the owner, so a wait without patience ends there at once.
+void CallRouter::forget(CallNumber number) {
+  const auto ticket = pending_calls_.of_program(number);
+  if (!ticket) return;
+  const PendingCalls::Entry& call = pending_calls_.at(*ticket);
+  if (call.waits && call.state == PendingCalls::State::kAsked && node_.is_live(call.asked_of)) {
+    Bytes message;
+    call::Any last(call::WaitJob{*call.waits, Millis{0}, 0});
+    encode(message, *ticket, last, true, [](BytesView) { return std::uint64_t{0}; });
+    turn_.send(call.asked_of, wire::Lane::kControl, std::move(message));
+  }
+  pending_calls_.close(*ticket);
 }
 
 bool CallRouter::may_repeat(const PendingCalls::Entry& call) {

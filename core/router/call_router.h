@@ -35,6 +35,7 @@ class CallRouter final {
   // --- Calls that arrive.
   // A call of the node's own program.
   void ask(CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind);
+  void forget(CallNumber number);  // Ends such a call without an answer.
   // A call that the node makes for itself. Either `then` or `failed` is called, in a later turn.
   void ask_own(call::Any call, std::function<void(const Answer&)> then,
                std::function<void(const Error&)> failed = {});

@@ -22,6 +22,10 @@ bool is_on_behalf(const Caller& caller) {
   return caller.kind == Caller::Kind::kNode && is_limited(caller.identity);
 }
 
+bool is_own_call_of_node(const Caller& caller) {
+  return caller.kind == Caller::Kind::kNode && !is_on_behalf(caller);
+}
+
 // Whether the call may use the reserved places. A greeting is answered at once. The role node may
 // also inspect and manage nodes, which includes revoking the credential that fills the table.
 bool may_use_reserve(const Caller& caller, const call::Any& call) {
@@ -49,8 +53,10 @@ Result<void> PendingCalls::has_room(const Caller& caller, const call::Any& call)
   if (share && is_request_call(call)) share = request_shares_.check(holder, 1, kRemedy);
   if (!share) return share;
   const auto open = open_.find(caller.source());
+  const bool waits = std::holds_alternative<call::WaitJob>(call);
   if (open != open_.end() && !is_on_behalf(caller) &&
-      open->second.calls.size() - open->second.on_behalf >= limits::kClientCalls) {
+      open->second.calls.size() - open->second.on_behalf - (waits ? 0 : open->second.waits) >=
+          limits::kClientCalls) {
     return fail(Code::kFull, std::to_string(limits::kClientCalls) +
                                  " calls of this client are in progress, which is the limit: try "
                                  "again when some have finished");
@@ -186,8 +192,9 @@ std::optional<PendingCalls::Entry> PendingCalls::close(Ticket ticket) {
   return call;
 }
 
-void PendingCalls::close_of_program(std::uint64_t number) {
-  if (const auto at = of_program_.find(number); at != of_program_.end()) close(at->second);
+std::optional<Ticket> PendingCalls::of_program(std::uint64_t number) const {
+  const auto at = of_program_.find(number);
+  return at == of_program_.end() ? std::nullopt : std::optional(at->second);
 }
 
 std::vector<PendingCalls::Entry> PendingCalls::close_all() {
@@ -224,7 +231,9 @@ std::vector<Ticket> PendingCalls::changing_or_waiting() const {
 }
 
 void PendingCalls::wait_for(Ticket ticket, const JobId& job) {
-  at(ticket).waits = job;
+  Entry& call = at(ticket);
+  if (!call.waits && is_own_call_of_node(call.caller)) ++open_.at(call.caller.source()).waits;
+  call.waits = job;
   // The list is sorted, because one client can wait for one job many thousands of times.
   auto& waiters = waiters_[job];
   waiters.insert(std::ranges::upper_bound(waiters, ticket), ticket);
@@ -233,6 +242,7 @@ void PendingCalls::wait_for(Ticket ticket, const JobId& job) {
 void PendingCalls::wait_no_longer(Ticket ticket) {
   Entry& call = at(ticket);
   if (!call.waits) return;
+  if (is_own_call_of_node(call.caller)) --open_.at(call.caller.source()).waits;
   const auto waiters = waiters_.find(*std::exchange(call.waits, {}));
   if (waiters == waiters_.end()) return;
   const auto same = std::ranges::equal_range(waiters->second, ticket);

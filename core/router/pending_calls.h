@@ -4,7 +4,8 @@
 //
 // Owned by the CallRouter and called by its thread. One caller may have limits::kClientCalls calls,
 // and all callers together limits::kPendingCalls. A limited credential has a share of that number,
-// which includes the calls that other nodes forward for it.
+// which includes the calls that other nodes forward for it. A node's waits for jobs take no room from
+// its other calls. A client keeps such room by itself.
 #pragma once
 
 #include <cstdint>
@@ -126,7 +127,7 @@ class PendingCalls final {
   Entry& at(Ticket ticket) { return calls_.at(ticket); }
   // Removes the call, which the caller of this function must answer. Empty if the call has ended.
   std::optional<Entry> close(Ticket ticket);
-  void close_of_program(std::uint64_t number);
+  std::optional<Ticket> of_program(std::uint64_t number) const;
   std::vector<Entry> close_all();
 
   std::size_t size() const { return calls_.size(); }
@@ -167,6 +168,7 @@ class PendingCalls final {
   struct Source {
     std::unordered_map<std::uint64_t, Ticket> calls;  // By the caller's own number.
     std::size_t on_behalf = 0;  // Those calls that a node has forwarded for limited clients.
+    std::size_t waits = 0;      // A node's other calls that wait for a job.
   };
   std::map<Bytes, Source> open_;  // The calls of remote callers.
   Shares call_shares_;

@@ -81,6 +81,14 @@ TEST_CASE("Calls that a node forwards for a limited client leave room for the no
   REQUIRE(calls.close(1));
   CHECK(calls.has_room(forwarded(tenant("hall"), 0), wait));
   CHECK_FALSE(calls.has_room(forwarded(nullptr, 0), wait));
+
+  // A call that waits for a job leaves its room to the node's other calls.
+  const auto last = calls.size() + 1;
+  calls.wait_for(last, JobId{});
+  CHECK(calls.has_room(forwarded(nullptr, 0), call::GetJob{}));
+  CHECK_FALSE(calls.has_room(forwarded(nullptr, 0), wait));
+  calls.wait_no_longer(last);
+  CHECK_FALSE(calls.has_room(forwarded(nullptr, 0), call::GetJob{}));
   calls.invariants();
 }
 
