@@ -4,7 +4,11 @@ if(NOT DEFINED headrace_find_mode)
   set(headrace_find_mode REQUIRED)  # The package configuration sets QUIET.
 endif()
 find_package(Threads ${headrace_find_mode})
-find_package(leveldb ${headrace_find_mode})
+# LevelDB's own configuration comes first, because a project's Findleveldb.cmake may define no target.
+find_package(leveldb CONFIG QUIET)
+if(NOT TARGET leveldb::leveldb)
+  find_package(leveldb ${headrace_find_mode})
+endif()
 find_package(PkgConfig ${headrace_find_mode})
 # Defines the target PkgConfig::NAME. pkg-config is asked each time, because CMake orders the -isystem flags differently
 # when it takes them from its cache, and a second configuration would then recompile every source that uses them.

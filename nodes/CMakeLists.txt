@@ -6,7 +6,7 @@ add_library(headrace_node STATIC ${sources} ${optional})
 list(TRANSFORM optional REPLACE ".*/" "")
 headrace_groups(headrace_node APART ${optional})
 # Only the build reads these headers, so the users of an installed library do not need them.
-find_package(nlohmann_json REQUIRED)
+find_package(nlohmann_json CONFIG REQUIRED)
 target_include_directories(headrace_node SYSTEM PRIVATE
   $<TARGET_PROPERTY:nlohmann_json::nlohmann_json,INTERFACE_INCLUDE_DIRECTORIES>)
 add_library(headrace::node ALIAS headrace_node)

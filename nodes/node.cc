@@ -311,7 +311,9 @@ Result<int> Node::descriptor() {
 }
 
 void Node::run_ready() {
-  if (runtime_ && runtime_->usable() && !runtime_->in_callback()) std::shared_ptr(runtime_)->own_loop().run();
+  if (!runtime_ || !runtime_->usable()) return;
+  if (runtime_->in_callback()) return runtime_->own_loop().postpone();  // A nested loop must not spin.
+  std::shared_ptr(runtime_)->own_loop().run();
 }
 
 void Node::stop() { runtime_->stop(); }

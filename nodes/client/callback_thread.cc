@@ -18,6 +18,9 @@ void run_callback(const std::function<void()>& callback) {
   } catch (const std::exception& error) {
     const auto line = std::string("headrace: warning: a callback threw: ") + error.what() + '\n';
     std::fputs(line.c_str(), stderr);  // A client has no log.
+  } catch (...) {
+    std::fputs("headrace: warning: a callback threw an exception that is not a std::exception\n",
+               stderr);
   }
 }
 

@@ -29,7 +29,7 @@ Result<Request> event_request(const OutgoingEvent& event, Answers answers) {
   if (!params) return fail(params.error());
   auto headers = encode_headers(event.options.headers);
   if (!headers) return fail(headers.error());
-  const auto timeout = std::min(event.timeout, kLongestTimeout);
+  const auto timeout = std::clamp(event.timeout, Millis{0}, kLongestTimeout);
   Request request{call::Publish{std::string(event.topic), std::move(*params), Bytes(event.payload),
                                 timeout, std::move(*headers), answers, event.options.retain},
                   end_of(timeout) + kAnswerTime, timeout};

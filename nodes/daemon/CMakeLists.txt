@@ -14,7 +14,7 @@ if(NOT HEADRACE_TOOLS)
 endif()
 
 # Kept registrations and their actions, and the status of a cluster.
-find_package(nlohmann_json REQUIRED)
+find_package(nlohmann_json CONFIG REQUIRED)
 headrace_pkg_config(libcurl libcurl>=7.85)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM sources ${service_sources})

@@ -218,12 +218,19 @@ Daemon::Answer Daemon::remove(const call::RemoveKept& call) {
 
 Daemon::Answer Daemon::list() const {
   std::vector<wire::KeptRegistration> rows;
+  std::map<std::uint64_t, std::uint64_t> skipped;  // The events whose evaluator is not offered.
+  if (node_ != nullptr) {
+    for (const auto& one : node_->registrations()) skipped[one.id] = one.failed;
+  }
   for (const auto& entry : entries_) {
     wire::KeptRegistration row;
     row.number = entry.number;
     row.text = without_secrets(entry.text);
     if (entry.runner) entry.runner->tell(row);
-    if (!entry.registration) {
+    if (entry.registration) {
+      row.offered += skipped[entry.registration_id];
+      row.failed += skipped[entry.registration_id];
+    } else {
       row.error = printable(without_secrets(entry.why), limits::kErrorBytes - 32);
     }
     rows.push_back(std::move(row));

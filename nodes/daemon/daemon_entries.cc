@@ -94,11 +94,13 @@ Result<void> Daemon::begin(Entry& entry, Prepared prepared, Entry* before) {
   }
   std::shared_ptr<DurableFeed> feed;
   if (goes_on && before->registration && hear_alike(before->text, entry.text)) {
+    entry.registration_id = before->registration_id;
     if (before != &entry) entry.registration = std::move(before->registration);
   } else if (prepared.options.durable.empty()) {
     auto registration = node_->on(
         entry.text.topic, [runner](const Event& event) { runner->offer(event); }, prepared.options);
     if (!registration) return fail(registration.error());
+    entry.registration_id = registration->id();
     entry.registration = std::make_shared<const Registration>(std::move(*registration));
   } else {
     // A durable name has one receiver at a time. Events wait in the inbox meanwhile.

@@ -1,6 +1,6 @@
 # The relay for somebody else's database. With its drivers, it is the optional component headrace::database.
 # The Python module links no driver, because Python brings its own connections.
-find_package(nlohmann_json REQUIRED)
+find_package(nlohmann_json CONFIG REQUIRED)
 
 add_library(headrace_database STATIC connection.cc delivery.cc file_watch.cc item.cc lease.cc
             row_updater.cc reader.cc relay.cc row_sql.cc schema.cc secret_file.cc survey.cc typed_json.cc url.cc

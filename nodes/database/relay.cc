@@ -28,8 +28,9 @@ using runtime::mono_now;
 constexpr Millis kLook{50};         // Between checks for a stop, or of another node's lease.
 constexpr Millis kFirstRetry{100};  // Doubles up to kLastRetry or a quarter of the lease.
 constexpr Millis kLastRetry{2'500};
-constexpr Millis kForStandby{250};      // Time for a standby relay to find a released lease.
-constexpr Millis kHeldLong{5'000};      // A longer wait for an open transaction is logged.
+constexpr Millis kForStandby{250};  // Time for a standby relay to find a released lease.
+constexpr Millis kHeldLong{5'000};  // A longer wait for an open transaction is logged.
+constexpr Millis kForJoining{3'000};
 constexpr Millis kDelayedLong{2'000};   // A longer delay of one destination is logged.
 constexpr Millis kPurgeEvery{60'000};   // The longest interval between two purges.
 constexpr Millis kStreamsEmpty{1'000};  // The wait for delivery before releasing the lease.
@@ -168,6 +169,11 @@ class Relay final {
 
 void Relay::run() {
   runtime::watch(node_, heartbeat_);
+  // A node that is still joining does not know the limits of the cluster's queues.
+  for (const auto until = mono_now() + kForJoining; mono_now() < until && !over();) {
+    if (const auto ready = node_.wait_ready(kLook); ready || ready.error().code != Code::kTimeout)
+      break;
+  }
   for (Millis retry = kFirstRetry; !over();) {
     record_.renew(node_, full_name_, mono_now());
     auto went = pass().and_then([&](const Pass& done) { return rest(done); });

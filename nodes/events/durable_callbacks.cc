@@ -2,6 +2,7 @@
 
 #include "core/call/event_row.h"
 #include "core/value/value_codec.h"
+#include "headrace/channel.h"
 #include "nodes/events/aligned_payload.h"
 #include "nodes/events/reading.h"
 #include "nodes/events/waits.h"
@@ -18,7 +19,7 @@ constexpr Millis kDurableTurn{10};
 
 // Returns the error if the callback fails.
 std::optional<std::string> call_with(const std::function<void(const Event&)>& callback,
-                                     BytesView bytes, std::uint64_t failed) {
+                                     BytesView bytes, std::uint64_t failed, bool& is_hopeless) {
   const auto row = EventRow::read(bytes);
   if (!row) return "the stored event cannot be read";
   const auto params = decode_params(row->params);
@@ -41,6 +42,9 @@ std::optional<std::string> call_with(const std::function<void(const Event&)>& ca
     const AlignedPayload aligned(event);
     callback(event);
     return {};
+  } catch (const UndecodableEvent& error) {
+    is_hopeless = true;
+    return error.what();
   } catch (const std::exception& error) {
     return error.what();
   } catch (...) {
@@ -86,7 +90,8 @@ class DurableCallbacks::BufferedRun final : public Handling,
     const auto buffer = entry_->buffer.lock();
     if (!buffer || in_.at_end() || entry_->removed) return;
     auto error = call_with([&](const Event& event) { buffer->push(event, {}, shared_from_this()); },
-                           in_.bin(rows_.rows.size()), outcome_.handled == 0 ? rows_.failed : 0);
+                           in_.bin(rows_.rows.size()), outcome_.handled == 0 ? rows_.failed : 0,
+                           outcome_.give_up);
     if (error) outcome_.error = std::move(error);
   }
 
@@ -184,7 +189,7 @@ void DurableCallbacks::run(const HandleRows& rows, Done done) {
   const auto until = mono_now() + kDurableTurn;
   for (wire::Reader in(rows.rows); !in.at_end() && !entry->removed;) {
     outcome.error = call_with(entry->callback, in.bin(rows.rows.size()),
-                              outcome.handled == 0 ? rows.failed : 0);
+                              outcome.handled == 0 ? rows.failed : 0, outcome.give_up);
     if (outcome.error) break;
     ++outcome.handled;
     if (mono_now() >= until) break;

@@ -93,6 +93,9 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
 }  // namespace
 
 Result<Value> parse_json(std::string_view text, std::size_t depth) {
+  // The parser takes a NUL byte for the end of the text.
+  if (text.find_first_not_of('\0', text.find('\0')) != std::string_view::npos)
+    return fail(Code::kInvalid, "the JSON text contains a NUL byte; save it as UTF-8");
   Builder builder(depth);
   nlohmann::json::sax_parse(text.begin(), text.end(), &builder);
   return builder.take();

@@ -47,7 +47,14 @@ bool OwnLoop::run_next(const void* owner) {
   const void* outer = std::exchange(owner_of_running_task, entry.owner);
   entry.task();
   owner_of_running_task = outer;
-  return transport::forks() == process;
+  if (transport::forks() != process) return false;
+  if (is_postponed_.exchange(false)) waker_.wake();
+  return true;
+}
+
+void OwnLoop::postpone() {
+  waker_.clear();
+  is_postponed_ = true;
 }
 
 bool OwnLoop::run() {

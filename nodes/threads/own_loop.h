@@ -25,6 +25,8 @@ class OwnLoop final {
   void push(Task task, const void* owner = nullptr);
   // Runs the waiting tasks in order, but not those added meanwhile. Returns false if none waited.
   bool run();
+  // Inside a task: makes the descriptor unreadable until the next push() or the end of the task.
+  void postpone();
   // Runs only the waiting tasks of `owner`. Does nothing inside one of those tasks.
   void run_tasks_of(const void* owner);
   // Calls `wait`, which may wait for tasks. After take(), `wait` runs on a temporary thread, and
@@ -40,7 +42,7 @@ class OwnLoop final {
   bool run_next(const void* owner);
 
   transport::Waker waker_;
-  std::atomic<bool> taken_{false};
+  std::atomic<bool> taken_{false}, is_postponed_{false};
   transport::Mutex mutex_;
   std::condition_variable pushed_;
   std::deque<Entry> tasks_ HEADRACE_GUARDED_BY(mutex_);

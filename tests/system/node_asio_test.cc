@@ -11,11 +11,14 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #endif
 
+#include "headrace/testing.h"
 #include "tests/system/node_support.h"
 
 using namespace headrace;
 using namespace headrace::test;
 using boost::asio::bind_executor;
+
+static_assert(asio::Host<headrace::testing::TestNode>);
 
 TEST_CASE("Asio's handlers run on their executor, which waits for them") {
   const TemporaryDirectory directory;
@@ -34,7 +37,7 @@ TEST_CASE("Asio's handlers run on their executor, which waits for them") {
     });
   };
   const auto job = must(asio::async_add(client, spec("work"), boost::asio::use_future).get());
-  asio::async_result(job, count());
+  asio::async_result(job, std::chrono::hours::max(), count());
   asio::async_add_many(node, {spec("work")}, count());
   asio::async_add_workflow(client, Workflow{spec("work")}, count());
   asio::async_publish_durable(node, {"paid"}, count());
@@ -69,7 +72,8 @@ TEST_CASE("A read that times out, is cancelled or loses its context takes no eve
     return std::exchange(seen, {});
   };
   std::stop_source source;
-  asio::async_next(*events, {kForever, source.get_token()}, bind_executor(io, record));
+  asio::async_next(*events, {std::chrono::hours::max(), source.get_token()},
+                   bind_executor(io, record));
   asio::async_next(*events, Millis{10}, bind_executor(io, record));
   source.request_stop();
   CHECK(run() == std::vector<std::string>{"Closed", "Timeout"});

@@ -163,3 +163,32 @@ TEST_CASE("A callback adds without blocking, also during the drain, and gets kFu
   CHECK(begun + stored == limits::kPendingCalls);
   CHECK(ended == begun);
 }
+
+TEST_CASE("A negative timeout and a `done` that throws leave the caller usable") {
+  AsyncOwner().with_each_caller([](auto& host, auto& jobs, const auto&) {
+    const auto ask = [&](const auto& done) {
+      return host.request_async("silent", {}, {}, done, -kLong);
+    };
+    CHECK_FALSE(completed<Reply>(ask));
+    must(jobs.try_add(spec("work"), [](const auto&) { throw 1; }));
+    CHECK(completed<JobHandle>([&](const auto& done) { return jobs.try_add(spec("work"), done); }));
+  });
+}
+
+TEST_CASE("An owner forgets the waits that another node has cancelled or timed out") {
+  const AsyncOwner owner;
+  auto worker = open_worker(owner.node);
+  const auto pending = [&] {
+    const auto metrics = must(owner.node.metrics());
+    return std::ranges::find(metrics, "headrace_calls_pending", &Metric::name)->value;
+  };
+  const bool cancels = GENERATE(true, false);
+  std::stop_source source;
+  for (const auto& job : must(worker.jobs().add_many(std::vector(20, spec("idle")))))
+    must(job.try_result([](const auto&) {}, cancels ? kForever : Millis{500}, source.get_token()));
+  REQUIRE(eventually([&] { return pending() > 10; }));
+  const auto before = std::chrono::steady_clock::now();
+  if (cancels) source.request_stop();
+  REQUIRE(eventually([&] { return pending() < 10; }));
+  CHECK(std::chrono::steady_clock::now() - before < Millis{10'000});  // Shorter than a round.
+}

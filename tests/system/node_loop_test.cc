@@ -209,3 +209,21 @@ TEST_CASE("a forked child runs none of the callbacks of its parent's loop") {
   must(node.publish("a"));  // the parent still hears of what comes
   run_until(node, descriptor, [&] { return events == 2; });
 }
+
+TEST_CASE("A nested loop does not spin, and its callbacks run afterwards") {
+  auto node = must(Node::open());
+  pollfd ready{must(node.descriptor()), POLLIN, 0};
+  bool has_run = false;
+  const auto inner = must(node.on("inner", [&](const Event&) { has_run = true; }));
+  const auto outer = must(node.on("outer", [&](const Event&) {
+    must(node.publish("inner"));
+    CHECK(::poll(&ready, 1, 20'000) == 1);
+    CHECK(eventually([&] {
+      node.run_ready();
+      return ::poll(&ready, 1, 0) == 0;
+    }));
+    CHECK_FALSE(has_run);
+  }));
+  must(node.publish("outer"));
+  run_until(node, ready.fd, [&] { return has_run; });
+}

@@ -221,4 +221,33 @@ TEST_CASE("typed: a TestNode stops its handlers and removes its directory") {
   CHECK_FALSE(std::filesystem::exists(directory));
 }
 
+namespace {
+struct Tick {
+  static constexpr auto kType = "Tick.v1";
+  int number = 0;
+};
+}  // namespace
+
+TEST_CASE("A durable event of another type becomes DEAD at once, and the log says why") {
+  Slot<std::string> log;
+  const auto note = [&](const NodeNote& one) {
+    log.change([&](std::string& all) { all += one.text; });
+  };
+  headrace::testing::TestNode node({.note = note});
+  constexpr Channel<Tick> kTicks{"tick"};
+  std::atomic<int> last = 0;
+  const auto ticks =
+      must(kTicks.on(node, [&](const Tick& tick) { last = tick.number; }, {.durable = "ticks"}));
+  must(node.publish_durable({.topic = "tick", .headers = {{"content-type", "Tock.v1"}}}));
+  must(node.publish_durable(kTicks.durable({2})));
+  CHECK(eventually([&] { return last == 2; }));
+  CHECK(log.wait([](const std::string& all) { return all.find("Tock.v1") != std::string::npos; }));
+}
+
+TEST_CASE("Extreme times keep their order, and JSON does not end at a NUL byte") {
+  CHECK(pack(std::chrono::sys_days::max()) == Value(WallTime::max()));
+  CHECK(pack(std::chrono::sys_seconds::min()) == Value(WallTime::min()));
+  CHECK_FALSE(from_json(std::string_view("1\0junk", 6)));
+}
+
 }  // namespace headrace::test::typed

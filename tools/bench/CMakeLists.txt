@@ -1,5 +1,5 @@
 # The program headrace-bench, which `headrace bench` executes. Its measurements are a library, for the tests.
-find_package(nlohmann_json REQUIRED)
+find_package(nlohmann_json CONFIG REQUIRED)
 headrace_pkg_config(libcurl libcurl>=7.85)
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)

@@ -1,6 +1,6 @@
 # The program `headrace`. Its parts are a library, so that tests can look at them.
 find_package(Boost 1.74 CONFIG REQUIRED COMPONENTS program_options)
-find_package(nlohmann_json REQUIRED)
+find_package(nlohmann_json CONFIG REQUIRED)
 # libunistring has no file for pkg-config.
 find_path(HEADRACE_UNISTRING_HEADERS uninorm.h REQUIRED)
 find_library(HEADRACE_UNISTRING unistring REQUIRED)

@@ -1,6 +1,6 @@
 # The simulator: whole nodes in a virtual world. The library is for the tests too.
 find_package(Boost CONFIG REQUIRED COMPONENTS program_options)
-find_package(nlohmann_json REQUIRED)
+find_package(nlohmann_json CONFIG REQUIRED)
 add_library(headrace_sim_trace STATIC trace.cc)
 target_include_directories(headrace_sim_trace PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_sim_trace PUBLIC headrace_core_base PRIVATE headrace_warnings)

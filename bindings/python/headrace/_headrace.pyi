@@ -281,10 +281,10 @@ class Node:
             where: A selector (filter expression), such as `celsius > 40`. Publishers apply it
                 before they send.
             every: The minimum time between two events that pass the filter.
-            evaluate: A filter function that is applied last, or the name of an evaluator, or an
-                `Evaluator`.
+            evaluate: A filter that is applied last: a function, an `Evaluator` or its name.
             phase: `False` inverts the filter.
             count: Ends the registration after this many events, including those filtered out.
+                In a daemon's registrations, `count` counts successful actions instead.
             group: A consumer group, in which one member receives each event. Excludes `every`,
                 `evaluate`, `count` and `latest`.
             latest: First delivers each publisher's retained event of each topic.

@@ -17,7 +17,7 @@
 namespace headrace::asio {
 
 template <typename T>
-concept Host = std::same_as<T, Node> || std::same_as<T, Client>;
+concept Host = std::derived_from<T, Node> || std::derived_from<T, Client>;
 
 // When a wait ends early. Give a duration, a stop token, or both in braces.
 struct Until {
@@ -25,7 +25,10 @@ struct Until {
   Until(std::stop_token token) : stop(std::move(token)) {}
   template <typename Rep, typename Period>
   Until(std::chrono::duration<Rep, Period> time, std::stop_token token = {})
-      : timeout(std::chrono::ceil<Millis>(time)), stop(std::move(token)) {}
+      : timeout(std::chrono::duration<double>(time) < std::chrono::years{100}
+                    ? std::chrono::ceil<Millis>(time)
+                    : kForever),
+        stop(std::move(token)) {}
 
   std::optional<Millis> timeout;
   std::stop_token stop;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,6 +35,11 @@ class EventType final {
   std::string name_;
   Bytes headers_, extras_;  // Both are empty if `name_` is not a valid header.
   ParamSet no_params_;
+};
+
+// Thrown in a channel's callback. A durable event then becomes DEAD without further attempts.
+struct UndecodableEvent final : std::runtime_error {
+  using std::runtime_error::runtime_error;
 };
 
 }  // namespace runtime
@@ -72,7 +78,8 @@ class Channel {
   }
 
   // `callback` takes (const T&) or (const T&, const Event&), and may be move-only. An event that
-  // decode() refuses counts as a failed callback, and the node logs the reason.
+  // decode() refuses counts as a failed callback, and the node logs the reason. A durable
+  // registration makes that event DEAD instead.
   template <typename F>
   Result<Registration> subscribe(Node& node, F callback, OnOptions options = {}) const {
     return node.subscribe(std::string(topic_), decoding(std::move(callback)), std::move(options));
@@ -112,10 +119,12 @@ class Channel {
   template <typename F>
   static auto decoding(F callback) {
     return [shared = std::make_shared<F>(std::move(callback))](const Event& event) {
+      auto value = decode(event);
+      if (!value) throw runtime::UndecodableEvent(value.error().message);
       if constexpr (std::invocable<F&, T, const Event&>) {
-        (*shared)(decode(event).value(), event);
+        (*shared)(std::move(*value), event);
       } else {
-        (*shared)(decode(event).value());
+        (*shared)(std::move(*value));
       }
     };
   }

@@ -234,7 +234,8 @@ class [[nodiscard]] JobHandle {
   Result<JobInfo> wait(std::optional<Millis> timeout = {}) const;
 
   // The forms of result(), wait() and info() that never block. kFull: 65,536 waits
-  // (limits::kPendingCalls) are already open, or 12,288 at a client.
+  // (limits::kPendingCalls) are already open, or 12,288 at a client. Another owner node accepts
+  // 16,384 waits of this node, and the `done` of a further wait receives kFull.
   Result<void> try_result(Completion<Value> done, std::optional<Millis> timeout = {},
                           std::stop_token stop = {}) const;
   Result<void> try_wait(Completion<JobInfo> done, std::optional<Millis> timeout = {},

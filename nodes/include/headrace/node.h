@@ -10,7 +10,8 @@
 // - A function that takes a Completion `done` never blocks, despite its `timeout`, and any callback
 //   may call it. If the function returns an error, such as kFull at the limit of pending calls,
 //   `done` does not run. Otherwise `done` runs exactly once as a callback, and never inside the
-//   call. A wait ends with kClosed if you request a stop on its `stop` token.
+//   call. A wait ends with kClosed if you request a stop on its `stop` token. Apart from those
+//   of waits, the `done` callbacks run one at a time in the order of the answers, so keep them short.
 // - Errors: functions return a Result (headrace/error.h) and do not throw. kInvalid (a bad
 //   argument), kTimeout and kClosed are not listed at every function. A call that needs a store
 //   fails with kNoStore if the node has no data directory and finds no owner node. After
@@ -210,7 +211,8 @@ class Node {
   Result<int> descriptor();
 
   // Runs the due callbacks on the calling thread: about 5 ms of events per registration, and one
-  // job per consumer slot. If more work is due, the descriptor becomes readable again.
+  // job per consumer slot. If more work is due, the descriptor becomes readable again. Inside a
+  // callback, as in a nested event loop, the call runs nothing.
   void run_ready();
   void stop();  // Makes run() return, now and in later calls. Never blocks.
   // Blocks until stop(), close(), SIGINT or SIGTERM. kForbidden: the node has stopped, because its

@@ -181,7 +181,11 @@ template <typename Duration>
 struct Form<std::chrono::sys_time<Duration>> {
   using T = std::chrono::sys_time<Duration>;
 
-  static Value write(T value) { return std::chrono::floor<Micros>(value); }
+  static Value write(T value) {
+    const std::chrono::duration<long double> wide = value.time_since_epoch();
+    if (wide >= Micros::max()) return WallTime::max();
+    return wide <= Micros::min() ? WallTime::min() : std::chrono::floor<Micros>(value);
+  }
   static Result<T> read(const Value& value, const Path& path) {
     const auto time = to_time(value);
     if (!time) return path.error(time.error().message);

@@ -3,11 +3,13 @@
 # ruff: noqa: F811 - a test's argument has the name of the imported fixture
 
 import json
+import sqlite3
+from contextlib import closing
 
 import headrace
 import pytest
 from headrace import WorkflowSpec, outbox
-from processes import run
+from processes import Daemon, run
 from relay_site import POSTGRESQL, SQLITE, each, quiet_server  # noqa: F401 - two fixtures
 from waiting import wait_for
 
@@ -115,3 +117,20 @@ def test_once_relays_the_other_destinations_before_it_raises(each):
             assert (node.jobs.count(), shop.states()) == (1, ["PENDING"] * 2)
             with pytest.raises(headrace.Invalid, match="order: give table or destination"):
                 node.relay(shop.url, order="queue")
+
+
+@pytest.mark.ci
+def test_the_relay_of_a_new_node_obeys_the_limits_of_the_cluster(tmp_path):
+    file = tmp_path / "shop.db"
+    with closing(sqlite3.connect(file)) as db, headrace.Node(data=tmp_path / "old") as node:
+        node.queues["reports"].set(topics="report", max_length=1)
+        outbox.create(db)
+        write(db, ("report", 1), ("report", 2), ("work", 3))
+        relay = "--database", f"sqlite:///{file}", "--database-order", "destination"
+
+        def states():
+            return [row[0] for row in db.execute("SELECT state FROM headrace_outbox ORDER BY seq")]
+
+        with Daemon("--data", tmp_path / "new", "--join", node.endpoint, *relay):
+            wait_for(lambda: states()[2] == "SENT")
+            assert states() == ["SENT", "PENDING", "SENT"]

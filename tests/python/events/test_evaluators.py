@@ -435,3 +435,5 @@ def test_the_registrations_of_a_daemon_name_evaluators(tmp_path):
         file.write_text(entry + "evaluator_params = { limit = 0 }")
         run("reload", *at(daemon))
         wait_for(lambda: publish(truck, 1) == [1])
+        # The daemon offers no evaluator, so it skips the events of its clients.
+        wait_for(lambda: run("pub", "u", *at(daemon)) and any(r["failed"] for r in kept(daemon)))

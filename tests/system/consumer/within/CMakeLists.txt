@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(within LANGUAGES CXX)
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON) # the test compiles this library alone
-foreach(module debian_packages parts dependencies headers install)
+foreach(module debian_packages parts dependencies headers install Findleveldb Findnlohmann_json)
   file(WRITE ${PROJECT_BINARY_DIR}/modules/${module}.cmake "message(FATAL_ERROR \"Headrace has read our module\")")
 endforeach()
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_BINARY_DIR}/modules)
