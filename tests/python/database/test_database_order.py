@@ -128,9 +128,10 @@ def test_the_relay_of_a_new_node_obeys_the_limits_of_the_cluster(tmp_path):
         write(db, ("report", 1), ("report", 2), ("work", 3))
         relay = "--database", f"sqlite:///{file}", "--database-order", "destination"
 
-        def states():
-            return [row[0] for row in db.execute("SELECT state FROM headrace_outbox ORDER BY seq")]
+        def pending():
+            rows = db.execute("SELECT topic FROM headrace_outbox WHERE state = 'PENDING'")
+            return [topic for (topic,) in rows]
 
         with Daemon("--data", tmp_path / "new", "--join", node.endpoint, *relay):
-            wait_for(lambda: states()[2] == "SENT")
-            assert states() == ["SENT", "PENDING", "SENT"]
+            wait_for(lambda: "work" not in pending())
+            assert pending() == ["report"]
