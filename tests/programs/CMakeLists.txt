@@ -17,6 +17,8 @@ function(headrace_example folder)
 endfunction()
 
 headrace_example(asio-service)
+# Boost 1.74 does not detect Clang's coroutines.
+target_compile_definitions(example_asio-service PRIVATE BOOST_ASIO_HAS_CO_AWAIT BOOST_ASIO_HAS_STD_COROUTINE)
 headrace_example(sensor-pipeline)
 
 headrace_user_program(example_native-worker ${PROJECT_SOURCE_DIR}/examples/native-worker/main.cc)

@@ -134,7 +134,7 @@ def test_each_type_passes_both_ways_in_the_same_form(node, value):
 @pytest.mark.parametrize("size", [1 << 20, 16 << 20])
 def test_large_arguments_pass_both_ways_in_the_same_form(node, size):
     value = os.urandom(size)
-    job = forward_bytes.enqueue(value)
+    job = forward_bytes.using(id=os.urandom(16).hex()).enqueue(value)  # The ID adds the digest.
     assert job.result(100) == value
     [from_cpp] = node.jobs.find(topic=echo_bytes.topic, newest=True, limit=1)
     assert from_cpp.params == node.jobs.get(job.id).params

@@ -2,7 +2,7 @@ set(sources node_close_test.cc node_durable_test.cc node_events_test.cc node_han
             node_loop_test.cc node_notes_test.cc node_open_test.cc node_payload_test.cc node_replicas_test.cc
             node_requests_test.cc node_results_test.cc node_runs_test.cc node_schedules_test.cc node_settings_test.cc node_stop_reasons_test.cc
             node_store_failure_test.cc node_travel_test.cc node_quick_jobs_test.cc node_workflows_test.cc
-            node_bulk_changes_test.cc node_slow_loop_test.cc node_async_test.cc node_asio_test.cc)
+            node_bulk_changes_test.cc node_slow_loop_test.cc node_async_test.cc)
 # The thread sanitizer can't follow forks of a program with threads, nor what its signal handlers do.
 if(NOT HEADRACE_SANITIZE MATCHES "thread")
   list(APPEND sources node_fork_test.cc node_process_test.cc)
@@ -11,6 +11,8 @@ endif()
 headrace_test(system_node SOURCES typed_test.cc ${sources}
   LIBRARIES headrace::client headrace::node headrace_test_fault_env
   LABELS system ci TIMEOUT 900 COST 100)
+# A program of its own, because Asio's system threads stay, and would receive the signals of other tests.
+headrace_test(system_asio SOURCES node_asio_test.cc LIBRARIES headrace::client headrace::node LABELS system ci)
 # Rules about the sources themselves, and the installed tree: once, in a build without sanitizers.
 if(NOT HEADRACE_SANITIZE)
   set(structure ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py)

@@ -20,6 +20,7 @@
 #include "headrace/queue.h"
 #include "headrace/replicas.h"
 #include "headrace/schedule.h"
+#include "headrace/setting.h"
 
 namespace headrace {
 class CallTarget;

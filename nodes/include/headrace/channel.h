@@ -44,13 +44,14 @@ struct UndecodableEvent final : std::runtime_error {
 
 }  // namespace runtime
 
+// NOLINTBEGIN(performance-unnecessary-value-param): clang-tidy 16 overlooks moves in templates.
 template <typename T>
 class Channel {
  public:
   // The channel does not copy `topic`. For receiving, `topic` may be a wildcard pattern.
   constexpr explicit Channel(std::string_view topic) : topic_(topic) {}
   template <std::same_as<std::string> Temporary>
-  explicit Channel(Temporary&&) = delete;
+  explicit Channel(const Temporary&&) = delete;
   constexpr std::string_view topic() const { return topic_; }
 
   Result<Published> publish(Node& node, const T& value, Millis timeout = kPublishTimeout,
@@ -131,5 +132,6 @@ class Channel {
 
   std::string_view topic_;
 };
+// NOLINTEND(performance-unnecessary-value-param)
 
 }  // namespace headrace

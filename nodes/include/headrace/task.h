@@ -95,6 +95,7 @@ Result<Value> part_results(const RunningJob& job, Millis timeout);
 
 }  // namespace runtime
 
+// NOLINTBEGIN(performance-unnecessary-value-param): clang-tidy 16 overlooks moves in templates.
 template <Described Args = NoArguments, typename T = void>
 class Task {
  public:
@@ -102,7 +103,7 @@ class Task {
   constexpr explicit Task(std::string_view topic, const TaskOptions& options = {})
       : task_{topic, options} {}
   template <std::same_as<std::string> Temporary>
-  explicit Task(Temporary&&, const TaskOptions& = {}) = delete;
+  explicit Task(const Temporary&&, const TaskOptions& = {}) = delete;
   constexpr std::string_view topic() const { return task_.topic; }
   constexpr const TaskOptions& options() const { return task_.options; }
 
@@ -162,6 +163,7 @@ class Task {
 
   runtime::UntypedTask task_;
 };
+// NOLINTEND(performance-unnecessary-value-param)
 
 template <typename T>
 Result<std::vector<T>> part_results(const RunningJob& job, Millis timeout) {
