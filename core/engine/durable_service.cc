@@ -4,6 +4,7 @@
 
 #include "core/base/random_id.h"
 #include "core/base/utf8.h"
+#include "core/call/workflow/item.h"
 #include "core/context/advertised_durables.h"
 #include "core/store/meta.h"
 #include "core/topic/system_topics.h"
@@ -104,7 +105,30 @@ void DurableService::end_turn() {
 // --- Calls.
 
 void DurableService::serve(Ticket ticket, call::Transact& call) {
-  auto items = read_items(call.items, limits::kTransactionItems);
+  constexpr std::size_t kSmallJobBytes = 64;
+  job::Origin from = origin_of(pending_calls_.at(ticket).caller, call.label);
+  if (call.items.size() < node_.config.jobs.slice_jobs * 2 * kSmallJobBytes ||
+      !is_workflow_item(call.items))
+    return commit(ticket, call, read_items(call.items, limits::kTransactionItems), from);
+  // Decoding a large workflow would hold up the loop, so the thread of searches does that.
+  from.place = ticket;
+  parts_.owner->admission().reserve_place(from);
+  parts_.for_adds.take(call.items.size());
+  const auto held = std::make_shared<call::Transact>(std::move(call));
+  const auto decode = [this, ticket, from, held](const Snapshot&) -> Continuation {
+    const auto items =
+        std::make_shared<Result<Items>>(read_items(held->items, limits::kTransactionItems));
+    return [this, ticket, from, held, items](Turn& later) {
+      parts_.for_adds.hand_on(held->items.size());
+      if (pending_calls_.find(ticket) != nullptr) commit(ticket, *held, std::move(*items), from);
+      parts_.owner->admission().release_place(later, from);
+    };
+  };
+  turn_.search(decode, Turn::Sees::kWhatIsThere);
+}
+
+void DurableService::commit(Ticket ticket, call::Transact& call, Result<Items> items,
+                            const job::Origin& from) {
   if (!items) return router_.close_call(ticket, fail(items.error()));
   if (!call.announced.empty()) {
     NewDurables::expect(settings_, turn_.mono, std::exchange(call.announced, {}));
@@ -117,15 +141,14 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
       (!parts_.relay->conditions().routes() && std::ranges::any_of(items->events, requires_some)))
     return parts_.waiting.add(Awaits::kRoutes, ticket, std::move(call));
   const Caller& caller = pending_calls_.at(ticket).caller;
-  if (caller.kind != Caller::Kind::kProgram) {
-    parts_.for_adds.take(call.items.size());
-    parts_.for_adds.hand_on(call.items.size());
-  }
+  const auto bytes = caller.kind == Caller::Kind::kProgram ? 0 : call.items.size();
+  parts_.for_adds.take(bytes);
   pending_calls_.set_deadline(ticket, kNever);  // The store always reports the outcome.
   pending_calls_.at(ticket).is_being_stored = true;
-  parts_.writer->commit(std::move(*items), call.level, call.repeat, origin_of(caller, call.label),
+  parts_.writer->commit(std::move(*items), call.level, call.repeat, from,
                         holder_of(caller.identity),
-                        [this, ticket](Result<Committed> committed, Level level) {
+                        [this, ticket, bytes](Result<Committed> committed, Level level) {
+                          parts_.for_adds.hand_on(bytes);
                           const After after = committed ? turn_.after(level) : After{};
                           router_.close_call(ticket, std::move(committed), after);
                         });

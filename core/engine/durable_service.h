@@ -23,6 +23,7 @@ class DurableService final : public Service {
   void end_turn();
 
  private:
+  void commit(Ticket ticket, call::Transact& call, Result<Items> items, const job::Origin& from);
   void follow_durables(std::string_view prefix);
   void follow_durable(const std::string& name);
   void follow_conditions();

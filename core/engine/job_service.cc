@@ -270,6 +270,7 @@ void JobService::on_done(const NodeId& from, wire::Reader& in) {
   for_results_.hand_on(done.result.size());
   if (done.outputs > 0 && static_cast<JobEnd::Kind>(done.end) == JobEnd::Kind::kOk)
     return inquire_outputs(from, done);
+  if (result && parts_.owner->result_stager().take(turn_, from, done, *result)) return;
   parts_.owner->completions().on_done(turn_, from, done);
 }
 

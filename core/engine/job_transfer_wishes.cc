@@ -317,6 +317,7 @@ std::string JobTransfer::what_is_left() const {
   }
   // For a moment after a queue is removed, its jobs are counted in none of the others.
   if (parts_.owner.counts().unfinished > 0) return "jobs are being reassigned to other queues";
+  if (parts_.owner.admission().has_large_adds()) return "a large batch of jobs is being stored";
   if (!parts_.owner.workflows().facts().unshared().empty() && !heir().is_zero() &&
       where().stores_facts(heir()))
     return "the stops of workflows are being sent to another node";

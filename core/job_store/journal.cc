@@ -12,8 +12,6 @@
 namespace headrace::job {
 namespace {
 
-// A row of this size is as cheap to write as a larger one, and as cheap to read as a single job.
-constexpr std::size_t kContentsBytes = 4096;
 constexpr std::size_t kRowOverhead = 40;
 // The standings of the largest add take 2.2 MB on top.
 constexpr std::size_t kCollectedBytes = limits::kCommitBytes / 4;
@@ -25,10 +23,7 @@ WriteBatch& ahead(Turn& turn, std::size_t bytes) {
 }
 
 void put_pieces(Turn& turn, const keys::Key& first, BytesView whole) {
-  for (unsigned n = 0; n * kPieceBytes < whole.size(); ++n) {
-    const auto piece = whole.substr(n * kPieceBytes, kPieceBytes);
-    record::put(ahead(turn, piece.size()), keys::piece(first, n), kRecordVersion, piece);
-  }
+  for (unsigned n = 0; n * kPieceBytes < whole.size(); ++n) put_piece(turn, first, n, whole);
 }
 
 Result<void> read_lanes(const Snapshot& snapshot, const Journal::Found& found) {
@@ -118,27 +113,35 @@ Result<void> Journal::sweep(Turn& turn, const Snapshot& snapshot,
   for (const auto job : running) {
     const auto begun = snapshot.get(keys::result(job));
     if (!begun) return fail(begun.error());
-    if (*begun) erase_pieces(ahead(turn, kContentsBytes), keys::result(job), limits::kResultBytes);
+    if (*begun) erase_pieces(ahead(turn, 0), keys::result(job), limits::kResultBytes);
   }
   return {};
 }
 
 void Journal::add(Turn& turn, Job& job) {
-  entry_.clear();
-  encode_contents(entry_, job);
-  if (segment_of(job.number) != segment_of(first_) ||
-      contents_.size() + entry_.size() > kContentsBytes) {
-    put_contents(turn);
+  if (job.foreign_id) staged_.before_id(turn, job.id);
+  if (const StagedAdd* add = staged_.landing) {
+    job.row = add->rows.at(job.number - add->first);
+  } else {
+    staged_.before_number(turn, job.number);
+    contents_.add(turn, job);
+    if (job.payload_apart()) put_pieces(turn, keys::payload(job.number), job.payload);
   }
-  if (contents_.empty()) first_ = job.number;
-  HEADRACE_CHECK(job.number >= first_);
-  append_entry(contents_, job.number, entry_);
-  job.row = slot_of(first_);
-  if (job.foreign_id) put_number(ids_, keys::job_id(job.id), job.number);
-  if (job.payload_apart()) put_pieces(turn, keys::payload(job.number), job.payload);
   put_outcome(turn, job);
   put_standing(turn, job);
   if (job.extras || job.in_workflow()) segments_.add_tags(job);
+  segments_.add(job);
+}
+
+void Journal::add_alike(Turn& turn, Job& job) {
+  const StagedAdd& staged = *staged_.landing;
+  job.row = staged.rows[job.number - staged.first];
+  if (job.row == slot_of(job.number)) return add(turn, job);
+  if (job.foreign_id) staged_.before_id(turn, job.id);
+  Bytes& row = standings_.rbegin()->second;
+  standing_bytes_ -= row.size();
+  append_entry(row, job.number, entry_);
+  standing_bytes_ += row.size();
   segments_.add(job);
 }
 
@@ -172,6 +175,7 @@ void Journal::remove(Turn& turn, Job& job) {
 void Journal::add_tombstone(Turn& turn, const Job& moved) {
   Job tombstone = id_standing(moved);
   tombstone.stamp = segments_.next_stamp(time(turn));
+  staged_.before_id(turn, moved.id);
   if (moved.foreign_id) put_number(closing_, keys::job_id(moved.id), moved.number);
   segments_.add(tombstone);
   put_id_standing(turn, tombstone);
@@ -195,7 +199,8 @@ void Journal::put_notes(Job& job) {
 }
 
 void Journal::put_outcome(Turn& turn, Job& job) {
-  if (job.result_apart()) put_pieces(turn, keys::result(job.number), job.result);
+  if (job.result_apart() && !staged_.before_change(turn, job.number))
+    put_pieces(turn, keys::result(job.number), job.result);
   if (job.erred || job.has_errors()) put_errors(job);
 }
 
@@ -208,6 +213,7 @@ void Journal::put_errors(Job& job) {
 
 void Journal::put_standing(Turn& turn, const Job& job) {
   turn.batch(job.level);
+  staged_.before_change(turn, job.number);
   if (job.damaged) turn.found_damage();
   if (job.in_workflow()) use_workflow_format(turn);
   Bytes& row = standings_[segment_of(job.number)];
@@ -220,15 +226,6 @@ void Journal::put_standing(Turn& turn, const Job& job) {
   encode_standing(entry_, job, job.result_apart() ? BytesView{} : job.result);
   append_entry(row, job.number, entry_);
   standing_bytes_ += row.size() - before;
-}
-
-void Journal::put_contents(Turn& turn) {
-  if (contents_.empty()) return;
-  WriteBatch& batch = ahead(turn, contents_.size() + ids_.bytes());
-  record::put(batch, keys::contents(first_), kRecordVersion, contents_);
-  batch.append(ids_);
-  contents_.clear();
-  ids_.clear();
 }
 
 void Journal::put_lane(Turn& turn, LaneNumber lane, const LaneName& name) {
@@ -251,7 +248,8 @@ void Journal::cut(Turn& turn) {
 
 void Journal::flush(Turn& turn) {
   worker_names_.write(turn);
-  put_contents(turn);
+  contents_.flush(turn);
+  staged_.before_number(turn, numbers_.next(Numbering::kJobs) - 1);
   const auto serial = numbers_.take(turn, Numbering::kRows);
   written_ = clock_.read(turn);
   entry_.clear();

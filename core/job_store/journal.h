@@ -13,6 +13,7 @@
 
 #include "core/job_store/numbering.h"
 #include "core/job_store/segment_index.h"
+#include "core/job_store/staged_rows.h"
 #include "core/job_store/worker_names.h"
 #include "core/store/keys.h"
 
@@ -39,6 +40,8 @@ class Journal final {
 
   // Numbers must ascend. All adds between two calls of cut() or flush() are stored atomically.
   void add(Turn& turn, Job& job);
+  // Quicker than add(), for a staged job with the standing of the job that was just added.
+  void add_alike(Turn& turn, Job& job);
   // Records a new state of a job, other than the job's end.
   void change(Turn& turn, const Job& job);
   // Records a new state together with new errors.
@@ -76,6 +79,7 @@ class Journal final {
   const Numbering& numbers() const { return numbers_; }
   SegmentIndex& segments() { return segments_; }
   const SegmentIndex& segments() const { return segments_; }
+  StagedRows& staged() { return staged_; }
   WorkerNames& worker_names() { return worker_names_; }
   const WorkerNames& worker_names() const { return worker_names_; }
 
@@ -84,7 +88,6 @@ class Journal final {
   void put_standing(Turn& turn, const Job& job);
   void put_id_standing(Turn& turn, Job& purged);
   void put_outcome(Turn& turn, Job& job);
-  void put_contents(Turn& turn);
 
   Numbering numbers_;
   StoreClock clock_;
@@ -95,9 +98,8 @@ class Journal final {
   bool touched_ = false;
   bool has_workflow_format_ = false;
 
-  std::uint64_t first_ = 0;  // The first job in contents_.
-  Bytes contents_;
-  WriteBatch ids_;                            // The ID rows of the jobs in contents_.
+  StagedRows staged_;
+  ContentsWriter contents_;
   std::map<std::uint64_t, Bytes> standings_;  // By segment.
   std::size_t standing_bytes_ = 0;
   WriteBatch closing_;

@@ -25,6 +25,7 @@ class Numbering final {
   // Begins a view. Fails with kStore.
   Result<void> open(Turn& turn, const Snapshot& snapshot, const NodeId& node);
   std::uint64_t take(Turn& turn, Of what);
+  void skip_to(std::uint64_t job) { next_[kJobs] = job; }  // Only forward, by less than 2^31.
 
   const StoreId& store() const { return store_; }
   std::uint64_t view() const { return view_; }

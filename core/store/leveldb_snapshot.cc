@@ -48,8 +48,9 @@ class LevelDbCursor final : public Cursor {
 
 }  // namespace
 
-LevelDbSnapshot::LevelDbSnapshot(leveldb::DB& db, std::atomic<std::size_t>& open)
-    : db_(db), open_(open) {
+LevelDbSnapshot::LevelDbSnapshot(leveldb::DB& db, std::atomic<std::size_t>& open,
+                                 std::function<bool()> is_behind)
+    : db_(db), open_(open), is_behind_(std::move(is_behind)) {
   ++open_;
   how_.verify_checksums = true;
   how_.snapshot = db_.GetSnapshot();

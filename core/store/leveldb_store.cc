@@ -174,7 +174,18 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
 
 Result<std::unique_ptr<Snapshot>> LevelDbStore::snapshot() {
   if (auto ok = alive(); !ok) return fail(ok.error());
-  return std::make_unique<LevelDbSnapshot>(*db_, snapshots_);
+  return std::make_unique<LevelDbSnapshot>(*db_, snapshots_, [this] { return is_behind(); });
+}
+
+// LevelDB stops all writes when both write buffers are full, or when level 0 has 12 tables.
+bool LevelDbStore::is_behind() const {
+  constexpr std::size_t kManyTables = 11;
+  const auto figure = [this](const char* property) {
+    std::string text;
+    return db_->GetProperty(property, &text) ? std::stoull(text) : 0;
+  };
+  return reclaimer_->is_compacting() || figure("leveldb.num-files-at-level0") >= kManyTables ||
+         figure("leveldb.approximate-memory-usage") > cache_->TotalCharge() + options_.write_buffer * 13 / 8;
 }
 
 Result<StoreStats> LevelDbStore::stats() {

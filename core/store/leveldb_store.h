@@ -81,6 +81,7 @@ class LevelDbStore final : public Store {
   Result<void> open_database();
   Result<void> check_format();
   Result<void> alive() const;
+  bool is_behind() const;
   tl::unexpected<Error> die(const leveldb::Status& status);
 
   const std::filesystem::path directory_;

@@ -144,7 +144,9 @@ void Reclaimer::compact(const std::vector<Sample>& samples) {
       if (at->gone && std::filesystem::exists(at->table, ignored)) keys.push_back(at->key);
       if (!at->gone && !keys.empty()) ++live;
     }
+    is_compacting_ = true;
     if (!keys.empty()) step(keys);
+    is_compacting_ = false;
   }
 }
 

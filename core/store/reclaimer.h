@@ -37,6 +37,7 @@ class Reclaimer final {
   leveldb::Status write(leveldb::WriteBatch& batch, std::size_t rows, bool sync);
   // Call from the same thread when rows were erased or the disk has become full.
   void look_soon();
+  bool is_compacting() const { return is_compacting_; }  // For any thread.
 
  private:
   struct Sample {
@@ -60,7 +61,7 @@ class Reclaimer final {
   SpaceGuard& space_;
   CompactionEnv& compactions_;
   Random random_{1};
-  std::atomic<bool> ending_{false};
+  std::atomic<bool> ending_{false}, is_compacting_{false};
 
   std::mutex mutex_;  // Held during each write. Guards the members below.
   std::condition_variable changed_;

@@ -46,6 +46,8 @@ class Snapshot {
 
   virtual Result<std::optional<Bytes>> get(BytesView key) const = 0;  // nullopt: no such key
   virtual std::unique_ptr<Cursor> cursor() const = 0;
+  // Whether a few more megabytes would make all writes to the store wait for a compaction.
+  virtual bool is_behind() const { return false; }
 };
 
 struct StoreStats {

@@ -67,6 +67,7 @@ class WatchedSnapshot final : public Snapshot {
   std::unique_ptr<Cursor> cursor() const override {
     return std::make_unique<WatchedCursor>(leadership_, rows_->cursor());
   }
+  bool is_behind() const override { return rows_->is_behind(); }
 
  private:
   LeadershipPeriod& leadership_;

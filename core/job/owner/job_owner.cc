@@ -139,6 +139,8 @@ void JobOwner::forget(Turn& turn, const NodeId& node) {
 }
 
 void JobOwner::end_turn(Turn& turn) {
+  result_stager_.end_turn(turn);
+  add_stager_.end_turn(turn);
   queues_.advance(turn.mono, next_number());
   nodes_.open_new_windows(turn);
   if (!active_.waits().empty()) lender_.lend_places(turn);
@@ -173,7 +175,8 @@ void JobOwner::tick(Turn& turn) {
 MonoTime JobOwner::next_timer(const Now& now) const {
   if (statistics_.is_scanning() || waiting_.rerouted().is_review_due() || storage_.workflows().is_erasing())
     return now.mono;
-  return std::min({applier_.next_timer(now), decider_.next_timer(now),
+  const auto staging = std::max(std::min(add_stager_.next_timer(), result_stager_.next_timer()), now.mono);
+  return std::min({staging, applier_.next_timer(now), decider_.next_timer(now),
                    active_.next_timer(), health_.next_timer(), dispatcher_.next_timer(now.mono), storage_.next_timer(now),
                    waiting_.cache().next_timer(), queues_.next_timer(), waiting_.timers().next_timer(now)});
 }

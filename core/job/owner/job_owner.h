@@ -16,6 +16,7 @@
 #include "core/job/owner/lifecycle/job_changer.h"
 #include "core/job/owner/lifecycle/parent_decider.h"
 #include "core/job/owner/lifecycle/place_lender.h"
+#include "core/job/owner/staging/result_stager.h"
 #include "core/job/owner/transfer/job_exporter.h"
 #include "core/job/owner/transfer/job_importer.h"
 #include "core/job/owner/transfer/known_adds.h"
@@ -62,6 +63,7 @@ class JobOwner final {
   const ConsumerNodes& consumer_nodes() const { return nodes_; }
   ConsumerMonitor& consumers() { return consumers_; }
   Completions& completions() { return completions_; }
+  ResultStager& result_stager() { return result_stager_; }
   WorkflowTable& workflows() { return storage_.workflows(); }
   RunReports& reports() { return reports_; }
   QueueInspector inspector(const Now& now) { return {now, queues_, dispatcher_, active_, waiting_.rerouted(), reachability_}; }
@@ -116,7 +118,9 @@ class JobOwner final {
   JobFinisher finisher_;
   JobRequeuer requeuer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_};
   JobSender sender_{storage_, queues_, dispatcher_, active_, waiting_, notifier_, finisher_, requeuer_, config_.options.early_dispatch};
-  JobAdmission admission_{storage_, queues_, waiting_, notifier_, sender_};
+  WritePacer pacer_;
+  AddStager add_stager_{storage_, queues_, pacer_, config_.options};
+  JobAdmission admission_{storage_, queues_, waiting_, notifier_, sender_, add_stager_};
   FailureHooks failure_hooks_{storage_, queues_, admission_};
   JobOutcomes outcomes_{random_, storage_, queues_, active_, waiting_, nodes_, notifier_, finisher_, requeuer_, admission_};
   JobChanger changer_{storage_, queues_, active_, fetcher_, waiting_, notifier_, finisher_, requeuer_, admission_, nodes_};
@@ -127,6 +131,7 @@ class JobOwner final {
   HealthMonitor health_{storage_, queues_, dispatcher_, nodes_, requeuer_};
   RunReports reports_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, notifier_};
   Completions completions_{storage_, queues_, dispatcher_, active_, requeuer_, outcomes_, health_, reports_};
+  ResultStager result_stager_{storage_.journal().staged(), pacer_, active_, completions_};
   LostRuns lost_{storage_, queues_, active_, waiting_, requeuer_, completions_};
   ConsumerMonitor consumers_{dispatcher_, active_, nodes_, requeuer_, sender_, reports_, lost_};
   ReachabilityMonitor reachability_{dispatcher_, active_, nodes_, lost_, config_.self};

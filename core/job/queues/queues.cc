@@ -211,6 +211,14 @@ void Queues::push(Lane& lane, const Place& place) {
   came(lane);
 }
 
+void Queues::admit_waiting(Lane& lane, std::uint64_t first, std::size_t count) {
+  lane.unfinished += count;
+  lane.lane_set.unfinished += count;
+  lane.queue->unfinished += count;
+  for (auto job = first; job < first + count; ++job) lane.waiting.push({job, job});
+  came(lane, count);
+}
+
 void Queues::push_ahead(Lane& lane, const Place& place) {
   lane.waiting.put_back(place);
   came(lane);

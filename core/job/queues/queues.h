@@ -61,6 +61,8 @@ class Queues final {
 
   // A job is admitted, then waits, runs and pauses any number of times, and finishes.
   Lane& admit(const LaneName& name);
+  // Admits and pushes jobs with consecutive numbers. The lane has just admitted another job.
+  void admit_waiting(Lane& lane, std::uint64_t first, std::size_t count);
   void push(Lane& lane, const Place& place);
   void push_ahead(Lane& lane, const Place& place);
   void remove(Lane& lane, std::uint64_t waiting);

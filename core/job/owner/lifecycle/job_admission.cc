@@ -5,58 +5,10 @@
 
 #include "core/base/check.h"
 #include "core/call/job/task_params.h"
+#include "core/job/owner/lifecycle/repeat_checks.h"
 
 namespace headrace::job {
 namespace {
-
-// Two adds with one ID are the same job only if these fields are equal too.
-struct JobContent {
-  std::string_view topic;
-  BytesView params;
-  std::uint64_t payload_bytes = 0;
-  bool operator==(const JobContent& other) const {
-    return topic == other.topic && payload_bytes == other.payload_bytes &&
-           (params == other.params || without_metadata(params) == without_metadata(other.params));
-  }
-};
-
-JobContent content_of(const NewJob& job) { return {job.topic, job.params, job.payload.size()}; }
-JobContent content_of(const Job& job) { return {job.topic, job.params, job.payload_bytes}; }
-
-Result<void> check_content(const NewJob& job, const JobContent& known) {
-  if (content_of(job) == known) return {};
-  // The message does not name the other job's topic, which the caller may not be allowed to see.
-  return fail(Code::kInvalid,
-              "the id " + job.id->hex() +
-                  " belongs to a job whose topic, parameters or payload differ from "
-                  "this job's: give each job its own id");
-}
-
-// `known` is 0 if only the ID of the other job is left.
-Result<void> check_fingerprint(const NewJob& job, std::uint32_t known) {
-  if (known == 0 || fingerprint(job.topic, job.params, job.payload.size()) == known) return {};
-  return fail(Code::kInvalid,
-              "the id " + job.id->hex() +
-                  " belongs to a job that has moved or is past its retention, and whose topic, "
-                  "parameters or payload differ from this job's: give each job its own id");
-}
-
-// Fails with kInvalid unless `job` is a repeat of the stored job that has its ID.
-Result<void> check_repeat(const NewJob& job, const Job& stored) {
-  return stored.purged ? check_fingerprint(job, fingerprint(stored))
-                       : check_content(job, content_of(stored));
-}
-
-// Takes over the IDs that other owners have found.
-Result<void> note_repeats_elsewhere(AddRequest& add) {
-  for (const auto& [index, match] : add.inquiry->matches) {
-    if (!match.has_id || !add.jobs[index].id || !add.known.insert(index).second) continue;
-    auto same = check_fingerprint(add.jobs[index], match.fingerprint);
-    if (!same) same = add.refuse(index, same.error());
-    if (!same) return same;
-  }
-  return {};
-}
 
 // `reserved`: the room that is kept free for the jobs of other nodes.
 Result<void> takes_more(const Queue& queue, std::uint64_t length, std::uint64_t jobs,
@@ -82,18 +34,6 @@ Result<void> has_memory_for(JobStorage& storage, std::size_t jobs, std::size_t b
                             std::size_t key_bytes) {
   if (auto room = storage.unique_keys().has_room(key_bytes); !room) return room;
   return storage.memory_jobs().has_room(jobs, bytes);
-}
-
-// A task's queue that has been removed does not make the add fail.
-void apply_task(NewJob& job, const QueueTable& table) {
-  const TaskOptions* task = table.tasks().find(job.topic, job.extras->tags);
-  if (task == nullptr) return;
-  if (job.extras->queue.empty() && table.find(task->queue) != nullptr)
-    job.extras.edit().queue = task->queue;
-  if (task->priority && !job.has_own_priority()) {
-    job.priority = *task->priority;
-    job.fixed_priority = true;
-  }
 }
 
 // Fails with kInvalid if the workflow of `jobs[index]` would not even fit into empty queues.
@@ -138,17 +78,12 @@ struct JobAdmission::Demand {
   std::map<const QueueSpec*, std::uint64_t> by_queue;
 };
 
-Result<void> AddRequest::refuse(std::size_t job, Error why) {
-  if (!joined) return fail(std::move(why));
-  refused.emplace(job, std::move(why));
-  return {};
-}
-
 void JobAdmission::add(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
                        const Origin& from, ExtraRows extra_rows) {
   Pending add{{std::move(jobs), from.adder, 0, std::move(extra_rows)}, std::move(done), from.line};
   add.may_repeat = may_repeat;
   add.label = from.label;
+  add.place = from.place;
   begin(turn, add);
 }
 
@@ -168,11 +103,53 @@ void JobAdmission::begin(Turn& turn, Pending& add) {
   if (inquire_) add.inquiry = inquire_(add.jobs, add.may_repeat && add.line != 0);
   if (add.inquiry)
     add.inquiry->on_answered = [this, line = add.line](Turn& later) { advance_line(later, line); };
-  if (add.to_look_up.empty() && !add.inquiry && !lines_.contains(add.line))
-    return answer(turn, add);
+  const bool is_next = add.to_look_up.empty() && !add.inquiry && !lines_.contains(add.line);
+  if (is_next && !must_stage(add)) return answer(turn, add);
   const auto waiting = std::make_shared<Pending>(std::move(add));
-  lines_[waiting->line].push_back(waiting);
+  auto& line = lines_[waiting->line];
+  const auto place = std::exchange(waiting->place, 0);
+  line.insert(place == 0 ? line.end() : std::ranges::find(line, place, &Pending::place), waiting);
+  if (is_next) return stage(turn, waiting);
   if (!waiting->to_look_up.empty()) look_up(waiting);
+}
+
+void JobAdmission::reserve_place(const Origin& from) {
+  Pending& place = *lines_[from.line].emplace_back(std::make_shared<Pending>());
+  place.place = from.place;
+  place.is_held = true;
+  ++places_;
+}
+
+void JobAdmission::release_place(Turn& turn, const Origin& from) {
+  auto& line = lines_.at(from.line);
+  line.erase(std::ranges::find(line, from.place, &Pending::place));
+  --places_;
+  if (line.empty()) lines_.erase(from.line);
+  advance_line(turn, from.line);
+}
+
+void JobAdmission::stage(const Now& now, const std::shared_ptr<Pending>& add) {
+  add->is_held = true;
+  const auto is_good = [this, add](const Now& later) {
+    return check(later, *add) && add->is_all_new;
+  };
+  const auto end = [this, add](Turn& turn, bool lost_an_id) {
+    add->is_held = false;
+    for (std::size_t i = 0; lost_an_id && i < add->jobs.size(); ++i) {
+      if (add->jobs[i].id) add->to_look_up.push_back(i);
+    }
+    if (lost_an_id) return look_up(add);
+    answer_first(turn, add->line);
+    // Even freeing many thousand jobs would hold up the loop.
+    turn.search(
+        [jobs = std::make_shared<std::vector<NewJob>>(std::move(add->jobs))](const Snapshot&) {
+          *jobs = std::vector<NewJob>();
+          return Continuation([](Turn&) {});
+        },
+        Turn::Sees::kWhatIsThere);
+    advance_line(turn, add->line);
+  };
+  stager_.begin(now, *add, {is_good, end});
 }
 
 void JobAdmission::choose_lookups(Turn& turn, Pending& add) {
@@ -217,19 +194,27 @@ void JobAdmission::look_up(const std::shared_ptr<Pending>& add) {
   }
 }
 
-// Answers the adds at the front of a line, up to the first one that waits for a lookup.
+// Answers the adds at the front of a line, up to the first one that must wait.
 void JobAdmission::advance_line(Turn& turn, std::uint64_t line) {
   for (auto at = lines_.find(line); at != lines_.end(); at = lines_.find(line)) {
     const auto add = at->second.front();
-    if (!add->to_look_up.empty() || (add->inquiry && add->inquiry->open > 0)) return;
+    if (add->is_held || !add->to_look_up.empty() || (add->inquiry && add->inquiry->open > 0))
+      return;
     if (add->inquiry && add->good) add->good = note_repeats_elsewhere(*add);
     // Its IDs may have been added while it waited.
     add->began ? end_lookups(*add) : choose_lookups(turn, *add);
     if (!add->to_look_up.empty()) return look_up(add);
-    at->second.pop_front();
-    if (at->second.empty()) lines_.erase(at);
-    add->good ? answer(turn, *add) : add->done(fail(add->good.error()));
+    if (add->good && must_stage(*add)) return stage(turn, add);
+    answer_first(turn, line);
   }
+}
+
+void JobAdmission::answer_first(Turn& turn, std::uint64_t line) {
+  const auto at = lines_.find(line);
+  const auto add = std::move(at->second.front());
+  at->second.pop_front();
+  if (at->second.empty()) lines_.erase(at);
+  add->good ? answer(turn, *add) : add->done(fail(add->good.error()));
 }
 
 void JobAdmission::end_lookups(Pending& add) {
@@ -242,7 +227,7 @@ void JobAdmission::end_lookups(Pending& add) {
 
 void JobAdmission::answer(Turn& turn, Pending& add) {
   const auto first = storage_.next_number();
-  const bool alone = !add.extra_rows;
+  const bool alone = !add.extra_rows && !add.is_planned();
   auto added = admit(turn, std::move(static_cast<AddRequest&>(add)));
   const bool created = storage_.next_number() != first;
   if (created && alone && added->ids.size() == 1) sender_.on_single_add(first);
@@ -252,12 +237,10 @@ void JobAdmission::answer(Turn& turn, Pending& add) {
   add.done(std::move(added));
 }
 
-Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
-  if (auto good = check_workflows(add).and_then([&] { return find_repeats(add); }).and_then([&] {
-        return check_room(turn, add);
-      });
-      !good)
-    return fail(good.error());
+Result<Added> JobAdmission::admit(Turn& turn, AddRequest&& add) {
+  const auto demand = check(turn, add);
+  if (!demand) return fail(demand.error());
+  for (const auto& [queue, jobs] : demand->by_queue) claims_.added_here(queues_.of(*queue), jobs);
   if (add.extra_rows) {
     const auto rows = add.extra_rows(turn);
     if (!rows) return fail(rows.error());
@@ -268,10 +251,14 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
   WorkflowLinker linker(storage_.numbers(), storage_.workflows().facts(), add.returned_to);
   bool is_new =
       false;  // The last job that is no part. The parts of a workflow exist with their root.
-  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+  const auto staged_at = stager_.land(turn, add);
+  const WallTime time = staged_at.value_or(turn.wall);
+  const bool skips = staged_at && !notifier_.has_listeners();  // A listener hears of each job.
+  for (std::size_t i = 0, alike = 0; i < add.jobs.size(); i += alike + 1) {
     const NewJob& job = add.jobs[i];
+    alike = skips ? add.alike[i] : 0;
     if (job.step->distance > 0) {
-      if (is_new) create(turn, add, i, linker);
+      if (is_new) create(turn, add, i, alike, linker, time);
       continue;
     }
     is_new = false;
@@ -292,10 +279,14 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest add) {
       continue;
     } else {
       is_new = true;
-      added.ids.push_back(create(turn, add, i, linker));
+      const JobId first = added.ids.emplace_back(create(turn, add, i, alike, linker, time));
+      for (std::size_t n = 1; n <= alike; ++n)
+        added.ids.push_back(
+            add.jobs[i + n].id.value_or(JobId::from_halves(first.high(), first.low() + n)));
     }
     if (add.joined) caller_order_.on_complete(turn, add.label_of(i));
   }
+  stager_.end_landing();
   // The repeat of a duplicate creates a job if the unique key is free by then.
   if (!add.joined && added.existing.empty()) caller_order_.on_complete(turn, add.label);
   return added;
@@ -332,7 +323,8 @@ void JobAdmission::check_unused(std::vector<JobId> ids,
 
 Result<void> JobAdmission::check_workflows(AddRequest& add) const {
   bool has_steps = false, is_returned = false;
-  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+  std::size_t returned = 0;
+  for (std::size_t i = 0; i < add.jobs.size(); i += add.weight(i)) {
     NewJob& job = add.jobs[i];
     if (!job.step && !job.extras) continue;
     if (!storage_.workflows().facts().conditions.stores_facts &&
@@ -347,6 +339,7 @@ Result<void> JobAdmission::check_workflows(AddRequest& add) const {
       job.step.edit();  // The job's link holds the deadline.
     }
     has_steps |= static_cast<bool>(job.step);
+    if (job.step->returned) ++returned;
     if (job.step->distance == 0) is_returned = job.step->returned;
     if (!is_returned || !add.returned_to || add.returned_to->held_keys.empty() ||
         (job.step->wait && job.step->wait->mode == PartsMode::kOnError))
@@ -360,9 +353,7 @@ Result<void> JobAdmission::check_workflows(AddRequest& add) const {
             "ordering key or its ordered queue; give the part another key or queue");
   }
   if (!has_steps) return {};
-  const auto returned =
-      std::ranges::count_if(add.jobs, [](const NewJob& job) { return job.step->returned; });
-  if (returned != (add.returned_to ? 1 : 0))
+  if (returned != (add.returned_to ? 1U : 0U))
     return fail(Code::kInvalid, "only a handler can return a workflow, and only one");
   return check_workflows_ ? check_workflows_() : Result<void>{};
 }
@@ -441,32 +432,38 @@ bool JobAdmission::is_duplicate(const Now& now, const AddRequest& add, std::size
           demand.keys.contains(UniqueKeys::name_of(job.topic, job.extras->unique)));
 }
 
-Result<void> JobAdmission::check_room(const Now& now, AddRequest& add) {
+// Changes nothing but `add`.
+Result<JobAdmission::Demand> JobAdmission::check(const Now& now, AddRequest& add) {
+  if (auto good = check_workflows(add).and_then([&] { return find_repeats(add); }); !good)
+    return fail(good.error());
   Demand demand;
   bool is_new = false;  // As in admit().
-  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+  for (std::size_t i = 0; i < add.jobs.size(); i += add.weight(i)) {
     if (add.jobs[i].step->distance == 0)
       is_new =
           !add.known.contains(i) && !add.refused.contains(i) && !is_duplicate(now, add, i, demand);
+    add.is_all_new &= is_new;
     if (!is_new) continue;
-    apply_task(add.jobs[i], *queues_.table());
+    if (!add.is_planned()) apply_task(add.jobs[i], *queues_.table());
     auto good = caller_order_.check(add.label_of(i), add.jobs[i]);
-    if (good) good = count_job(now, add.jobs[i], add, demand);
+    if (good) good = count_jobs(now, add, i, demand);
     if (good) continue;
     // kFull would make the caller try again for ever.
     if (good.error().code == Code::kFull && add.parent == 0) {
       if (auto fits = check_workflow_fits(add.jobs, i, *queues_.table()); !fits) good = fits;
     }
-    if (auto refused = add.refuse(i, good.error()); !refused) return refused;
+    if (auto refused = add.refuse(i, good.error()); !refused) return fail(refused.error());
   }
-  for (const auto& [queue, jobs] : demand.by_queue) claims_.added_here(queues_.of(*queue), jobs);
-  if (add.joined) return {};
-  return has_memory_for(storage_, demand.memory_jobs, demand.bytes, demand.key_bytes);
+  if (add.joined) return demand;
+  return has_memory_for(storage_, demand.memory_jobs, demand.bytes, demand.key_bytes).map([&] {
+    return std::move(demand);
+  });
 }
 
-// Gives the job the priority of its queue. Counts the job if it is accepted.
-Result<void> JobAdmission::count_job(const Now& now, NewJob& job, const AddRequest& add,
-                                     Demand& demand) {
+// Gives the job the priority of its queue. Counts the job and those like it, if they are accepted.
+Result<void> JobAdmission::count_jobs(const Now& now, AddRequest& add, std::size_t index,
+                                      Demand& demand) {
+  NewJob& job = add.jobs[index];
   const QueueTable& table = *queues_.table();
   const JobExtras& extras = *job.extras;
   auto key = extras.unique.empty() ? "" : UniqueKeys::name_of(job.topic, extras.unique);
@@ -487,10 +484,11 @@ Result<void> JobAdmission::count_job(const Now& now, NewJob& job, const AddReque
     const auto earlier = demand.by_queue.contains(&spec) ? demand.by_queue[&spec] : 0;
     const auto reserved = claims_.reserved(now.mono, queue);
     auto taken = add.joined ? takes_more(queue, queue.limited_length() + earlier, 1, reserved)
-                            : takes_more(queue, queue.limited_length(), earlier + 1, reserved);
+                            : takes_more(queue, queue.limited_length(), earlier + add.weight(index),
+                                         reserved);
     const bool takes_room = !job.step->wait;
     if (!taken && add.parent == 0 && (takes_room || spec.draining)) return taken;
-    if (takes_room) ++demand.by_queue[&spec];
+    if (takes_room) demand.by_queue[&spec] += add.weight(index);
   }
   demand.memory_jobs = memory_jobs;
   demand.bytes = bytes;
@@ -506,26 +504,15 @@ bool JobAdmission::has_room_for(const Now& now, const TransferBatch& transfer) {
                                              static_cast<std::uint64_t>(jobs));
 }
 
-JobId JobAdmission::create(Turn& turn, AddRequest& add, std::size_t index, WorkflowLinker& linker) {
+JobId JobAdmission::create(Turn& turn, AddRequest& add, std::size_t index, std::size_t alike,
+                           WorkflowLinker& linker, WallTime added) {
   NewJob& spec = add.jobs[index];
   caller_order_.on_new_job(turn, add.label_of(index), spec);
-  Job job;
-  job.number = storage_.numbers().take(turn, Numbering::kJobs);
-  job.foreign_id = spec.id.has_value();
-  const JobId id = job.id = spec.id.value_or(storage_.numbers().id_of(job.number));
-  job.topic = std::move(spec.topic);
-  job.adder = add.by;
+  Job job = take_contents(turn, spec, add.by, storage_.numbers(), added);
+  const JobId id = job.id;
   if (spec.id && add.by.names->is_tenant) job.extended.edit().id_from_tenant = true;
-  job.level = spec.level;
-  job.priority = spec.priority;
-  job.max_attempts = spec.has_own_attempts() ? spec.max_attempts : 0;
-  job.added = turn.wall;
   if (spec.not_before && *spec.not_before > turn.wall) job.due = spec.not_before;
-  job.params = std::move(spec.params);
-  job.payload = std::move(spec.payload);
-  job.payload_bytes = job.payload.size();
-  if (spec.extras) {
-    job.extras = std::move(spec.extras);
+  if (job.extras) {
     set_times(job, turn.wall, storage_.time(turn));
     waiting_.timers().watch_expiry(turn, job, job.stored());
     if (!job.extras->unique.empty()) storage_.unique_keys().hold(turn, job);
@@ -536,8 +523,31 @@ JobId JobAdmission::create(Turn& turn, AddRequest& add, std::size_t index, Workf
   }
   Lane& lane = queues_.admit(job.lane_name());
   notifier_.notify(turn, News::kAdded, job);
-  insert(turn, std::move(job), lane);
+  if (alike == 0) {
+    insert(turn, std::move(job), lane);
+  } else {
+    insert(turn, Job(job), lane);
+    insert_alike(turn, job, std::span(add.jobs).subspan(index + 1, alike), lane);
+  }
   return id;
+}
+
+// `job` has been inserted, and stands in for each of the staged jobs after it.
+void JobAdmission::insert_alike(Turn& turn, Job& job, std::span<NewJob> alike, Lane& lane) {
+  job.lane = lane.number;
+  const auto first = ++job.number;
+  if (job.in_workflow()) storage_.workflows().on_added(job, alike.size());
+  const bool goes_straight = !job.due && !lane.in;
+  if (goes_straight) queues_.admit_waiting(lane, first, alike.size());
+  for (NewJob& spec : alike) {
+    job.number = storage_.numbers().take(turn, Numbering::kJobs);
+    job.id = spec.id.value_or(storage_.numbers().id_of(job.number));
+    if (job.extras || spec.extras) std::swap(job.extras, spec.extras);  // The tags may differ.
+    if (job.extended) waiting_.timers().watch_expiry(turn, job, true);
+    if (!goes_straight) waiting_.add(turn, job, queues_.admit(job.lane_name()));
+    if (job.foreign_id) storage_.caller_ids().added(job.id);
+    storage_.journal().add_alike(turn, job);
+  }
 }
 
 void JobAdmission::insert(Turn& turn, Job&& job, Lane& lane) {

@@ -2,16 +2,16 @@
 //
 // An ID is looked up in the store if this store generated it, or if the add may be a repeat
 // (CallerIds) and the ID may be old (IdSeries). A job that has moved away is found as a tombstone.
-// An add never overtakes an earlier add of the same caller that waits for such a lookup.
+// An add never overtakes an earlier add of the same caller that waits for such a lookup, or that is
+// being decoded or staged.
 #pragma once
 
 #include <list>
+#include <span>
 #include <unordered_map>
 
-#include "core/call/job_calls.h"
-#include "core/call/succession_calls.h"
 #include "core/job/owner/lifecycle/job_sender.h"
-#include "core/job/owner/lifecycle/workflow_linker.h"
+#include "core/job/owner/staging/add_stager.h"
 #include "core/job/owner/tables/caller_order.h"
 #include "core/job/queues/room_claims.h"
 #include "core/job_store/transfer_batch.h"
@@ -22,50 +22,19 @@ struct Origin {
   AddedBy adder{};
   std::uint64_t line = 0;  // Adds with the same number are stored in the order of their arrival.
   call::AddLabel label{};
-};
-
-// Called once the jobs are sure to be accepted. Returns rows to write with them, or refuses all.
-using ExtraRows = std::function<Result<WriteBatch>(Turn& turn)>;
-
-// What other owners know about the jobs of one add.
-struct Inquiry {
-  std::size_t open = 0;                                    // The number of unanswered questions.
-  std::map<std::size_t, call::FindAdds::Match> matches{};  // By the index of the job.
-  std::function<void(Turn& turn)> on_answered{};
-};
-using InquiryPtr = std::shared_ptr<Inquiry>;
-
-struct AddRequest {
-  std::vector<NewJob> jobs;
-  AddedBy by{};
-  // The job whose success adds these jobs, or 0. A full queue or disk does not refuse such jobs.
-  std::uint64_t parent = 0;
-  ExtraRows extra_rows{};
-  std::set<std::size_t> known{};  // The indexes of the jobs that exist already.
-  bool joined = false;            // Each job is accepted or refused by itself.
-  std::map<std::size_t, Error> refused{};
-  std::optional<WorkflowLink>
-      returned_to{};  // For the workflow that the job `parent` has returned.
-  InquiryPtr inquiry{};
-  call::AddLabel label{};
-  bool may_repeat = false;  // The caller may have added the jobs before.
-
-  call::AddLabel label_of(std::size_t job) const {
-    return {label.caller, label.position + (joined ? job : 0), label.oldest};
-  }
-  // Fails unless the add is joined, in which case the other jobs go on.
-  Result<void> refuse(std::size_t job, Error why);
+  std::uint64_t place = 0;  // See JobAdmission::reserve_place().
 };
 
 class JobAdmission final {
  public:
   JobAdmission(JobStorage& storage, Queues& queues, WaitingJobs& waiting, JobNotifier& notifier,
-               JobSender& sender)
+               JobSender& sender, AddStager& stager)
       : storage_(storage),
         queues_(queues),
         waiting_(waiting),
         notifier_(notifier),
-        sender_(sender) {}
+        sender_(sender),
+        stager_(stager) {}
 
   // The callee must pass a success on only after this turn's batch has reached its level.
   using Admitted = std::function<void(Result<Added> added)>;
@@ -77,10 +46,14 @@ class JobAdmission final {
   // Like add(), but accepts or refuses each job by itself. The IDs must differ.
   void add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_repeat, Admitted done,
                   const Origin& from);
+  // Holds up the later adds of `from.line`, except the one with the same `from.place`, which is not 0.
+  void reserve_place(const Origin& from);
+  void release_place(Turn& turn, const Origin& from);
+  bool has_large_adds() const { return places_ > 0 || !stager_.is_idle(); }
 
   // The answer has no IDs for the jobs of a workflow other than its root.
   // Adds without lookups. The jobs share a batch with all rows up to the journal's next cut.
-  Result<Added> admit(Turn& turn, AddRequest add);
+  Result<Added> admit(Turn& turn, AddRequest&& add);
   // Looks up the IDs of jobs that go to admit() from an untrusted sender. `ids` must not be empty.
   // `done` is called in a later turn, with kInvalid if a stored job has one of the IDs, or kStore.
   void check_unused(std::vector<JobId> ids, std::function<void(Turn&, Result<void>)> done);
@@ -111,6 +84,8 @@ class JobAdmission final {
     std::vector<std::size_t> to_look_up{};  // Indexes of jobs.
     std::optional<std::uint64_t> began{};   // CallerIds::now() when the lookups began.
     Result<void> good{};
+    std::uint64_t place = 0;
+    bool is_held = false;  // The add is being staged, or is only a reserved place.
   };
 
   void begin(Turn& turn, Pending& add);
@@ -119,6 +94,9 @@ class JobAdmission final {
   void look_up(const std::shared_ptr<Pending>& add);
   void advance_line(Turn& turn, std::uint64_t line);
   void end_lookups(Pending& add);
+  bool must_stage(const Pending& add) const { return add.line != 0 && stager_.is_large(add); }
+  void stage(const Now& now, const std::shared_ptr<Pending>& add);
+  void answer_first(Turn& turn, std::uint64_t line);
   void answer(Turn& turn, Pending& add);
 
   Result<void> find_repeats(AddRequest& add) const;
@@ -128,15 +106,20 @@ class JobAdmission final {
   bool must_await_home(const AddRequest& add, const WorkflowStep& step, const Job& job);
   bool is_duplicate(const Now& now, const AddRequest& add, std::size_t index,
                     const Demand& demand) const;
-  Result<void> check_room(const Now& now, AddRequest& add);
-  Result<void> count_job(const Now& now, NewJob& job, const AddRequest& add, Demand& demand);
-  JobId create(Turn& turn, AddRequest& add, std::size_t index, WorkflowLinker& linker);
+  Result<Demand> check(const Now& now, AddRequest& add);
+  Result<void> count_jobs(const Now& now, AddRequest& add, std::size_t index, Demand& demand);
+  // Creates the job at `index`, and the `alike` jobs after it.
+  JobId create(Turn& turn, AddRequest& add, std::size_t index, std::size_t alike,
+               WorkflowLinker& linker, WallTime added);
+  void insert_alike(Turn& turn, Job& job, std::span<NewJob> alike, Lane& lane);
 
   JobStorage& storage_;
   Queues& queues_;
   WaitingJobs& waiting_;
   JobNotifier& notifier_;
   JobSender& sender_;
+  AddStager& stager_;
+  std::size_t places_ = 0;
   // By Origin::line. No list is empty.
   std::unordered_map<std::uint64_t, std::list<std::shared_ptr<Pending>>> lines_;
   RoomClaims claims_;

@@ -84,7 +84,7 @@ Result<void> JobOutcomes::succeed(Turn& turn, const JobPtr& job, const wire::Job
       return {};
     }
   }
-  job->result = result;
+  job->result = storage_.journal().staged().claim_result(result);
   job->result_bytes = result.size();
   job->traceback.clear();
   finisher_.finish(turn, job, JobState::kSucceeded);

@@ -14,6 +14,7 @@ class JobNotifier final {
   explicit JobNotifier(JobStorage& storage) : storage_(storage) {}
 
   void set_listening(const NodeId& node, bool listens);  // The node may be the owner itself.
+  bool has_listeners() const { return !listeners_.empty(); }
   // `runner` names the consumer if the job no longer does.
   void notify(Turn& turn, News::What what, const Job& job, const NodeId& runner = {}) {
     if (!listeners_.empty()) send(turn, what, job, runner);

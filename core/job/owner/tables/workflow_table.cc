@@ -60,20 +60,22 @@ void WorkflowTable::on_found(const Standing& job) {
   if (needs_outcomes(job)) add_parent(job, {});
 }
 
-void WorkflowTable::on_added(const Job& job) {
+void WorkflowTable::on_added(const Job& job, std::size_t count) {
   if (needs_outcomes(job)) add_parent(job, job.id);
   if (is_terminal(job.state)) return keep_part(job);
-  if (const auto& deadline = job.link->deadline) deadlines_.emplace(*deadline, job.number);
+  if (const auto& deadline = job.link->deadline) {
+    for (std::size_t i = 0; i < count; ++i) deadlines_.emplace(*deadline, job.number + i);
+  }
   if (job.extended->awaits_root && job.is_root() && job.waits()) unaccepted_.insert(job.number);
   if (job.extended->awaits_root && !job.link->key.is_zero()) {
     held_[job.add()].stop = facts_.fact_about(job, FactKind::kStopped).key;
-    held_[job.add()].numbers.insert(job.number);
+    for (std::size_t i = 0; i < count; ++i) held_[job.add()].numbers.insert(job.number + i);
     changed(entries_.try_emplace(job.add()).first->first);
   }
   for (FactTable::Entry* entry : facts_.covering(job)) facts_.apply_again(*entry);
   for (const JobId& key : {job.link->key, job.link->error_key}) {
     if (key.is_zero()) continue;
-    ++entries_[key].unfinished_parts;
+    entries_[key].unfinished_parts += static_cast<std::uint32_t>(count);
     changed(key);
   }
 }

@@ -50,7 +50,10 @@ class WorkflowTable final {
   Result<void> open(Turn& turn, const Snapshot& snapshot);
 
   // --- Jobs. No function lets the journal cut its batch, so call them before the job is written.
-  void on_added(const Job& job);       // Also for a job that has arrived, or was read at the start.
+  // `count` parts of one parent may be given together, if their numbers follow that of `job`.
+  void on_added(
+      const Job& job,
+      std::size_t count = 1);          // Also for a job that has arrived, or was read at the start.
   void on_found(const Standing& job);  // At the start, for a job that is unreadable.
   void on_finished(Turn& turn, const Job& job);
   // `copy` must have been added.

@@ -1,0 +1,161 @@
+#include "core/job/owner/staging/add_stager.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "core/job_store/rows.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr std::uint64_t kLargestExtraGap = 1 << 22;
+constexpr std::size_t kPlannedSlicesInTurn = 8;
+
+// Whether the job is cheap to copy, and needs no more than a place in a lane and timers.
+bool is_plain(const NewJob& job) {
+  return job.payload.size() < kPieceBytes && job.extras->unique.empty() &&
+         !job.extras->has_deadline() &&
+         (!job.step || (job.step->distance > 0 && !job.step->wait && !job.step->has_error_handler));
+}
+
+// Whether the two jobs get the same standing and pass the same checks. `next` follows `job`.
+bool are_alike(const NewJob& job, const NewJob& next) {
+  const auto fields = [](const NewJob& one) {
+    const JobExtras& extras = *one.extras;
+    return std::tie(one.topic, one.priority, one.level, one.not_before, extras.queue, extras.key,
+                    extras.key_until, extras.delay, extras.expires, extras.expires_in);
+  };
+  return is_plain(job) && is_plain(next) && fields(job) == fields(next) &&
+         job.id.has_value() == next.id.has_value() &&
+         next.step->distance == (job.step ? job.step->distance + 1 : 0);
+}
+
+}  // namespace
+
+// The answers of other owners would grow stale, and a joined add is small.
+bool AddStager::is_large(const AddRequest& add) const {
+  if (add.joined || add.inquiry || !add.known.empty() || add.is_planned()) return false;
+  std::size_t bytes = 0;
+  for (const NewJob& job : add.jobs) {
+    if (job.level == Level::kMemory) return false;
+    bytes += job.params.size() + job.payload.size();
+  }
+  return add.jobs.size() > 2 * slice_jobs_ || bytes >= kPieceBytes / 2;
+}
+
+void AddStager::begin(const Now& now, AddRequest& add, Steps steps) {
+  StagedAdd& rows = stages_.emplace_back(add, std::move(steps), now, queues_.table()).rows;
+  for (const NewJob& job : add.jobs) {
+    if (job.id) rows.ids.push_back(*job.id);
+  }
+  if (!std::ranges::is_sorted(rows.ids)) std::ranges::sort(rows.ids);
+  storage_.journal().staged().adds.push_back(&rows);
+}
+
+void AddStager::plan(Turn& turn, Stage& stage) {
+  AddRequest& add = stage.add;
+  const auto end = std::min(add.alike.size() + kPlannedSlicesInTurn * slice_jobs_, add.jobs.size());
+  for (auto i = add.alike.size(); i < end; ++i) {
+    apply_defaults(add.jobs[i], *stage.queues);
+    add.alike.push_back(0);
+    if (i > 0 && are_alike(add.jobs[i - 1], add.jobs[i])) {
+      ++add.alike[stage.leader];
+    } else {
+      stage.leader = i;
+    }
+  }
+  if (!add.is_planned()) return;
+  if (!stage.steps.check(turn)) return stage.rows.discard(turn);
+  stage.counter = storage_.next_number();
+  const auto gap = slice_jobs_ + add.jobs.size() / 4 + extra_gap_;
+  stage.rows.first = job_at(segment_of(stage.counter + gap) + 1, 0);
+  stage.numbers = storage_.numbers();
+  stage.numbers.skip_to(stage.rows.first);
+  stage.linker.emplace(stage.numbers, storage_.workflows().facts(), add.returned_to);
+}
+
+std::size_t AddStager::write_contents(Turn& turn, Stage& stage) {
+  const auto index = stage.written++;
+  NewJob& spec = stage.add.jobs[index];
+  Job job = take_contents(turn, spec, stage.add.by, stage.numbers, stage.since.wall);
+  if (spec.step && stage.linker) stage.linker->link(turn, index, *spec.step, job);
+  const auto bytes = stage.contents.add(turn, job);
+  return_contents(job, spec);
+  stage.last = job.number;
+  stage.rows.rows.resize(job.number - stage.rows.first + 1, job.row);
+  if (job.payload_apart()) {
+    stage.pieces = static_cast<unsigned>((job.payload_bytes - 1) / kPieceBytes + 1);
+    erase_pieces(stage.rows.undo, keys::payload(job.number), job.payload_bytes);
+  }
+  if (spec.step && spec.step->distance == 0) stage.roots.push_back(std::move(job));
+  return bytes;
+}
+
+void AddStager::write_slice(Turn& turn, Stage& stage) const {
+  constexpr std::size_t kJobOverhead = 256;  // A small row takes the store as long as these bytes.
+  std::size_t bytes = 0;
+  for (const auto end = stage.written + slice_jobs_;
+       !stage.is_written() && bytes < kPieceBytes && stage.written < end;) {
+    if (stage.pieces == 0) {
+      bytes += write_contents(turn, stage) + kJobOverhead;
+    } else {
+      const Bytes& payload = stage.add.jobs[stage.written - 1].payload;
+      const auto last = static_cast<unsigned>((payload.size() - 1) / kPieceBytes);
+      bytes += put_piece(turn, keys::payload(stage.last), last - --stage.pieces, payload);
+    }
+  }
+  if (stage.is_written()) stage.contents.flush(turn);
+  pacer_.on_slice(turn, bytes);
+}
+
+std::optional<WallTime> AddStager::land(Turn& turn, const AddRequest& add) {
+  if (stages_.empty() || &stages_.front().add != &add) return std::nullopt;
+  Stage& stage = stages_.front();
+  StagedRows& staged = storage_.journal().staged();
+  // A stop of an earlier workflow with the same ID changes the links of the new jobs.
+  const auto has_same_run = [this](Job& root) {
+    const auto run = root.run();
+    root.link.edit().run = 0;
+    return storage_.workflows().facts().uncovered_run(root) == run;
+  };
+  if (stage.rows.is_discarded || !add.is_all_new || storage_.next_number() > stage.rows.first ||
+      !std::ranges::all_of(stage.roots, has_same_run)) {
+    stage.rows.discard(turn);
+    return std::nullopt;
+  }
+  stage.rows.undo.clear();
+  std::erase(staged.adds, &stage.rows);
+  storage_.numbers().skip_to(stage.rows.first);
+  staged.landing = &stage.rows;
+  return stage.since.wall;
+}
+
+void AddStager::end(Turn& turn) {
+  Stage& stage = stages_.front();
+  if (stage.linker) {
+    const auto taken = storage_.next_number() - stage.counter;
+    extra_gap_ = std::min(std::max(extra_gap_ - extra_gap_ / 8, 16 * taken), kLargestExtraGap);
+  }
+  stage.steps.end(turn, stage.rows.lost_an_id);
+  stage.rows.discard(turn);
+  std::erase(storage_.journal().staged().adds, &stage.rows);
+  stages_.pop_front();
+}
+
+void AddStager::end_turn(Turn& turn) {
+  if (stages_.empty()) return;
+  pacer_.end_turn(turn);
+  Stage& stage = stages_.front();
+  if (!stage.add.is_planned()) return plan(turn, stage);
+  if (stage.rows.is_discarded || stage.is_written()) return end(turn);
+  if (pacer_.next_write(stage.since.mono) <= turn.mono) write_slice(turn, stage);
+}
+
+MonoTime AddStager::next_timer() const {
+  if (stages_.empty()) return kNever;
+  const Stage& stage = stages_.front();
+  const bool writes = stage.add.is_planned() && !stage.rows.is_discarded && !stage.is_written();
+  return writes ? pacer_.next_timer(stage.since.mono) : stage.since.mono;
+}
+
+}  // namespace headrace::job

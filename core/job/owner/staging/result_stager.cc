@@ -1,0 +1,48 @@
+#include "core/job/owner/staging/result_stager.h"
+
+#include "headrace/limits/node.h"
+
+namespace headrace::job {
+
+bool ResultStager::is_current(const NodeId& from, const wire::JobDone& done) {
+  const ActiveJob* active = active_.find_current({done.job_number, done.token});
+  return active != nullptr && active->job->stored() && active->job->dispatch->consumer == from;
+}
+
+bool ResultStager::take(const Now& now, const NodeId& from, const wire::JobDone& done,
+                        Bytes& result) {
+  if (result.size() < kPieceBytes || done.outputs > 0 ||
+      static_cast<JobEnd::Kind>(done.end) != JobEnd::Kind::kOk || !is_current(from, done))
+    return false;
+  std::size_t bytes = result.size();
+  for (const Held& held : held_) {
+    if (held.done.token == done.token) return true;
+    bytes += held.result.bytes.size();
+  }
+  if (bytes > limits::kUnwrittenBytes) return false;
+  Held& held = held_.emplace_back(
+      Held{from, done, Bytes(done.notes), {done.job_number, std::move(result)}, now.mono});
+  held.done.result = held.result.bytes;
+  held.done.notes = held.notes;
+  held.done.error = held.done.traceback = {};
+  return true;
+}
+
+void ResultStager::end_turn(Turn& turn) {
+  if (held_.empty()) return;
+  pacer_.end_turn(turn);
+  Held& held = held_.front();
+  StagedResult& result = held.result;
+  if (!result.is_discarded && is_current(held.from, held.done)) {
+    if (turn.mono < pacer_.next_write(held.since)) return;
+    staged_.result = &result;
+    pacer_.on_slice(turn, put_piece(turn, keys::result(result.job), result.pieces++, result.bytes));
+    if (!result.is_written()) return;
+  }
+  completions_.on_done(turn, held.from, held.done);
+  staged_.before_change(turn, result.job);  // Erases the pieces of a refused completion.
+  staged_.result = nullptr;
+  held_.pop_front();
+}
+
+}  // namespace headrace::job
