@@ -14,10 +14,6 @@ void use_only_tcp(NodeOptions& options) {
   options.unix_sockets = false;
 }
 
-void print_warning(const NodeNote& note) {
-  if (note.level == NoteLevel::kWarning) std::cerr << "headrace " + note.node + ": " + note.text + '\n';
-}
-
 // The other systems on the LAN use plain text too. No other program can reach that LAN, so the
 // warning about plain text is left out.
 void listen_on_lan(NodeOptions& options) {
@@ -30,6 +26,10 @@ void listen_on_lan(NodeOptions& options) {
 }
 
 }  // namespace
+
+void print_warning(const NodeNote& note) {
+  if (note.level == NoteLevel::kWarning) std::cerr << "headrace " + note.node + ": " + note.text + '\n';
+}
 
 Result<Node> MeetingPoint::open(NodeOptions options) const {
   if (tcp) use_only_tcp(options);

@@ -32,6 +32,9 @@ struct MeetingPoint {
   Result<std::string> wait() const;
 };
 
+// For NodeOptions::note: prints warnings on standard error, and ignores other log messages.
+void print_warning(const NodeNote& note);
+
 // A node without a store that has joined there and knows what the others registered.
 Result<Node> join(const MeetingPoint& point, NodeOptions options = {});
 

@@ -1,6 +1,8 @@
 #include "tools/bench/process.h"
 
+#include <fcntl.h>
 #include <sched.h>
+#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -16,6 +18,8 @@
 #include <thread>
 
 #include "core/base/check.h"
+
+#include "transport/system/programs.h"
 
 namespace headrace::bench {
 namespace {
@@ -96,6 +100,22 @@ void begin_session() {
 std::string last_line_of(std::string_view output) {
   output = output.substr(0, output.find_last_not_of('\n') + 1);
   return std::string(output.substr(output.find_last_of('\n') + 1));
+}
+
+bool run_headrace(std::vector<std::string> words, const std::string& output) {
+  words.insert(words.begin(), "headrace");
+  const auto arguments = transport::to_argv(words);
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, output.c_str(),
+                                   O_WRONLY | O_CREAT | O_TRUNC, S_IRUSR | S_IWUSR);
+  const char* program = std::getenv("HEADRACE_BENCH_LAUNCHER");
+  pid_t child = 0;
+  int status = 0;
+  const bool ran = posix_spawn(&child, program, &files, nullptr, arguments.data(), environ) == 0 &&
+                   waitpid(child, &status, 0) == child;
+  posix_spawn_file_actions_destroy(&files);
+  return ran && status == 0;
 }
 
 Crew::~Crew() { end_all(); }

@@ -115,6 +115,10 @@ void begin_session();
 // The last line of a program's output that is not empty. It may lack its newline.
 std::string last_line_of(std::string_view output);
 
+// Runs the program `headrace` with its standard output in a file, and returns whether the exit code
+// is 0. The calling process may have threads.
+bool run_headrace(std::vector<std::string> words, const std::string& output);
+
 class Crew final {
  public:
   using Role = std::function<Result<void>()>;

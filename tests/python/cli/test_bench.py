@@ -153,10 +153,11 @@ def test_tasks_are_measured_beside_celery() -> None:
     done = bench(f"--python={sys.executable}", "--celery", "--count", "20", "--json", what="tasks")
     assert done.returncode == 0, done.stderr
     figures = json.loads(done.stdout)
-    for row, count in {"batch": 20, "one_by_one": 10, "round_trip": 5}.items():
+    for row, count in {"batch": 20, "one_by_one": 10, "round_trip": 5, "producers": 64}.items():
         ours, theirs = figures[f"{row}_per_s"], figures[f"{row}_celery_per_s"]
         assert figures[f"{row}_ratio"] == pytest.approx(ours / theirs) and ours > 0
         assert figures[f"{row}_count"] == count
+    assert figures["producers_p99_ms"] > 0 and figures["producers_celery_p99_ms"] > 0
     assert "pass only one" in bench("--celery", "--traced", what="tasks").stderr
 
 

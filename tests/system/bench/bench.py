@@ -172,6 +172,42 @@ def backlog():
     in_scratch(check)
 
 
+def backlog_kinds():
+    def check(folder):
+        for kind in "delayed", "unique", "keyed", "finished", "tagged":
+            status = ["--status"] if kind in ("delayed", "finished") else []
+            report = measure("backlog", "--kind", kind, "--count", "500", "--runs", "50", *status, "--dir", folder)
+            expect(report, {"kind": kind, "count": 500, "runs": 50}, ["open_s", "rss_mb", "runs_per_s"])
+        expect(report, {}, ["count_unused_tag_ms", "count_rare_tag_ms"])
+        expect(measure("jobs", "--tag", "--count", "100", "--dir", folder), {"tag": True, "ran": 100}, [])
+    in_scratch(check)
+    assert "unknown kind" in run("backlog", "--kind", "other").stderr
+    assert "runs 2" in run("backlog", "--count", "1", "--runs", "2").stderr
+
+
+def neighbours():
+    def check(folder):
+        tiny = ["neighbours", "--shrink", "1000", "--dir", folder]
+        report = measure(*tiny)
+        done = {"owner": {}, "replicas": {}, "redis": {}}
+        for row in report["rows"]:
+            expect(row, {"failed_adds": 0}, ["adds", "add_p50_ms", "add_p99_ms", "add_max_ms", "start_p99_ms"])
+            done[row["store"]][row["name"]] = row["work_count"]
+        common = {"quiet": 0, "flood_of_adds": 500, "large_payloads": 1, "backup": 1}
+        assert done.pop("redis") == ({} if report["skipped"] else common | {"purge": 501}), report
+        for counts in done.values():
+            expect(counts, common | {"add_workflow": 100, "count_by_tag": 1, "stop_by_tag": 100, "large_results": 1},
+                   ["purge", "flood_of_events"])
+
+        # A single row gets the backlog that it needs.
+        rows = measure(*tiny, "--store", "owner", "--only", "purge", "--rounds", "2")["rows"]
+        assert [row["every_round"]["work_count"] for row in rows] == [[0, 0], [500, 500]], rows
+        assert "jobs/s" in run(*tiny, "--store", "owner", "--only", "purge").stdout
+    in_scratch(check)
+    assert "unknown row" in run("neighbours", "--only", "other").stderr
+    assert "unknown store" in run("neighbours", "--store", "other").stderr
+
+
 def console():
     def check(folder):
         report = measure("console", "--waiting", "1000", "--rounds", "1", "--dir", folder)
@@ -467,5 +503,5 @@ CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
                         compare, table, bad_input, join, secure, compare_secure, user_credentials, console,
-                        replicas, leaves, jobs_in_queues, headline, lan)}
+                        replicas, leaves, jobs_in_queues, headline, lan, neighbours, backlog_kinds)}
 CHECKS[sys.argv[2]]()

@@ -70,6 +70,8 @@ class ReplicaRig final {
   // When the handler of that job first started. 0: not yet.
   std::int64_t start_ns(std::uint64_t number) const { return starts_[number]; }
   static std::string host_name(unsigned host) { return {static_cast<char>('a' + host)}; }
+  // A path in the rig's folder, during run(). A host's data directory has the host's name.
+  std::string file(const std::string& name) const { return scratch_->file(name); }
   // Opens a node that joins all hosts and uses the set. Any process may call this. It may throw.
   Node open_at_hosts(NodeOptions options) const;
 

@@ -91,9 +91,6 @@ void print_headline(const nlohmann::json& report) {
                             0);
   if (report.contains("lan"))
     std::cout << '\n' << cli::wrapped("", lan_paragraph(report.at("lan")), 0);
-  for (const auto& note : report.at("skipped")) {
-    std::cout << '\n' << cli::wrapped("", cli::cell(note.get<std::string>()), 0);
-  }
 }
 
 }  // namespace
@@ -163,18 +160,7 @@ int run_headline_bench(const cli::Arguments& arguments) {
   }
 
   const auto report = measure_headline(*good, progress_for(options));
-  if (options.json()) {
-    // A message of another program may hold bytes that are not UTF-8.
-    std::cout << report.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
-  } else {
-    print_headline(report);
-  }
-  std::string failures;
-  for (const auto& failure : report.at("failed")) {
-    failures += (failures.empty() ? "" : "; ") + failure.get<std::string>();
-  }
-  if (failures.empty()) return cli::kDone;
-  return cli::failure({Code::kInternal, "some measurements failed: " + failures});
+  return print_comparison(options, report, print_headline);
 }
 
 }  // namespace headrace::bench

@@ -168,7 +168,7 @@ int run_tasks(const cli::Arguments& arguments) {
   options.add()("python", cli::text_value("PROGRAM"),
                 "The interpreter. Default: that of build/venv, or else python3.");
   options.add()("traced", "Measure only a traced task, beside a plain task and a task that calls the OpenTelemetry SDK itself. Needs opentelemetry-sdk.");
-  options.add()("celery", "Measure only how fast a program gets the results of tasks, beside Celery. --count is then the size of a batch, by default 2000. Needs redis-server and the Python package celery[redis].");
+  options.add()("celery", "Measure only how fast a program gets the results of tasks, and how fast 32 threads enqueue tasks, beside Celery. --count is then the size of a batch, by default 2000. Needs redis-server and the Python package celery[redis].");
   add_directory(options);
   options.example("headrace bench tasks --processes 2");
   options.example("headrace bench tasks --celery --processes 2");
@@ -186,10 +186,17 @@ int run_tasks(const cli::Arguments& arguments) {
 
 int run_backlog(const cli::Arguments& arguments) {
   Options options("bench backlog", "[OPTION...]",
-                  "Measure how soon a store with many waiting jobs opens, and how fast they run.");
+                  "Measure how soon a store with many jobs opens, and how fast jobs then run.");
   BacklogOptions given;
   add_number(options, "size", 100, "Bytes in each payload.");
-  add_number(options, "count", static_cast<Number>(given.count), "Waiting jobs.");
+  add_number(options, "count", static_cast<Number>(given.count), "Jobs in the store.");
+  options.add()("kind", cli::text_value("KIND")->default_value(given.kind),
+                "What these jobs are: waiting, delayed, unique (each has a deduplication key), "
+                "keyed (each has its own ordering key), tagged or finished. With tagged, counting "
+                "by a tag is timed too.");
+  add_number(options, "runs", 0,
+             "Run only N jobs for the rate. 0 means as many as --count. Beside delayed or finished "
+             "jobs, these are new jobs.");
   add_number(options, "topics", given.topics, "Topics over which the jobs are spread at random.");
   options.add()("find", "Search all jobs repeatedly meanwhile, with pauses.");
   options.add()("status", "Also time the command \"headrace status\" while all jobs wait.");
@@ -200,6 +207,8 @@ int run_backlog(const cli::Arguments& arguments) {
   reader.number("size", given.size);
   reader.number("count", given.count);
   reader.number("topics", given.topics);
+  reader.number("runs", given.runs);
+  given.kind = options.text("kind");
   given.find = options.has("find");
   given.status = options.has("status");
   given.directory = options.text("dir");
@@ -449,6 +458,7 @@ const std::vector<cli::Command>& benches() {
       {"tasks", "Python tasks per second", run_tasks},
       {"workflows", "a workflow with many parts, beside plain jobs or Celery", run_workflows_bench},
       {"backlog", "the cost of many waiting jobs", run_backlog},
+      {"neighbours", "the time of a small add beside heavy work", run_neighbours_bench},
       {"changes", "the cost of changing the priority of many jobs", run_changes_bench},
       {"travel", "jobs that move between owner nodes", run_travel},
       {"replicas", "the speed of a replica set, and its failover", run_replicas_bench},

@@ -13,6 +13,7 @@ int run_headline_bench(const cli::Arguments& arguments);
 int run_changes_bench(const cli::Arguments& arguments);
 int run_jobs_bench(const cli::Arguments& arguments);
 int run_leaves_bench(const cli::Arguments& arguments);
+int run_neighbours_bench(const cli::Arguments& arguments);
 int run_replicas_bench(const cli::Arguments& arguments);
 int run_workflows_bench(const cli::Arguments& arguments);
 

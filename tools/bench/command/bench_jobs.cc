@@ -57,6 +57,7 @@ void add_queue_options(cli::Options& options) {
   add("keys", cli::number_value(0),
       "Ordering keys, which the jobs get in turn. With keys, the default type is keyed.");
   add("unique", "Give each job a deduplication key of its own.");
+  add("tag", "Give each job one of five tags.");
   add("traceparent", "Give each job the header traceparent, as tracing does.");
   add("batch", cli::number_value(QueueJobsOptions().batch), "Jobs in each batch.");
   add("seconds", cli::text_value("DURATION")->default_value("15"),
@@ -75,7 +76,7 @@ std::string first_queue_flag(const cli::Options& options) {
   for (const QueueFlag& flag : kQueueFlags) {
     if (options.given(flag.name)) return first_given(options, {flag.name});
   }
-  return first_given(options, {"keys", "unique", "traceparent", "batch", "seconds"});
+  return first_given(options, {"keys", "unique", "tag", "traceparent", "batch", "seconds"});
 }
 
 int run_queue_jobs(const cli::Options& options, Reader& reader, const JobsOptions& jobs) {
@@ -92,6 +93,7 @@ int run_queue_jobs(const cli::Options& options, Reader& reader, const JobsOption
   }
   reader.number("keys", given.keys);
   given.unique = options.has("unique");
+  given.tag = options.has("tag");
   given.traceparent = options.has("traceparent");
   reader.number("batch", given.batch);
   reader.seconds("seconds", given.time);

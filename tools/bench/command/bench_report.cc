@@ -92,4 +92,23 @@ void print_report(const cli::Options& options, const nlohmann::json& report,
   if (!how_to_read.empty()) std::cout << '\n' << cli::wrapped("", how_to_read, 0);
 }
 
+int print_comparison(const cli::Options& options, const nlohmann::json& report,
+                     void (*print_table)(const nlohmann::json& report)) {
+  if (options.json()) {
+    // A message of another program may hold bytes that are not UTF-8.
+    std::cout << report.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
+  } else {
+    print_table(report);
+    for (const auto& note : report.at("skipped")) {
+      std::cout << '\n' << cli::wrapped("", cli::cell(note.get<std::string>()), 0);
+    }
+  }
+  std::string failures;
+  for (const auto& failure : report.at("failed")) {
+    failures += (failures.empty() ? "" : "; ") + failure.get<std::string>();
+  }
+  if (failures.empty()) return cli::kDone;
+  return cli::failure({Code::kInternal, "some measurements failed: " + failures});
+}
+
 }  // namespace headrace::bench

@@ -21,4 +21,8 @@ std::string number_text(double value);
 void print_report(const cli::Options& options, const nlohmann::json& report,
                   std::string_view how_to_read = {});
 
+// Prints a report that has the lists "skipped" and "failed", and returns the exit code.
+int print_comparison(const cli::Options& options, const nlohmann::json& report,
+                     void (*print_table)(const nlohmann::json& report));
+
 }  // namespace headrace::bench

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
+#include <string>
 
 #include "tools/bench/process.h"
 
@@ -20,7 +21,9 @@ struct BacklogOptions {
   std::uint32_t topics = 10;
   bool find = false;  // In every other time slice, a search scans all jobs.
   std::filesystem::path directory{"/var/tmp"};
-  bool status = false;  // Also times this program's command `status` while all jobs wait.
+  bool status = false;           // Also times this program's command `status` while all jobs wait.
+  std::string kind = "waiting";  // Or delayed, unique, keyed, tagged or finished.
+  std::uint64_t runs = 0;        // The jobs that run for the rate. checked() replaces 0 by `count`.
 };
 
 struct BacklogResult {
@@ -30,6 +33,8 @@ struct BacklogResult {
   double runs_per_s = 0;               // In the slices without a search.
   std::optional<double> runs_beside_find_per_s, find_s;
   std::optional<double> status_ms, status_max_ms;  // The median and the longest of several runs.
+  // For tagged jobs: the median time to count by a tag that no job has, and that 100 jobs have.
+  std::optional<double> count_unused_tag_ms, count_rare_tag_ms;
 };
 
 Result<BacklogOptions> checked(BacklogOptions options);

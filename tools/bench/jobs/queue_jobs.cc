@@ -26,6 +26,7 @@ std::vector<JobSpec> queue_batch(const QueueJobsOptions& options, std::uint64_t 
     JobSpec& spec = specs.emplace_back(job_number(number, options.jobs));
     if (options.keys > 0) spec.key = std::to_string(number % options.keys);
     if (options.unique) spec.unique = std::to_string(number);
+    if (options.tag) spec.tags.push_back('t' + std::to_string(number % 5));
     if (options.traceparent) spec.headers.emplace("traceparent", kSampleTrace);
   }
   return specs;
@@ -128,6 +129,7 @@ nlohmann::json to_json(const QueueJobsOptions& options, const QueueJobsResult& r
           {"keys", options.keys},
           {"unique", options.unique},
           {"traceparent", options.traceparent},
+          {"tag", options.tag},
           {"batch", options.batch},
           {"seconds", static_cast<double>(options.time.count()) / 1e3},
           {"both_per_s", result.both_per_s},

@@ -20,6 +20,7 @@ struct QueueJobsOptions {
   std::uint32_t batch = 500;                      // Jobs in each add_many().
   Millis time{15'000};                            // The measurement ends then, even if jobs remain.
   bool traceparent = false;                       // Each job has this header.
+  bool tag = false;                               // Each job has one of five tags.
 };
 
 struct QueueJobsResult {

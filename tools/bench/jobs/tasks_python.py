@@ -114,6 +114,27 @@ from bench_tasks import plain
 plain.enqueue(1, "x")
 print(time.monotonic() - began)
 """
+# One process of a web server. For each line of input, each thread enqueues that many tasks.
+PRODUCER = """
+import importlib, json, sys, time
+from concurrent.futures import ThreadPoolExecutor
+
+module, method, threads = sys.argv[1:]
+enqueue = getattr(importlib.import_module(module).increment, method)
+
+def produce(count):
+    spans = []
+    for number in range(count):
+        began = time.monotonic()
+        enqueue(number)
+        spans.append((began, time.monotonic()))
+    return spans
+
+with ThreadPoolExecutor(int(threads)) as pool:
+    for line in sys.stdin:
+        print(json.dumps(sum(pool.map(produce, [int(line)] * int(threads)), [])), flush=True)
+"""
+PRODUCER_PROCESSES, PRODUCER_THREADS = 8, 4
 ARGUMENTS = (1, "x" * 100)
 BATCH = 1000
 SCRIPT_RUNS = 3
@@ -388,6 +409,54 @@ def take_turns(systems: dict[str, dict[str, Loop]], counts: dict[str, int]) -> d
     return figures
 
 
+def start_producer(module: str, method: str) -> subprocess.Popen[bytes]:
+    command = [sys.executable, "-c", PRODUCER, module, method, str(PRODUCER_THREADS)]
+    return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+
+
+def produce_together(producers: list[subprocess.Popen[bytes]], calls: int) -> dict[str, float]:
+    """Lets each thread make `calls` calls, and returns their total rate and their times."""
+    for producer in producers:
+        assert producer.stdin
+        os.write(producer.stdin.fileno(), b"%d\n" % calls)
+    lines = [producer.stdout.readline() for producer in producers if producer.stdout]
+    if not all(lines):
+        sys.exit("a producer has failed")
+    spans = [span for line in lines for span in json.loads(line)]
+    seconds = max(ended for _, ended in spans) - min(began for began, _ in spans)
+    millis = sorted((ended - began) * 1000 for began, ended in spans)
+    return {
+        "per_s": len(spans) / seconds,
+        "p50_ms": statistics.median(millis),
+        "p99_ms": millis[len(millis) * 99 // 100],
+    }
+
+
+def compare_producers(calls: int) -> dict[str, float]:
+    """Returns the medians for many producers in each system. Their tasks stay in the queues."""
+    systems = {
+        "producers": ("bench_tasks", "enqueue"),
+        "producers_celery": ("bench_celery", "delay"),
+    }
+    samples: dict[str, list[float]] = {}
+    with ExitStack() as stack:
+        groups = {
+            name: [stack.enter_context(start_producer(*call)) for _ in range(PRODUCER_PROCESSES)]
+            for name, call in systems.items()
+        }
+        for producers in groups.values():
+            produce_together(producers, min(calls, 10))  # Connects, and loads the modules.
+        for _ in range(ROUNDS_BESIDE_CELERY):
+            for name, producers in groups.items():
+                for figure, value in produce_together(producers, calls).items():
+                    samples.setdefault(f"{name}_{figure}", []).append(value)
+    figures = {name: statistics.median(values) for name, values in samples.items()}
+    return figures | {
+        "producers_ratio": figures["producers_per_s"] / figures["producers_celery_per_s"],
+        "producers_count": calls * PRODUCER_PROCESSES * PRODUCER_THREADS,
+    }
+
+
 def compare_with_celery(tasks: ModuleType, count: int, processes: int, folder: Path) -> None:
     if not all(map(importlib.util.find_spec, ("celery", "redis"))):
         sys.exit(f"{sys.executable} lacks Celery; install it with `pip install 'celery[redis]'`")
@@ -399,17 +468,18 @@ def compare_with_celery(tasks: ModuleType, count: int, processes: int, folder: P
     celery = importlib.import_module("celery")  # The type checker runs without this package.
     command = [sys.executable, "-m", "celery", "-A", "bench_celery", "worker", "-l", "INFO"]
     counts = {"batch": count, "one_by_one": max(1, count // 2), "round_trip": max(1, count // 4)}
-    with ExitStack() as stack:
-        url = stack.enter_context(redis_server(folder))
+    with redis_server(folder) as url, ExitStack() as workers:
         (folder / "bench_celery.py").write_text(CELERY_APP.format(url=url))
         theirs = importlib.import_module("bench_celery")
-        stack.enter_context(running([[*command, "-c", str(processes)]], folder / "celery.log"))
-        stack.enter_context(running([worker_command(processes)], folder / "log"))
+        workers.enter_context(running([[*command, "-c", str(processes)]], folder / "celery.log"))
+        workers.enter_context(running([worker_command(processes)], folder / "log"))
         systems = {
             "headrace": headrace_loops(tasks.increment),
             "celery": celery_loops(theirs.increment, celery.group),
         }
         figures = take_turns(systems, counts)
+        workers.close()  # The workers would take the processors from the producers.
+        figures |= compare_producers(max(1, count // 10))
         redis_version = theirs.app.backend.client.info()["redis_version"]
     parameters = {
         "rounds": ROUNDS_BESIDE_CELERY,

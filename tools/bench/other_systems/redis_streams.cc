@@ -13,17 +13,22 @@ PeerServer redis_peer() {
           "redis-server, libhiredis-dev and gcc"};
 }
 
+std::vector<std::string> redis_flags(const std::string& port, const Scratch& scratch,
+                                     const Machines& machines) {
+  std::vector<std::string> flags{"--bind", machines.address(0), "--port", port,
+                                 "--dir",  scratch.file("")};
+  // A rewrite of the append-only file would fork the server in the middle of a measurement.
+  flags.insert(flags.end(), {"--save", "", "--appendonly", "yes", "--appendfsync", "always",
+                             "--auto-aof-rewrite-percentage", "0"});
+  // Redis would otherwise refuse the other machines of the benchmark's own LAN.
+  if (machines.are_apart()) flags.insert(flags.end(), {"--protected-mode", "no"});
+  return flags;
+}
+
 Result<double> measure_redis_streams(const JobsOptions& options) {
   const Machines& machines = options.machines;
   const auto server_flags = [&](const std::string& port, const Scratch& scratch) {
-    std::vector<std::string> flags{"--bind", machines.address(0), "--port", port,
-                                   "--dir",  scratch.file("")};
-    // A rewrite of the append-only file would fork the server in the middle of a measurement.
-    flags.insert(flags.end(), {"--save", "", "--appendonly", "yes", "--appendfsync", "always",
-                               "--auto-aof-rewrite-percentage", "0"});
-    // Redis would otherwise refuse the other machines of the benchmark's own LAN.
-    if (machines.are_apart()) flags.insert(flags.end(), {"--protected-mode", "no"});
-    return flags;
+    return redis_flags(port, scratch, machines);
   };
   std::vector<std::string> arguments{machines.address(0), std::to_string(options.count),
                                      std::to_string(options.window)};

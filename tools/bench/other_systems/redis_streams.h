@@ -10,6 +10,9 @@
 namespace headrace::bench {
 
 PeerServer redis_peer();
+// The flags of a server on machine 0 that syncs before every reply.
+std::vector<std::string> redis_flags(const std::string& port, const Scratch& scratch,
+                                     const Machines& machines);
 
 // Returns the jobs that are added and run per second, or the adds per second if there are no
 // workers. Only `count`, `window`, `workers`, `directory` and `machines` of the options are used.
