@@ -12,7 +12,7 @@ namespace {
 // Lets any thread end the waits of one call, as Ctrl-C does for a call on the main thread.
 class Interruptible final {
  public:
-  // Call it on a thread that exists only for this call.
+  // Call it on a thread that has no interrupt check of its own.
   py::object run(const py::object& function) const {
     running = this;
     runtime::interrupt_check = raise_if_interrupted;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/reason.h"
+#include "core/wire/call.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::call {
@@ -98,6 +99,22 @@ Action action_of(const Any& call) {
         }
       },
       call);
+}
+
+bool only_reads(const Any& call) {
+  return !changes(call) && (action_of(call) == Action::kRead || action_of(call) == Action::kGetJob);
+}
+
+Bytes cancellation(std::uint64_t number, const Any& call, ProtocolLevel level) {
+  Bytes message;
+  if (only_reads(call) && supports(level, Feature::kCancelCalls)) {
+    encode(message, wire::CancelCall{number});
+  } else if (const auto* wait = std::get_if<WaitJob>(&call)) {
+    // A repeated wait replaces the deadline, so a wait without patience ends at once.
+    Any last(WaitJob{wait->id, Millis{0}});
+    encode(message, number, last, true, [](BytesView) { return std::uint64_t{0}; });
+  }
+  return message;
 }
 
 std::uint64_t* follows_of(Any& call) {

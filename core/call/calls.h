@@ -77,6 +77,9 @@ void encode(Bytes& out, std::uint64_t number, Any& call, bool repeat, const Cut&
 // kind is unknown, a piece of the payload was lost, or the message is malformed (then `in` fails).
 std::optional<Any> decode(wire::Reader& in, Kind kind, const Join& join);
 bool is_call(Kind kind);
+bool only_reads(const Any& call);  // Such a call is dropped when its caller gives up.
+// The message that ends the call at a node of this level. Empty if there is none.
+Bytes cancellation(std::uint64_t number, const Any& call, ProtocolLevel level);
 
 // Calls that may carry a payload take the data lane, and so does a large setting.
 wire::Lane lane_of(const Any& call, BytesView message);

@@ -159,16 +159,14 @@ void CallSender::send_all_again(MonoTime now) {
 std::optional<OpenCall> CallSender::cancel(std::uint64_t number) {
   const OpenCall* call = calls_.find(number);
   if (call == nullptr) return std::nullopt;
-  end_wait_at_node(number, *call);
+  cancel_at_node(number, *call);
   return calls_.take(number);
 }
 
-// A repeated wait replaces the deadline at the node, so a wait without patience ends there at once.
-void CallSender::end_wait_at_node(std::uint64_t number, const OpenCall& call) {
-  const auto* wait = std::get_if<call::WaitJob>(&call.request.call);
-  if (wait == nullptr || !call.sent || !node().online) return;
-  call::Any last(call::WaitJob{wait->id, Millis{0}});
-  frames_.write(number, last, true);
+void CallSender::cancel_at_node(std::uint64_t number, const OpenCall& call) {
+  if (!call.sent || !node().online) return;
+  const Bytes message = call::cancellation(number, call.request.call, node().greeting.level());
+  if (!message.empty()) frames_.lane(wire::Lane::kControl).append(message);
 }
 
 void CallSender::on_answer(const Now& now, const wire::AnswerMessage& reply, Bytes body,
@@ -217,6 +215,7 @@ bool CallSender::tick(MonoTime now, Completions& out) {
     if (now >= call.request.deadline) {
       if (calls_.adds().has(number) && may_be_queued(call) && transfers_.is_sending(now))
         transfers_.on_abandoned(now, number, call.copy);
+      cancel_at_node(number, call);
       auto error = timeout_of(call);
       failover_.on_unanswered(now, call);
       out.push_back({calls_.take(number), fail(std::move(error))});

@@ -32,8 +32,8 @@ class CallSender final {
   Result<Begun> begin(MonoTime now, Request&& request, std::size_t bytes);
   // Drops the call without a Completion. Empty if the call has already ended.
   std::optional<OpenCall> cancel(std::uint64_t number);
-  // Tells the node that nobody waits for this call any more, if the call is a wait.
-  void end_wait_at_node(std::uint64_t number, const OpenCall& call);
+  // Tells the node that nobody waits for this call any more, if the call only reads.
+  void cancel_at_node(std::uint64_t number, const OpenCall& call);
 
   // `body` is the whole body of `reply`.
   void on_answer(const Now& now, const wire::AnswerMessage& reply, Bytes body, Completions& out);

@@ -175,7 +175,7 @@ void Session::on_refused(const Error& why, Actions& out) {
 
 void Session::close(MonoTime now, Actions& out) {
   sender_.close_batch(now);
-  for (const auto& [number, call] : calls_) sender_.end_wait_at_node(number, call);
+  for (const auto& [number, call] : calls_) sender_.cancel_at_node(number, call);
   calls_.fail_if(
       [](std::uint64_t, const OpenCall& call) {
         auto error = call.error(false, "the client was closed");

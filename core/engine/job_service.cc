@@ -217,7 +217,8 @@ void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
                                pending_calls_.at(ticket).waits ? Look::kAwaited
                                : payload                       ? Look::kWithPayload
                                                                : Look::kPlain,
-                               pending_calls_.at(ticket).caller.result_bytes_to_read());
+                               pending_calls_.at(ticket).caller.result_bytes_to_read(),
+                               [this, ticket] { return pending_calls_.find(ticket) != nullptr; });
 }
 
 // --- Messages.

@@ -211,6 +211,7 @@ void StoreEngine::set_room(bool room) {
                                     " is full: free some space and add again; nothing that was "
                                     "stored is lost"};
   parts_.owner->admission().refuse_adds(room ? std::nullopt : std::optional(full));
+  parts_.owner->tag_index().set_room(room);
 }
 
 void StoreEngine::held_up(Nanos duration) {

@@ -151,7 +151,8 @@ JobInfo to_listed(const Job& job, const ViewContext& from, JobQuery::Detail deta
 
 std::size_t detail_bytes(const Job& job, JobQuery::Detail detail) {
   if (detail != JobQuery::Detail::kAll) return 0;
-  return std::min(job.params.size(), limits::kListedParams) +
+  constexpr std::size_t kEachJob = 512;  // The loop needs 2 ms to encode a list of 2,000 jobs.
+  return kEachJob + std::min(job.params.size(), limits::kListedParams) +
          (job.extras ? job.extras->bytes() - job.extras->headers.size() : 0) +
          (job.notes ? job.notes->bytes() : 0);
 }

@@ -96,6 +96,7 @@ Result<void> Journal::read_segments(Turn& turn, const Snapshot& snapshot, const 
     while (row() && row()->segment == first->segment) cursor->next();
   }
   segments_.opened();
+  segments_.tags().open(turn, snapshot);
   return cursor->status();
 }
 
@@ -138,7 +139,8 @@ void Journal::add(Turn& turn, Job& job) {
   if (job.payload_apart()) put_pieces(turn, keys::payload(job.number), job.payload);
   put_outcome(turn, job);
   put_standing(turn, job);
-  if (job.extras || job.in_workflow()) segments_.add_tags(job);
+  if (job.in_workflow()) segments_.workflows().add(job);
+  segments_.tags().add(job);
   segments_.add(job);
 }
 
@@ -275,6 +277,7 @@ void Journal::end_turn(Turn& turn) {
       clock_.jumped_since(written_, turn))
     flush(turn);
   segments_.fold_some(turn, time(turn));
+  segments_.tags().end_turn(turn, numbers_.next(Numbering::kJobs));
 }
 
 }  // namespace headrace::job

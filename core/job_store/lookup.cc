@@ -7,7 +7,7 @@
 namespace headrace::job {
 namespace {
 
-constexpr std::size_t kQuestionsAtOnce = 1024;  // A few milliseconds, during which queues wait.
+constexpr std::size_t kQuestionsAtOnce = 256;  // About 1 ms to read, and 1 ms to change the jobs.
 
 Result<JobPtr> read_asked(JobReader& reader, const Lookups::Question& question) {
   const auto read = [&](std::uint64_t number) -> Result<JobPtr> {
@@ -48,7 +48,7 @@ Result<Lookups::Found> look(JobReader& reader, const Lookups::Question& question
 
 void Lookups::ask(Question question, Done done) {
   if (!segments_.has(segment_of(question.number))) question.number = 0;
-  asked_.emplace_back(question, std::move(done));
+  asked_.emplace_back(std::move(question), std::move(done));
 }
 
 void Lookups::end_turn(Turn& turn, const ViewContext& from) {
@@ -57,7 +57,9 @@ void Lookups::end_turn(Turn& turn, const ViewContext& from) {
   const auto sees = settled_ == 0 ? Turn::Sees::kAll : Turn::Sees::kWhatIsThere;
   if (settled_ == 0) settled_ = asked_.size();
   std::vector<Question> questions(std::min(settled_, kQuestionsAtOnce));
-  for (std::size_t i = 0; i < questions.size(); ++i) questions[i] = asked_[i].first;
+  for (std::size_t i = 0; i < questions.size(); ++i) {
+    if (const Question& one = asked_[i].first; !one.wanted || one.wanted()) questions[i] = one;
+  }
   ReadTask task = [this, questions = std::move(questions),
                    from](const Snapshot& snapshot) -> Continuation {
     std::optional<JobReader> reader(snapshot);

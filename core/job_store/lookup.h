@@ -23,6 +23,7 @@ class Lookups final {
     std::optional<JobId> id{};  // From kContents on: find the job that has this ID.
     bool payload = false;       // From kContents on: also read the payload, if it exists.
     std::uint64_t result_bytes = UINT64_MAX;  // For kInfo: a larger result is left out.
+    std::function<bool()> wanted{};           // If it returns false, nothing is read or found.
   };
   struct Found {
     JobPtr job;                       // Null if there is no such job.

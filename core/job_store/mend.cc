@@ -62,6 +62,8 @@ class CopyMender final {
     using enum keys::Space;
     // Lane numbers are reused, so an old row or standing could name another topic.
     walk(kLane, [&](BytesView key, BytesView) { batch().erase(key); });
+    // The index may lack a job that was erased and has reappeared.
+    walk(kTagIndex, [&](BytesView key, BytesView) { batch().erase(key); });
     walk(kStandings, [&](BytesView key, BytesView sealed) { take_standings(key, sealed); });
     walk(kContents, [&](BytesView key, BytesView sealed) { count_lost(key, sealed); });
     for (const auto space : {kContents, kErrors, kNotes, kUnique, kPayload, kResult}) {

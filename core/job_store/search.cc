@@ -1,14 +1,18 @@
 #include "core/job_store/search.h"
 
 #include <algorithm>
+#include <bitset>
 
 #include "headrace/limits/fields.h"
-#include "headrace/limits/node.h"
 
 namespace headrace::job {
 namespace {
 
+// A page takes 1 to 2 ms.
 constexpr std::size_t kPageSegments = 32;
+constexpr std::size_t kPageBlocks = 32;
+constexpr std::size_t kPageBytes = 1 << 20;
+constexpr std::size_t kExaminedBytes = 512;  // Examining a job counts as reading this much.
 
 // Belongs to the reading thread while a page is being read.
 class Searching final : public std::enable_shared_from_this<Searching> {
@@ -17,36 +21,74 @@ class Searching final : public std::enable_shared_from_this<Searching> {
       : index_(index),
         from_(from),
         horizon_(index.share_horizon(from.time)),
-        search_(std::move(search)) {}
+        search_(std::move(search)) {
+    if (!search_.only) return;
+    for (const auto number : *search_.only) add_candidate(number);
+  }
 
   void next_page(Turn& turn, Turn::Sees sees) {
-    const auto segments = next_segments();
-    for (const auto segment : segments) {
-      if (search_.filter.workflow() &&
-          index_.tags().by_tag().contains({TagIndex::kUnread, segment}))
-        unread_.insert(segment);
+    if (candidates_.empty() && !is_listed_) {
+      if (!search_.filter.given().tag.empty()) return list_by_tag(turn);
+      const auto next = index_.after(last_, search_.filter, kPageSegments, search_.active_segments);
+      for (const auto segment : next) candidates_[segment].set();
+      is_listed_ = next.size() < kPageSegments;
+      if (!is_listed_) last_ = next.back();
     }
-    ReadTask task = [self = shared_from_this(),
-                     segments](const Snapshot& snapshot) -> Continuation {
-      auto more = self->read_page(snapshot, segments);
-      if (!more) more = self->read_page(snapshot, segments);
+    ReadTask task = [self = shared_from_this()](const Snapshot& snapshot) -> Continuation {
+      auto more = self->read_page(snapshot);
+      if (!more) more = self->read_page(snapshot);
       return [self, more](Turn& later) { self->go_on(later, more); };
     };
     turn.search(std::move(task), sees);
   }
 
  private:
-  std::vector<std::uint64_t> next_segments() const {
-    if (search_.only && search_.only->empty()) return {};
-    return index_.after(last_, search_.filter, kPageSegments, search_.active_segments);
+  void add_candidate(std::uint64_t number) {
+    if (number > above_ && number < below_) candidates_[segment_of(number)].set(slot_of(number));
+  }
+
+  void list_by_tag(Turn& turn) {
+    const auto tag = hash_of_tag(search_.filter.given().tag);
+    auto queries = index_.tags().queries(tag, above_, below_, newest_, kPageBlocks);
+    turn.search([self = shared_from_this(), all = std::move(queries)](const Snapshot& snapshot) {
+      std::size_t done = 0;
+      while (done < all.size() && self->candidates_.size() < kPageSegments)
+        self->read_block(snapshot, all[done++]);
+      self->is_listed_ = done == all.size() && done < kPageBlocks;
+      return Continuation([self](Turn& later) { self->on_blocks_read(later); });
+    });
+  }
+
+  void read_block(const Snapshot& snapshot, const TagIndex::Query& query) {
+    const auto first = query.block * kBlockJobs, last = first + kBlockJobs - 1;
+    auto numbers = query.read(snapshot);
+    // A job that returns a workflow becomes a root after its add, so only its ID leads to the job.
+    if (const auto& root = search_.filter.workflow(); root && numbers) {
+      const auto named = JobReader(snapshot).number_of(*root);
+      for (const auto number : {root->low(), named.value_or(0)}) {
+        if (number >= first && number <= last) numbers->push_back(number);
+      }
+      if (!named) numbers.reset();
+    }
+    if (numbers) {
+      for (const auto number : *numbers) add_candidate(number);
+    } else {
+      unindexed_.push_back(query.block);
+      for (auto number = first; number <= last; ++number) add_candidate(number);
+    }
+    (newest_ ? below_ : above_) = newest_ ? first : last;
+  }
+
+  void on_blocks_read(Turn& turn) {
+    for (const auto block : std::exchange(unindexed_, {})) index_.tags().rebuild(block);
+    std::erase_if(candidates_, [this](const auto& one) {
+      return !index_.may_match(one.first, search_.filter) &&
+             !search_.active_segments.contains(one.first);
+    });
+    go_on(turn, !candidates_.empty() || !is_listed_);
   }
 
   void go_on(Turn& turn, const Result<bool>& more) {
-    for (const auto& [segment, tags] : std::exchange(read_tags_, {})) {
-      if (!index_.has(segment)) continue;
-      for (const auto tag : tags) index_.tags().add(tag, segment);
-      index_.tags().remove(TagIndex::kUnread, segment);
-    }
     if (!more) return search_.done(turn, fail(more.error()));
     if (told_bytes_ > search_.most_bytes) {
       return search_.done(
@@ -60,45 +102,28 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   }
 
   // Returns whether there may be more pages.
-  Result<bool> read_page(const Snapshot& snapshot, const std::vector<std::uint64_t>& segments) {
+  Result<bool> read_page(const Snapshot& snapshot) {
     JobReader reader(snapshot);
     page_bytes_ = 0;
-    const bool newest = search_.filter.given().newest;
-    for (const auto segment : segments) {
-      if (unread_.erase(segment) > 0) read_tags(reader, segment);
+    for (auto left = kPageSegments; left > 0 && !candidates_.empty(); --left) {
+      const auto at = newest_ ? std::prev(candidates_.end()) : candidates_.begin();
       for (unsigned i = 0; i < kSegmentJobs; ++i) {
-        const auto number = job_at(segment, newest ? kSegmentJobs - 1 - i : i);
-        if (seen_ && (newest ? number >= *seen_ : number <= *seen_)) continue;
+        const unsigned slot = newest_ ? kSegmentJobs - 1 - i : i;
         if (!search_.filter.counts() && found_.count >= search_.filter.given().limit) return false;
+        if (!at->second[slot]) continue;
         found_.cut = detail_bytes_ >= kDetailBytes;
         if (found_.cut) return false;
-        if (page_bytes_ >= limits::kReadBytes || told_bytes_ > search_.most_bytes) return true;
-        if (auto looked = look_at(reader, number); !looked) return fail(looked.error());
-        seen_ = number;
+        if (page_bytes_ >= kPageBytes || told_bytes_ > search_.most_bytes) return true;
+        if (auto good = look_at(reader, job_at(at->first, slot)); !good) return fail(good.error());
+        at->second.reset(slot);
       }
-      last_ = segment;
+      candidates_.erase(at);
     }
-    return segments.size() == kPageSegments;
-  }
-
-  // A segment with an unreadable job stays out of the index.
-  void read_tags(JobReader& reader, std::uint64_t segment) {
-    std::set<TagIndex::Tag> tags;
-    bool good = true;
-    reader.segment(segment).each([&](const Standing& standing, BytesView) {
-      if (standing.purged) return;
-      Job job;
-      static_cast<Standing&>(job) = standing;
-      good &= reader.contents(job).has_value();
-      page_bytes_ += job.params.size();
-      TagIndex::each_tag(job, [&](TagIndex::Tag tag) { tags.insert(tag); });
-    });
-    if (good && reader.status()) read_tags_[segment] = std::move(tags);
+    return !candidates_.empty() || !is_listed_;
   }
 
   // Skips a damaged job, so that the other jobs can be found.
   Result<void> look_at(JobReader& reader, std::uint64_t number) {
-    if (search_.only && !search_.only->contains(number)) return {};
     Standing standing;
     BytesView result;
     const auto there =
@@ -107,6 +132,7 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     const Filter& filter = search_.filter;
     if (!*there || !filter.takes_standing(standing, from_) || !horizon_.shows(standing)) return {};
     if (filter.asks_for_contents()) {
+      page_bytes_ += kExaminedBytes;
       const auto topic = reader.topic(standing);
       if (!topic) return fail(topic.error());
       if (!*topic || !filter.takes_topic(**topic)) return {};
@@ -145,10 +171,13 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   const ViewContext from_;
   const RetentionCutoff horizon_;
   const Search search_;
-  std::optional<std::uint64_t> last_;  // The last segment that is done.
-  std::optional<std::uint64_t> seen_;  // The last job that was examined.
-  std::set<std::uint64_t> unread_;     // The segments whose tags the index lacks.
-  std::map<std::uint64_t, std::set<TagIndex::Tag>> read_tags_;
+  const bool newest_ = search_.filter.given().newest;
+  std::map<std::uint64_t, std::bitset<kSegmentJobs>> candidates_;  // The slots, by segment.
+  bool is_listed_ = search_.only.has_value();                      // No further candidates follow.
+  std::optional<std::uint64_t> last_;  // The last segment that a search without a tag has listed.
+  // A search by tag has not yet listed the jobs between these numbers.
+  std::uint64_t above_ = search_.filter.query().above, below_ = search_.filter.query().below;
+  std::vector<std::uint64_t> unindexed_;  // These blocks have no readable index.
   FoundJobs found_;
   std::size_t told_bytes_ = 0, page_bytes_ = 0, detail_bytes_ = 0;
 };

@@ -1,4 +1,4 @@
-// Searches all stored jobs, page by page. Each page is one background read, bounded in segments and
+// Searches the stored jobs, page by page. Each page is one background read, bounded in jobs and
 // bytes, so that searches and folds alternate, and a closing node need not wait for a whole search.
 // Each job is reported once, in a state that it had at some time during the search.
 #pragma once

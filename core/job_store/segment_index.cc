@@ -16,7 +16,10 @@ constexpr std::chrono::minutes kFoldAgain{1};
 
 SegmentIndex::Summary& SegmentIndex::summary(std::uint64_t segment) {
   const bool newest = !segments_.empty() && segments_.rbegin()->first == segment;
-  return newest ? segments_.rbegin()->second : segments_[segment];
+  if (newest) return segments_.rbegin()->second;
+  const auto [at, is_new] = segments_.try_emplace(segment);
+  if (is_new) tags_.on_segment_added(segment);
+  return at->second;
 }
 
 bool SegmentIndex::add_rows(std::uint64_t segment, std::size_t rows) {
@@ -65,10 +68,7 @@ bool SegmentIndex::release(std::uint64_t job) {
   return true;
 }
 
-void SegmentIndex::opened() {
-  history_.opened();
-  for (const auto& [number, segment] : segments_) tags_.add(TagIndex::kUnread, number);
-}
+void SegmentIndex::opened() { history_.opened(); }
 
 SegmentIndex::Summary& SegmentIndex::make_stale(std::uint64_t number) {
   Summary& segment = summary(number);
@@ -89,32 +89,22 @@ std::vector<std::uint64_t> SegmentIndex::after(std::optional<std::uint64_t> last
   const bool newest = filter.given().newest;
   const auto first = last && !newest ? *last + 1 : segment_of(filter.query().above);
   const auto end = std::max(first, last && newest ? *last : segment_of(filter.query().below) + 1);
-  std::set<std::uint64_t> found;
-  const auto walk = [&](auto from, auto to, const auto& find) {
-    for (auto left = most; from != to && left > 0;) {
-      const auto at = find(newest ? --to : from++);
-      const auto keeps = [&](Kept kind) {
-        return at->second.kept[kind] > 0 && filter.takes_ended(kind);
-      };
-      if ((at->second.unfinished > 0 && filter.takes_waiting()) || keeps(kSucceeded) ||
-          keeps(kFailed) || active.contains(at->first)) {
-        found.insert(at->first);
-        --left;
-      }
-    }
-  };
-  if (const auto& root = filter.workflow()) {
-    for (const auto tag : {TagIndex::kUnread, TagIndex::tag_of(*root)}) {
-      walk(tags_.by_tag().lower_bound({tag, first}), tags_.by_tag().lower_bound({tag, end}),
-           [this](auto at) { return segments_.find(at->second); });
-    }
-  } else {
-    walk(segments_.lower_bound(first), segments_.lower_bound(end), [](auto at) { return at; });
+  std::vector<std::uint64_t> found;
+  auto from = segments_.lower_bound(first), to = segments_.lower_bound(end);
+  while (from != to && found.size() < most) {
+    const auto& [number, segment] = *(newest ? --to : from++);
+    if (segment.may_match(filter) || active.contains(number)) found.push_back(number);
   }
-  std::vector sorted(found.begin(), found.end());
-  if (newest) std::ranges::reverse(sorted);
-  sorted.resize(std::min(sorted.size(), most));
-  return sorted;
+  return found;
+}
+
+bool SegmentIndex::Summary::may_match(const Filter& filter) const {
+  const auto keeps = [&](Kept kind) { return kept[kind] > 0 && filter.takes_ended(kind); };
+  return (unfinished > 0 && filter.takes_waiting()) || keeps(kSucceeded) || keeps(kFailed);
+}
+
+bool SegmentIndex::may_match(std::uint64_t segment, const Filter& filter) const {
+  return has(segment) && segments_.at(segment).may_match(filter);
 }
 
 std::vector<std::uint64_t> SegmentIndex::choose(StoreTime ids_gone) {
@@ -181,7 +171,8 @@ void SegmentIndex::folded(Turn& turn, std::uint64_t number, const Result<Compact
   if (segment.rows > 0) return;
   HEADRACE_CHECK(segment.unfinished + segment.kept[kSucceeded] + segment.kept[kFailed] == 0);
   segments_.erase(number);
-  tags_.remove(number);
+  workflows_.remove(number);
+  tags_.on_segment_erased(turn, number);
 }
 
 MonoTime SegmentIndex::next_timer(MonoTime mono, StoreTime now) const {
@@ -189,7 +180,8 @@ MonoTime SegmentIndex::next_timer(MonoTime mono, StoreTime now) const {
   auto due = history_.next_trim();
   if (!by_oldest_id_.empty()) due = std::min(due, by_oldest_id_.begin()->first + kIdKept);
   const auto by_age = due == StoreTime::max() ? kNever : wake_time(mono, now, due);
-  return std::max(std::min(to_fold_.empty() ? retry_at_ : mono, by_age), fold_at_);
+  return std::min(tags_.next_timer(mono),
+                  std::max(std::min(to_fold_.empty() ? retry_at_ : mono, by_age), fold_at_));
 }
 
 }  // namespace headrace::job

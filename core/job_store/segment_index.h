@@ -10,6 +10,7 @@
 #include "core/job_store/fold.h"
 #include "core/job_store/tag_index.h"
 #include "core/job_store/tombstones.h"
+#include "core/job_store/workflow_segments.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
@@ -35,9 +36,7 @@ class SegmentIndex final {
   void add(const Standing& job);
   // Call when all stored jobs have been added.
   void opened();
-  void add_tags(const Job& job) {
-    TagIndex::each_tag(job, [&](TagIndex::Tag tag) { tags_.add(tag, segment_of(job.number)); });
-  }
+  WorkflowSegments& workflows() { return workflows_; }
   TagIndex& tags() { return tags_; }
   // The stamp for a job that finishes at `now`. Stamps increase strictly.
   StoreTime next_stamp(StoreTime now) const { return std::max(now, last_stamp_ + Micros{1}); }
@@ -68,6 +67,7 @@ class SegmentIndex final {
   std::vector<std::uint64_t> after(std::optional<std::uint64_t> last, const Filter& filter,
                                    std::size_t most,
                                    const std::set<std::uint64_t>& active = {}) const;
+  bool may_match(std::uint64_t segment, const Filter& filter) const;  // Ignores active jobs.
 
   // Call once a turn, after the turn's rows are written.
   void fold_some(Turn& turn, StoreTime now);
@@ -80,6 +80,8 @@ class SegmentIndex final {
     std::uint16_t unfinished = 0;
     std::array<std::uint16_t, 2> kept{};  // Indexed by Kept.
     bool stale = false;                   // Has jobs to erase that no fold has seen yet.
+
+    bool may_match(const Filter& filter) const;
   };
 
   Summary& summary(std::uint64_t segment);
@@ -91,6 +93,7 @@ class SegmentIndex final {
   History history_;
   std::function<bool(std::uint64_t job)> expired_;
   TagIndex tags_;
+  WorkflowSegments workflows_;
   TombstoneTimes tombstones_;
   std::map<std::uint64_t, Summary> segments_;
   std::set<std::pair<StoreTime, std::uint64_t>> by_oldest_id_;

@@ -1,54 +1,78 @@
-// TagIndex: which segments may have jobs with a tag. It holds the tags of workflows.
+// TagIndex: lists the stored jobs that may have a tag, for each block of 32,768 job numbers.
 //
-// The index exists only in memory, so no release can leave it outdated. The unfinished jobs of
-// workflows are always in the index. A segment from before the start has the tag kUnread, until the
-// first search by tag has read the segment. One thread. Each pair takes about 130 bytes.
+// One rule keeps the index valid: a block gets its rows only when no job can be added to the block
+// any more. Numbers are never reused and contents never change, so a readable row is complete,
+// whichever release has used the store since. A search scans a block whose rows it cannot read.
+//
+// One thread. Only open() blocks. The memory holds the newest block and the block that is being built.
 #pragma once
 
-#include <cstdint>
+#include <map>
 #include <set>
-#include <utility>
 
-#include "core/job_store/record.h"
-#include "headrace/workflow.h"
+#include "core/job_store/segment.h"
+#include "core/turn/turn.h"
 
 namespace headrace::job {
 
+inline constexpr std::uint64_t kBlockSegments = 128;
+inline constexpr std::uint64_t kBlockJobs = kBlockSegments * kSegmentJobs;
+
+using TagHash = std::uint32_t;  // A collision costs only the read of a job.
+TagHash hash_of_tag(std::string_view tag);
+
 class TagIndex final {
  public:
-  using Tag = std::uint64_t;  // A hash. A collision costs only the read of a segment.
-  using Pairs = std::set<std::pair<std::uint64_t, std::uint64_t>>;
-  static constexpr Tag kUnread = 0;
+  // Finds one tag in one block. A value for any thread.
+  struct Query {
+    TagHash tag = 0;
+    std::uint64_t block = 0;
+    std::optional<Bytes> unwritten{};  // The tag's bucket, if the block is still in memory.
 
-  static Tag tag_of(const JobId& id) { return std::hash<BytesView>{}(id.raw()) | 1U; }
-  static void each_tag(const Job& job, const auto& use) {
-    if (job.in_workflow()) {
-      for (const JobId& id : {job.root(), job.link->renamed_from, job.link->scope}) {
-        if (!id.is_zero()) use(tag_of(id));
-      }
-    }
-    for (const std::string_view tag : job.extras->tags) {
-      if (!tag.starts_with(kWorkflowTag)) continue;
-      if (const auto id = JobId::parse(tag.substr(kWorkflowTag.size()))) use(tag_of(*id));
-    }
-  }
+    // Returns the numbers of the jobs, or nullopt if the block must be scanned.
+    std::optional<std::vector<std::uint64_t>> read(const Snapshot& snapshot) const;
+  };
 
-  void add(Tag tag, std::uint64_t segment) {
-    if (by_segment_.insert({segment, tag}).second) by_tag_.emplace(tag, segment);
-  }
-  void remove(Tag tag, std::uint64_t segment) {
-    by_tag_.erase({tag, segment});
-    by_segment_.erase({segment, tag});
-  }
-  void remove(std::uint64_t segment) {
-    for (auto at = by_segment_.lower_bound({segment, 0});
-         at != by_segment_.end() && at->first == segment;)
-      remove(at++->second, segment);
-  }
-  const Pairs& by_tag() const { return by_tag_; }
+  // Call after on_segment_added() for all stored segments.
+  void open(Turn& turn, const Snapshot& snapshot);
+  void on_segment_added(std::uint64_t segment) { ++segments_[segment / kBlockSegments]; }
+  void on_segment_erased(Turn& turn, std::uint64_t segment);
+  void add(const Job& job);
+
+  // The next `most` blocks with job numbers between the bounds. The read must see all earlier writes.
+  std::vector<Query> queries(TagHash tag, std::uint64_t above, std::uint64_t below, bool newest,
+                             std::size_t most) const;
+  void rebuild(std::uint64_t block);
+  void set_room(bool room) { has_room_ = room; }  // Nothing is built while the disk is full.
+
+  // Call after the turn's rows are written. No later add may have a number below `next_job`.
+  void end_turn(Turn& turn, std::uint64_t next_job);
+  MonoTime next_timer(MonoTime now) const;
 
  private:
-  Pairs by_tag_, by_segment_;
+  static constexpr unsigned kBuckets = 32;
+  struct Rows {
+    struct Bucket {
+      Bytes body{};
+      TagHash tag = 0;  // These two describe the last entry.
+      std::uint64_t job = 0;
+    };
+    std::array<Bucket, kBuckets> buckets{};
+
+    void add(const Job& job);
+    void write(Turn& turn, std::uint64_t block) const;
+  };
+
+  void build(Turn& turn, std::uint64_t from, const std::shared_ptr<Rows>& rows);
+  static void erase(Turn& turn, std::uint64_t block);
+
+  std::map<std::uint64_t, std::size_t> segments_;  // How many segments each block has.
+  std::map<std::uint64_t, Rows> unwritten_;
+  std::uint64_t open_block_ = 0;  // No earlier block can get a job.
+  std::set<std::uint64_t> to_build_;
+  std::map<std::uint64_t, MonoTime> to_shrink_;  // When these blocks are built again.
+  bool is_building_ = false;
+  bool has_room_ = true;
 };
 
 }  // namespace headrace::job

@@ -69,6 +69,7 @@ bool LeafService::accepts(wire::Kind kind) {
     case kJobClaims:
     case kJobReport:
     case kJobFence:
+    case kCancelCall:
     case kAnswer: return true;
     default: return call::is_call(kind);
   }

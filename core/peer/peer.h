@@ -69,6 +69,7 @@ class Peer final : private NodePort {
   void on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint);  // by its beacon
   void on_moved(const Now& now, const wire::Description& about);  // see Membership::moved()
   void on_client_gone(const Now& now, BytesView client);
+  std::vector<Caller> readers() const { return router_.pending_calls().readers(); }
   void on_connection_closed(const Now& now, BytesView client);  // The control connection of a client or a leaf.
   void held_up(const Now& now, Nanos duration);
   // The machine was suspended for this time, which `now.mono` leaves out. It counts only for the leases that this node holds.

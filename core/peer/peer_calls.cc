@@ -27,7 +27,7 @@ void Peer::served(Ticket ticket, const Result<Bytes>& body, const WriteBatch& ro
 }
 
 void Peer::on_client_gone(const Now&, BytesView client) {
-  router_.subscriptions().on_client_gone(Bytes(client));
+  router_.on_client_gone(Bytes(client));
 }
 
 void Peer::client_event(std::uint64_t subscription, const wire::ClientEventMessage& event) {

@@ -120,6 +120,13 @@ void CallRouter::end_turn(bool members_changed) {
       discovered || members_changed ||
       std::exchange(had_view_, node_.membership.has_view()) != node_.membership.has_view();
   if (more_is_known) review_owner();
+  for (const Caller& reader : members_changed ? pending_calls_.readers() : std::vector<Caller>{}) {
+    const auto* member = node_.membership.find(reader.node);
+    const bool lives =
+        member != nullptr && member->live() && member->life->incarnation == reader.life;
+    if (reader.kind != Caller::Kind::kNode || lives) continue;
+    for (const auto ticket : pending_calls_.reads_of(reader.source())) cancel(ticket);
+  }
   if (routing_.choice().next()) change_owner();
   if (routing_.notice_end_of_hand_over()) on_reachable(routing_.owner_of_new_jobs());
   const bool may_choose = more_is_known && store_ == nullptr && !routing_.choice().chosen();
@@ -217,18 +224,25 @@ void CallRouter::send_call(Ticket ticket) {
   call.state = PendingCalls::State::kAsked;
 }
 
-// A repeated wait replaces the deadline at the owner, so a wait without patience ends there at once.
 void CallRouter::forget(CallNumber number) {
-  const auto ticket = pending_calls_.of_program(number);
-  if (!ticket) return;
-  const PendingCalls::Entry& call = pending_calls_.at(*ticket);
-  if (call.waits && call.state == PendingCalls::State::kAsked && node_.is_live(call.asked_of)) {
-    Bytes message;
-    call::Any last(call::WaitJob{*call.waits, Millis{0}, 0});
-    encode(message, *ticket, last, true, [](BytesView) { return std::uint64_t{0}; });
-    turn_.send(call.asked_of, wire::Lane::kControl, std::move(message));
-  }
-  pending_calls_.close(*ticket);
+  if (const auto ticket = pending_calls_.of_program(number)) cancel(*ticket);
+}
+
+void CallRouter::on_client_gone(const Bytes& client) {
+  subscriptions_.on_client_gone(client);
+  for (const auto ticket : pending_calls_.reads_of(client)) cancel(ticket);
+}
+
+void CallRouter::cancel(Ticket ticket) {
+  cancel_forwarded(ticket);
+  pending_calls_.close(ticket);
+}
+
+void CallRouter::cancel_forwarded(Ticket ticket) {
+  const PendingCalls::Entry& call = pending_calls_.at(ticket);
+  if (call.state != PendingCalls::State::kAsked || !node_.is_live(call.asked_of)) return;
+  Bytes message = call::cancellation(ticket, *call.question, node_.level_of(call.asked_of));
+  if (!message.empty()) turn_.send(call.asked_of, wire::Lane::kControl, std::move(message));
 }
 
 bool CallRouter::may_repeat(const PendingCalls::Entry& call) {

@@ -152,10 +152,14 @@ bool CallRouter::on_call_on_behalf(Caller caller, wire::Reader& in, const Bytes&
 }
 
 bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const Bytes& source) {
-  if (!call::is_call(kind)) return false;
+  if (!call::is_call(kind) && kind != wire::Kind::kCancelCall) return false;
   caller.call = in.u64();
   if (!in.ok()) return true;
   const auto asked = pending_calls_.repeated(caller);
+  if (kind == wire::Kind::kCancelCall) {
+    if (asked && pending_calls_.at(*asked).only_reads) cancel(*asked);
+    return true;
+  }
   if (asked) tell_wait_cause(pending_calls_.first_part(*asked));
   if (asked && kind != call::WaitJob::kKind) return true;
   if (!node_.receipts.may_answer_again(turn_, caller.node, caller.call)) return true;
@@ -208,7 +212,7 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
           ? pending_calls_.open_round(turn_.mono, std::move(caller), deadline, wait->id)
           : pending_calls_.open(std::move(caller), deadline, parts);
   auto& open = pending_calls_.at(ticket);
-  pending_calls_.count_if_request(ticket, call);
+  pending_calls_.classify(ticket, call);
   open.changes = call::changes(call);
   open.joined = joined != nullptr;
   if (open.joined &&
@@ -402,6 +406,7 @@ void CallRouter::overdue(Ticket ticket) {
   if (asked && call.changes) {
     return close_call(ticket, fail(unknown_change(no_answer(call))));
   }
+  if (!call.waits) cancel_forwarded(ticket);  // The next round of a wait may need the answer.
   // A set that lacks a host may work. Any answer would also tell a client that this node works.
   const bool asks_again =
       call.waits && call.caller.kind != Caller::Kind::kProgram && routing_.owner_is_alive();

@@ -36,6 +36,7 @@ class CallRouter final {
   // A call of the node's own program.
   void ask(CallNumber number, call::Any call, MonoTime deadline, DeadlineKind kind);
   void forget(CallNumber number);  // Ends such a call without an answer.
+  void on_client_gone(const Bytes& client);
   // A call that the node makes for itself. Either `then` or `failed` is called, in a later turn.
   void ask_own(call::Any call, std::function<void(const Answer&)> then,
                std::function<void(const Error&)> failed = {});
@@ -137,6 +138,8 @@ class CallRouter final {
   void resume_calls();
   void ask_owner(Ticket ticket);
   void send_call(Ticket ticket);
+  void cancel(Ticket ticket);
+  void cancel_forwarded(Ticket ticket);
   void is_away(Ticket ticket);
   void ask_again(Ticket ticket);
   void repeat_adds();

@@ -27,7 +27,8 @@ void PendingCalls::invariants() const {
                        "A repeat of a remote call finds the call in progress.");
   }
   HEADRACE_INVARIANT(bytes == forwarded_bytes_, "The bytes of forwarded adds are counted once.");
-  HEADRACE_INVARIANT(limited == call_shares_.total(), "Each call of a limited client is counted.");
+  HEADRACE_INVARIANT(limited == call_shares_.total() + wait_shares_.total(),
+                     "Each call of a limited client is counted.");
   for (const auto& [name, source] : open_) indexed += source.calls.size();
   HEADRACE_INVARIANT(indexed == remote, "Only calls in progress are indexed by their caller.");
   for (const auto& [job, tickets] : waiters_) {

@@ -22,10 +22,6 @@ bool is_on_behalf(const Caller& caller) {
   return caller.kind == Caller::Kind::kNode && is_limited(caller.identity);
 }
 
-bool is_own_call_of_node(const Caller& caller) {
-  return caller.kind == Caller::Kind::kNode && !is_on_behalf(caller);
-}
-
 // Whether the call may use the reserved places. A greeting is answered at once. The role node may
 // also inspect and manage nodes, which includes revoking the credential that fills the table.
 bool may_use_reserve(const Caller& caller, const call::Any& call) {
@@ -41,19 +37,20 @@ bool may_use_reserve(const Caller& caller, const call::Any& call) {
 
 PendingCalls::PendingCalls()
     : call_shares_(limits::kPendingCalls, limits::kCredentialCalls, "calls in progress"),
+      wait_shares_(limits::kPendingCalls, limits::kCredentialCalls, "calls that wait for jobs"),
       request_shares_(limits::kOpenRequests, limits::kCredentialRequests, "open requests") {}
 
 Result<void> PendingCalls::has_room(const Caller& caller, const call::Any& call) const {
-  if (may_use_reserve(caller, call) &&
-      calls_.size() < limits::kPendingCalls + limits::kReservedCalls)
+  const bool waits = std::holds_alternative<call::WaitJob>(call);
+  const auto count = waits ? waits_ : calls_.size() - waits_;
+  if (may_use_reserve(caller, call) && count < limits::kPendingCalls + limits::kReservedCalls)
     return {};
   constexpr std::string_view kRemedy = "try again when some have finished";
   const auto holder = holder_of(caller.identity);
-  auto share = call_shares_.check(holder, 1, kRemedy);
+  auto share = (waits ? wait_shares_ : call_shares_).check(holder, 1, kRemedy);
   if (share && is_request_call(call)) share = request_shares_.check(holder, 1, kRemedy);
   if (!share) return share;
   const auto open = open_.find(caller.source());
-  const bool waits = std::holds_alternative<call::WaitJob>(call);
   if (open != open_.end() && !is_on_behalf(caller) &&
       open->second.calls.size() - open->second.on_behalf - (waits ? 0 : open->second.waits) >=
           limits::kClientCalls) {
@@ -61,7 +58,7 @@ Result<void> PendingCalls::has_room(const Caller& caller, const call::Any& call)
                                  " calls of this client are in progress, which is the limit: try "
                                  "again when some have finished");
   }
-  if (calls_.size() < limits::kPendingCalls) return {};
+  if (count < limits::kPendingCalls) return {};
   return fail(Code::kFull,
               std::to_string(limits::kPendingCalls) +
                   " calls are in progress at this node, which is the limit: try again later");
@@ -131,11 +128,22 @@ Ticket PendingCalls::open_as(Ticket ticket, Caller caller, MonoTime deadline) {
   return ticket;
 }
 
-void PendingCalls::count_if_request(Ticket ticket, const call::Any& call) {
-  if (!is_request_call(call)) return;
+void PendingCalls::classify(Ticket ticket, const call::Any& call) {
   Entry& entry = at(ticket);
-  entry.request = true;
-  request_shares_.take(holder_of(entry.caller.identity), 1);
+  const auto holder = holder_of(entry.caller.identity);
+  entry.request = is_request_call(call);
+  entry.only_reads = call::only_reads(call);
+  entry.is_wait = std::holds_alternative<call::WaitJob>(call);
+  if (entry.request) request_shares_.take(holder, 1);
+  if (entry.is_wait) {
+    ++waits_;
+    call_shares_.release(holder, 1);
+    wait_shares_.take(holder, 1);
+  }
+  if (!entry.only_reads || entry.caller.kind == Caller::Kind::kProgram) return;
+  Source& source = open_.at(entry.caller.source());
+  ++source.reads;
+  if (entry.is_wait && !is_on_behalf(entry.caller)) ++source.waits;
 }
 
 void PendingCalls::split(Ticket ticket) {
@@ -178,7 +186,8 @@ std::optional<PendingCalls::Entry> PendingCalls::close(Ticket ticket) {
   Entry call = std::move(at->second);
   calls_.erase(at);  // its times find nothing and are passed over
   forwarded_bytes_ -= call.forwarded_bytes;
-  call_shares_.release(holder_of(call.caller.identity), 1);
+  if (call.is_wait) --waits_;
+  (call.is_wait ? wait_shares_ : call_shares_).release(holder_of(call.caller.identity), 1);
   if (call.request) request_shares_.release(holder_of(call.caller.identity), 1);
   if (call.part_of != 0) return call;
   if (call.caller.kind == Caller::Kind::kProgram) {
@@ -188,6 +197,8 @@ std::optional<PendingCalls::Entry> PendingCalls::close(Ticket ticket) {
   const auto open = open_.find(call.caller.source());
   open->second.calls.erase(call.caller.call);
   if (is_on_behalf(call.caller)) --open->second.on_behalf;
+  if (call.is_wait && !is_on_behalf(call.caller)) --open->second.waits;
+  if (call.only_reads) --open->second.reads;
   if (open->second.calls.empty()) open_.erase(open);
   return call;
 }
@@ -204,7 +215,9 @@ std::vector<PendingCalls::Entry> PendingCalls::close_all() {
   calls_.clear();
   of_program_.clear();
   open_.clear();
+  waits_ = 0;
   call_shares_.clear();
+  wait_shares_.clear();
   request_shares_.clear();
   waiters_.clear();
   adds_ = {};
@@ -230,10 +243,26 @@ std::vector<Ticket> PendingCalls::changing_or_waiting() const {
   return tickets;
 }
 
+std::vector<Caller> PendingCalls::readers() const {
+  std::vector<Caller> callers;
+  for (const auto& [name, source] : open_) {
+    if (source.reads > 0) callers.push_back(calls_.at(source.calls.begin()->second).caller);
+  }
+  return callers;
+}
+
+std::vector<Ticket> PendingCalls::reads_of(const Bytes& source) const {
+  std::vector<Ticket> tickets;
+  if (!open_.contains(source)) return tickets;
+  for (const auto& [number, ticket] : open_.at(source).calls) {
+    if (calls_.at(ticket).only_reads) tickets.push_back(ticket);
+  }
+  std::ranges::sort(tickets);
+  return tickets;
+}
+
 void PendingCalls::wait_for(Ticket ticket, const JobId& job) {
-  Entry& call = at(ticket);
-  if (!call.waits && is_own_call_of_node(call.caller)) ++open_.at(call.caller.source()).waits;
-  call.waits = job;
+  at(ticket).waits = job;
   // The list is sorted, because one client can wait for one job many thousands of times.
   auto& waiters = waiters_[job];
   waiters.insert(std::ranges::upper_bound(waiters, ticket), ticket);
@@ -242,7 +271,6 @@ void PendingCalls::wait_for(Ticket ticket, const JobId& job) {
 void PendingCalls::wait_no_longer(Ticket ticket) {
   Entry& call = at(ticket);
   if (!call.waits) return;
-  if (is_own_call_of_node(call.caller)) --open_.at(call.caller.source()).waits;
   const auto waiters = waiters_.find(*std::exchange(call.waits, {}));
   if (waiters == waiters_.end()) return;
   const auto same = std::ranges::equal_range(waiters->second, ticket);

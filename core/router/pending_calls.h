@@ -4,8 +4,8 @@
 //
 // Owned by the CallRouter and called by its thread. One caller may have limits::kClientCalls calls,
 // and all callers together limits::kPendingCalls. A limited credential has a share of that number,
-// which includes the calls that other nodes forward for it. A node's waits for jobs take no room from
-// its other calls. A client keeps such room by itself.
+// which includes the calls that other nodes forward for it. Waits for jobs have the same limits, but
+// are counted separately, so that they take no room from other calls.
 #pragma once
 
 #include <cstdint>
@@ -66,6 +66,8 @@ class PendingCalls final {
     std::unique_ptr<call::Any> question{};  // The call that is forwarded.
     std::optional<std::size_t> part{};      // For an add in parts, the first job of the next part.
     bool request = false;                   // The call waits for the replies to an event.
+    bool only_reads = false;                // As call::only_reads().
+    bool is_wait = false;                   // The call counts against the limits of waits.
     bool last_part = false;                 // The call completes a remote caller's add in parts.
     NodeId to{};                            // The node that answers. Zero means this node's owner.
     bool relayable = false;                 // The call only reads the state of the node `to`.
@@ -117,8 +119,8 @@ class PendingCalls final {
   // round. So the next round takes over the ticket of a round that has just timed out.
   void end_round(MonoTime now, Ticket ticket, const JobId& job);
   Ticket open_round(MonoTime now, Caller caller, MonoTime deadline, const JobId& job);
-  // If the call is a request, counts it as such until it is closed.
-  void count_if_request(Ticket ticket, const call::Any& call);
+  // If the call is a request, a wait or a read, counts it as such until it is closed.
+  void classify(Ticket ticket, const call::Any& call);
   // Opens the reserved ticket of each of the add's `ids`. These calls take over the deadline.
   void split(Ticket ticket);
   // The first unanswered job of a joined add that was split, or else the call itself.
@@ -134,6 +136,9 @@ class PendingCalls final {
   // The calls that another node is to answer, oldest first.
   std::vector<Ticket> forwarded() const;
   std::vector<Ticket> changing_or_waiting() const;
+  // The clients and nodes with calls that only read, and those calls for one Caller::source().
+  std::vector<Caller> readers() const;
+  std::vector<Ticket> reads_of(const Bytes& source) const;
   // Counts an add of a client or another node, until the add is closed or counted as 0.
   void count_forwarded(Ticket ticket, std::size_t bytes);
   std::size_t forwarded_bytes() const { return forwarded_bytes_; }
@@ -168,10 +173,13 @@ class PendingCalls final {
   struct Source {
     std::unordered_map<std::uint64_t, Ticket> calls;  // By the caller's own number.
     std::size_t on_behalf = 0;  // Those calls that a node has forwarded for limited clients.
-    std::size_t waits = 0;      // A node's other calls that wait for a job.
+    std::size_t waits = 0;      // The other calls that are waits.
+    std::size_t reads = 0;
   };
   std::map<Bytes, Source> open_;  // The calls of remote callers.
+  std::size_t waits_ = 0;
   Shares call_shares_;
+  Shares wait_shares_;
   Shares request_shares_;
   using Refused = std::map<std::tuple<Bytes, std::uint64_t, std::size_t>, Error>;
   Refused refused_;

@@ -21,6 +21,7 @@ enum class Space : char {
   // A walk of these two must not end in a block of jobs, whose damage would prevent the opening.
   kWorkflowFact = 'X',  // root, kind, scope, run: see core/job/owner/tables/fact_table.h
   kTransferMark = 'Y',  // bucket, owner
+  kTagIndex = 'G',    // block, bucket: see core/job_store/tag_index.h
   kHistory = 'H',     // see core/engine/history
   kContents = 'J',    // number of the first job in the row
   kRetained = 'K',    // topic

@@ -20,6 +20,10 @@ PayloadRef read_payload(Reader& in) {
 
 void encode(Bytes& bytes, const ClientAlive&) { Writer(bytes).array(1).u64(number(Kind::kClientAlive)); }
 
+void encode(Bytes& bytes, const CancelCall& cancel) {
+  Writer(bytes).array(2).u64(number(Kind::kCancelCall)).u64(cancel.call);
+}
+
 void encode(Bytes& bytes, const WaitCause& cause) {
   Writer out(bytes);
   out.array(cause.advances ? 4 : 3).u64(number(Kind::kWaitCause)).u64(cause.call).bin(cause.text);

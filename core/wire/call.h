@@ -20,6 +20,10 @@ namespace headrace::wire {
 // To a client that has subscriptions or waits: it says this each second.
 struct ClientAlive {};
 
+struct CancelCall {
+  std::uint64_t call = 0;
+};
+
 struct AnswerMessage {
   std::uint64_t call = 0;
   std::uint8_t code = 0;      // 0: done; else Code
@@ -51,6 +55,7 @@ struct ClientEventMessage {
 };
 
 void encode(Bytes& out, const ClientAlive& alive);
+void encode(Bytes& out, const CancelCall& cancel);
 void encode(Bytes& out, const AnswerMessage& reply);
 bool decode(Reader& in, AnswerMessage& reply);
 void encode(Bytes& out, const WaitCause& cause);

@@ -83,6 +83,7 @@ enum class Kind : std::uint8_t {
   kClientAlive = 100,
   kWaitCause = 199,
   kCallOnBehalf = 200,  // a forwarded call with the identity of its caller: core/router/caller_identity.h
+  kCancelCall = 201,
 
   // Shared records, between nodes with a store.
   kSettingDigest = 120,      // control

@@ -63,6 +63,7 @@ enum class Feature : std::uint8_t {
   kStoredStops =
       5,  // An owner stores stops, and knows `deadline`, `key_until` and OnFailure::kStop.
   kTopicClocks = 5,  // An owner measures the progress of each topic.
+  kCancelCalls = 5,  // A node drops a read whose caller has given up.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -156,14 +156,19 @@ Result<bool> Connection::start(Request request, Then<Answer> done, MonoTime room
                                const std::stop_token& given_up) {
   if (!is_ours()) return fail(parents());
   if (auto started = callbacks_->start(); !started) return fail(started.error());
-  const auto on_stop = std::make_shared<control::OnStop>();
-  request.done = [callbacks = callbacks_, on_stop, done = std::move(done)](Result<Answer> answer) mutable {
+  request.done = [callbacks = callbacks_, done = std::move(done)](Result<Answer> answer) mutable {
     callbacks->push([done = std::move(done), answer = std::move(answer)]() mutable { done(std::move(answer)); });
   };
   request.joins = !given_up.stop_possible();
+  return begin_stoppable(std::move(request), room_deadline, given_up);
+}
+
+Result<bool> Connection::begin_stoppable(Request request, MonoTime room_deadline, const std::stop_token& given_up) {
+  const auto on_stop = given_up.stop_possible() ? std::make_shared<control::OnStop>() : nullptr;
+  if (on_stop) request.done = [on_stop, done = std::move(request.done)](Result<Answer> answer) { done(std::move(answer)); };
   const auto begun = begin(std::move(request), room_deadline);
   if (!begun) return fail(begun.error());
-  if (*begun && given_up.stop_possible()) {
+  if (*begun && on_stop) {
     on_stop->watch(given_up, [weak = weak_from_this(), number = (*begun)->number] {
       if (const auto self = weak.lock()) self->forget(number);
     });
@@ -186,9 +191,8 @@ void Connection::forget(std::uint64_t number) {
 }
 
 Result<void> Connection::begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
-                                   Then<Answer> done) {
-  const auto begun =
-      begin(request_for(std::move(call), timeout, std::move(done)), room_deadline);
+                                   Then<Answer> done, const std::stop_token& given_up) {
+  const auto begun = begin_stoppable(request_for(std::move(call), timeout, std::move(done)), room_deadline, given_up);
   if (!begun) return fail(begun.error());
   return *begun ? Result<void>() : fail(no_room());
 }

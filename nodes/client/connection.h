@@ -82,7 +82,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Result<Answer> ask(Request request);
   Result<Answer> ask(call::Any call, Millis timeout) override;
   Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
-                         Then<Answer> done) override;
+                         Then<Answer> done, const std::stop_token& given_up) override;
 
   // The callbacks of these functions run on the CallbackThread.
   Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
@@ -127,6 +127,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
                      const std::stop_token& given_up);
   // Ends a wait of ask() or start() with kClosed.
   void forget(std::uint64_t number);
+  Result<bool> begin_stoppable(Request request, MonoTime room_deadline, const std::stop_token& given_up);
 
   // The remaining functions run on the client's thread, or in open() before that thread starts.
   Result<void> greet();

@@ -45,8 +45,9 @@ class CallTarget {
   // Like ask(), but waits only while too many calls are in progress, up to `room_deadline`. Unless the
   // function fails, `done` is called once. `done` must be short, because it runs on the target's own
   // thread. So the answer does not wait for the program's callbacks, which may all be busy.
+  // After a stop, `done` gets kClosed. Pass `given_up` only with a call that only reads.
   virtual Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
-                                 Then<Answer> done) = 0;
+                                 Then<Answer> done, const std::stop_token& given_up = {}) = 0;
 
   // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::try_wait().
   // A wait may fail with Reason::kResultTooLarge if the result exceeds `result_bytes`.

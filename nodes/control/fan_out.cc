@@ -18,6 +18,7 @@ struct FanOut::Round {
 
   MonoTime deadline{};
   std::vector<Asked> asked;  // Only the caller's thread uses this list.
+  std::stop_source given_up;
   std::mutex mutex;
   std::condition_variable complete;
   std::map<std::size_t, Result<Answer>> answers;  // By the index in `asked`. Guarded by `mutex`.
@@ -52,10 +53,11 @@ void FanOut::ask_any(const NodeId& node, call::Any call, Then<Answer> use, bool 
     if (now >= round_->deadline)
       return fail(Code::kFull, "too many calls are in progress; try again");
     const auto left = std::min(round_timeout(), std::chrono::ceil<Millis>(round_->deadline - now));
-    auto sent = target->begin_ask(std::move(call), left, may_block ? round_->deadline : now,
-                                  [round = round_, index](Result<Answer> answer) {
-                                    round->record(index, std::move(answer));
-                                  });
+    const auto given_up = call::only_reads(call) ? round_->given_up.get_token() : std::stop_token{};
+    auto sent = target->begin_ask(
+        std::move(call), left, may_block ? round_->deadline : now,
+        [round = round_, index](Result<Answer> answer) { round->record(index, std::move(answer)); },
+        given_up);
     if (!sent && !may_block && sent.error().code == Code::kTimeout) sent.error().code = Code::kFull;
     return sent;
   }();
@@ -81,6 +83,7 @@ void FanOut::wait() {
                         [&] { return round->answers.size() == round->awaited; });
     auto answers = std::exchange(round->answers, {});
     lock.unlock();
+    if (answers.size() < round->asked.size()) round->given_up.request_stop();
 
     const bool interrupted = runtime::interrupted();
     const bool is_late = runtime::mono_now() >= round->deadline;

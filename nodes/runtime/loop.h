@@ -194,6 +194,7 @@ class Loop final : private transport::TransportEvents {
   void act(IncarnationNeeded& action);
   void act(Note& action) { parts_.note(action.code, std::move(action.text)); }
   void flush();
+  void probe_readers();
 
   // loop_life.cc: the lives of the Peer.
   DiscoveryHooks discovery_hooks();
@@ -262,6 +263,7 @@ class Loop final : private transport::TransportEvents {
   MemberPublisher members_{parts_.board, parts_.plane, parts_.note};
   std::vector<Item> items_;
   std::vector<Bytes> gone_clients_;
+  MonoTime probe_readers_at_{};
 };
 
 }  // namespace headrace::runtime

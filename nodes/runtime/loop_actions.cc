@@ -117,8 +117,19 @@ void Loop::act(IncarnationNeeded& action) {
   life_ends_ = Error{Code::kStore, std::move(action.why)};
 }
 
+// Only a failed send shows that a client has gone, and that its reads can be dropped.
+void Loop::probe_readers() {
+  probe_readers_at_ = now_.mono + Millis{1000};
+  Bytes probe;
+  encode(probe, wire::WaitCause{});
+  for (const Caller& reader : peer_->readers()) {
+    if (reader.kind == Caller::Kind::kClient) links_->append_client(reader.client, probe);
+  }
+}
+
 void Loop::flush() {
   if (links_) {
+    if (peer_ && probe_readers_at_ <= now_.mono) probe_readers();
     links_->flush(gone_clients_);
     for (const auto& note : links_->take_notes()) parts_.note(note.code, note.text);
   }

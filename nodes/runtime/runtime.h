@@ -78,7 +78,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<Answer> ask(call::Any call, Millis timeout) override;
   Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
   Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
-                         Then<Answer> done) override;
+                         Then<Answer> done, const std::stop_token& given_up) override;
   Result<void> add_async(NewJob job, Then<JobHandle> done) override;
   Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
                        std::optional<Millis> timeout) override;

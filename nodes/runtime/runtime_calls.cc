@@ -7,6 +7,7 @@
 #include "core/base/answer_time.h"
 #include "core/router/authorize.h"
 #include "headrace/limits/node.h"
+#include "nodes/control/on_stop.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/handlers/job_rounds.h"
 #include "nodes/runtime/runtime.h"
@@ -50,6 +51,16 @@ BeginCall begin_wait(const call::WaitJob& wait, MonoTime deadline, std::weak_ptr
   };
 }
 
+// Returns a task that cancels the call. Post the task after the call.
+std::function<void(Loop&)> make_cancellable(BeginCall& call) {
+  const auto begun = std::make_shared<CallNumber>(0);
+  call = [begun, first = std::move(call)](Peer& peer, const Now& now, CallNumber number) {
+    *begun = number;
+    first(peer, now, number);
+  };
+  return [begun](Loop& loop) { loop.cancel_call(*begun); };
+}
+
 }  // namespace
 
 Result<Answer> Runtime::ask(call::Any call, Millis timeout) {
@@ -68,11 +79,14 @@ Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline, DeadlineKin
   Waiter waiter;
   waiter.callback = [promise](Result<Answer> answer) { promise->set_value(std::move(answer)); };
   waiter.adds = changes;
-  const bool begun = loop_->call(std::move(waiter),
-                                 awaiting ? begin_wait(std::get<call::WaitJob>(call), deadline, awaiting)
-                                          : begin(std::move(call), deadline, kind));
+  const bool only_reads = call::only_reads(call);
+  BeginCall start = awaiting ? begin_wait(std::get<call::WaitJob>(call), deadline, awaiting)
+                             : begin(std::move(call), deadline, kind);
+  const auto cancel = only_reads ? make_cancellable(start) : nullptr;
+  const bool begun = loop_->call(std::move(waiter), std::move(start));
   Result<Answer> answer = node_closed();
   if (begun) answer = wait_for(future) ? future.get() : interrupted_call(changes);
+  if (cancel && future.valid()) loop_->post(cancel);
   places_.give_back(1, bytes);
   return answer;
 }
@@ -90,18 +104,21 @@ Result<bool> Runtime::try_ask(call::Any call, Millis timeout, Then<Answer> done)
 }
 
 Result<void> Runtime::begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,
-                                Then<Answer> done) {
+                                Then<Answer> done, const std::stop_token& given_up) {
   if (auto ours = usable(); !ours) return ours;
   const auto bytes = call::bytes_of(call);
   const auto deadline = deadline_after(mono_now(), time_to_answer(timeout));
   if (auto place = places_.take(bytes, room_deadline, in_callback()); !place) return place;
   Waiter waiter;
-  waiter.callback = [this, bytes, done = std::move(done)](Result<Answer> answer) {
+  const auto on_stop = std::make_shared<control::OnStop>();
+  waiter.callback = [this, bytes, on_stop, done = std::move(done)](Result<Answer> answer) {
     places_.give_back(1, bytes);
     done(std::move(answer));
   };
   waiter.adds = call::changes(call);
-  if (loop_->call(std::move(waiter), begin(std::move(call), deadline, deadline_kind(timeout)))) return {};
+  BeginCall start = begin(std::move(call), deadline, deadline_kind(timeout));
+  on_stop->watch(given_up, [this, cancel = make_cancellable(start)] { loop_->post(cancel); });
+  if (loop_->call(std::move(waiter), std::move(start))) return {};
   places_.give_back(1, bytes);
   return node_closed();
 }

@@ -35,7 +35,10 @@ class FakeOwner final : public CallTarget {
     return Answer(call::to_bytes(page));
   }
   Result<bool> try_ask(call::Any, Millis, Then<Answer>) override { return no_node(); }
-  Result<void> begin_ask(call::Any, Millis, MonoTime, Then<Answer>) override { return no_node(); }
+  Result<void> begin_ask(call::Any, Millis, MonoTime, Then<Answer>,
+                         const std::stop_token&) override {
+    return no_node();
+  }
   Result<void> add_async(NewJob, Then<JobHandle>) override { return no_node(); }
   Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>) override {
     return no_node();

@@ -94,6 +94,7 @@ TEST_CASE("Calls have the bytes of the specification") {
   CHECK(check_call("call_subscribe_with_evaluator", call::Subscribe{8, named}).wanted == named);
   CHECK(check_call("call_unsubscribe", call::Unsubscribe{8}).subscription == 8);
   check_bytes("client_alive", Kind::kClientAlive, ClientAlive{});
+  check_bytes("cancel_call", Kind::kCancelCall, CancelCall{5});
 }
 
 TEST_CASE("Calls about shared records have the bytes of the specification") {

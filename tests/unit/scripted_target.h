@@ -17,8 +17,8 @@ class ScriptedTarget final : public CallTarget {
 
   explicit ScriptedTarget(Script script) : script_(std::move(script)) {}
 
-  Result<void> begin_ask(call::Any call, Millis, MonoTime room_deadline,
-                         Then<Answer> done) override {
+  Result<void> begin_ask(call::Any call, Millis, MonoTime room_deadline, Then<Answer> done,
+                         const std::stop_token&) override {
     return script_(call, room_deadline, std::move(done));
   }
 

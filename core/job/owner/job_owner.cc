@@ -70,7 +70,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
   }
   if (job.extended) waiting_.timers().watch_expiry(turn, job, true);
   if (job.in_workflow()) whole ? workflows().on_added(*whole) : workflows().on_found(job);
-  if (job.in_workflow() && whole) storage_.journal().segments().add_tags(*whole);
+  if (job.in_workflow() && whole) storage_.journal().segments().workflows().add(*whole);
   if (lapsed && whole) {
     whole->drop_bulk();
     active_.leases().remember_lapsed(whole);

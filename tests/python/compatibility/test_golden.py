@@ -244,6 +244,7 @@ EXPECTED = {
     "wait_cause": [[199, 5, b"no"]],
     "wait_cause_advances": [[199, 5, b"", True]],
     "call_on_behalf": [[200, "jo", "client", ["a"], b"\x92\x65\x05"]],
+    "cancel_call": [[201, 5]],
     "client_alive": [[100]],
     "call_hello": [[101, 5]],
     "call_hello_user": [[101, 5, b"a@b"]],

@@ -163,7 +163,7 @@ class FakeNode final : private transport::TransportEvents {
       }
       if (call.kind == call::Hello::kKind) {
         if (options_.says_hello) greet(call);
-      } else if (call.kind != wire::Kind::kClientAlive) {
+      } else if (call::is_call(call.kind)) {
         answer_(*this, call);
       }
       changed_.notify_all();

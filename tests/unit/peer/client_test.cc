@@ -218,6 +218,43 @@ TEST_CASE("A client has as many calls under way as are taken of one, and no more
   CHECK(w.ask(node, wait(1), "another").empty());
 }
 
+TEST_CASE("A read ends at the owner when its caller gives up or goes") {
+  PeerWorld w;
+  auto& owner = w.add(1, true);
+  auto& bare = w.add(2, false);
+  w.meet();
+  test::Numbered<call::AddJobs> add;
+  add.jobs = {wanted(1)};
+  read_reply(w.ask(bare, encoded(add)));
+  owner.reads_stand_still = true;
+  const auto id = JobId::from_halves(777, 1);
+  const int kind = GENERATE(0, 1, 2);
+  const Bytes read = kind == 0   ? encoded(9, call::FindJobs{})
+                     : kind == 1 ? encoded(9, call::GetJob{id})
+                                 : encoded(9, call::WaitJob{id, 30s});
+  auto& node = GENERATE(false, true) ? owner : bare;
+  CHECK(w.ask(node, read).empty());
+  REQUIRE(owner.peer->readers().size() == 1);
+  SECTION("the client cancels") {
+    Bytes cancel;
+    encode(cancel, wire::CancelCall{9});
+    w.ask(node, cancel, "another");
+    CHECK(owner.peer->readers().size() == 1);
+    CHECK(w.ask(node, cancel).empty());
+  }
+  SECTION("the client has gone, and a program's search times out") {
+    node.peer->on_client_gone(w.now, "client");
+    bare.peer->ask(w.now, 1, call::FindJobs{}, w.now.mono + 100ms);
+    w.advance(200ms);
+  }
+  SECTION("the forwarding node has gone") {
+    if (&node == &owner) return;
+    bare.cut = true;
+    w.advance(15s);
+  }
+  CHECK(owner.peer->readers().empty());
+}
+
 TEST_CASE("A client has as many registrations as are taken of one, and no more") {
   PeerWorld w;
   auto& node = w.add(1, true);

@@ -32,7 +32,7 @@ std::size_t fill(PendingCalls& calls, const IdentityPtr& who, const call::Any& c
                  Caller (*caller)(const IdentityPtr&, std::uint64_t) = client) {
   std::size_t count = 0;
   for (; calls.has_room(caller(who, calls.size()), call); ++count)
-    calls.count_if_request(calls.open(caller(who, calls.size()), kNever), call);
+    calls.classify(calls.open(caller(who, calls.size()), kNever), call);
   return count;
 }
 
@@ -56,12 +56,12 @@ bool begin_payload(LargePayloads& payloads, const Bytes& source, std::string_vie
 
 TEST_CASE("Limited credentials leave calls for each other and for the role node") {
   PendingCalls calls;
-  const call::Any wait = call::WaitJob{};
-  CHECK(fill(calls, tenant("hall"), wait) == limits::kCredentialCalls);
-  CHECK_THAT(calls.has_room(client(tenant("hall"), 0), wait).error().message,
+  const call::Any get = call::GetJob{};
+  CHECK(fill(calls, tenant("hall"), get) == limits::kCredentialCalls);
+  CHECK_THAT(calls.has_room(client(tenant("hall"), 0), get).error().message,
              Contains("'hall'") && Contains("32768 calls"));
-  CHECK(fill(calls, tenant("shop"), wait) == limits::kPendingCalls / 4);
-  CHECK(fill(calls, nullptr, wait) == limits::kPendingCalls / 4);
+  CHECK(fill(calls, tenant("shop"), get) == limits::kPendingCalls / 4);
+  CHECK(fill(calls, nullptr, get) == limits::kPendingCalls / 4);
   calls.invariants();
 
   CHECK(calls.has_room(client(tenant("hall"), 0), call::Hello{}));
@@ -70,7 +70,7 @@ TEST_CASE("Limited credentials leave calls for each other and for the role node"
   CHECK(fill(calls, nullptr, call::Revoke{}) == limits::kReservedCalls);
 
   calls.close_all();
-  CHECK(calls.has_room(client(tenant("hall"), 0), wait));
+  CHECK(calls.has_room(client(tenant("hall"), 0), get));
 }
 
 TEST_CASE("Calls that a node forwards for a limited client leave room for the node's own") {
@@ -81,15 +81,22 @@ TEST_CASE("Calls that a node forwards for a limited client leave room for the no
   REQUIRE(calls.close(1));
   CHECK(calls.has_room(forwarded(tenant("hall"), 0), wait));
   CHECK_FALSE(calls.has_room(forwarded(nullptr, 0), wait));
-
-  // A call that waits for a job leaves its room to the node's other calls.
-  const auto last = calls.size() + 1;
-  calls.wait_for(last, JobId{});
   CHECK(calls.has_room(forwarded(nullptr, 0), call::GetJob{}));
-  CHECK_FALSE(calls.has_room(forwarded(nullptr, 0), wait));
-  calls.wait_no_longer(last);
-  CHECK_FALSE(calls.has_room(forwarded(nullptr, 0), call::GetJob{}));
   calls.invariants();
+}
+
+TEST_CASE("Waits for jobs take no room from adds") {
+  PendingCalls calls;
+  const call::Any wait = call::WaitJob{};
+  CHECK(fill(calls, tenant("hall"), wait) == limits::kCredentialCalls);
+  fill(calls, nullptr, wait);
+  CHECK(calls.size() == limits::kPendingCalls);
+  for (const auto& who : {tenant("hall"), IdentityPtr{}}) {
+    CHECK(calls.has_room(client(who, 0), call::AddJobs{}));
+    CHECK(calls.has_room(forwarded(who, 0), call::AddJobs{}));
+  }
+  REQUIRE(calls.close(1));
+  CHECK(calls.has_room(client(tenant("hall"), 0), wait));
 }
 
 TEST_CASE("A limited credential has a share of the open requests") {

@@ -52,6 +52,7 @@ std::string space_name(char letter) {
 const char* what_is_in(char letter) {
   switch (letter) {
     case 'E': return "errors of jobs";
+    case 'G': return "index of tags";
     case 'H': return "history of job counts";
     case 'P': return "ids of durable events";
     case 'J': return "contents of jobs";

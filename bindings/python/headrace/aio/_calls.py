@@ -13,6 +13,7 @@ from functools import partial, wraps
 from queue import SimpleQueue
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
+from .. import _headrace
 from .._headrace import _to_seconds
 from .._types import Seconds
 
@@ -118,6 +119,15 @@ async def blocking(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwarg
     return await settled(_pool.submit(partial(function, *args, **kwargs)))
 
 
+async def reading(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+    """Like `blocking()`, for a call that changes nothing. A cancellation ends the call."""
+    call = vars(_headrace)["_Interruptible"]()
+    try:
+        return await blocking(call.run, partial(function, *args, **kwargs))
+    finally:
+        call.interrupt()
+
+
 async def blocking_within(seconds: float, call: Callable[[], T]) -> T | None:
     """Like `blocking()`, but returns `None` after `seconds`, even if the pool is busy."""
     future = _pool.submit(call)
@@ -148,13 +158,13 @@ async def without_thread(
 
 
 def pooled(
-    method: Callable[Concatenate[Any, P], T],
+    method: Callable[Concatenate[Any, P], T], *, only_reads: bool = False
 ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
     """Returns an async method that calls `method` of `self._sync` on the pool."""
 
     @wraps(method, assigned=("__name__", "__doc__"))
     async def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await blocking(method, self._sync, *args, **kwargs)
+        return await (reading if only_reads else blocking)(method, self._sync, *args, **kwargs)
 
     return call
 

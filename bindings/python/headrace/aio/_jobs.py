@@ -13,7 +13,7 @@ from .._reports import Tally, WorkflowCounts
 from .._types import JobFilter, JobOptions, JobSpec, Level, Params, Payload, Seconds, StopReason
 from .._workflow_spec import WorkflowSpec
 from ._attempt import Attempt
-from ._calls import Deadline, blocking, forwarded, pooled, without_thread
+from ._calls import Deadline, blocking, forwarded, pooled, reading, without_thread
 from ._order import in_order
 from ._waits import job_info, job_result
 
@@ -183,11 +183,11 @@ class JobHandle:
 
     async def latest(self, timeout: Seconds = 30.0) -> JobHandle:
         """Returns the handle of the newest copy, like `headrace.JobHandle.latest()`."""
-        return JobHandle(await blocking(self._sync.latest, timeout))
+        return JobHandle(await reading(self._sync.latest, timeout))
 
     async def workflow_counts(self, timeout: Seconds = 30.0) -> WorkflowCounts:
         """Counts the workflow's jobs by state, like `headrace.JobHandle.workflow_counts()`."""
-        return await blocking(self._sync.workflow_counts, timeout)
+        return await reading(self._sync.workflow_counts, timeout)
 
 
 class Jobs:
@@ -241,10 +241,10 @@ class Jobs:
                 if not await deadline.pause():
                     raise
 
-    payload = pooled(_headrace.Jobs.payload)
-    parts = pooled(_headrace.Jobs.parts)
-    find = pooled(_headrace.Jobs.find)
-    count = pooled(_headrace.Jobs.count)
+    payload = pooled(_headrace.Jobs.payload, only_reads=True)
+    parts = pooled(_headrace.Jobs.parts, only_reads=True)
+    find = pooled(_headrace.Jobs.find, only_reads=True)
+    count = pooled(_headrace.Jobs.count, only_reads=True)
 
     @overload
     async def stop(

@@ -37,13 +37,13 @@ void FactApplier::end_turn(Turn& turn) {
 }
 
 void FactApplier::begin_pass() {
-  const auto& index = storage_.journal().segments().tags().by_tag();
+  SegmentIndex& index = storage_.journal().segments();
   for (auto& waiting = facts_.to_apply(); !waiting.empty() && pass_.size() < kFactsInPass;) {
     const FactKey& key = *pass_.insert(waiting.extract(waiting.begin())).position;
-    const auto tag = TagIndex::tag_of(key.kind == FactKind::kPartFailed ? key.scope : key.root);
-    for (auto at = index.lower_bound({tag, 0}); at != index.end() && at->first == tag; ++at) {
-      if (storage_.journal().segments().has_unfinished(at->second)) segments_.insert(at->second);
-    }
+    const JobId& id = key.kind == FactKind::kPartFailed ? key.scope : key.root;
+    index.workflows().each(id, [&](std::uint64_t segment) {
+      if (index.has_unfinished(segment)) segments_.insert(segment);
+    });
   }
 }
 

@@ -1,7 +1,7 @@
 // FactApplier: changes the jobs that a new fact covers, stops jobs at their deadlines, and accepts
 // the roots that have reached their home.
 //
-// The applier reads only the segments that the TagIndex names. Until the applier reaches a job, the
+// The applier reads only the segments that WorkflowSegments names. Until the applier reaches a job, the
 // classes that would start, send or decide the job ask the FactTable themselves.
 #pragma once
 

@@ -30,6 +30,7 @@ Result<void> MemoryJobs::has_room(std::size_t jobs, std::size_t bytes) const {
 
 void MemoryJobs::add(const JobPtr& job) {
   jobs_.emplace_hint(jobs_.end(), job->number, job);
+  for (const auto& tag : job->extras->tags) by_tag_[{hash_of_tag(tag), job->number}] = job.get();
   bytes_ += job->payload_bytes + job->params.size();
   if (job->foreign_id) ids_.emplace(job->id, job->number);
 }
@@ -44,6 +45,7 @@ void MemoryJobs::end(Job& job, MonoTime now) {
        ended_.pop_front()) {
     const JobPtr oldest = std::move(jobs_.extract(ended_.front()).mapped());
     ended_bytes_ -= kept_bytes(*oldest);
+    for (const auto& tag : oldest->extras->tags) by_tag_.erase({hash_of_tag(tag), oldest->number});
     handle(*oldest);
     if (oldest->foreign_id) gone_.emplace_back(now, oldest->id);
   }
@@ -99,8 +101,8 @@ std::uint64_t MemoryJobs::number_of(const JobId& id) const {
 FoundJobs MemoryJobs::list(const Filter& filter, const ViewContext& from,
                            const std::vector<std::uint64_t>& active) const {
   // Where most jobs wait, it is faster to look up the other jobs than to walk past the waiting ones.
-  const bool looks_up =
-      !filter.takes_waiting() && jobs_.size() > 2 * (active.size() + ended_.size());
+  const bool looks_up = filter.given().tag.empty() && !filter.takes_waiting() &&
+                        jobs_.size() > 2 * (active.size() + ended_.size());
   std::map<std::uint64_t, JobPtr> candidates;
   if (looks_up) {
     const auto look_up = [&](std::uint64_t number) {
@@ -125,7 +127,13 @@ FoundJobs MemoryJobs::list(const Filter& filter, const ViewContext& from,
       found.cut = (bytes += detail_bytes(job, query.detail)) >= kDetailBytes;
     }
   };
-  if (filter.given().newest) {
+  if (!filter.given().tag.empty() && query.above < query.below) {
+    const auto tag = hash_of_tag(filter.given().tag);
+    const auto first = by_tag_.upper_bound({tag, query.above});
+    const auto last = by_tag_.lower_bound({tag, query.below});
+    filter.given().newest ? walk(std::reverse_iterator(last), std::reverse_iterator(first))
+                          : walk(first, last);
+  } else if (filter.given().newest) {
     walk(std::reverse_iterator(jobs.lower_bound(query.below)), jobs.rend());
   } else {
     walk(jobs.upper_bound(query.above), jobs.end());

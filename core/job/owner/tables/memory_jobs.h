@@ -8,6 +8,7 @@
 
 #include "core/call/answers.h"
 #include "core/job_store/filter.h"
+#include "core/job_store/tag_index.h"
 
 namespace headrace::job {
 
@@ -39,6 +40,7 @@ class MemoryJobs final {
 
  private:
   std::map<std::uint64_t, JobPtr> jobs_;
+  std::map<std::pair<TagHash, std::uint64_t>, const Job*> by_tag_;
   std::size_t bytes_ = 0;  // Of the unfinished jobs.
   std::deque<std::uint64_t> ended_;
   std::size_t ended_bytes_ = 0;

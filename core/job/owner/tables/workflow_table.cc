@@ -205,7 +205,7 @@ void WorkflowTable::on_moved_away(const Job& job) {
 
 void WorkflowTable::on_new_wait(const Job& job) {
   remove_parent(job.number, true);
-  journal_.segments().add_tags(job);
+  journal_.segments().workflows().add(job);
   add_parent(job, job.id);
 }
 

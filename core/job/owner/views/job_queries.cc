@@ -28,8 +28,8 @@ void merge_found(FoundJobs& found, FoundJobs more, const Filter& filter) {
 
 }  // namespace
 
-void JobQueries::look(Turn& turn, const JobId& id, Seen seen, Look how,
-                      std::uint64_t result_bytes) {
+void JobQueries::look(Turn& turn, const JobId& id, Seen seen, Look how, std::uint64_t result_bytes,
+                      std::function<bool()> wanted) {
   if (const auto job = storage_.find_memory_job(id))
     return seen(complete(to_info(*job, storage_.viewpoint(turn)), *job, how));
   auto read = [this, id, how, seen = std::move(seen)](Turn& later, Result<Lookups::Found> found) {
@@ -43,9 +43,9 @@ void JobQueries::look(Turn& turn, const JobId& id, Seen seen, Look how,
                                    "memory, the newest 10,000 jobs)"));
   };
   const auto number = storage_.numbers().number_in(id);
-  storage_.lookups().ask(
-      {Lookups::Depth::kInfo, number, id, how == Look::kWithPayload, result_bytes},
-      std::move(read));
+  storage_.lookups().ask({Lookups::Depth::kInfo, number, id, how == Look::kWithPayload,
+                          result_bytes, std::move(wanted)},
+                         std::move(read));
 }
 
 JobInfo JobQueries::complete(JobInfo info, const Job& job, Look how) const {

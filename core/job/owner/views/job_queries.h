@@ -15,9 +15,9 @@ class JobQueries final {
   enum class Look { kPlain, kWithPayload, kAwaited };
   using Seen = std::function<void(Result<JobInfo> info)>;
   // Calls `seen` once, now or in a later turn. Fails with kNotFound or kStore. The stored
-  // result is read only if it has at most `result_bytes`.
+  // result is read only if it has at most `result_bytes`. See also Lookups::Question::wanted.
   void look(Turn& turn, const JobId& id, Seen seen, Look how = Look::kPlain,
-            std::uint64_t result_bytes = UINT64_MAX);
+            std::uint64_t result_bytes = UINT64_MAX, std::function<bool()> wanted = {});
   void find(Turn& turn, Search search);
 
   // --- These read nothing from the store.
