@@ -61,7 +61,10 @@ class Service {
     // A limited credential must not be able to act as another caller.
     if (label.caller != 0 && is_limited(caller.identity))
       label.caller ^= wire::cluster_hash(holder_of(caller.identity));
-    return {adder_of(caller), std::hash<BytesView>{}(caller.client) ^ caller.node.low(), label};
+    // The clients of a forwarding node need not wait for each other.
+    const auto forwarded = caller.kind == Caller::Kind::kNode ? label.caller : 0;
+    return {adder_of(caller), std::hash<BytesView>{}(caller.client) ^ caller.node.low() ^ forwarded,
+            label};
   }
 
   StoreParts& parts_;
