@@ -105,3 +105,29 @@ def test_a_report_of_a_lan_replaces_only_its_table_and_states_the_measured_link(
     for words in "carried 941 Mbit/s", "took 612 µs, and 5,140 µs", "21%", "used NATS 2.9.10.":
         assert words in generated
     assert not (tmp_path / "performance.svg").exists()
+
+
+def test_a_load_report_replaces_only_its_tables_and_names_the_machine(tmp_path):
+    page = tmp_path / "performance.md"
+    shutil.copy(ROOT / "docs/reference/performance.md", page)
+    others = [split_at(page, name)[1] for name in ("headline table", "table of producers")]
+    purge = {"store": "redis", "name": "purge", "work_per_s": 1234, "work_unit": "jobs"}
+    purge |= {"add_p50_ms": 1, "add_p99_ms": 2, "add_max_ms": 3, "start_p99_ms": 4}
+    purge |= {"failed_adds": 1, "every_round": {"adds": [5, 6, 7]}}
+    load = {
+        "neighbours": [REPORT | {"rows": [purge]}],
+        "tags": [{"tag": False, "both_per_s": 200}, {"tag": True, "both_per_s": 170}],
+        "sizes": [{"kind": "delayed", "count": 1000, "adds_per_s": 50, "open_s": 0.25}],
+    }
+    report = REPORT | {"load": load, "machine": "7 cores", "only": [], "shrink": 10}
+    done = rewrite(page, json.dumps(report))
+    assert done.returncode == 0, done.stderr
+    for name, words in (
+        ("neighbours", "| Redis Streams | 1 ms | 2 ms | 3 ms | 4 ms | 1 of 18 | 1,230 jobs/s |"),
+        ("tags", "| 0.85 |"),
+        ("sizes", "| Delayed | 1,000 | 50/s | 0.25 s |"),
+        ("sizes", "| Waiting | 1,000 | not measured |"),
+    ):
+        generated = split_at(page, f"table of {name}")[1]
+        assert words in generated and "--shrink 10`,\non 7 cores." in generated
+    assert others == [split_at(page, name)[1] for name in ("headline table", "table of producers")]

@@ -2,6 +2,7 @@
 
 headrace bench all --json | python3 tools/reference/performance_page.py
 headrace bench all --lan --json | python3 tools/reference/performance_page.py
+python3 tools/reference/load_report.py | python3 tools/reference/performance_page.py
 
 A table stays as it is if the report has no row for it. With `--only small`, the report therefore
 replaces only the table of small events. With `--lan`, the report replaces only the LAN table.
@@ -13,6 +14,7 @@ import math
 import sys
 from html import escape
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/performance.md"
@@ -32,7 +34,27 @@ GROUPS = {
 SYSTEMS = {"redis": "Redis", "zenoh": "Zenoh", "jetstream": "NATS"}
 SMALL_SYSTEMS = {"nats": "NATS"}
 LAN_SYSTEMS = {"redis": "Redis", "nats": "NATS", "jetstream": "NATS"}
-UNITS = {"us": " µs", "per_s": "/s", "mbit_per_s": " Mbit/s"}
+UNITS = {"us": " µs", "per_s": "/s", "mbit_per_s": " Mbit/s", "ms": " ms", "s": " s", "mb": " MB"}
+STORES = {"owner": "One owner node", "redis": "Redis Streams", "replicas": "A replica set"}
+HEAVY_WORK = {
+    "quiet": "None",
+    "flood_of_adds": "500,000 adds in batches",
+    "large_payloads": "30 adds of 15 MB",
+    "add_workflow": "The add of a workflow with 100,000 parts",
+    "count_by_tag": "Five counts by an unused tag",
+    "stop_by_tag": "Stopping 100,000 jobs by their tag",
+    "backup": "A backup",
+    "purge": "A purge or trim",
+    "flood_of_events": "1,000,000 events",
+    "large_results": "30 results of 15 MB",
+}
+KINDS = {
+    "waiting": "Waiting",
+    "delayed": "Delayed",
+    "unique": "Each with a deduplication key",
+    "keyed": "Each with its own ordering key",
+    "finished": "Finished and retained",
+}
 
 # The chart's layout, in pixels. The space for the bars begins at LEFT.
 WIDTH, LEFT, BAR_SPACE, LINE = 760, 300, 390, 24
@@ -77,9 +99,8 @@ def title_of(row: Row) -> str:
 
 
 def table(rows: list[Row]) -> str:
-    lines = ["| Group | Measurement | Headrace | Against | Baseline | Ratio |", "|---" * 6 + "|"]
-    for row in rows:
-        cells = [
+    lines = [
+        [
             GROUPS[row["group"]],
             title_of(row),
             figure(row["headrace"], row["unit"]),
@@ -87,8 +108,9 @@ def table(rows: list[Row]) -> str:
             figure(row["baseline"], row["unit"]),
             ratio(row["ratio"]),
         ]
-        lines.append(f"| {' | '.join(cells)} |")
-    return "\n".join(lines) + "\n"
+        for row in rows
+    ]
+    return markdown("Group | Measurement | Headrace | Against | Baseline | Ratio", lines)
 
 
 def figure_with_range(row: Row, side: str) -> str:
@@ -100,17 +122,17 @@ def figure_with_range(row: Row, side: str) -> str:
 
 
 def table_with_ranges(rows: list[Row]) -> str:
-    lines = ["| Measurement | Headrace | Against | Baseline | Ratio |", "|---" * 5 + "|"]
-    for row in rows:
-        cells = [
+    lines = [
+        [
             title_of(row),
             figure_with_range(row, "headrace"),
             row["against"],
             figure_with_range(row, "baseline"),
             ratio(row["ratio"]),
         ]
-        lines.append(f"| {' | '.join(cells)} |")
-    return "\n".join(lines) + "\n"
+        for row in rows
+    ]
+    return markdown("Measurement | Headrace | Against | Baseline | Ratio", lines)
 
 
 def link_caption(lan: dict[str, Any]) -> str:
@@ -139,6 +161,110 @@ def caption(report: dict[str, Any], names: dict[str, str]) -> str:
     if systems:
         sentences.append(f"The run used {', '.join(dict.fromkeys(systems))}.")
     return " ".join(sentences) + "\n"
+
+
+def markdown(headings: str, rows: list[list[str]]) -> str:
+    lines = [f"| {headings} |", "|---" * (headings.count("|") + 1) + "|"]
+    return "\n".join(lines + [f"| {' | '.join(cells)} |" for cells in rows]) + "\n"
+
+
+def neighbours_table(reports: list[Row]) -> str:
+    [report] = reports
+    times = "add_p50_ms", "add_p99_ms", "add_max_ms", "start_p99_ms"
+    rows = [
+        [
+            title,
+            STORES[row["store"]],
+            *(figure(row.get(key), "ms") for key in times),
+            f"{row['failed_adds']:.0f} of {sum(row['every_round']['adds']):,.0f}",
+            f"{digits(row['work_per_s'])} {row['work_unit']}/s" if row["work_unit"] else "None",
+        ]
+        for name, title in HEAVY_WORK.items()
+        for row in report["rows"]
+        if row["name"] == name
+    ]
+    headings = "Heavy work | Store | Add, p50 | Add, p99 | Slowest add | Start, p99 | Failed adds"
+    text = markdown(f"{headings} | Rate of the heavy work", rows)
+    failures = "".join(f"This measurement failed: `{note}`.\n" for note in report["failed"])
+    return f"{text}\n{caption(report | {'shrink': 1}, SYSTEMS)}{failures}"
+
+
+def tags_table(reports: list[Row]) -> str:
+    rows = []
+    plain, tagged = ([r["both_per_s"] for r in reports if r.get("tag") is t] for t in (False, True))
+    for title, rates in ("without a tag", plain), ("with one tag", tagged):
+        if rates:
+            spread = f"{len(rates)} rounds, {digits(min(rates))} to {digits(max(rates))}"
+            rate = figure(median(rates), "per_s")
+            rows.append([f"Jobs {title}, added and run", f"{rate} ({spread})"])
+    if plain and tagged:
+        rows.append(
+            [
+                "The rate with one tag, divided by the rate without",
+                ratio(median(tagged) / median(plain)),
+            ]
+        )
+    for key, jobs in ("count_unused_tag_ms", "no job has"), ("count_rare_tag_ms", "100 jobs have"):
+        rows += [
+            [f"Counting by a tag that {jobs}, among {row['count']:,} jobs", figure(row[key], "ms")]
+            for row in reports
+            if key in row
+        ]
+    return markdown("Measurement | Figure", rows) + "\nThe figures are medians.\n"
+
+
+def producers_table(reports: list[Row]) -> str:
+    [report] = reports
+    rows = []
+    for title, key, unit in (
+        ("Calls of all threads", "per_s", "per_s"),
+        ("One call, p50 (less is better)", "p50_ms", "ms"),
+        ("One call, p99 (less is better)", "p99_ms", "ms"),
+    ):
+        ours, theirs = report[f"producers_{key}"], report[f"producers_celery_{key}"]
+        rows.append([title, figure(ours, unit), figure(theirs, unit), ratio(ours / theirs)])
+    return (
+        f"{markdown('Measurement | Headrace | Celery | Ratio', rows)}\n"
+        f"The figures are medians of {report['rounds']} rounds of {report['producers_count']:,}"
+        f" calls.\nThe baseline is {report['celery_worker']}, on {report['celery_store']}.\n"
+    )
+
+
+def sizes_table(reports: list[Row]) -> str:
+    units = {
+        "adds_per_s": "per_s",
+        "open_s": "s",
+        "rss_open_mb": "mb",
+        "rss_mb": "mb",
+        "status_ms": "ms",
+        "runs_per_s": "per_s",
+    }
+    found = {(row["kind"], row["count"]): row for row in reports}
+    rows = []
+    for kind, title in KINDS.items():
+        for count in sorted({row["count"] for row in reports}):
+            row = found.get((kind, count), {})
+            figures = [figure(row.get(key), unit) for key, unit in units.items()]
+            rows.append([title, f"{count:,}", *figures])
+    headings = (
+        "Jobs | Count | Filling | Opening | Memory when open | Peak memory | `status` | Running"
+    )
+    return markdown(headings, rows) + "\nEach row was measured once.\n"
+
+
+LOAD_TABLES = {
+    "neighbours": neighbours_table,
+    "tags": tags_table,
+    "producers": producers_table,
+    "sizes": sizes_table,
+}
+
+
+def load_caption(report: Row) -> str:
+    words = ["tools/reference/load_report.py", *(f"--only {part}" for part in report["only"])]
+    if report["shrink"] > 1:
+        words.append(f"--shrink {report['shrink']}")
+    return f"The table is from one run of `{' '.join(words)}`,\non {report['machine']}.\n"
 
 
 def speed(row: Row) -> float:
@@ -211,11 +337,15 @@ def main() -> None:
     page = parser.parse_args().page
     try:
         report = json.load(sys.stdin)
-        small = [row for row in report["rows"] if row["small"]]
-        others = [row for row in report["rows"] if not row["small"]]
+        rows = [] if "load" in report else report["rows"]
+        small = [row for row in rows if row["small"]]
+        others = [row for row in rows if not row["small"]]
     except (ValueError, KeyError):
-        sys.exit("the input is not a report of `headrace bench all --json`")
+        sys.exit("the input is not a report of `headrace bench all --json` or load_report.py")
     text = page.read_text(encoding="utf-8")
+    for name, reports in report.get("load", {}).items():
+        part = LOAD_TABLES[name](reports) + load_caption(report)
+        text = with_part(text, f"table of {name}", part)
     if "lan" in report:
         notes = link_caption(report["lan"]) + caption(report, LAN_SYSTEMS)
         text = with_part(text, "LAN table", f"{table_with_ranges(report['rows'])}\n{notes}")
