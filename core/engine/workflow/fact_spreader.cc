@@ -33,8 +33,7 @@ call::ExchangeFacts::Reply FactSpreader::answer(const call::ExchangeFacts& call)
 }
 
 void FactSpreader::on_member(const NodeId& member, bool asks) {
-  if (asks && std::ranges::count(owners_.list(), member) > 0)
-    recipients_[member].list_after = FactKey{};
+  if (asks) recipients_[member].list_after = FactKey{};
   if (!recipients_.empty() || !spreads_.empty()) advance_at_ = turn_.mono;
 }
 

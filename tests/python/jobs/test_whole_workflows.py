@@ -73,11 +73,11 @@ def fail(job):
 
 def test_a_returning_owner_hears_of_the_stop_from_any_peer(site):
     anvil, birch = site.with_home("w.part")
-    cedar = site.start("cedar")
     root = anvil.jobs.add_workflow(fan_in())
     wait_for(lambda: birch.jobs.count() == 4)
     plain = birch.jobs.add("w.part", {"n": "plain"})
     site.daemons["birch"].kill()
+    cedar = site.start("cedar")  # So birch must ask an owner that it has never met.
     with pytest.raises(headrace.Unreachable, match="stays in force.*birch"):
         root.stop(2)
     wait_for(lambda: facts(cedar) == 1)
@@ -89,7 +89,7 @@ def test_a_returning_owner_hears_of_the_stop_from_any_peer(site):
     anvil = site.start("anvil")
     birch.jobs.handle(plain.id).result(DEADLINE)
     assert ran == ["plain"]
-    wait_for(lambda: facts(anvil) + facts(birch) + facts(cedar) == 0)
+    wait_for(lambda: facts(anvil) + facts(birch) + facts(cedar) == 0, DEADLINE)
 
 
 def test_only_the_owners_that_got_jobs_must_confirm_also_after_a_restart(site):
