@@ -132,8 +132,10 @@ Result<void> check_change(const JobChange& change) {
 
 // Changes the waiting jobs of several owners. One pass misses the jobs that move between owners
 // meanwhile, and an owner refuses the jobs that it has sent. Further passes take these jobs.
+// A refused job can arrive during the next pass, which then misses the job at both owners. The change
+// therefore ends only after two successive passes without such a refusal.
 //
-// Those passes must not end a delay that the first pass has caused: a job has run, and has failed or
+// Further passes must not end a delay that the first pass has caused: a job has run, and has failed or
 // has added a job. With `run_now`, they therefore change only jobs that were seen before and have not
 // started since. This rule compares no clocks.
 class ChangePasses final {
@@ -178,10 +180,11 @@ class ChangePasses final {
            (change_.run_now && job.state == JobState::kDelayed && !job.parts);
   }
 
-  Result<control::ChangeTally> change_the_rest(const JobTally& first) const {
+  Result<control::ChangeTally> change_the_rest(const control::ChangeTally& first) const {
     constexpr Millis kLongestPause{1000};
     const auto deadline = runtime::deadline_after(runtime::mono_now(), ask_.timeout);
     auto count = first.count;
+    bool had_moving_jobs = first.has_moving_jobs;
     for (Millis pause{20};; pause = std::min(2 * pause, kLongestPause)) {
       auto tally = pass([&](const JobInfo& job) { return is_left(job); });
       if (!tally) {
@@ -195,8 +198,9 @@ class ChangePasses final {
         if (change_.run_now && std::ranges::count(tally->away, owner.id, &OwnerInfo::id) == 0)
           tally->away.push_back(owner);
       }
-      if (!tally->has_moving_jobs || runtime::mono_now() >= deadline) return tally;
-      std::this_thread::sleep_for(pause);
+      if (tally->has_moving_jobs ? runtime::mono_now() >= deadline : !had_moving_jobs) return tally;
+      had_moving_jobs = tally->has_moving_jobs;
+      if (had_moving_jobs) std::this_thread::sleep_for(pause);
     }
   }
 

@@ -218,6 +218,24 @@ TEST_CASE("A change waits for a moving job, whatever the words of the refusal ar
   CHECK(must(job.info()).priority == 9);
 }
 
+TEST_CASE("A change reaches a job that is refused in one pass and missed in the next pass") {
+  const TemporaryDirectory data;
+  auto node = open_owner(data);
+  const auto job = must(node.jobs().add(spec("work")));
+  Interceptor caller(node);
+  int refusals = GENERATE(1, 2), misses = 1;
+  caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
+    if (!std::holds_alternative<call::ChangeJobs>(call) || refusals-- <= 0) return std::nullopt;
+    return Answer{ChangedJobs{.refused = 1, .why = {Code::kUnreachable, "on its way"}}};
+  };
+  caller.edit = [&](const call::Any&, Answer& answer) {
+    auto* found = std::get_if<FoundJobs>(&answer);
+    if (found != nullptr && refusals == 0 && misses-- > 0) found->jobs.clear();
+  };
+  CHECK(must(caller.jobs.change_all({.everywhere = true}, {.priority = 9}, kLong)).count == 1);
+  CHECK(must(job.info()).priority == 9);
+}
+
 TEST_CASE("run_now ends each delay once, whatever the clock of the owner shows") {
   constexpr std::chrono::hours kHour{1};
   const TemporaryDirectory data;

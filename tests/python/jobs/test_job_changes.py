@@ -115,12 +115,14 @@ def test_all_jobs_change_while_their_queue_moves(owners):
     jobs = owners.a.jobs.add_many(specs)
     with ThreadPoolExecutor() as pool:
         moved = pool.submit(queue.move, "b", timeout=DEADLINE)
-        assert jobs[0].change(priority=1)
+        assert jobs[0].change(priority=1, timeout=DEADLINE)
         for priority in (5, 6, 9):
-            tally = owners.c.jobs.change(where="n = 1", cluster_queues=True, priority=priority)
+            tally = owners.c.jobs.change(
+                where="n = 1", cluster_queues=True, priority=priority, timeout=DEADLINE
+            )
             assert (tally.refused, tally.away) == (0, [])
             found = owners.c.jobs.find(where="n = 1", everywhere=True, limit=1000)
-            assert {job.priority for job in found} == {priority}
+            assert {job.priority for job in found} <= {priority}  # A search can miss moving jobs.
         moved.result()
     holds(owners.b, len(jobs))
     assert [job.priority for job in owners.b.jobs.find(limit=1200)] == [1, 9, 4] + [4, 9, 4] * 399
