@@ -49,10 +49,12 @@ Promise::Promise(Host& host, Cancel cancel)
   std::stop_source stop;
   given_up_ = stop.get_token();
   state_->begun = std::make_shared<bool>(false);
-  future_.attr("add_done_callback")(
-      py::cpp_function([stop, begun = state_->begun](const py::object& done) mutable {
+  future_.attr("add_done_callback")(py::cpp_function(
+      [stop, begun = state_->begun, weak = std::weak_ptr(state_)](const py::object& done) mutable {
         if (!done.attr("cancelled")().cast<bool>()) return;
         begins_once(done, begun);
+        // The call's callback, which holds the state, ends later on another thread.
+        if (const auto state = weak.lock()) state->future.clear();
         stop.request_stop();
         drop_kept();
       }));
@@ -64,7 +66,7 @@ py::object Promise::begin(const std::function<Result<bool>()>& call) const {
 
 void Promise::settle(State& state, const std::function<py::object()>& value) {
   const CallbackGil gil(CallbackGil::For::kBatch);
-  if (!gil) return;
+  if (!gil || state.future.get() == nullptr) return;
   const auto future = py::reinterpret_borrow<py::object>(state.future.get());
   state.future.clear();
   try {

@@ -50,12 +50,11 @@ def test_a_cancelled_request_releases_its_future(node):
     open_requests = []
     node.register("slow", lambda event: (event.reply_later(), open_requests.append(event)))
     with headrace.connect(node.endpoint) as connected:
-        for asker in (node, connected):
+        for asker in (node, connected) * 20:
             future = asker._request_later("slow", timeout=3600)
             alive = weakref.ref(future)
             assert future.cancel()
             del future
-            gc.collect()
             assert alive() is None
 
 
