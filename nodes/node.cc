@@ -276,10 +276,6 @@ void runtime::warn_of_unprotected_authority(const Node& node) {
   std::static_pointer_cast<Runtime>(target_of(node))->warn_of_unprotected_authority();
 }
 
-Log runtime::log_of(const Node& node) {
-  return std::static_pointer_cast<Runtime>(target_of(node))->log();
-}
-
 std::string runtime::worker_topic(const Node& node) {
   const auto& credential = setup_of(node).protection.security.credential;
   if (!credential || credential->certificate.topics.empty()) return {};

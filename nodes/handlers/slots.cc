@@ -75,7 +75,7 @@ void Slots::remove(const Run& ended) {
 Slots::Run Slots::next(const Run& done, MonoTime now, bool& last) {
   const transport::MutexLock lock(mutex_);
   if (done) remove(done);
-  Run run = interrupted_ || working_ + returning_ > parallel_ ? nullptr : waiting_.take(now);
+  Run run = !starts_ || working_ + returning_ > parallel_ ? nullptr : waiting_.take(now);
   if (!run) {
     --working_;
     changed_.notify_all();
@@ -165,6 +165,7 @@ void Slots::interrupt() {
   std::vector<Run> runs;
   {
     const transport::MutexLock lock(mutex_);
+    stop_starting();
     interrupted_ = true;
     runs = running_;
   }

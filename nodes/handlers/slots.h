@@ -60,6 +60,8 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   // Removes and returns the runs that have not begun.
   std::deque<std::shared_ptr<RunningJobState>> withdraw();
 
+  // Starts no more handlers. Any thread may call it.
+  void stop_starting() { starts_ = false; }
   // Starts no more handlers, and asks the running handlers to stop.
   void interrupt();
   // Like interrupt(). In addition, handlers stop waiting for a slot.
@@ -111,7 +113,7 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   unsigned lent_ HEADRACE_GUARDED_BY(mutex_) = 0;           // The lent slots.
   unsigned returning_ HEADRACE_GUARDED_BY(mutex_) = 0;      // The lenders that wait for a slot.
   MonoTime resume_reported_ HEADRACE_GUARDED_BY(mutex_){};  // When resume() last woke the loop.
-  std::atomic<bool> interrupted_{false}, ended_{false}, abandoned_{false};
+  std::atomic<bool> starts_{true}, interrupted_{false}, ended_{false}, abandoned_{false};
 };
 
 // A handler's wait for another job, on the handler's thread. Other threads have no slot to lend.

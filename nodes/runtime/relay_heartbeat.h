@@ -70,7 +70,6 @@ class RelayHeartbeat final {
 
 // The node reports on `heartbeat` for as long as the heartbeat exists.
 void watch(const Node& node, const std::shared_ptr<RelayHeartbeat>& heartbeat);
-Log log_of(const Node& node);
 // The first topic of the node's credential. Empty unless the node has the role worker.
 std::string worker_topic(const Node& node);
 

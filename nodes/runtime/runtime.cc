@@ -249,11 +249,12 @@ Result<void> Runtime::close(Millis drain) {
                 "a callback cannot close its own node, because close() waits for callbacks; call "
                 "stop() instead");
   }
-  join_closer();
   const auto drained_by = deadline_after(mono_now(), drain);
-  stop_consumers(own_loop_.taken());
+  auto closer = take_closer(drained_by);
+  stop_consumers();
   // Without a drain time, no event callback starts on the program's thread any more.
-  if (const std::unique_lock lock(close_mutex_, std::try_to_lock); lock && drain <= Millis{0}) shut_down(drained_by);
+  if (drain <= Millis{0}) shut_down(drained_by);
+  if (closer.joinable()) own_loop_.run_during([&] { closer.join(); });
   Result<void> closed;
   own_loop_.run_during([&] { closed = close_here(drained_by); });
   return closed;
@@ -264,8 +265,8 @@ Result<void> Runtime::close_async(Millis drain, Then<void> done) {
   const std::lock_guard lock(closer_mutex_);
   if (is_closing_) return fail(Code::kClosed, "the node is closed, or is closing already");
   const auto drained_by = deadline_after(mono_now(), drain);
+  stop_consumers();
   auto thread = start_thread("hr-close", [this, self = shared_from_this(), drained_by, done = std::move(done)]() mutable {
-    stop_consumers(false);
     // `done` does not count as a callback of the node, so it may destroy the node.
     auto tell = [this, done = std::move(done), closed = close_here(drained_by)] { done_.call([&] { done(closed); }); };
     if (own_loop_.taken()) return own_loop_.push(std::move(tell));
@@ -278,30 +279,31 @@ Result<void> Runtime::close_async(Millis drain, Then<void> done) {
   return {};
 }
 
-void Runtime::join_closer() {
-  std::thread closer;
-  {
-    const std::lock_guard lock(closer_mutex_);
-    is_closing_ = true;
-    if (closer_.get_id() != std::this_thread::get_id()) closer.swap(closer_);
-  }
-  if (closer.joinable()) own_loop_.run_during([&] { closer.join(); });
+// Returns the thread of close_async(), if the caller must join it, and limits that thread's drain.
+std::thread Runtime::take_closer(MonoTime drained_by) {
+  const std::lock_guard lock(closer_mutex_);
+  is_closing_ = true;
+  if (!closer_.joinable() || closer_.get_id() == std::this_thread::get_id()) return {};
+  drain_limit_ = drained_by;
+  return std::move(closer_);
 }
 
-// With `waits`, no handler starts after this call.
-void Runtime::stop_consumers(bool waits) {
+// No slot takes another job after this call, which never blocks.
+void Runtime::stop_consumers() {
   if (!has_started_) return;
+  for (const auto& slots : all_slots()) slots->stop_starting();
   loop_->post([](Loop& loop) {
     loop.jobs().stop_consuming();
     loop.jobs().runs().stop_all(StopReason::kClosing);
   });
-  if (waits) loop_->wait_until([](Loop&) { return true; }, {});
 }
 
 // Other threads must run the callbacks meanwhile.
 Result<void> Runtime::close_here(MonoTime drained_by) {
   const std::lock_guard lock(close_mutex_);
   shut_down(drained_by);
+  // The limit applies once, so that a further close() can wait longer for the callbacks.
+  drained_by = std::min(drained_by, drain_limit_.exchange(kNever));
   if (end_callbacks(std::max(drained_by, mono_now() + kReturnWithin))) return {};
   std::string left;
   for (const auto& text : running()) left += (left.empty() ? "" : ", ") + text;
@@ -320,6 +322,7 @@ void Runtime::end() {
 }
 
 void Runtime::shut_down(MonoTime drained_by) {
+  const std::lock_guard lock(shut_down_mutex_);
   if (std::exchange(closed_, true)) return;
   if (has_started_) wind_down(drained_by);
   stop();
@@ -340,8 +343,8 @@ bool Runtime::end_callbacks(MonoTime until) {
     slots->withdraw();
     if (!abandoned.empty() && setup_.internal.logs_abandoned_jobs) {
       log()(LogCode::warning("node.jobs_abandoned"),
-            "requeued " + count_of(abandoned.size(), "deferred job") + " that had not finished, such as " +
-                abandoned.front() + "; allow more time with close(drain)");
+            "closing with " + count_of(abandoned.size(), "unfinished deferred job") + ", such as " +
+                abandoned.front() + "; such jobs may run again; allow more time with close(drain)");
     }
     const std::lock_guard lock(slots_mutex_);
     abandoned_jobs_.insert(abandoned_jobs_.end(), abandoned.begin(), abandoned.end());
@@ -376,20 +379,21 @@ std::vector<std::string> Runtime::running() {
 
 // In this order: what began may end, then nothing begins, then what was done is written and said.
 void Runtime::wind_down(MonoTime drained_by) {
+  const auto drain = [this](const auto& is_done, MonoTime until) {
+    loop_->wait_until([this, is_done](Loop& loop) { return is_done(loop) || mono_now() >= drain_limit_.load(); }, until);
+  };
   if (!durables_.names().empty()) {
-    loop_->wait_until([](Loop& loop) { return loop.inboxes_empty(); }, std::min(drained_by, mono_now() + kInboxesWithin));
+    drain([](Loop& loop) { return loop.inboxes_empty(); }, std::min(drained_by, mono_now() + kInboxesWithin));
   }
   durables_.close();
-  loop_->wait_until([](Loop& loop) { return loop.jobs().is_idle(); }, drained_by);
+  drain([](Loop& loop) { return loop.jobs().is_idle(); }, drained_by);
   places_.shut();
   plane_->shut();
   loop_->post([this](Loop&) { plane_->refuse_events(); });
-  loop_->wait_until(
-      [this](Loop& loop) { return loop.adds_idle() && plane_->idle() && done_.idle(); },
-      drained_by);
+  drain([this](Loop& loop) { return loop.adds_idle() && plane_->idle() && done_.idle(); }, drained_by);
   plane_->close();
   const auto flushed_by = mono_now() + kFlushWithin;
-  send_the_rest(std::max(drained_by, flushed_by));
+  send_the_rest(drained_by, flushed_by);
   loop_->wait_until([](Loop& loop) { return loop.relayed(); }, flushed_by);
   loop_->wait_until([](Loop& loop) { return loop.commits_idle(); }, mono_now() + kFlushWithin);
   loop_->post([](Loop& loop) { loop.resign(); });
@@ -399,7 +403,8 @@ void Runtime::wind_down(MonoTime drained_by) {
 }
 
 // Results and best-effort events exist only in memory, so they get time while they advance.
-void Runtime::send_the_rest(MonoTime until) {
+void Runtime::send_the_rest(MonoTime drained_by, MonoTime flushed_by) {
+  const auto until = [&] { return std::max(std::min(drained_by, drain_limit_.load()), flushed_by); };
   const auto is_done = [this](Loop& loop) {
     return plane_->all_arrived() && plane_->unconfirmed_nodes() == 0 && loop.ends_told();
   };
@@ -410,13 +415,13 @@ void Runtime::send_the_rest(MonoTime until) {
   const auto patience = [] { return kConfirmedWithin + transport::kRoundTripsToConnect * transport::longest_round_trip(); };
   auto progress_at = mono_now();
   do {
-    if (loop_->wait_until(is_done, std::min(until, mono_now() + kLinger))) return;
+    if (loop_->wait_until(is_done, std::min(until(), mono_now() + kLinger))) return;
     if (loop_->wait_until(sends, {})) progress_at = mono_now();
-  } while (mono_now() < until && !interrupted() && loop_runs() &&
+  } while (mono_now() < until() && !interrupted() && loop_runs() &&
            (mono_now() < progress_at + patience() || loop_->wait_until(lanes_move, {})));
 
-  const std::string why = mono_now() >= until ? "; allow more time with close(drain) or --drain"
-                                              : "; the transfer has stalled";
+  const std::string why = mono_now() >= until() ? "; allow more time with close(drain) or --drain"
+                                                : "; the transfer has stalled";
   if (const auto nodes = plane_->unconfirmed_nodes()) {
     log()(LogCode::warning("node.events_abandoned"),
           "closing although events for " + count_of(nodes, "node") + " are unconfirmed, so they may be lost" + why);

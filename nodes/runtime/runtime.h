@@ -117,11 +117,11 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   void schedule(RegistrationId id);
   // A program's callback, whatever it holds: ends on a worker, where it may call the node.
   void part_with(std::shared_ptr<const void> held);
-  void stop_consumers(bool waits);
-  void join_closer();
+  void stop_consumers();
+  std::thread take_closer(MonoTime drained_by);
   Result<void> close_here(MonoTime drained_by);
   void wind_down(MonoTime drained_by);
-  void send_the_rest(MonoTime until);
+  void send_the_rest(MonoTime drained_by, MonoTime flushed_by);
   void shut_down(MonoTime drained_by);
   bool end_callbacks(MonoTime until);
   std::vector<std::string> running();
@@ -167,8 +167,10 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::mutex closer_mutex_;
   bool is_closing_ = false;  // guarded by closer_mutex_
   std::thread closer_;       // The thread of close_async(). Guarded by closer_mutex_.
+  std::atomic<MonoTime> drain_limit_{kNever};  // Set by a close() that follows close_async().
   std::mutex close_mutex_;
-  bool closed_ = false;  // guarded by close_mutex_
+  std::mutex shut_down_mutex_;
+  bool closed_ = false;  // guarded by shut_down_mutex_
   int stop_fd_ = -1;
 };
 

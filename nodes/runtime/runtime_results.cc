@@ -64,10 +64,10 @@ Result<void> Runtime::wait_async(const JobId& id, std::uint64_t result_bytes,
 // Returns false if the loop has ended. The last round follows the deadline, and only reads the job,
 // because a short timeout leaves a remote owner no time to answer.
 bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin, bool is_last) {
-  BeginCall ask = [question = open->question, current = open->call, deadline = open->deadline,
+  BeginCall ask = [this, question = open->question, current = open->call, deadline = open->deadline,
                    stop = open->given_up, is_last](Peer& peer, const Now& now, CallNumber number) {
     *current = number;
-    if (stop.stop_requested()) return peer.ask(now, number, question, now.mono);
+    if (stop.stop_requested()) return loop_->cancel_call(number);
     if (!is_last) return peer.ask(now, number, question, std::min(deadline, now.mono + kRound));
     peer.ask(now, number, call::GetJob{question.id, question.result_bytes},
              now.mono + time_to_answer(Millis{0}));

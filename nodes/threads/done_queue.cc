@@ -12,23 +12,23 @@ namespace headrace::runtime {
 
 void DoneQueue::push(std::vector<Done>& done) {
   if (done.empty()) return;
-  std::vector<Workers::Task> tasks;
+  for (auto& one : done) {
+    if (one.placed) continue;
+    post([callback = std::move(one.callback), answer = std::move(one.answer)]() mutable {
+      callback(std::move(answer));
+    });
+  }
+  bool begins = false;
   {
     const std::lock_guard lock(mutex_);
     if (waiting_.empty()) waiting_.reserve(done.size());
     for (auto& one : done) {
-      if (one.placed) {
-        waiting_.push_back(std::move(one));
-        continue;
-      }
-      ++apart_;
-      const auto shared = std::make_shared<Done>(std::move(one));
-      tasks.emplace_back([this, shared] { run_apart(*shared); });
+      if (one.placed) waiting_.push_back(std::move(one));
     }
-    if (!waiting_.empty() && !std::exchange(running_, true)) tasks.emplace_back([this] { run(); });
+    begins = !waiting_.empty() && !std::exchange(running_, true);
   }
   done.clear();
-  workers_.push(tasks);
+  if (begins) workers_.push([this] { run(); });
 }
 
 void DoneQueue::post(std::function<void()> callback, const void* owner) {
@@ -74,12 +74,6 @@ void DoneQueue::run() {
     if (all_ended()) ended_.notify_all();
   }
   if (more) workers_.push([this] { run(); });
-}
-
-void DoneQueue::run_apart(Done& done) {
-  call(done);
-  let_go();
-  end_apart();
 }
 
 void DoneQueue::end_apart() {

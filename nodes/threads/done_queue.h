@@ -47,7 +47,6 @@ class DoneQueue final {
 
  private:
   void run();
-  void run_apart(Done& done);
   void end_apart();
   bool all_ended() const { return !running_ && apart_ == 0; }
   void call(Done& done);

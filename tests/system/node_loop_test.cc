@@ -90,7 +90,7 @@ TEST_CASE(
     "Each kind of shutdown lets a deferred job finish, although the loop's only thread shuts "
     "down") {
   const bool in_program = GENERATE(false, true);
-  const std::string how = GENERATE("close", "close_async", "close_async and ~Node", "~Consumer");
+  const std::string how = GENERATE("close", "close_async", "close_async and close", "~Consumer");
   CAPTURE(in_program, how);
   const TemporaryDirectory directory;
   auto owner = open_owner(directory);
@@ -117,7 +117,7 @@ TEST_CASE(
     const auto count = [&](const Result<void>& closed) { closes += closed ? 1 : 100; };
     must(node->close_async(kLong, count));
     CHECK(node->close_async(kLong, count).error().code == Code::kClosed);
-    how == "close_async" ? wait([&] { return closes > 0; }) : node.reset();
+    how == "close_async" ? wait([&] { return closes > 0; }) : must(node->close(kLong));
     CHECK(closes == 1);
   }
   CHECK(must(jobs[0].result(kLong)) == Value(7));
@@ -140,6 +140,42 @@ TEST_CASE(
     static_cast<void>(must(node.jobs().add(spec("b"))));
   }
   CHECK(events == 0);
+}
+
+TEST_CASE("No job starts after close_async() has returned") {
+  const TemporaryDirectory directory;
+  auto node = open_owner(directory);
+  static_cast<void>(must(node.jobs().add_many(std::vector(2'000, spec("work")))));
+  constexpr int kLast = 1'000;  // By then, the consumer holds many jobs in advance.
+  std::atomic<int> begun = 0;
+  const auto consumer = must(node.consume("work", [&](RunningJob&) {
+    if (++begun == kLast) node.close_async(kLong, [](const Result<void>&) {}).value();
+    return JobOutcome::ok();
+  }));
+  must(node.run());
+  must(node.close(kLong));
+  CHECK(begun == kLast);
+}
+
+TEST_CASE("The destructor and a later close() shorten the drain of close_async()") {
+  const bool destroys = GENERATE(true, false);
+  const TemporaryDirectory directory;
+  std::optional node = open_owner(directory);
+  const int descriptor = must(node->descriptor());
+  int events = 0, closes = 0;
+  std::optional<DeferredJob> unfinished;
+  must(node->subscribe("a", [&](const Event&) { ++events; })).keep();
+  const auto consumer = must(node->consume("work", [&](RunningJob& job) {
+    unfinished = job.defer();
+    return JobOutcome::later();
+  }));
+  static_cast<void>(must(node->jobs().add(spec("work"))));
+  run_until(*node, descriptor, [&] { return unfinished.has_value(); });
+  must(node->publish("a"));
+  must(node->close_async(kForever, [&](const Result<void>&) { ++closes; }));
+  destroys ? node.reset() : static_cast<void>(close_and_wait(*node, Millis{50}));
+  CHECK(closes == 1);
+  if (destroys) CHECK(events == 0);
 }
 
 TEST_CASE("A callback can begin to close its node, and the completion can destroy the node") {

@@ -2,7 +2,7 @@
 #include "nodes/database/drivers.h"
 #include "nodes/database/relay.h"
 #include "nodes/events/event_access.h"
-#include "nodes/runtime/relay_heartbeat.h"
+#include "nodes/runtime/runtime.h"
 #include "transport/system/thread.h"
 
 namespace headrace {
@@ -27,9 +27,8 @@ Result<DatabaseRelay> DatabaseRelay::start(Node& node, const std::string& url,
   RelayOptions checked{
       *table,       options.batch, options.lease, options.keep_sent, options.no_destination,
       options.order};
-  checked.note = [name, log = runtime::log_of(node)](LogCode code, const std::string& text) {
-    log(code, name + text);
-  };
+  const auto log = runtime::EventAccess::runtime_of(node).log();
+  checked.note = [name, log](LogCode code, const std::string& text) { log(code, name + text); };
   std::stop_source stop;
   auto thread = transport::start_thread(
       "hr-relay", [shared = runtime::EventAccess::share(node), connect = source->connect, checked,
