@@ -33,29 +33,41 @@ Trouble dead_rows(const Member& relay, const call::RelayedTable& table) {
 
 std::vector<Trouble> find_table_troubles(const Survey& survey, const Criteria& criteria) {
   std::vector<Trouble> troubles;
-  std::set<std::string> relayed;
+  // A credential with the role worker can name any table, in a record or in the report of its leaf.
+  // Such a claim must not hide that another credential's relay is missing.
+  std::set<std::string> claimed, relayed;
   for (const SurveyedNode& node : survey.nodes) {
     if (!node.progress) continue;
     for (const call::RelayedTable& table : node.progress->tables) {
-      relayed.insert(table.name);
+      claimed.insert(table.name);
+      if (!node.member.leaf) relayed.insert(table.name);
       if (table.dead > 0 && std::ranges::count(troubles, table.name, &Trouble::subject) == 0)
         troubles.push_back(dead_rows(node.member, table));
     }
   }
-  std::map<std::string, std::vector<Setting>> by_table;
+  const auto age_of = [&](const Setting& record) {
+    return std::chrono::floor<Millis>(survey.time - database::relay_seen_at(record));
+  };
+  std::map<std::string, std::vector<Setting>> outdated;  // By table.
   for (const Setting& record : survey.relay_records) {
     if (!record.name.starts_with(database::kRelayRecords)) continue;
     const auto own_name = record.name.substr(database::kRelayRecords.size());
-    by_table[text_in(record, "table", own_name)].push_back(record);
+    const auto table = text_in(record, "table", own_name);
+    if (age_of(record) - database::kRelayRecordAge >= criteria.max_wait) {
+      outdated[table].push_back(record);
+    } else {
+      (own_name.starts_with("worker:") ? claimed : relayed).insert(table);
+    }
   }
-  for (const auto& [name, records] : by_table) {
+  for (const auto& [name, records] : outdated) {
+    if (relayed.contains(name)) continue;
     const Setting& newest = *std::ranges::max_element(records, {}, database::relay_seen_at);
-    const auto age = std::chrono::floor<Millis>(survey.time - database::relay_seen_at(newest));
-    if (relayed.contains(name) || age - database::kRelayRecordAge < criteria.max_wait) continue;
     auto message = "The outbox table " + name + " has no relay, so its rows wait until you " +
-                   "start one. A relay was last seen " + format_age(age) + " ago, at " +
+                   "start one. A relay was last seen " + format_age(age_of(newest)) + " ago, at " +
                    text_in(newest, "node", "an unknown node") + '.';
-    if (relayed.contains("")) message += " Its relay may be running without a connection.";
+    if (claimed.contains(name))
+      message += " A leaf claims to relay the table. If that is right, remove the old setting.";
+    if (claimed.contains("")) message += " Its relay may be running without a connection.";
     troubles.push_back({"relay.missing", Severity::kWarning, name, message, {}});
     for (const Setting& record : records) {
       troubles.back().remedies.push_back(

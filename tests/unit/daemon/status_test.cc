@@ -349,6 +349,15 @@ TEST_CASE("An outbox table may lack a relay for a short time") {
   CHECK(codes_of(survey) == "relay.missing ");
   survey.relay_records.push_back(
       {"$relay.worker:a.1", ParamSet{{"seen", 9'000}, {"table", "t@shop"}}});
+  CHECK(codes_of(survey) == "relay.missing ");  // A worker cannot vouch for another relay.
+  tables = {{"t@shop"}};
+  survey.nodes.front().member.leaf = true;
+  CHECK_THAT(codes_of(survey), Catch::Contains("relay.missing"));
+  survey.nodes.front().member.leaf = false;
+  CHECK(codes_of(survey).empty());
+  tables.clear();
+  survey.relay_records.front().value = ParamSet{{"seen", 9'000}};
+  survey.relay_records.back().value = ParamSet{{"seen", 0}, {"table", "t@shop"}};
   CHECK(codes_of(survey).empty());
   tables = {{"t@shop", 3}, {"t@shop", 3}};
   CHECK(codes_of(survey) == "relay.dead ");
