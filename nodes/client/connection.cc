@@ -226,6 +226,7 @@ Result<std::shared_ptr<EventQueue>> Connection::subscribe(std::uint64_t number,
     const std::lock_guard lock(mutex_);
     session_.remember_subscription(number, wanted);
     queues_.emplace(number, queue);
+    if (wanted.count) events_left_[number] = *wanted.count;
   }
   const auto answer = ask(call::Subscribe{number, std::move(wanted)}, timeout);
   if (answer) return queue;
@@ -237,6 +238,7 @@ void Connection::unsubscribe(std::uint64_t number) {
   if (!is_ours()) return;
   {
     const std::lock_guard lock(mutex_);
+    events_left_.erase(number);
     if (queues_.erase(number) == 0) return;
     session_.forget_subscription(number);
   }

@@ -167,6 +167,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   void carry_out();
   void keep_revocations(const std::vector<Bytes>& revocations);
   std::shared_ptr<EventQueue> queue_of(std::uint64_t subscription);  // Null after unsubscribe().
+  bool count_event(std::uint64_t subscription);  // Returns whether the event is the last one.
   void deliver(Actions::Event& arrived);
   void complete_calls();
   bool go_online(const Greeting& greeting);
@@ -194,6 +195,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::condition_variable calls_changed_;  // A call has ended, or the connection has.
   Session session_;
   Queues queues_;  // Close a queue without the lock, because that can run a callback.
+  std::map<std::uint64_t, std::uint64_t> events_left_;  // Of the subscriptions with a `count`.
   bool closing_ = false;
   std::thread thread_;
   std::atomic<std::thread::id> thread_id_{};

@@ -202,6 +202,12 @@ std::shared_ptr<EventQueue> Connection::queue_of(std::uint64_t subscription) {
   return at == queues_.end() ? nullptr : at->second;
 }
 
+bool Connection::count_event(std::uint64_t subscription) {
+  const std::lock_guard lock(mutex_);
+  const auto left = events_left_.find(subscription);
+  return left != events_left_.end() && --left->second == 0;
+}
+
 void Connection::deliver(Actions::Event& arrived) {
   const wire::ClientEventMessage& event = arrived.message;
   auto& payload = arrived.payload;
@@ -215,6 +221,9 @@ void Connection::deliver(Actions::Event& arrived) {
   queue->push({std::string(event.topic), std::move(*params), std::move(*payload), event.node,
                event.id, event.time, event.seq, decode_headers(event.headers)},
               bytes);
+  if (!count_event(event.subscription)) return;
+  unsubscribe(event.subscription);
+  queue->close();
 }
 
 void Connection::complete_calls() {

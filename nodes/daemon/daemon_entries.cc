@@ -17,6 +17,24 @@
 #include "nodes/daemon/secrets.h"
 
 namespace headrace::daemon {
+namespace {
+
+Result<void> check_on_options(const std::string& topic, const OnOptions& options) {
+  const auto wanted = to_wanted(topic, options);
+  if (!wanted) return fail(wanted.error());
+  if (const auto good = to_registration(*wanted); !good) return fail(good.error());
+  if (!options.durable.empty()) {
+    const auto good = outbox::Registered::make({}, options.durable, {*wanted, options.durability});
+    if (!good) return fail(good.error());
+  } else if (topic == kJobAlarmTopic) {
+    return fail(Code::kInvalid, "only a durable registration receives " + topic +
+                                    "; add a setting such as durable=failed-jobs");
+  }
+  return {};
+}
+
+}  // namespace
+
 std::string Daemon::name_of(const Entry& entry) {
   auto name = (entry.number == 0 ? "declared" : std::to_string(entry.number)) + " (" +
               entry.text.action + " " + entry.text.topic;
@@ -58,7 +76,9 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, const std::vector<K
   const auto count = take_count(left);
   take_name(left);
   const bool trusted = entry.number == 0 || (options_.allow_exec && !other_user);
-  const auto node = node_ != nullptr ? std::optional(std::ref(*node_)) : std::nullopt;
+  // Without a node, the action only checks its settings, so a refused entry creates no file.
+  const auto valid = check_on_options(entry.text.topic, options);
+  const auto node = node_ != nullptr && valid ? std::optional(std::ref(*node_)) : std::nullopt;
   auto action = (*kind)->make(
       left, {node, std::move(*topic), options, trusted, options_.logs, options_.sendmail,
              [note](LogCode code, const std::string& text) { note(code, "prints: " + text); },
@@ -66,16 +86,7 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, const std::vector<K
   if (!action) return fail(action.error());
   // The entries of the file have no number. Their secrets are checked when the file is read.
   if (entry.number != 0) log_exposed_secrets(find_exposed_secrets(settings), options_.note);
-  const auto wanted = to_wanted(entry.text.topic, options);
-  if (!wanted) return fail(wanted.error());
-  if (const auto good = to_registration(*wanted); !good) return fail(good.error());
-  if (!options.durable.empty()) {
-    const auto good = outbox::Registered::make({}, options.durable, {*wanted, options.durability});
-    if (!good) return fail(good.error());
-  } else if (entry.text.topic == kJobAlarmTopic) {
-    return fail(Code::kInvalid, "only a durable registration receives " + entry.text.topic +
-                                    "; add a setting such as durable=failed-jobs");
-  }
+  if (!valid) return fail(valid.error());
   return Prepared{options, {std::move(*action), note, count, totals_}};
 }
 

@@ -164,6 +164,32 @@ TEST_CASE("A callback adds without blocking, also during the drain, and gets kFu
   CHECK(ended == begun);
 }
 
+TEST_CASE("In its own `done`, a client's add_async() gets kFull at the limit instead of waiting") {
+  const AsyncOwner owner;
+  auto client = must(Client::connect({.endpoint = owner.node.endpoint()}));
+  JobSpec large = spec("idle");
+  large.payload = Bytes(limits::kClientCallBytes / 8, 'x');
+  const auto last = completed<void>([&](const auto& done) {
+    return client.add_async(spec("idle"), [&, done](const Result<JobId>&) {
+      const auto ignore = [](const Result<JobId>&) {};
+      Result<void> begun;
+      while (begun) begun = client.add_async(large, ignore, kTransfer);
+      done(begun);
+    });
+  });
+  CHECK(last.error().code == Code::kFull);
+}
+
+TEST_CASE("The subscription of a client closes at its count") {
+  auto node = must(Node::open());
+  auto client = must(Client::connect({.endpoint = node.endpoint(), .timeout = kLong}));
+  auto events = must(client.subscribe("a", {.count = 2}, kLong));
+  for (int i = 0; i < 3; ++i) must(node.publish("a"));
+  for (int i = 0; i < 2; ++i) CHECK(must(events.next(kLong)));
+  const auto last = events.next(kLong);
+  CHECK((!last && last.error().code == Code::kClosed));
+}
+
 TEST_CASE("A negative timeout and a `done` that throws leave the caller usable") {
   AsyncOwner().with_each_caller([](auto& host, auto& jobs, const auto&) {
     const auto ask = [&](const auto& done) {
@@ -184,9 +210,16 @@ TEST_CASE("An owner forgets the waits that another node has cancelled or timed o
   };
   const bool cancels = GENERATE(true, false);
   std::stop_source source;
-  for (const auto& job : must(worker.jobs().add_many(std::vector(20, spec("idle")))))
-    must(job.try_result([](const auto&) {}, cancels ? kForever : Millis{500}, source.get_token()));
-  REQUIRE(eventually([&] { return pending() > 10; }));
+  const auto jobs = must(worker.jobs().add_many(std::vector(20, spec("idle"))));
+  const auto held = std::make_shared<int>();  // Each open wait has a copy.
+  // On a busy machine, the waits can time out before the test has seen them at the owner.
+  REQUIRE(eventually([&] {
+    if (held.use_count() > 1) return pending() > 10;
+    const Millis timeout = cancels ? kForever : Millis{500};
+    for (const auto& job : jobs)
+      must(job.try_result([held](const auto&) {}, timeout, source.get_token()));
+    return false;
+  }));
   const auto before = std::chrono::steady_clock::now();
   if (cancels) source.request_stop();
   REQUIRE(eventually([&] { return pending() < 10; }));

@@ -102,6 +102,9 @@ TEST_CASE("Large payloads of events, requests and replies are aligned on every p
   const auto echo = must(receiver.subscribe("t", [&](const Event& event) {
     if (inspect(event) && event.is_request()) event.reply({}, event.payload).value();
   }));
+  // Once the sender knows the last registration, it knows all of them.
+  const auto last = must(receiver.subscribe("last"));
+  must(sender.wait_listener("last", kLong));
   with_odd_payloads([&](const char* topic, BytesView payload) {
     must(sender.publish(topic, {}, payload, kLong));
     CHECK(is_aligned_and_whole(must(sender.request(topic, {}, payload, kLong)).payload));

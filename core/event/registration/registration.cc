@@ -11,10 +11,14 @@ Result<void> check(const LocalRegistration& registration) {
   const auto& [id, pattern, sink, where, phase, every, count, group, by_program, latest, overflow,
                queue, aside, question] =
       registration;
-  if (question && (every > Nanos{0} || count || !group.empty() || (!phase && !where.selects_all()))) {
-    return fail(Code::kInvalid,
-                "a named evaluator cannot be combined with `every`, `count` or `group`, or with "
-                "`where` if `phase` is false: the result would depend on which node evaluates");
+  const char* conflict = every > Nanos{0}                 ? "`every`"
+                         : count                          ? "`count`"
+                         : !group.empty()                 ? "`group`"
+                         : !phase && !where.selects_all() ? "`where` if `phase` is false"
+                                                          : nullptr;
+  if (question && conflict != nullptr) {
+    return fail(Code::kInvalid, std::string("a named evaluator cannot be combined with ") + conflict +
+                                    ": the result would depend on which node evaluates");
   }
   if (question && question->text().size() + where.text().size() > limits::kSelectorBytes) {
     return fail(Code::kInvalid,

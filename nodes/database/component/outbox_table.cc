@@ -51,11 +51,17 @@ Result<void> execute(UserConnection to, const std::string& sql, const BoundValue
   return std::visit([&](auto* handle) { return execute(handle, sql, values); }, to);
 }
 
+database::Dialect dialect_of(UserConnection connection) {
+  using enum database::Dialect;
+  return std::holds_alternative<sqlite3*>(connection) ? kSqlite : kPostgresql;
+}
+
 template <typename Id, typename Item>
 Result<Id> insert_row(UserConnection to, const std::string& name, const Item& item,
                       std::optional<Id> id) {
   const auto table = database::TableName::parse(name);
   if (!table) return fail(table.error());
+  if (auto good = database::check_name(dialect_of(to), *table); !good) return fail(good.error());
   HEADRACE_CHECK(sodium_init() >= 0);
   if (!id) randombytes_buf(&id.emplace(), sizeof(Id));
   const auto row = database::to_written(item, id->hex());
@@ -71,8 +77,7 @@ Result<Id> insert_row(UserConnection to, const std::string& name, const Item& it
 }  // namespace
 
 Result<void> OutboxTable::create(bool notify) const {
-  using enum database::Dialect;
-  const auto dialect = std::holds_alternative<sqlite3*>(connection_) ? kSqlite : kPostgresql;
+  const auto dialect = dialect_of(connection_);
   const auto table = database::TableName::parse(name_);
   if (!table) return fail(table.error());
   auto done = database::check_name(dialect, *table);

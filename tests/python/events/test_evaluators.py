@@ -414,6 +414,7 @@ def test_the_command_sub_names_an_evaluator(node):
         assert json.loads(sub.line())["params"] == {"n": 9}
     assert "need --evaluator" in run(*command, code=2).stderr
     assert "excludes" in run(*command, "--evaluator", "above", "--durable", "d", code=2).stderr
+    assert "--unless" in run(*command, "--evaluator", "above", "--unless", "n = 1", code=2).stderr
 
 
 def test_the_registrations_of_a_daemon_name_evaluators(tmp_path):
@@ -426,6 +427,9 @@ def test_the_registrations_of_a_daemon_name_evaluators(tmp_path):
         for wrong in ("evaluator-params=[]", "evaluator-params={", "durable=d", "group=g"):
             words = "register", "add", "u", "null", "evaluator=above", wrong, *at(daemon)
             assert "evaluator" in run(*words, code=2).stderr
+        words = "register", "add", "u", "log", "file=refused.log", "evaluator=above", "group=g"
+        assert "combined with `group`:" in run(*words, *at(daemon), code=2).stderr
+        assert not list(tmp_path.rglob("refused.log"))
     with Daemon(*options) as daemon, joined(daemon) as truck:
         Above(truck)
         truck.wait_listener("t", DEADLINE), truck.wait_listener("u", DEADLINE)

@@ -70,6 +70,7 @@ int main(int count, char** arguments) {
 
   const auto table = server != nullptr ? hr::OutboxTable(server) : hr::OutboxTable(file);
   expect(table.add({"early"}), hr::Code::kStore);
+  if (file != nullptr) expect(hr::OutboxTable(file, "a.b").add({"a"}), hr::Code::kInvalid);
   table.create().value();
   run("BEGIN");
   table.add({"undone"}).value();

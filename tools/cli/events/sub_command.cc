@@ -33,6 +33,11 @@ Result<NamedEvaluator> evaluator_option(const Options& options) {
     if (param_arguments(options).empty()) return NamedEvaluator{};
     return fail(Code::kInvalid, "parameters need --evaluator; to filter by a parameter, use --where");
   }
+  for (const std::string other : {"unless", "every", "group"}) {
+    if (!options.has(other)) continue;
+    return fail(Code::kInvalid, "--evaluator excludes --" + other +
+                                    ", because the result would depend on which node evaluates");
+  }
   const auto name = options.text("evaluator");
   if (const auto good = check_evaluator_name(name); !good) return fail(good.error());
   auto params = parse_params(param_arguments(options));
