@@ -36,16 +36,17 @@ void lane_invariants(const Lane& lane, bool regrouped) {
     HEADRACE_INVARIANT(lane.offered == waiting, "A lane without a group offers all waiting jobs.");
     return;
   }
-  const Group& group = *lane.in->group;
+  const Group& group = *lane.in;
   HEADRACE_INVARIANT(lane.offered <= waiting && (lane.offered > 0) == (group.next == &lane),
                      "Only the next lane of a group offers jobs, and only waiting jobs.");
-  HEADRACE_INVARIANT(lane.in->head.value_or(Place{}) == lane.head,
+  HEADRACE_INVARIANT(waiting == 0 || group.heads.first().lane == &lane ||
+                         group.heads.after({lane.head.place, lane.head.job - 1}).lane == &lane,
                      "A group knows the head of each of its lanes.");
   if (!regrouped) return;
   HEADRACE_INVARIANT(group.queue == lane.queue, "A lane's group belongs to the lane's queue.");
   HEADRACE_INVARIANT(
-      lane.in->busy == lane.running + lane.holding + (lane.strict() ? lane.pausing : 0) &&
-          lane.in->busy <= group.busy,
+      lane.busy == lane.running + lane.holding + (lane.strict() ? lane.pausing : 0) &&
+          lane.busy <= group.busy,
       "A group counts the running jobs of a lane, and in an order its pauses too.");
   const auto most = std::max<std::uint64_t>(lane.queue->spec.shape.per_key, 1);
   HEADRACE_INVARIANT(lane.offered == 0 || group.busy + lane.offered <= most,

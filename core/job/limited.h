@@ -16,7 +16,7 @@ inline bool is_limited(const QueueSpec& queue, bool has_key) {
 }
 
 inline bool is_limited(const Lane& lane) {
-  return is_limited(lane.queue->spec, !lane.asked->key.empty());
+  return is_limited(lane.queue->spec, !lane.key().empty());
 }
 
 // Whether any job that this owner has in the queue may be under an order or a limit.

@@ -52,9 +52,12 @@ void SegmentIndex::remove(const Standing& job) {
 }
 
 const RetentionCutoff& SegmentIndex::horizon(StoreTime now) {
-  history_.trim(now, [this](std::uint64_t job, Kept kind) {
+  // Millions of jobs can expire at once, and most are in the same segment as the previous job.
+  std::pair<std::uint64_t, Summary*> last{UINT64_MAX, nullptr};
+  history_.trim(now, [this, &last](std::uint64_t job, Kept kind) {
     if (kind == kFailed && expired_ && !expired_(job)) return history_.spare(job);
-    --make_stale(segment_of(job)).kept[kind];
+    if (last.first != segment_of(job)) last = {segment_of(job), &make_stale(segment_of(job))};
+    --last.second->kept[kind];
   });
   return history_.horizon();
 }

@@ -12,7 +12,7 @@ Result<void> UniqueKeys::open(const Snapshot& snapshot) {
   return each_row(snapshot, keys::space(keys::Space::kUnique),
                   [&](BytesView key, BytesView sealed) -> Result<void> {
                     auto in = body_of(sealed);
-                    std::string name(in.text(limits::kTopicBytes + 1 + limits::kJobKeyBytes));
+                    const auto name = in.text(limits::kTopicBytes + 1 + limits::kJobKeyBytes);
                     const Holder holder{
                         in.id<JobId>(),
                         keys::KeyReader(key, keys::Space::kUnique).u64(),
@@ -20,7 +20,7 @@ Result<void> UniqueKeys::open(const Snapshot& snapshot) {
                         StoreTime{in.i64()},
                         std::string(in.at_end() ? "" : in.text(limits::kQueueNameBytes)),
                         in.at_end() ? JobId{} : in.id<JobId>()};
-                    if (in.ok() && journal_.is_whole(holder.number)) enter(std::move(name), holder);
+                    if (in.ok() && journal_.is_whole(holder.number)) enter(name, holder);
                     return {};
                   });
 }
@@ -28,83 +28,124 @@ Result<void> UniqueKeys::open(const Snapshot& snapshot) {
 Result<void> UniqueKeys::has_room(std::size_t bytes) const {
   if (bytes == 0 || bytes_ + bytes <= limits::kUniqueBytes) return {};
   return fail(Code::kFull,
-              std::to_string(holders_.size()) +
+              std::to_string(size_) +
                   " unique keys are in use at this node; the limit for their total size is " +
                   std::to_string(limits::kUniqueBytes >> 20) +
                   " MiB: try again when some have been released");
 }
 
-const UniqueKeys::Holder* UniqueKeys::find(const std::string& name, const Now& now) const {
-  const auto at = holders_.find(name);
-  return at != holders_.end() && at->second.until > journal_.time(now) ? &at->second : nullptr;
+UniqueKeys::Holder UniqueKeys::Entry::holder() const {
+  const auto rest = text().substr(name_size);
+  wire::Reader predecessor(rest.substr(queue_size));
+  return {id,
+          number,
+          level,
+          until,
+          std::string(rest.substr(0, queue_size)),
+          predecessor.at_end() ? JobId{} : predecessor.id<JobId>()};
+}
+
+std::optional<UniqueKeys::Holder> UniqueKeys::find(const std::string& name, const Now& now) const {
+  const Entry* key = by_name_.find(name);
+  if (key == nullptr || key->until <= journal_.time(now)) return {};
+  return key->holder();
+}
+
+bool UniqueKeys::is_held_without_window(std::string_view name, std::uint64_t job) const {
+  const Entry* key = by_name_.find(name);
+  return key != nullptr && key->number == job && !key->has_window();
+}
+
+bool UniqueKeys::has_keys_below(std::uint64_t job) const {
+  const Entry* first = by_expiry_.after(std::tuple(StoreTime::max(), 0U, std::string_view{}));
+  return first != nullptr && first->number < job;
+}
+
+void UniqueKeys::each_with_window(
+    std::string_view after,
+    const std::function<bool(std::string_view, const Holder&)>& visit) const {
+  windows_.find_after(after, [&](const Entry& key) { return !visit(key.name(), key.holder()); });
 }
 
 bool UniqueKeys::passes_on(const Holder& holder, BytesView params) {
   return holder.until == StoreTime::max() && is_enqueued_by(params, holder.id);
 }
 
-void UniqueKeys::enter(std::string name, const Holder& holder) {
-  if (const auto before = holders_.find(name); before != holders_.end()) erase(before);
+void UniqueKeys::enter(std::string_view name, const Holder& holder) {
+  if (const Entry* before = by_name_.find(name)) erase(*before);
+  Bytes text = Bytes(name) + holder.queue;
+  if (!holder.predecessor.is_zero()) wire::Writer(text).id(holder.predecessor);
+  auto key = Entry::make(text);
+  key->level = holder.level;
+  key->name_size = static_cast<std::uint16_t>(name.size());
+  key->queue_size = static_cast<std::uint16_t>(holder.queue.size());
+  key->id = holder.id;
+  key->number = holder.number;
+  key->until = holder.until;
+  ++size_;
   bytes_ += bytes_of(name);
-  const auto at = holders_.emplace(std::move(name), holder).first;
-  if (holder.until != StoreTime::max()) by_time_[{holder.until, holder.number}] = at;
+  if (key->has_window()) {
+    ++with_window_;
+    windows_.insert(key.get());
+  }
+  by_name_.insert(*key);
+  by_expiry_.insert(std::move(key));
 }
 
-void UniqueKeys::erase(Holders::iterator at) {
-  const auto& [name, holder] = *at;
-  if (holder.level != Level::kMemory) journal_.erase(keys::unique(holder.number));
-  by_time_.erase({holder.until, holder.number});
-  bytes_ -= bytes_of(name);
-  holders_.erase(at);
+void UniqueKeys::erase(const Entry& key) {
+  if (key.level != Level::kMemory) journal_.erase(keys::unique(key.number));
+  --size_;
+  bytes_ -= bytes_of(key.name());
+  if (key.has_window()) {
+    --with_window_;
+    windows_.erase(key);
+  }
+  by_name_.erase(key);
+  by_expiry_.erase(key);
 }
 
 void UniqueKeys::hold(Turn& turn, const Job& job) {
   const JobExtras& extras = *job.extras;
   const auto until =
       extras.unique_for != Millis{} ? journal_.time(turn) + extras.unique_for : StoreTime::max();
-  auto name = name_of(job.topic, extras.unique);
-  const Holder* before = find(name, turn);
-  const JobId predecessor =
-      before != nullptr && passes_on(*before, job.params) ? before->id : JobId{};
-  hold(turn, std::move(name), {job.id, job.number, job.level, until, extras.queue, predecessor});
+  const auto name = name_of(job.topic, extras.unique);
+  const auto before = find(name, turn);
+  const JobId predecessor = before && passes_on(*before, job.params) ? before->id : JobId{};
+  hold(turn, name, {job.id, job.number, job.level, until, extras.queue, predecessor});
 }
 
-void UniqueKeys::hold(Turn& turn, std::string name, const Holder& holder) {
+void UniqueKeys::hold(Turn& turn, std::string_view name, const Holder& holder) {
   if (holder.level != Level::kMemory) {
     Bytes body;
     wire::Writer(body).text(name).id(holder.id).i64(holder.until.count());
     const bool is_passed = !holder.predecessor.is_zero();
     if (!holder.queue.empty() || is_passed) wire::Writer(body).text(holder.queue);
     if (is_passed) wire::Writer(body).id(holder.predecessor);
-    record::put(turn.batch_with_room(Level::kOs, bytes_of(name)), keys::unique(holder.number),
+    record::put(turn.batch_with_room(Level::kOs, bytes_of(body)), keys::unique(holder.number),
                 kRecordVersion, body);
   }
-  enter(std::move(name), holder);
+  enter(name, holder);
 }
 
 bool UniqueKeys::release(const Job& job) {
-  const auto at = holders_.find(name_of(job.topic, job.extras->unique));
-  if (at == holders_.end()) return false;
-  const Holder& holder = at->second;
+  const Entry* key = by_name_.find(name_of(job.topic, job.extras->unique));
+  if (key == nullptr) return false;
   // The key of a finished job travels without the job, and gets another number at each arrival.
-  const bool travelled =
-      is_terminal(job.state) && holder.id == job.id && holder.until != StoreTime::max();
-  if (holder.number != job.number && !travelled) return false;
-  erase(at);
+  const bool travelled = is_terminal(job.state) && key->id == job.id && key->has_window();
+  if (key->number != job.number && !travelled) return false;
+  erase(*key);
   return true;
 }
 
 void UniqueKeys::forget(const std::string& name, const JobId& holder) {
-  if (const auto at = holders_.find(name); at != holders_.end() && at->second.id == holder)
-    erase(at);
+  if (const Entry* key = by_name_.find(name); key != nullptr && key->id == holder) erase(*key);
 }
 
 void UniqueKeys::forget_old(const Now& now) {
   constexpr unsigned kAtOnce = 4096;
-  for (unsigned i = 0;
-       i < kAtOnce && !by_time_.empty() && by_time_.begin()->first.first <= journal_.time(now);
-       ++i) {
-    erase(by_time_.begin()->second);
+  for (unsigned i = 0; i < kAtOnce && with_window_ > 0; ++i) {
+    if (by_expiry_.first()->until > journal_.time(now)) break;
+    erase(*by_expiry_.first());
   }
 }
 

@@ -3,9 +3,13 @@
 // written and erased with the jobs' standings. One thread.
 #pragma once
 
-#include <map>
-#include <set>
+#include <functional>
+#include <optional>
+#include <tuple>
 
+#include "core/base/inline_text.h"
+#include "core/base/name_index.h"
+#include "core/base/sorted_pointers.h"
 #include "core/job_store/journal.h"
 
 namespace headrace::job {
@@ -20,7 +24,6 @@ class UniqueKeys final {
     std::string queue{};                 // The queue that the job asked for.
     JobId predecessor{};                 // The job that has passed the key on, or zero.
   };
-  using Holders = std::map<std::string, Holder>;
 
   explicit UniqueKeys(Journal& journal) : journal_(journal) {}
   Result<void> open(const Snapshot& snapshot);  // Call after the journal. Fails with kStore.
@@ -29,16 +32,22 @@ class UniqueKeys final {
     return topic + ' ' + key;
   }
   static std::string_view topic_of(std::string_view name) { return name.substr(0, name.find(' ')); }
-  static std::size_t bytes_of(const std::string& name) { return name.size() + 200; }
+  static std::size_t bytes_of(std::string_view name) { return name.size() + 100; }
   Result<void> has_room(std::size_t bytes) const;  // Fails with kFull.
 
-  const Holder* find(const std::string& name, const Now& now) const;
+  std::optional<Holder> find(const std::string& name, const Now& now) const;
   // Whether the holder's own run has added the job with these parameters, which then gets the key.
   static bool passes_on(const Holder& holder, BytesView params);
   void hold(Turn& turn, const Job& added);
-  void hold(Turn& turn, std::string name, const Holder& holder);
-  const Holders& all() const { return holders_; }
-  std::size_t with_window() const { return by_time_.size(); }
+  void hold(Turn& turn, std::string_view name, const Holder& holder);
+  bool is_held_without_window(std::string_view name, std::uint64_t job) const;
+  bool has_keys_below(std::uint64_t job) const;  // Keys with a window do not count.
+  // Visits the keys with a window in the order of their names, while `visit` returns true.
+  // `after` is read only before the first visit.
+  void each_with_window(std::string_view after,
+                        const std::function<bool(std::string_view, const Holder&)>& visit) const;
+  std::size_t size() const { return size_; }
+  std::size_t with_window() const { return with_window_; }
   // Call before the job's standing is written. Returns false if the job held no key.
   bool release(const Job& job);
   // Another owner has the key now. Does nothing if the key has a different holder.
@@ -46,13 +55,36 @@ class UniqueKeys final {
   void forget_old(const Now& now);
 
  private:
-  void enter(std::string name, const Holder& holder);
-  void erase(Holders::iterator at);
+  // A key and its Holder, in less memory.
+  struct Entry : InlineText<Entry> {
+    Level level = Level::kDisk;
+    std::uint16_t name_size = 0, queue_size = 0;
+    JobId id{};
+    std::uint64_t number = 0;
+    StoreTime until{};
+
+    // The text consists of the name, the queue and any predecessor.
+    std::string_view name() const { return text().substr(0, name_size); }
+    bool has_window() const { return until != StoreTime::max(); }
+    Holder holder() const;
+  };
+  struct NameOf {
+    std::string_view operator()(const Entry& key) const { return key.name(); }
+  };
+  struct ExpiryOf {
+    auto operator()(const Entry& key) const {
+      return std::tuple(key.until, key.number, key.name());
+    }
+  };
+
+  void enter(std::string_view name, const Holder& holder);
+  void erase(const Entry& key);
 
   Journal& journal_;
-  Holders holders_;
-  std::map<std::pair<StoreTime, std::uint64_t>, Holders::iterator> by_time_;
-  std::size_t bytes_ = 0;
+  SortedPointers<Entry::Ptr, ExpiryOf> by_expiry_;  // The keys without a window come last.
+  NameIndex<const Entry> by_name_;
+  SortedPointers<const Entry*, NameOf> windows_;  // Only the keys with a window.
+  std::size_t size_ = 0, with_window_ = 0, bytes_ = 0;
 };
 
 }  // namespace headrace::job

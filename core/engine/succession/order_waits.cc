@@ -100,7 +100,7 @@ NodeId OrderWaits::overtaken(const job::Queue& queue, const NodeId& to) const {
     if (owner == to || !wait.covers(queue.spec)) continue;
     const auto groups = wait.groups_of(queue.spec.name);
     const auto is_awaited = [&](const auto& group) {
-      return std::ranges::binary_search(*groups, job::hash_of_key(group.first));
+      return std::ranges::binary_search(*groups, job::hash_of_key(group->name()));
     };
     if (!groups || std::ranges::any_of(queue.groups, is_awaited)) return owner;
   }

@@ -1,10 +1,13 @@
 // The data structures of Queues (queues.h). Only Queues changes them.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <set>
 #include <vector>
 
+#include "core/base/inline_text.h"
+#include "core/base/name_index.h"
 #include "core/call/queue_metrics.h"
 #include "core/job/queues/hour_count.h"
 #include "core/job/queues/place_list.h"
@@ -58,10 +61,12 @@ struct PlacesElsewhere {
 };
 
 // The lanes of an ordered queue, or of one key. Their jobs start in one order, under one limit.
-struct Group {
+struct Group : InlineText<Group> {
+  std::string_view name() const { return text(); }
+
+  std::uint32_t index = 0;  // In queue->groups.
   Queue* queue = nullptr;
-  std::string_view name;         // Its key in queue->groups.
-  std::map<Place, Lane*> heads;  // The lanes in which jobs wait, by their first job.
+  SortedLanes<Place> heads;      // The lanes in which jobs wait, by their first job.
   Lane* next = nullptr;          // The first of those lanes, if its job may start.
   const Lane* paused = nullptr;  // A lane whose job holds up the group between two runs.
   std::uint64_t busy = 0;
@@ -102,7 +107,8 @@ struct Queue {
   std::size_t outdated = 0;      // Lanes that may be in the wrong group. No job starts meanwhile.
   std::uint64_t layout = 0;      // Changes whenever the lanes must be grouped or indexed again.
   std::uint64_t lane_moves = 0;  // Changes whenever waiting jobs move between its lanes.
-  std::map<std::string, Group, std::less<>> groups{};
+  std::deque<Group::Ptr> groups{};  // In no particular order.
+  NameIndex<Group> groups_by_name{};
   std::set<ReadySetNumber> ready_sets{};
   MonoTime paid = MonoTime::min();  // The starts that the rate allows are used up until then.
   MonoTime opens_at = kNever;
@@ -127,8 +133,27 @@ struct Queue {
 };
 
 inline std::uint64_t places_taken_in(const Group& group) {
-  return group.busy + group.queue->elsewhere.in_group(group.name);
+  return group.busy + group.queue->elsewhere.in_group(group.name());
 }
+
+// A list that never copies millions of lanes in order to grow, and allocates nothing for one lane.
+class LaneList final {
+ public:
+  bool empty() const { return first_ == nullptr; }
+  std::size_t size() const { return empty() ? 0 : 1 + rest_->size(); }
+  Lane* operator[](std::size_t at) const { return at == 0 ? first_ : (*rest_)[at - 1]; }
+  Lane*& operator[](std::size_t at) { return at == 0 ? first_ : rest_.edit()[at - 1]; }
+  Lane*& back() { return (*this)[size() - 1]; }
+  void push_back(Lane* lane) { (empty() ? first_ : rest_.edit().emplace_back()) = lane; }
+  void pop_back() {
+    if (size() > 1) return rest_.edit().pop_back();
+    first_ = nullptr;
+  }
+
+ private:
+  Lane* first_ = nullptr;
+  Rare<std::deque<Lane*>> rest_;
+};
 
 struct LaneSetName {
   std::string topic{};
@@ -145,7 +170,7 @@ struct LaneSet {
   Queue* queue = nullptr;
   std::uint64_t shapes = 0;  // The version of the queues' shapes by which `queue` was chosen.
   std::uint64_t layout = 0;  // Queue::layout when the lane set joined the queue.
-  std::vector<Lane*> lanes;
+  LaneList lanes;
   std::size_t outdated = 0;  // This many of the first lanes may be in the wrong group.
   std::vector<ReadySet*> ready_sets;
   JobFigures* figures = nullptr;
@@ -159,27 +184,18 @@ struct LaneSet {
 };
 
 // A lane is a FIFO sub-queue, which holds the waiting jobs of one LaneName.
-struct Lane {
-  struct Names {
-    std::string queue, key;
-  };
-  struct Membership {
-    Group* group = nullptr;
-    std::optional<Place> head;  // The lane's key in group->heads.
-    std::uint64_t busy = 0;     // The lane's part of group->busy.
-  };
-
+// There may be millions of lanes, so the order of the fields avoids padding.
+struct Lane : InlineText<Lane> {
   explicit Lane(LaneSet& its) : lane_set(its), topic(its.name->topic), queue(its.queue) {}
 
+  std::uint8_t priority = 0;
+  bool stored = false;  // The lane has a row in the store.
+  LaneNumber number = 0;
   LaneSet& lane_set;
   const std::string& topic;
   Queue* const& queue;
-  std::size_t index = 0;  // In lane_set.lanes.
+  std::uint32_t index = 0;  // In lane_set.lanes.
 
-  Rare<Names> asked;
-  LaneNumber number = 0;
-  std::uint8_t priority = 0;
-  bool stored = false;  // The lane has a row in the store.
   std::uint32_t running = 0;
   std::uint32_t pausing = 0;  // Jobs that are between two attempts.
   std::uint32_t holding = 0;  // Jobs that keep their ordering key while they wait for a workflow.
@@ -187,14 +203,25 @@ struct Lane {
   std::uint64_t failed_job = 0;  // In a strict lane, the job that waits for its next attempt, or 0.
   PlaceList waiting;
 
-  Place head;  // The place of the first waiting job, which is the key in lane_set.heads, or zero.
-  std::unique_ptr<Membership> in;
+  Place head;  // The place of the first waiting job, or zero. It is the key in both `heads`.
+  Group* in = nullptr;        // The lane's group, if its jobs have an order.
+  std::uint64_t busy = 0;     // The lane's part of in->busy.
   std::uint64_t offered = 0;  // The jobs that it offers to its ready sets, under `rank`.
   Rank rank;
 
-  LaneName name() const { return {topic, priority, asked->queue, asked->key}; }
+  std::string_view key() const { return text(); }
+  LaneName name() const { return {topic, priority, lane_set.name->queue, key()}; }
   // Whether each job of the lane's group begins only after the previous job's final state.
   bool strict() const { return in && queue->spec.shape.per_key == 0; }
 };
+
+template <>
+inline Place LaneKey<Place>::operator()(const Lane& lane) const {
+  return lane.head;
+}
+template <>
+inline Rank LaneKey<Rank>::operator()(const Lane& lane) const {
+  return lane.rank;
+}
 
 }  // namespace headrace::job

@@ -14,7 +14,7 @@ constexpr std::size_t kMarkBytes = 48;  // The size of a node in a std::set.
 
 }  // namespace
 
-PlaceList::Run PlaceList::read(std::size_t& at) const {
+PackedPlaces::Run PackedPlaces::read(std::size_t& at) const {
   const auto number = [&] {
     std::uint64_t value = 0;
     for (unsigned shift = 0;; shift += 7) {
@@ -28,7 +28,7 @@ PlaceList::Run PlaceList::read(std::size_t& at) const {
           (head & kHasBehind) != 0 ? number() : 0};
 }
 
-void PlaceList::write(const Run& run) {
+void PackedPlaces::write(const Run& run) {
   // The capacity is not doubled, because there may be 100,000 lists.
   if (bytes_.size() + kLongestRun > bytes_.capacity())
     bytes_.reserve(bytes_.size() * 5 / 4 + kLongestRun + 10);
@@ -42,7 +42,7 @@ void PlaceList::write(const Run& run) {
   if (run.behind > 0) number(run.behind);
 }
 
-void PlaceList::push(const Place& last) {
+void PackedPlaces::push(const Place& last) {
   unmark(last.job);
   HEADRACE_CHECK(last.place >= last_place_ && last.place >= last.job);
   append({last.place - last_place_, 1, last.place - last.job});
@@ -50,12 +50,12 @@ void PlaceList::push(const Place& last) {
 }
 
 // `count` jobs from `first` on, `step` apart.
-void PlaceList::append(const Place& first, std::uint64_t step, std::uint64_t count) {
+void PackedPlaces::append(const Place& first, std::uint64_t step, std::uint64_t count) {
   if (count > 0) append({first.place - last_place_, 1, first.place - first.job});
   if (count > 1) append({step, count - 1, first.place - first.job});
 }
 
-void PlaceList::append(Run run) {
+void PackedPlaces::append(Run run) {
   last_place_ += run.step * run.count;
   if (auto at = last_run_; !bytes_.empty()) {
     if (const Run before = read(at); before.step == run.step && before.behind == run.behind) {
@@ -67,17 +67,17 @@ void PlaceList::append(Run run) {
 }
 
 // If a job that was removed to start out of turn comes back, its mark must not remove it again.
-void PlaceList::unmark(std::uint64_t job) {
+void PackedPlaces::unmark(std::uint64_t job) {
   if (odd_ && odd_->removed.contains(job)) repack();
 }
 
-void PlaceList::put_back(const Place& taken) {
+void PackedPlaces::put_back(const Place& taken) {
   unmark(taken.job);
   HEADRACE_CHECK(odd_.edit().back.insert(taken).second);
   ++size_;
 }
 
-Place PlaceList::pass(Position& at) const {
+Place PackedPlaces::pass(Position& at) const {
   auto end = at.run;
   const Run run = read(end);
   at.place += run.step;
@@ -85,7 +85,7 @@ Place PlaceList::pass(Position& at) const {
   return {at.place, at.place - run.behind};
 }
 
-Place PlaceList::Walk::next() {
+Place PackedPlaces::Walk::next() {
   --left_;
   if (!list_->odd_) return list_->pass(at_);
   for (const Odd& odd = *list_->odd_;;) {
@@ -94,7 +94,7 @@ Place PlaceList::Walk::next() {
   }
 }
 
-Place PlaceList::pop() {
+Place PackedPlaces::pop() {
   HEADRACE_CHECK(size_-- > 0);
   const Place first = take_first();
   while (odd_ && !odd_->removed.empty()) {
@@ -106,7 +106,7 @@ Place PlaceList::pop() {
   return first;
 }
 
-void PlaceList::remove(std::uint64_t job) {
+void PackedPlaces::remove(std::uint64_t job) {
   HEADRACE_CHECK(size_ > 0);
   if (front().job == job) {
     pop();
@@ -116,7 +116,7 @@ void PlaceList::remove(std::uint64_t job) {
   }
 }
 
-std::vector<Place> PlaceList::extract(std::set<std::uint64_t> jobs) {
+std::vector<Place> PackedPlaces::extract(std::set<std::uint64_t> jobs) {
   HEADRACE_CHECK(jobs.size() <= size_);
   std::vector<Place> places;
   while (!jobs.empty() && jobs.erase(front().job) > 0) places.push_back(pop());
@@ -130,7 +130,7 @@ std::vector<Place> PlaceList::extract(std::set<std::uint64_t> jobs) {
   return places;
 }
 
-void PlaceList::merge(std::vector<Place> places) {
+void PackedPlaces::merge(std::vector<Place> places) {
   std::ranges::sort(places);
   std::erase_if(places, [this](const Place& place) {
     const bool is_ahead =
@@ -143,9 +143,9 @@ void PlaceList::merge(std::vector<Place> places) {
 }
 
 // `places` are sorted. Takes time for each run and each new place, not for each job.
-void PlaceList::merge_packed(std::span<const Place> places) {
+void PackedPlaces::merge_packed(std::span<const Place> places) {
   if (!odd_->removed.empty()) repack();
-  PlaceList merged;
+  PackedPlaces merged;
   auto next = places.begin();
   for (Position at = front_; at.run < bytes_.size(); at.passed = 0) {
     const Run run = read(at.run);
@@ -170,13 +170,13 @@ void PlaceList::merge_packed(std::span<const Place> places) {
 }
 
 // Takes time for each run and each mark, not for each job. `dropped` gets the marked jobs.
-void PlaceList::repack(std::vector<Place>* dropped) {
+void PackedPlaces::repack(std::vector<Place>* dropped) {
   auto [back, removed] = std::move(odd_.edit());
   for (const Place& place : back) {
     if (dropped != nullptr && removed.contains(place.job)) dropped->push_back(place);
   }
   std::erase_if(back, [&marks = removed](const Place& place) { return marks.contains(place.job); });
-  PlaceList packed;
+  PackedPlaces packed;
   for (Position at = front_; at.run < bytes_.size(); at.passed = 0) {
     const Run run = read(at.run);
     auto next = at.place + run.step - run.behind;  // the first job that is not copied yet
@@ -200,7 +200,7 @@ void PlaceList::repack(std::vector<Place>* dropped) {
   *this = std::move(packed);
 }
 
-Place PlaceList::take_first() {
+Place PackedPlaces::take_first() {
   if (odd_ && !odd_->back.empty()) return odd_.edit().back.extract(odd_->back.begin()).value();
   const Place first = pass(front_);
   if (2 * front_.run > bytes_.size()) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "core/base/rare.h"
@@ -24,7 +25,7 @@ struct Place {
 
 inline Place ahead_of_all(std::uint64_t job) { return {0, job}; }
 
-class PlaceList final {
+class PackedPlaces final {
   struct Position {
     std::size_t run = 0;       // The offset of the run in bytes_.
     std::uint64_t passed = 0;  // The jobs of that run that come before this position.
@@ -35,13 +36,13 @@ class PlaceList final {
   // Iterates over the list. Any change of the list invalidates the Walk.
   class Walk final {
    public:
-    explicit Walk(const PlaceList& list)
+    explicit Walk(const PackedPlaces& list)
         : list_(&list), back_(list.odd_->back.begin()), at_(list.front_), left_(list.size_) {}
     bool more() const { return left_ > 0; }
     Place next();
 
    private:
-    const PlaceList* list_;
+    const PackedPlaces* list_;
     std::set<Place>::const_iterator back_;
     Position at_;
     std::uint64_t left_;
@@ -93,6 +94,49 @@ class PlaceList final {
   std::size_t last_run_ = 0;
   std::uint64_t last_place_ = 0;
   std::uint64_t size_ = 0;
+};
+
+// Has the functions of PackedPlaces. Most ordering keys have only one job, so a list is packed only
+// when it needs more than one place.
+class PlaceList final {
+ public:
+  class Walk final {
+   public:
+    explicit Walk(const PlaceList& list) : only_(list.only_), packed_(*list.packed_) {}
+    bool more() const { return only_ != Place{} || packed_.more(); }
+    Place next() { return only_ != Place{} ? std::exchange(only_, {}) : packed_.next(); }
+
+   private:
+    Place only_;
+    PackedPlaces::Walk packed_;
+  };
+
+  void push(const Place& last) {
+    if (packed_ || !empty()) return pack().push(last);
+    only_ = last;
+  }
+  void put_back(const Place& taken) { pack().put_back(taken); }
+  Place front() const { return packed_ ? packed_->front() : only_; }
+  Place pop() { return only_ != Place{} ? std::exchange(only_, {}) : pack().pop(); }
+  void remove(std::uint64_t job) { pack().remove(job); }
+  std::vector<Place> extract(std::set<std::uint64_t> jobs) {
+    return pack().extract(std::move(jobs));
+  }
+  void merge(std::vector<Place> places) { pack().merge(std::move(places)); }
+
+  std::uint64_t size() const { return packed_ ? packed_->size() : std::uint64_t{only_ != Place{}}; }
+  bool empty() const { return size() == 0; }
+  std::size_t packed_bytes() const { return packed_->packed_bytes(); }
+  std::size_t removal_marks() const { return packed_->removal_marks(); }
+
+ private:
+  PackedPlaces& pack() {
+    if (only_ != Place{}) packed_.edit().push(std::exchange(only_, {}));
+    return packed_.edit();
+  }
+
+  Place only_;  // Zero if the list is empty or packed.
+  Rare<PackedPlaces> packed_;
 };
 
 }  // namespace headrace::job

@@ -10,15 +10,25 @@
 namespace headrace::job {
 namespace {
 
-std::size_t hash_of(const LaneName& name) {
-  const std::hash<std::string_view> hash;
-  return hash(name.topic) + (name.queue.empty() ? 0 : 31 * hash(name.queue)) +
-         (name.key.empty() ? 0 : 961 * hash(name.key));
-}
-
 std::optional<std::string_view> group_of(const Lane& lane) {
   if (lane.topic.empty()) return {};
-  return group_name(lane.queue->spec.shape.type, lane.topic, lane.asked->key);
+  return group_name(lane.queue->spec.shape.type, lane.topic, lane.key());
+}
+
+Group& find_or_add_group(Queue& queue, std::string_view name) {
+  if (Group* found = queue.groups_by_name.find(name)) return *found;
+  Group& group = *queue.groups.emplace_back(Group::make(name));
+  group.index = static_cast<std::uint32_t>(queue.groups.size() - 1);
+  group.queue = &queue;
+  queue.groups_by_name.insert(group);
+  return group;
+}
+
+// Each element of `list` knows its index. The last element fills the gap.
+void erase_at(auto& list, std::uint32_t index) {
+  list.back()->index = index;
+  std::swap(list[index], list.back());
+  list.pop_back();
 }
 
 }  // namespace
@@ -31,46 +41,39 @@ std::optional<std::string_view> group_name(QueueType type, std::string_view topi
   return {};
 }
 
-Queues::Queues(QueueTablePtr table) {
-  // Shards fill evenly. With equal load factors they would all rehash in the same turn.
-  float load = 0.75F;
-  for (LanesByHash& lanes : by_hash_) {
-    lanes.max_load_factor(load);
-    load += 0.75F / static_cast<float>(by_hash_.size());
-  }
-  follow(std::move(table));
+std::size_t Queues::LaneHash::operator()(const LaneName& name) const {
+  const std::hash<std::string_view> hash;
+  return hash(name.topic) + (name.queue.empty() ? 0 : 31 * hash(name.queue)) +
+         (name.key.empty() ? 0 : 961 * hash(name.key));
 }
+
+Queues::Queues(QueueTablePtr table) { follow(std::move(table)); }
 
 // Puts the lane into the group that its queue gives it now, and ranks it again.
 void Queues::regroup(Lane& lane) {
   const auto name = group_of(lane);
   offer(lane, 0);
-  if (lane.in && (lane.in->group->queue != lane.queue || name != lane.in->group->name))
-    leave_group(lane);
+  if (lane.in && (lane.in->queue != lane.queue || name != lane.in->name())) leave_group(lane);
   if (name && !lane.in) {
-    auto& [key, group] = *lane.queue->groups.try_emplace(std::string(*name)).first;
-    group.queue = lane.queue;
-    group.name = key;
-    ++group.lanes;
+    lane.in = &find_or_add_group(*lane.queue, *name);
+    ++lane.in->lanes;
     ++lane.queue->grouped;
-    lane.in = std::make_unique<Lane::Membership>();
-    lane.in->group = &group;
+    if (lane.head != Place{}) lane.in->heads.insert(&lane);
   }
   changed(lane);
 }
 
 void Queues::leave_group(Lane& lane) {
-  const auto in = std::move(lane.in);
-  Group& group = *in->group;
+  Group& group = *std::exchange(lane.in, nullptr);
+  group.busy -= std::exchange(lane.busy, 0);
   Queue& queue = *group.queue;
   --queue.grouped;
   if (--group.lanes == 0) {
-    queue.groups.erase(queue.groups.find(group.name));
-    return;
+    queue.groups_by_name.erase(group);
+    return erase_at(queue.groups, group.index);
   }
-  group.busy -= in->busy;
   if (group.paused == &lane) group.paused = nullptr;
-  if (in->head) group.heads.erase(*in->head);
+  if (lane.head != Place{}) group.heads.erase(&lane);
   offer_next(group);
 }
 
@@ -84,14 +87,12 @@ Lane& Queues::make_lane(LaneNumber number, const LaneName& name) {
   }
   if (lane_set.shapes != shapes_) refresh(lane_set);
   if (number >= lanes_.size()) lanes_.resize(std::size_t{number} + 1);
-  Lane& lane = *(lanes_[number] = std::make_unique<Lane>(lane_set));
+  Lane& lane = *(lanes_[number] = Lane::make(name.key, lane_set));
   lane.number = number;
   lane.priority = name.priority;
-  if (lane.name() != name) lane.asked.edit() = {std::string(name.queue), std::string(name.key)};
-  lane.index = lane_set.lanes.size();
+  lane.index = static_cast<std::uint32_t>(lane_set.lanes.size());
   lane_set.lanes.push_back(&lane);
-  const auto hash = hash_of(name);
-  shard(hash).emplace(hash, &lane);
+  lanes_by_name_.insert(lane);
   regroup(lane);
   return lane;
 }
@@ -99,13 +100,9 @@ Lane& Queues::make_lane(LaneNumber number, const LaneName& name) {
 // The lane has no unfinished job.
 void Queues::erase_lane(Lane& lane) {
   if (lane.in) leave_group(lane);
-  const auto hash = hash_of(lane.name());
-  const auto [first, end] = shard(hash).equal_range(hash);
-  shard(hash).erase(std::find_if(first, end, [&](const auto& one) { return one.second == &lane; }));
+  lanes_by_name_.erase(lane);
   LaneSet& lane_set = lane.lane_set;
-  lane_set.lanes.back()->index = lane.index;
-  lane_set.lanes[lane.index] = lane_set.lanes.back();
-  lane_set.lanes.pop_back();
+  erase_at(lane_set.lanes, lane.index);
   set_outdated(lane_set, std::min(lane_set.outdated, lane_set.lanes.size()));
   free_.push_back(lane.number);
   lanes_[lane.number].reset();
@@ -169,13 +166,7 @@ void Queues::restored() {
   }
 }
 
-Lane* Queues::find(const LaneName& name) {
-  const auto hash = hash_of(name);
-  for (auto [at, end] = shard(hash).equal_range(hash); at != end; ++at) {
-    if (at->second->name() == name) return at->second;
-  }
-  return nullptr;
-}
+Lane* Queues::find(const LaneName& name) { return lanes_by_name_.find(name); }
 
 Lane& Queues::admit(const LaneName& name) {
   Lane* lane = find(name);
@@ -231,9 +222,9 @@ void Queues::move_waiting(Lane& from, Lane& to, std::set<std::uint64_t> jobs) {
 }
 
 Place Queues::start(Lane& lane) {
-  HEADRACE_CHECK(lane.offered > 0 && (!lane.strict() || lane.in->group->busy == 0));
+  HEADRACE_CHECK(lane.offered > 0 && (!lane.strict() || lane.in->busy == 0));
   const Place first = lane.waiting.pop();
-  if (lane.in) lane.in->group->last_started = first.job;
+  if (lane.in) lane.in->last_started = first.job;
   ++lane.running;
   ++lane.lane_set.running;
   ++lane.queue->running;

@@ -9,7 +9,6 @@
 // One thread. Nothing is stored, because the owner rebuilds the queues from the jobs at each start.
 #pragma once
 
-#include <array>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -141,11 +140,12 @@ class Queues final {
     std::vector<ReadySetNumber> ready_sets{};  // These wait for the end of the sweep.
     bool reshapes = false;
   };
-  using LanesByHash = std::unordered_multimap<std::size_t, Lane*>;
+  struct LaneHash {
+    std::size_t operator()(const LaneName& name) const;
+  };
 
   Lane& make_lane(LaneNumber number, const LaneName& name);
   void erase_lane(Lane& lane);
-  LanesByHash& shard(std::size_t hash) { return by_hash_[hash % by_hash_.size()]; }
   void regroup(Lane& lane);
   void leave_group(Lane& lane);
   void came(Lane& lane, std::uint64_t jobs = 1);  // Jobs have begun to wait in the lane.
@@ -188,9 +188,9 @@ class Queues final {
   unsigned reshapes_ = 0;                         // How many of these sweeps reshape queues.
   std::map<std::uint64_t, LaneSet*> regrouping_;  // The lane sets with outdated lanes, by serial.
 
-  std::vector<std::unique_ptr<Lane>> lanes_;
-  std::vector<LaneNumber> free_;
-  std::array<LanesByHash, 64> by_hash_;  // Sharded, so that no rehash takes long.
+  std::deque<Lane::Ptr> lanes_;
+  std::deque<LaneNumber> free_;
+  NameIndex<Lane, LaneHash> lanes_by_name_;
   std::set<LaneNumber> idle_;
   std::uint64_t waiting_ = 0;
   // Restored jobs that are not in their lanes yet. Each number is an offset from first_found_.

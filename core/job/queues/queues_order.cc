@@ -101,9 +101,15 @@ void update_head(Lane& lane) {
   if (head == lane.head) return;
   LaneSet& lane_set = lane.lane_set;
   const auto before = lane_set.heads.first();
-  if (lane.head != Place{}) lane_set.heads.erase(lane.head);
-  if (head != Place{}) lane_set.heads.insert({head, &lane});
+  if (lane.head != Place{}) {
+    lane_set.heads.erase(&lane);
+    if (lane.in) lane.in->heads.erase(&lane);
+  }
   lane.head = head;
+  if (head != Place{}) {
+    lane_set.heads.insert(&lane);
+    if (lane.in) lane.in->heads.insert(&lane);
+  }
   if (lane_set.in_oldest && lane_set.heads.first() != before)
     replace_first(lane_set.queue->oldest, before, lane_set.heads.first());
 }
@@ -113,24 +119,18 @@ void update_head(Lane& lane) {
 void Queues::changed(Lane& lane) {
   update_head(lane);
   if (!lane.in) return offer(lane, lane.waiting.size());
-  auto& [group, head, busy] = *lane.in;
-  group->busy -= busy;
-  group->busy += busy = lane.running + lane.holding + (lane.strict() ? lane.pausing : 0);
+  Group* group = lane.in;
+  group->busy -= lane.busy;
+  group->busy += lane.busy = lane.running + lane.holding + (lane.strict() ? lane.pausing : 0);
   if (group->paused == &lane) group->paused = nullptr;
   if (lane.pausing > 0 && lane.strict()) group->paused = &lane;
-  if (const auto first = lane.waiting.empty() ? std::nullopt : std::optional(lane.head);
-      first != head) {
-    if (head) group->heads.erase(*head);
-    if (first) group->heads.emplace(*first, &lane);
-    head = first;
-  }
   offer_next(*group);
 }
 
 void Queues::offer_next(Group& group) {
   const auto most = std::max<std::uint64_t>(group.queue->spec.shape.per_key, 1);
   const auto taken = places_taken_in(group);
-  Lane* next = taken < most && !group.heads.empty() ? group.heads.begin()->second : nullptr;
+  Lane* next = taken < most ? group.heads.first().lane : nullptr;
   if (group.next != nullptr && group.next != next) offer(*group.next, 0);
   if (next != nullptr) offer(*next, std::min(most - taken, next->waiting.size()));
   group.next = next;
@@ -145,8 +145,9 @@ void Queues::offer(Lane& lane, std::uint64_t jobs) {
   LaneSet& lane_set = lane.lane_set;
   if (rank != lane.rank) {
     const auto before = lane_set.ready.first();
-    if (lane.offered > 0) lane_set.ready.erase(lane.rank);
-    if (jobs > 0) lane_set.ready.insert({rank, &lane});
+    if (lane.offered > 0) lane_set.ready.erase(&lane);
+    lane.rank = rank;
+    if (jobs > 0) lane_set.ready.insert(&lane);
     if (lane_set.ready.first() != before) {
       for (ReadySet* ready_set : lane_set.ready_sets)
         replace_first(ready_set->ready, before, lane_set.ready.first());
@@ -158,7 +159,6 @@ void Queues::offer(Lane& lane, std::uint64_t jobs) {
     if (jobs > lane.offered) grow(*ready_set);
   }
   lane.offered = jobs;
-  lane.rank = rank;
 }
 
 void Queues::grow(ReadySet& ready_set) {
@@ -202,7 +202,7 @@ bool Queues::may_borrow(const Lane& lane, std::uint64_t job, bool in_group) cons
   if (held_ || queue.spec.suspended || (!queue.halted.empty() && !queue.departs)) return false;
   if (reshaping() || queue.outdated > 0 || room_by_rate(queue) == 0) return false;
   if (!lane.in) return true;
-  const Group& group = *lane.in->group;
+  const Group& group = *lane.in;
   if (lane.strict()) return group.next == &lane && lane.head.job == job;
   return in_group || places_taken_in(group) < queue.spec.shape.per_key;
 }
@@ -256,11 +256,11 @@ void Queues::set_elsewhere(Queue& queue, const PlacesElsewhere& places) {
   if (queue.elsewhere == places) return;
   auto before = std::exchange(queue.elsewhere, places);
   if (before.all_groups != places.all_groups || before.full_groups != places.full_groups) {
-    for (auto& [name, group] : queue.groups) offer_next(group);
+    for (const auto& group : queue.groups) offer_next(*group);
   }
   before.groups.insert(places.groups.begin(), places.groups.end());
   for (const auto& [name, count] : before.groups) {
-    if (const auto at = queue.groups.find(name); at != queue.groups.end()) offer_next(at->second);
+    if (Group* group = queue.groups_by_name.find(name)) offer_next(*group);
   }
   reopen(queue);
 }

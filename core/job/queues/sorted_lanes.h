@@ -1,17 +1,23 @@
-// SortedLanes: lanes in the order of a key that no two of them share.
+// SortedLanes: lanes in the order of their head or their rank, which no two of them share.
+// Erase a lane before that key changes, and insert the lane again afterwards.
 //
 // Most sets hold a single lane, whose key changes with every job. The first lane is therefore
 // stored in place, and only further lanes cost an allocation.
 #pragma once
 
-#include <map>
 #include <utility>
 
 #include "core/base/rare.h"
+#include "core/base/sorted_pointers.h"
 
 namespace headrace::job {
 
 struct Lane;
+
+template <typename Key>
+struct LaneKey {
+  Key operator()(const Lane& lane) const;  // Defined in lane.h.
+};
 
 template <typename Key>
 class SortedLanes final {
@@ -22,33 +28,27 @@ class SortedLanes final {
     bool operator==(const Entry&) const = default;
   };
 
-  const Entry& first() const { return first_; }
-  Entry after(const Key& key) const {
-    if (!rest_) return {};
-    const auto next = rest_->upper_bound(key);
-    return next == rest_->end() ? Entry{} : Entry{next->first, next->second};
+  Entry first() const { return entry_of(first_); }
+  Entry after(const Key& key) const { return entry_of(rest_->after(key)); }
+
+  void insert(Lane* lane) {
+    if (first_ == nullptr || entry_of(lane).key < first().key) std::swap(first_, lane);
+    if (lane != nullptr) rest_.edit().insert(lane);
   }
 
-  void insert(Entry entry) {
-    if (first_.lane == nullptr || entry.key < first_.key) std::swap(first_, entry);
-    if (entry.lane != nullptr) rest_.edit().emplace_hint(rest_->end(), entry.key, entry.lane);
-  }
-
-  // `key` must be in the set.
-  void erase(const Key& key) {
-    if (key != first_.key) {
-      rest_.edit().erase(key);
-    } else if (!rest_ || rest_->empty()) {
-      first_ = {};
-    } else {
-      const auto next = rest_.edit().extract(rest_->begin());
-      first_ = {next.key(), next.mapped()};
-    }
+  // The lane must be in the set.
+  void erase(Lane* lane) {
+    if (lane == first_) lane = first_ = rest_ ? rest_->first() : nullptr;
+    if (lane != nullptr) rest_.edit().erase(*lane);
   }
 
  private:
-  Entry first_;
-  Rare<std::map<Key, Lane*>> rest_;
+  static Entry entry_of(Lane* lane) {
+    return {lane != nullptr ? LaneKey<Key>{}(*lane) : Key{}, lane};
+  }
+
+  Lane* first_ = nullptr;
+  Rare<SortedPointers<Lane*, LaneKey<Key>>> rest_;
 };
 
 }  // namespace headrace::job

@@ -1,4 +1,6 @@
 // Very many keys or topics: no turn grows long, and work that is spread over turns ends right.
+#include <malloc.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <ctime>
@@ -48,7 +50,53 @@ Millis longest_turn(OwnerWorld& w, const std::function<void()>& first) {
   return longest;
 }
 
+// Zero under a sanitizer, which has its own allocator.
+std::size_t heap_bytes() {
+  const auto heap = ::mallinfo2();
+  return heap.uordblks + heap.hblkhd;
+}
+
+std::string key_of_16_bytes(std::uint64_t job) {
+  return "order-" + std::to_string(1'000'000'000 + job);
+}
+
 }  // namespace
+
+TEST_CASE("A job with its own ordering key takes less than 400 bytes") {
+  constexpr std::size_t kJobs = 20'000;
+  Queues queues(table_of({}));
+  const auto before = heap_bytes();
+  for (std::uint64_t job = 1; job <= kJobs; ++job)
+    queues.push(queues.admit({"bill.send", 4, "", key_of_16_bytes(job)}), {job, job});
+  CHECK(heap_bytes() - before < 400 * kJobs);
+  CHECK(sizeof(Lane) + sizeof(Group) <= 240);
+  queues.invariants();
+}
+
+TEST_CASE("Unique keys take about the memory that counts for their limit") {
+  constexpr std::size_t kJobs = 20'000;
+  const bool has_window = GENERATE(false, true);
+  const auto until = has_window ? StoreTime::max() - Micros{1} : StoreTime::max();
+  OwnerWorld w;
+  Journal journal({});
+  UniqueKeys keys(journal);
+  const auto name = [](std::uint64_t job) {
+    return UniqueKeys::name_of("bill.send", key_of_16_bytes(job));
+  };
+  const auto before = heap_bytes();
+  for (std::uint64_t job = 1; job <= kJobs; ++job)
+    keys.hold(w.now, name(job), {{}, job, Level::kMemory, until});
+  CHECK(heap_bytes() - before < UniqueKeys::bytes_of(name(1)) * kJobs * 11 / 10);
+  CHECK(UniqueKeys::bytes_of(name(1)) * 10'000'000 < limits::kUniqueBytes);
+
+  CHECK_FALSE(keys.has_keys_below(1));
+  CHECK(keys.has_keys_below(2) == !has_window);
+  std::uint64_t last = 100;
+  keys.each_with_window(name(last), [&](std::string_view, const UniqueKeys::Holder& holder) {
+    return holder.number == ++last;
+  });
+  CHECK(last == (has_window ? kJobs : 100));
+}
 
 // HEADRACE_KEYS=1000000 is the full size.
 TEST_CASE("No turn grows with the number of keys or topics") {

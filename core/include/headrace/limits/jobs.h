@@ -13,7 +13,7 @@ inline constexpr std::size_t kErrorsKept = 20;  // The newest attempts of one jo
 inline constexpr unsigned kDeliveries = 20;   // Lost workers per job, at consumers of release 0.1.
 inline constexpr unsigned kAttempts = 1'000;  // The highest `max_attempts`.
 inline constexpr unsigned kParallel = 1'024;  // The slots of one consumer.
-inline constexpr std::size_t kUniqueBytes = 256 << 20;  // Per owner: a million short unique keys.
+inline constexpr std::size_t kUniqueBytes = 2'000 << 20;  // Per owner: 16 million short keys.
 // The jobs that a handler adds with its completion (as many as a transaction), and their size.
 inline constexpr std::size_t kOutputJobs = 100'000;
 inline constexpr std::size_t kOutputBytes = 32 << 20;

@@ -419,15 +419,15 @@ std::optional<UniqueKeys::Holder> JobAdmission::holder_of(const Now& now, const 
                                                           std::size_t index) const {
   const NewJob& job = add.jobs[index];
   if (job.extras->unique.empty()) return {};
-  const auto* holder =
+  const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
-  if (holder == nullptr && add.inquiry) {
+  if (!holder && add.inquiry) {
     const auto elsewhere = add.inquiry->matches[index].key_holder;
     if (elsewhere &&
         (job.extras->unique_for != Millis{} || !is_enqueued_by(job.params, *elsewhere)))
       return UniqueKeys::Holder{.id = *elsewhere, .level = job.level};
   }
-  if (holder == nullptr || waiting_.outgoing().may_have_started(*holder, *job.extras)) return {};
+  if (!holder || waiting_.outgoing().may_have_started(*holder, *job.extras)) return {};
   if (holder->number == add.parent && holder->until == StoreTime::max()) return {};
   if (UniqueKeys::passes_on(*holder, job.params)) return {};
   return *holder;

@@ -122,9 +122,9 @@ bool JobFinisher::drop_if_key_lost(Turn& turn, const JobPtr& job) {
   if (!queues_.lane(job->lane).queue->spec.cluster || job->deliveries > 0 ||
       extras.unique_until == UniqueUntil::kStarted || key_is_held_for(*job, turn.wall) == Millis{})
     return false;
-  const auto* holder =
+  const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job->topic, extras.unique), turn);
-  if (holder == nullptr || holder->id == job->id || holder->predecessor == job->id) return false;
+  if (!holder || holder->id == job->id || holder->predecessor == job->id) return false;
   storage_.workflows().on_duplicate(turn, *job);
   cancel_waiting(turn, job, JobState::kDropped, why_key_is_taken(holder->id));
   return true;

@@ -45,9 +45,9 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
   if (job.payload.size() < job.payload_bytes)
     return refuse(
         "its payload was deleted when the job finished; add a new job with the same payload");
-  const auto* holder =
+  const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
-  if (holder != nullptr && holder->id != job.id)
+  if (holder && holder->id != job.id)
     return refuse("job " + holder->id.hex() + " now holds its unique key");
   NewJob copy = to_add_again(job);
   copy.not_before = job.extended->unreached_start;
@@ -65,9 +65,8 @@ Result<NewJob> JobRetrier::copy_of(const Now& now, const Job& job) {
 bool JobRetrier::is_key_taken(const Job& job) {
   const Queue& queue = queues_.of(queues_.table()->of(job.topic, job.extras->queue));
   const auto name = group_name(queue.spec.shape.type, job.topic, job.extras->key);
-  const auto group = name ? queue.groups.find(*name) : queue.groups.end();
-  return group != queue.groups.end() &&
-         group->second.busy >= std::max<std::uint64_t>(queue.spec.shape.per_key, 1);
+  const Group* group = name ? queue.groups_by_name.find(*name) : nullptr;
+  return group != nullptr && group->busy >= std::max<std::uint64_t>(queue.spec.shape.per_key, 1);
 }
 
 Result<void> JobRetrier::check(const Now& now, const Job& job, std::uint64_t room,

@@ -7,9 +7,7 @@ namespace {
 
 constexpr std::uint8_t kAwaitedUrgency = 9;  // The highest priority, so no other job displaces it.
 
-bool in_one_group(const Lane& one, const Lane& other) {
-  return one.in && other.in && one.in->group == other.in->group;
-}
+bool in_one_group(const Lane& one, const Lane& other) { return one.in && one.in == other.in; }
 
 // The jobs that occupy or wait for a slot of the window's consumer, as far as this owner knows.
 std::uint64_t working_at(const Window& window) {
@@ -44,7 +42,7 @@ double load_of(const Window& window) {
 }
 
 bool is_next_in_order(const Lane& lane, std::uint64_t job) {
-  return !lane.strict() || (lane.in->group->next == &lane && lane.head.job == job);
+  return !lane.strict() || (lane.in->next == &lane && lane.head.job == job);
 }
 
 // Whether only the slots that waiting runs keep stand between the window and its next job.
@@ -263,7 +261,7 @@ void PlaceLender::found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job
     return waits_.set_borrower(run, job);
   }
   if (runs || !lane.strict()) return set_borrower(turn, run, job);
-  const Lane* first = lane.in->group->next;
+  const Lane* first = lane.in->next;
   if (first == nullptr || delayed) return;
   const auto number = first->waiting.front().job;
   if (number == job->number) return set_borrower(turn, run, job);

@@ -52,8 +52,8 @@ void JobTimers::hold_until(const Now& now, const DelayedSet::Entry& timer) {
 }
 
 void JobTimers::enqueue(const Now& now, const Standing& job, Lane& lane) {
-  const bool may_overtake = lane.in && (lane.in->group->lanes > 1 ||
-                                        lane.unfinished > lane.running + lane.waiting.size() + 1);
+  const bool may_overtake =
+      lane.in && (lane.in->lanes > 1 || lane.unfinished > lane.running + lane.waiting.size() + 1);
   if (may_overtake && most_overdue(now) != nullptr)
     return hold_until(now, {storage_.time(now), job.number, lane.number});
   queues_.push(lane, {job.number, job.number});

@@ -55,22 +55,20 @@ void JobExporter::revoke(Turn& turn, ActiveJob& active) {
 }
 
 std::vector<RunningJob> JobExporter::running_jobs(const Queue& queue) const {
-  const auto& keys = storage_.unique_keys().all();
   std::vector<RunningJob> jobs;
   for (const auto& [number, active] : active_.all()) {
     const Lane& lane = queues_.lane(active.job->lane);
     if (lane.queue != &queue) continue;
     const Waits::Wait* wait = active_.waits().find(number);
-    const auto key = keys.find(UniqueKeys::name_of(active.job->topic, active.job->extras->unique));
-    const bool holds_key =
-        key != keys.end() && key->second.number == number && key->second.until == StoreTime::max();
+    const auto key = UniqueKeys::name_of(active.job->topic, active.job->extras->unique);
+    const bool holds_key = storage_.unique_keys().is_held_without_window(key, number);
     jobs.push_back({.number = number,
                     .id = active.job->id,
                     .limited = is_limited(lane),
                     .grouped = lane.in != nullptr,
-                    .group = std::string(lane.in ? lane.in->group->name : ""),
+                    .group = std::string(lane.in ? lane.in->name() : ""),
                     .lends = wait != nullptr && wait->absent,
-                    .key_hash = holds_key ? hash_of_key(key->first) : 0});
+                    .key_hash = holds_key ? hash_of_key(key) : 0});
   }
   std::ranges::sort(jobs, {}, &RunningJob::number);
   return jobs;
@@ -87,12 +85,14 @@ std::set<std::uint32_t> JobExporter::groups_with_jobs_below(const Queue& queue,
     if (job.grouped && job.number < number) groups.insert(hash_of_key(job.group));
     if (job.grouped) ++running[job.group];
   }
-  for (const auto& [name, group] : queue.groups) {
+  for (const auto& group : queue.groups) {
     if (groups.size() >= most) break;
-    const bool awaits_retry = group.busy > (running.contains(name) ? running.at(name) : 0);
-    const Place head = group.heads.empty() ? Place{number, number} : group.heads.begin()->first;
-    if ((awaits_retry && group.last_started < number) || std::min(head.place, head.job) < number)
-      groups.insert(hash_of_key(name));
+    const auto runs = running.find(group->name());
+    const bool awaits_retry = group->busy > (runs != running.end() ? runs->second : 0);
+    const auto [head, lane] = group->heads.first();
+    if ((awaits_retry && group->last_started < number) ||
+        (lane != nullptr && std::min(head.place, head.job) < number))
+      groups.insert(hash_of_key(group->name()));
   }
   return groups;
 }
@@ -252,34 +252,30 @@ std::vector<TransferredKey> JobExporter::pack_keys(const Now& now, const std::st
                                                    const std::string& after,
                                                    std::uint64_t below) const {
   std::vector<TransferredKey> keys;
-  const auto& all = storage_.unique_keys().all();
   const StoreTime time = storage_.time(now);
-  auto at = all.upper_bound(after);
-  for (; at != all.end() && keys.size() < limits::kParcelJobs; ++at) {
-    const auto& [name, holder] = *at;
-    if (holder.until == StoreTime::max() || holder.until <= time || holder.number >= below)
-      continue;
+  storage_.unique_keys().each_with_window(after, [&](std::string_view name, const auto& holder) {
+    if (holder.until <= time || holder.number >= below) return true;
     if (queues_.table()->of(UniqueKeys::topic_of(name), holder.queue).name == queue)
-      keys.push_back({name, holder.id, std::chrono::ceil<Millis>(holder.until - time)});
-  }
+      keys.push_back(
+          {std::string(name), holder.id, std::chrono::ceil<Millis>(holder.until - time)});
+    return keys.size() < limits::kParcelJobs;
+  });
   return keys;
 }
 
 std::map<std::string, std::vector<TransferredKey>> JobExporter::pack_next_keys(
     const Now& now, std::string& after) const {
   std::map<std::string, std::vector<TransferredKey>> keys;
-  const auto& all = storage_.unique_keys().all();
   const StoreTime time = storage_.time(now);
-  auto at = all.upper_bound(after);
-  for (std::size_t count = 0; at != all.end() && count < limits::kParcelJobs; ++at) {
-    const auto& [name, holder] = *at;
-    if (holder.until == StoreTime::max() || holder.until <= time) continue;
+  std::size_t count = 0;
+  storage_.unique_keys().each_with_window(after, [&](std::string_view name, const auto& holder) {
+    if (holder.until <= time) return true;
     const QueueSpec& queue = queues_.table()->of(UniqueKeys::topic_of(name), holder.queue);
-    if (queue.cluster) continue;  // These keys move with the queue's home.
-    keys[queue.name].push_back({name, holder.id, std::chrono::ceil<Millis>(holder.until - time)});
+    if (queue.cluster) return true;  // These keys move with the queue's home.
     after = name;
-    ++count;
-  }
+    keys[queue.name].push_back({after, holder.id, std::chrono::ceil<Millis>(holder.until - time)});
+    return ++count < limits::kParcelJobs;
+  });
   return keys;
 }
 
@@ -292,9 +288,9 @@ bool JobExporter::lacks_key(const Now& now, const Job& job, std::uint64_t first_
   if (job.extras->unique.empty()) return false;
   // For a key that ends at the start, the receiver would conclude that the job has started.
   if (job.number >= first_late && job.extras->unique_until != UniqueUntil::kStarted) return true;
-  const auto* holder =
+  const auto holder =
       storage_.unique_keys().find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
-  return holder == nullptr || holder->id != job.id;
+  return !holder || holder->id != job.id;
 }
 
 MonoTime JobExporter::next_tombstones(const Now& now) const {

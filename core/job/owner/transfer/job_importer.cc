@@ -169,9 +169,9 @@ void JobImporter::receive(Turn& turn, TransferBatch transfer, const WriteBatch& 
   const bool of_home =
       transfer.label.purpose == TransferLabel::Purpose::kMove && transfer.undo_rank == 0;
   UniqueKeys& keys = storage_.unique_keys();
-  for (auto& key : transfer.label.keys) {
-    if (!of_home && keys.find(key.name, turn) != nullptr) continue;
-    keys.hold(turn, std::move(key.name),
+  for (const auto& key : transfer.label.keys) {
+    if (!of_home && keys.find(key.name, turn)) continue;
+    keys.hold(turn, key.name,
               {key.holder, storage_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
                storage_.time(turn) + key.left, transfer.label.queue});
   }
@@ -231,17 +231,17 @@ bool JobImporter::take_key(Turn& turn, Job& job, bool held_at_home) {
   const auto held_for = key_is_held_for(job, turn.wall);
   if (held_for == Millis{}) return true;
   UniqueKeys& keys = storage_.unique_keys();
-  auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
-  const auto* holder = keys.find(name, turn);
-  if (holder != nullptr && holder->predecessor == job.id) return true;
-  const bool inherits = holder != nullptr && UniqueKeys::passes_on(*holder, job.params);
+  const auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
+  const auto holder = keys.find(name, turn);
+  if (holder && holder->predecessor == job.id) return true;
+  const bool inherits = holder && UniqueKeys::passes_on(*holder, job.params);
   const bool outranks = held_at_home && job.extras->unique_until != UniqueUntil::kStarted;
-  if (holder == nullptr || holder->id == job.id || outranks || inherits ||
+  if (!holder || holder->id == job.id || outranks || inherits ||
       waiting_.outgoing().may_have_started(*holder, *job.extras)) {
     const auto until =
         held_for == Millis::max() ? StoreTime::max() : storage_.time(turn) + held_for;
     keys.hold(
-        turn, std::move(name),
+        turn, name,
         {job.id, job.number, job.level, until, job.extras->queue, inherits ? holder->id : JobId{}});
     return true;
   }

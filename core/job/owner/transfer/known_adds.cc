@@ -67,9 +67,9 @@ void KnownAdds::find(Turn& turn, const std::vector<call::FindAdds::Question>& jo
   for (const auto& [id, key, until_started] : jobs) {
     const auto index = round->result->matches.size();
     auto& match = round->result->matches.emplace_back();
-    const auto* holder = storage_.unique_keys().find(key, turn);
+    const auto holder = storage_.unique_keys().find(key, turn);
     // See OutgoingJobs::may_have_started().
-    if (holder != nullptr && !(until_started && outgoing_.contains(holder->number)))
+    if (holder && !(until_started && outgoing_.contains(holder->number)))
       match.key_holder = holder->id;
     if (!id) continue;
     ++round->open;
@@ -124,9 +124,7 @@ void KnownAdds::keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<
 }
 
 bool KnownAdds::has_keys_below(std::uint64_t number) const {
-  return std::ranges::any_of(storage_.unique_keys().all(), [&](const auto& key) {
-    return key.second.number < number && key.second.until == StoreTime::max();
-  });
+  return storage_.unique_keys().has_keys_below(number);
 }
 
 // The record is a tombstone that names no node. So a failed job can still arrive under its ID.

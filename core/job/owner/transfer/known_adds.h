@@ -32,7 +32,7 @@ class KnownAdds final {
             Done<Page> done);
   // Remembers the IDs of another owner's jobs for kIdKept. The turn of `done` syncs them.
   void keep(Turn& turn, const NodeId& sender, const Entries& ids, Done<void> done);
-  bool has_keys() const { return !storage_.unique_keys().all().empty(); }
+  bool has_keys() const { return storage_.unique_keys().size() > 0; }
   bool has_keys_below(std::uint64_t number) const;  // Keys with a window do not count.
 
  private:

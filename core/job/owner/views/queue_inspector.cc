@@ -37,7 +37,7 @@ TopicWait QueueInspector::wait_of(const LaneSet& topic, const AreIdle& are_idle)
   if (topic.offered == 0 && topic.waiting > 0 && rerouted_job(topic) == nullptr) {
     auto head = topic.heads.first();
     for (auto left = kInspectedKeys; left > 0 && head.lane != nullptr && head.lane->in; --left) {
-      const TopicWait wait = wait_in_order(*head.lane->in->group);
+      const TopicWait wait = wait_in_order(*head.lane->in);
       if (wait.cause != WaitCause::kLimited) return wait;
       head = topic.heads.after(head.key);
     }
@@ -62,9 +62,9 @@ TopicWait QueueInspector::wait_of(const LaneSet& topic, const AreIdle& are_idle)
 
 std::set<std::uint32_t> QueueInspector::failing_groups(const Queue& queue) {
   auto groups = queue.elsewhere.failing_groups;
-  for (const auto& [name, group] : queue.groups) {
-    if (group.busy > 0 && wait_in_order(group).cause != WaitCause::kLimited)
-      groups.insert(hash_of_key(name));
+  for (const auto& group : queue.groups) {
+    if (group->busy > 0 && wait_in_order(*group).cause != WaitCause::kLimited)
+      groups.insert(hash_of_key(group->name()));
   }
   return groups;
 }
@@ -75,7 +75,7 @@ bool QueueInspector::loops(const LaneSet& topic) const {
 
 // If the job ahead is due itself, the clock of that job's topic stands for the whole order.
 TopicWait QueueInspector::wait_in_order(const Group& group) {
-  if (group.queue->elsewhere.failing_groups.contains(hash_of_key(group.name)))
+  if (group.queue->elsewhere.failing_groups.contains(hash_of_key(group.name())))
     return {WaitCause::kBehindFailures};
   if (const Lane* paused = group.paused) {
     const LaneSet& ahead = paused->lane_set;
@@ -135,7 +135,7 @@ QueueInspector::Runs& QueueInspector::runs() {
     const bool fails = failures.streak.predicts_failure(now_.wall - active.job->dispatch->started);
     runs.topics[&lane.lane_set] |= !fails;
     runs.queues[lane.queue] |= !fails;
-    if (lane.in) runs.groups[lane.in->group] |= !fails;
+    if (lane.in) runs.groups[lane.in] |= !fails;
     if (fails) runs.failed_jobs[lane.queue] = failures.last_job;
   }
   runs.deadlocked = deadlocked_queues();

@@ -305,7 +305,7 @@ std::string QueueStatistics::why_waits(const Lane& lane) const {
            "`nodes` option of " +
            queue;
   if (auto paused = health_.why_all_paused(lane.lane_set); !paused.empty()) return paused;
-  if (lane.in && lane.in->group->next != &lane) {
+  if (lane.in && lane.in->next != &lane) {
     const bool ordered = spec.shape.type == QueueType::kOrdered;
     return queue + (ordered ? " runs jobs" : " runs the jobs of each key") + " in order, and " +
            why_behind(lane);
@@ -324,10 +324,10 @@ std::string QueueStatistics::why_waits(const Lane& lane) const {
 
 // For a lane that is not the next one of its group.
 std::string QueueStatistics::why_behind(const Lane& lane) const {
-  const Group& group = *lane.in->group;
+  const Group& group = *lane.in;
   const Queue& queue = *lane.queue;
   if (group.next != nullptr) return why_waits(*group.next);
-  if (queue.elsewhere.in_group(group.name) > 0)
+  if (queue.elsewhere.in_group(group.name()) > 0)
     return "earlier jobs at node " + queue.elsewhere.node + " have not finished";
   if (lane.holding > 0) return "the job ahead keeps the key until its workflow has finished";
   if (group.paused != nullptr || lane.pausing > 0 || queue.running == 0) {
