@@ -367,6 +367,8 @@ class Get final {
   template <typename T>
   Get& list(std::vector<T>& values, std::size_t max) {
     const auto count = next().array(max);
+    // The sender's count is trusted only in proportion to the bytes that have arrived.
+    values.reserve(std::min<std::size_t>(count, 4 * in_.rest().size() / sizeof(T)));
     for (std::size_t i = 0; i < count && in_.ok(); ++i)
       lost_ |= !whole(in_, values.emplace_back(), join_);
     return *this;

@@ -40,7 +40,12 @@ void TagIndex::Rows::add(const Job& job) {
   };
   for (const auto& tag : job.extras->tags) put(hash_of_tag(tag));
   // A search finds a root without a link by its ID, but a tenant's job can lose the row of its ID.
-  if (job.link || !job.adder.names->tenant.empty()) put(stored_hash(job.root().raw()));
+  if (!job.link && job.adder.names->tenant.empty()) return;
+  if (root_hash == 0 || root != job.root()) {
+    root = job.root();
+    root_hash = stored_hash(root.raw());
+  }
+  put(root_hash);
 }
 
 void TagIndex::Rows::write(Turn& turn, std::uint64_t block) const {

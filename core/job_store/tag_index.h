@@ -58,6 +58,8 @@ class TagIndex final {
       std::uint64_t job = 0;
     };
     std::array<Bucket, kBuckets> buckets{};
+    JobId root{};  // Of the last job, because the next job often has the same root.
+    TagHash root_hash = 0;
 
     void add(const Job& job);
     void write(Turn& turn, std::uint64_t block) const;

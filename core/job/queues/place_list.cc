@@ -49,6 +49,12 @@ void PackedPlaces::push(const Place& last) {
   ++size_;
 }
 
+void PlaceList::push_new(std::uint64_t first, std::uint64_t count) {
+  HEADRACE_CHECK(first >= last_place_);
+  append({first, first}, 1, count);
+  size_ += count;
+}
+
 // `count` jobs from `first` on, `step` apart.
 void PackedPlaces::append(const Place& first, std::uint64_t step, std::uint64_t count) {
   if (count > 0) append({first.place - last_place_, 1, first.place - first.job});

@@ -49,6 +49,7 @@ class PackedPlaces final {
   };
 
   void push(const Place& last);  // Its place must not be below that of the previous push.
+  void push_new(std::uint64_t first, std::uint64_t count);  // New jobs with consecutive numbers.
   void put_back(const Place& taken);
   Place front() const { return Walk(*this).next(); }
   Place pop();

@@ -206,7 +206,7 @@ void Queues::admit_waiting(Lane& lane, std::uint64_t first, std::size_t count) {
   lane.unfinished += count;
   lane.lane_set.unfinished += count;
   lane.queue->unfinished += count;
-  for (auto job = first; job < first + count; ++job) lane.waiting.push({job, job});
+  lane.waiting.push_new(first, count);
   came(lane, count);
 }
 

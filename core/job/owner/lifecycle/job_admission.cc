@@ -246,7 +246,7 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest&& add) {
     if (!rows) return fail(rows.error());
     storage_.journal().attach(*rows);
   }
-  Added added{.level = weakest_level(add.jobs)};  // A repeat reports the level that it asked for.
+  Added added{.level = Level::kDisk};
   added.ids.reserve(add.jobs.size());
   WorkflowLinker linker(storage_.numbers(), storage_.workflows().facts(), add.returned_to);
   bool is_new =
@@ -257,6 +257,8 @@ Result<Added> JobAdmission::admit(Turn& turn, AddRequest&& add) {
   for (std::size_t i = 0, alike = 0; i < add.jobs.size(); i += alike + 1) {
     const NewJob& job = add.jobs[i];
     alike = skips ? add.alike[i] : 0;
+    added.level =
+        std::max(added.level, job.level);  // A repeat reports the level that it asked for.
     if (job.step->distance > 0) {
       if (is_new) create(turn, add, i, alike, linker, time);
       continue;
@@ -379,13 +381,11 @@ Result<void> JobAdmission::check_copies(NewJob& copy, std::uint64_t count) {
 
 // Finds the IDs that occur twice in the add, or that memory knows.
 Result<void> JobAdmission::find_repeats(AddRequest& add) const {
-  if (std::ranges::none_of(add.jobs, [](const NewJob& job) { return job.id.has_value(); }))
-    return {};
   const bool ascend =
       std::ranges::adjacent_find(add.jobs, std::greater_equal{}, &NewJob::id) == add.jobs.end();
   const Numbering& numbers = storage_.numbers();
   std::unordered_map<JobId, const NewJob*> before;
-  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+  for (std::size_t i = 0; i < add.jobs.size(); i += add.jobs[i].id ? 1 : add.weight(i)) {
     const NewJob& job = add.jobs[i];
     if (!job.id) continue;
     const NewJob* first = ascend ? &job : before.emplace(*job.id, &job).first->second;
