@@ -1,5 +1,7 @@
 #include "nodes/events/clients.h"
 
+#include <condition_variable>
+#include <mutex>
 #include <utility>
 
 #include "core/value/value_codec.h"
@@ -58,6 +60,23 @@ struct Clients::Inner {
   WithPeer with_peer;
   Post post;
   std::atomic<std::size_t> under_way{0};  // bytes between the workers and the loop
+
+  // One iteration of the loop sends all posted events, so the workers wait while many are posted.
+  // The wait has a limit, because the loop may be closing.
+  void before_post() {
+    if (++posted % kEventsInTurn != 0) return;
+    std::unique_lock lock(mutex);
+    sent.wait_for(lock, Millis{20}, [this] { return posted <= kEventsInTurn / 2; });
+  }
+  void after_send() {
+    if (--posted != kEventsInTurn / 2) return;
+    const std::lock_guard lock(mutex);
+    sent.notify_all();
+  }
+  static constexpr std::size_t kEventsInTurn = 2'048;
+  std::atomic<std::size_t> posted{0};
+  std::mutex mutex;
+  std::condition_variable sent;
 };
 
 Clients::Clients(EventPlane& plane, WithPeer with_peer, Post post)
@@ -77,7 +96,9 @@ Result<void> Clients::subscribe(const ClientSubscribe& wanted) {
     if (event.local || inner->under_way.load() > limits::kLinkBytes) return;
     auto shared = std::make_shared<Copy>(copy(subscription, event));
     inner->under_way += shared->bytes();
+    inner->before_post();
     inner->post([inner, shared] {
+      inner->after_send();
       inner->under_way -= shared->bytes();
       inner->with_peer(
           [&](Peer& peer) { peer.client_event(shared->subscription, to_wire(*shared)); });

@@ -49,7 +49,7 @@ void PackedPlaces::push(const Place& last) {
   ++size_;
 }
 
-void PlaceList::push_new(std::uint64_t first, std::uint64_t count) {
+void PackedPlaces::push_new(std::uint64_t first, std::uint64_t count) {
   HEADRACE_CHECK(first >= last_place_);
   append({first, first}, 1, count);
   size_ += count;

@@ -112,6 +112,7 @@ class PlaceList final {
     PackedPlaces::Walk packed_;
   };
 
+  void push_new(std::uint64_t first, std::uint64_t count) { pack().push_new(first, count); }
   void push(const Place& last) {
     if (packed_ || !empty()) return pack().push(last);
     only_ = last;
