@@ -72,7 +72,7 @@ TEST_CASE("A search by tag equals a scan after restarts, crashes, repairs and da
     for (int i = 0; i < 3; ++i) {
       JobFilter filter{.limit = 10'000, .newest = random.chance(0.5)};
       if (random.chance(0.4)) filter.states = {JobState::kActive, JobState::kSucceeded};
-      auto expected = w.find(filter).value();
+      auto expected = found_by(w, filter, {JobQuery::Detail::kAll}).jobs;
       JobQuery query{JobQuery::Detail::kBrief};
       if (!expected.empty() && random.chance(0.5))
         (filter.newest ? query.below : query.above) =

@@ -123,7 +123,8 @@ async def reading(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs
     """Like `blocking()`, for a call that changes nothing. A cancellation ends the call."""
     call = vars(_headrace)["_Interruptible"]()
     try:
-        return await blocking(call.run, partial(function, *args, **kwargs))
+        run: Callable[[Callable[[], T]], T] = call.run
+        return await blocking(run, partial(function, *args, **kwargs))
     finally:
         call.interrupt()
 
