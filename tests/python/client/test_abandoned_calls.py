@@ -14,15 +14,19 @@ def other_calls(node):
     return node.metrics()["headrace_calls_pending"].value - 1
 
 
-def test_the_waits_of_a_killed_client_end(tmp_path):
-    with headrace.Node(data=tmp_path) as node:
-        code = f"import headrace; c = headrace.connect({node.endpoint!r})"
-        code += "; job = c.jobs.add('waits'); print(flush=True); job.future().result()"
+def test_the_search_of_a_killed_client_ends(tmp_path):
+    with Daemon("--data", str(tmp_path)) as owner, headrace.Node(join=owner.endpoint) as node:
+        node.jobs.add("waits")
+        code = f"import headrace; client = headrace.connect({node.endpoint!r})"
+        code += "; print(flush=True); input(); client.jobs.count()"
         with Process([sys.executable, "-c", code]) as client:
             client.line()
+            owner.pause()
+            client.tell("search")
             wait_for(lambda: other_calls(node) == 1)
             client.kill()
-            wait_for(lambda: other_calls(node) == 0)
+            wait_for(lambda: other_calls(node) == 0, timeout=25)  # Any call ends after 30 s.
+            owner.resume()
 
 
 @pytest.mark.parametrize("call", ["count", "payload"])
