@@ -204,10 +204,12 @@ TEST_CASE("Only the roles node and worker may connect as a leaf") {
 
 TEST_CASE("A store takes exactly the message kinds in this table from a worker") {
   std::set<unsigned> taken{
-      12, 24, 25, 26, 27,      // Leave, and the messages of a leaf's link.
-      16,                      // Revocations, which are signed.
-      21, 41, 43, 44, 46, 50,  // WindowState, JobDone, JobHandBack, JobClaims, JobReport, JobFence.
-      30, 90};                 // Blob and Answer.
+      12,  24, 25, 26, 27,  // Leave, and the messages of a leaf's link.
+      16,                   // Revocations, which are signed.
+      21,  41, 43, 44, 46,
+      50,        // WindowState, JobDone, JobHandBack, JobClaims, JobReport, JobFence.
+      201,       // CancelCall, which ends only the worker's own reads.
+      30,  90};  // Blob and Answer.
   for (const call::Any& call : one_of_each_call()) taken.insert(kind_of_call(call));
   REQUIRE_FALSE(taken.contains(static_cast<unsigned>(wire::Kind::kCallOnBehalf)));
   Farm w;
