@@ -82,17 +82,27 @@ class ManifestFile final : public leveldb::WritableFile {
 
 // LevelDB flushes a table after each block of 4 KiB, but reads the table only after syncing it.
 // Without these flushes, the file below writes 64 KiB at a time, which costs the kernel much less.
+// The table is synced in steps, because a sync of the log waits behind all that the disk is writing.
 class BufferedTable final : public leveldb::WritableFile {
  public:
   explicit BufferedTable(leveldb::WritableFile* below) : below_(below) {}
 
-  leveldb::Status Append(const leveldb::Slice& data) override { return below_->Append(data); }
+  leveldb::Status Append(const leveldb::Slice& data) override {
+    constexpr std::size_t kStep = 1 << 20, kBlock = 1 << 10;  // A table ends with smaller parts.
+    if (unsynced_ >= kStep && data.size() >= kBlock) {
+      unsynced_ = 0;
+      if (auto status = below_->Sync(); !status.ok()) return status;
+    }
+    unsynced_ += data.size();
+    return below_->Append(data);
+  }
   leveldb::Status Flush() override { return leveldb::Status::OK(); }
   leveldb::Status Sync() override { return below_->Sync(); }
   leveldb::Status Close() override { return below_->Close(); }
 
  private:
   const std::unique_ptr<leveldb::WritableFile> below_;
+  std::size_t unsynced_ = 0;
 };
 
 }  // namespace

@@ -117,13 +117,13 @@ TEST_CASE("a large add is stored even if other adds use up its numbers") {
   for (const JobId& id : w.results.at(1)->ids) CHECK(w.info(id));
 }
 
-TEST_CASE("a large payload waits for the store after two pieces") {
+TEST_CASE("a large payload waits for the store after each piece") {
   StagingWorld w;
   NewJob job = spec();
   job.payload = Bytes(5 * kPieceBytes + 1, 'x');
   w.begin(1, 1, {job});
   w.turns(20);  // No read ends, so the store seems to be busy.
-  CHECK(w.rows(keys::Space::kPayload) == 2);
+  CHECK(w.rows(keys::Space::kPayload) == 1);
   w.finish_all();
   CHECK(w.rows(keys::Space::kPayload) == 6);
   CHECK(w.stored() == 1);

@@ -19,6 +19,10 @@ class WritePacer final {
   }
   void on_slice(Turn& turn, std::size_t bytes) {
     unwritten_ += bytes;
+    unsynced_ += bytes;
+    // The sync of a small write would otherwise have to flush all earlier slices.
+    if (unsynced_ >= kMostUnwritten) turn.batch(Level::kDisk);
+    unsynced_ %= kMostUnwritten;
     look_at_ = kNever;
     turn.read([this, bytes](const Snapshot& store) -> Continuation {
       return [this, bytes, is_behind = store.is_behind()](Turn& later) {
@@ -36,12 +40,12 @@ class WritePacer final {
   MonoTime next_timer(MonoTime since) const { return std::min(next_write(since), look_at_); }
 
  private:
-  static constexpr std::size_t kMostUnwritten = 2 * kPieceBytes;
+  static constexpr std::size_t kMostUnwritten = kPieceBytes;
   static constexpr Millis kLookEvery{2};
   // Small writes alone can keep a store behind, and must not starve the large ones.
   static constexpr Millis kLongestWait{3'000};
 
-  std::size_t unwritten_ = 0;
+  std::size_t unwritten_ = 0, unsynced_ = 0;
   bool is_behind_ = false;
   MonoTime look_at_ = kNever;
 };
