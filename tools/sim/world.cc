@@ -90,7 +90,6 @@ MachinePlan World::plan_machine(MachineNumber number) {
   if (plan.has_store && random_.chance(0.5)) {  // so that a few jobs are a backlog
     plan.jobs.bytes_at_hand = random_.below(20'000);
     plan.jobs.timers = random_.below(4);
-    plan.jobs.slice_jobs = 1;
   }
   if (random_.chance(0.2)) plan.parallel = 1 + static_cast<unsigned>(random_.below(4));
   plan.crash = [this, number] { end(number, false); };

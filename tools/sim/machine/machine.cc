@@ -117,6 +117,8 @@ void Machine::begin_process() {
   if (counts_as_older_release()) config.advertised_level = 2;
   config.has_store = store_ != nullptr;
   config.jobs = plan_.jobs;
+  // In some incarnations, even small adds are staged.
+  if (config.seed % 2 == 0) config.jobs.slice_jobs = 1;
   config.parallel = plan_.parallel;
   config.reopened = reopened_;
   config.place = place();

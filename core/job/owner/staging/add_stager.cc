@@ -40,7 +40,7 @@ bool AddStager::is_large(const AddRequest& add) const {
     if (job.level == Level::kMemory) return false;
     bytes += job.params.size() + job.payload.size();
   }
-  return add.jobs.size() > 2 * slice_jobs_ || bytes >= kPieceBytes / 2;
+  return add.jobs.size() > 2 * slice_jobs_ || bytes >= slice_jobs_ * kPayloadInRow;
 }
 
 void AddStager::begin(const Now& now, AddRequest& add, Steps steps) {
