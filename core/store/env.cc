@@ -88,7 +88,7 @@ class BufferedTable final : public leveldb::WritableFile {
   explicit BufferedTable(leveldb::WritableFile* below) : below_(below) {}
 
   leveldb::Status Append(const leveldb::Slice& data) override {
-    constexpr std::size_t kStep = 1 << 20, kBlock = 1 << 10;  // A table ends with smaller parts.
+    constexpr std::size_t kStep = 2 << 20, kBlock = 1 << 10;  // A table ends with smaller parts.
     if (unsynced_ >= kStep && data.size() >= kBlock) {
       unsynced_ = 0;
       if (auto status = below_->Sync(); !status.ok()) return status;
