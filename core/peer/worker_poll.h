@@ -2,7 +2,7 @@
 //
 // An owner sees only that a consumer gives no credit. The consumer may run long jobs of another
 // queue or another owner, so its node must be asked. One working consumer settles the question, so
-// a busy queue costs one call every few seconds. A node that does not report counts as busy.
+// a busy queue costs one call every few seconds. A node that does not answer counts as stuck.
 //
 // Owned by the ProgressWatch. One thread.
 #pragma once
@@ -30,6 +30,7 @@ class WorkerPoll final {
   struct Asked {
     MonoTime at{}, answered_at{};  // `answered_at` is when the last answered question was asked.
     std::vector<job::ConsumerNumber> idle{};
+    bool is_silent = true;
   };
 
   void ask(MonoTime now, const NodeId& node);
