@@ -49,6 +49,11 @@ TEST_CASE("a worker that gets no job after it was forgotten is caught") {
   CHECK(caught("absences", Plant::kKeepsOldSessions, Check::kEachWorkerWorks));
 }
 
+TEST_CASE("a worker that is silent or has just returned does not hide a stall") {
+  CHECK(
+      World(*find_scenario("absences"), GENERATE(219U, 312U), Plant::kNone, nullptr).run().holds());
+}
+
 TEST_CASE("a worker that keeps its lease through a suspend is caught") {
   CHECK(caught("absences", Plant::kIgnoresSuspends, Check::kLeasesEnd));
 }
