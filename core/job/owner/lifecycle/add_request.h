@@ -37,6 +37,7 @@ struct AddRequest {
   InquiryPtr inquiry{};
   call::AddLabel label{};
   bool may_repeat = false;  // The caller may have added the jobs before.
+  MonoTime arrived{};
   // From AddStager: how many of the following jobs are like each job. Checks skip those jobs.
   std::vector<std::uint32_t> alike{};
   bool is_all_new = true;  // No check has found a repeat or a duplicate.

@@ -98,6 +98,7 @@ void JobAdmission::add_joined(Turn& turn, std::vector<NewJob> jobs, bool may_rep
 
 void JobAdmission::begin(Turn& turn, Pending& add) {
   HEADRACE_CHECK(!add.jobs.empty());
+  add.arrived = turn.mono;
   choose_lookups(turn, add);
   // Schedules have the line 0. Their owners agree in another way on the job of a due time.
   if (inquire_) add.inquiry = inquire_(add.jobs, add.may_repeat && add.line != 0);
@@ -109,7 +110,7 @@ void JobAdmission::begin(Turn& turn, Pending& add) {
   auto& line = lines_[waiting->line];
   const auto place = std::exchange(waiting->place, 0);
   line.insert(place == 0 ? line.end() : std::ranges::find(line, place, &Pending::place), waiting);
-  if (is_next) return stage(turn, waiting);
+  if (is_next) return stage(waiting);
   if (!waiting->to_look_up.empty()) look_up(waiting);
 }
 
@@ -128,7 +129,7 @@ void JobAdmission::release_place(Turn& turn, const Origin& from) {
   advance_line(turn, from.line);
 }
 
-void JobAdmission::stage(const Now& now, const std::shared_ptr<Pending>& add) {
+void JobAdmission::stage(const std::shared_ptr<Pending>& add) {
   add->is_held = true;
   const auto is_good = [this, add](const Now& later) {
     return check(later, *add) && add->is_all_new;
@@ -149,7 +150,7 @@ void JobAdmission::stage(const Now& now, const std::shared_ptr<Pending>& add) {
         Turn::Sees::kWhatIsThere);
     advance_line(turn, add->line);
   };
-  stager_.begin(now, *add, {is_good, end});
+  stager_.begin(*add, {is_good, end});
 }
 
 void JobAdmission::choose_lookups(Turn& turn, Pending& add) {
@@ -204,7 +205,7 @@ void JobAdmission::advance_line(Turn& turn, std::uint64_t line) {
     // Its IDs may have been added while it waited.
     add->began ? end_lookups(*add) : choose_lookups(turn, *add);
     if (!add->to_look_up.empty()) return look_up(add);
-    if (add->good && must_stage(*add)) return stage(turn, add);
+    if (add->good && must_stage(*add)) return stage(add);
     answer_first(turn, line);
   }
 }

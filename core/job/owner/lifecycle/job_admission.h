@@ -95,7 +95,7 @@ class JobAdmission final {
   void advance_line(Turn& turn, std::uint64_t line);
   void end_lookups(Pending& add);
   bool must_stage(const Pending& add) const { return add.line != 0 && stager_.is_large(add); }
-  void stage(const Now& now, const std::shared_ptr<Pending>& add);
+  void stage(const std::shared_ptr<Pending>& add);
   void answer_first(Turn& turn, std::uint64_t line);
   void answer(Turn& turn, Pending& add);
 

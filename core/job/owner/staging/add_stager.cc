@@ -43,8 +43,8 @@ bool AddStager::is_large(const AddRequest& add) const {
   return add.jobs.size() > 2 * slice_jobs_ || bytes >= slice_jobs_ * kPayloadInRow;
 }
 
-void AddStager::begin(const Now& now, AddRequest& add, Steps steps) {
-  StagedAdd& rows = stages_.emplace_back(add, std::move(steps), now, queues_.table()).rows;
+void AddStager::begin(AddRequest& add, Steps steps) {
+  StagedAdd& rows = stages_.emplace_back(add, std::move(steps), queues_.table()).rows;
   for (const NewJob& job : add.jobs) {
     if (job.id) rows.ids.push_back(*job.id);
   }
@@ -66,6 +66,7 @@ void AddStager::plan(Turn& turn, Stage& stage) {
   }
   if (!add.is_planned()) return;
   if (!stage.steps.check(turn)) return stage.rows.discard(turn);
+  stage.began = turn.wall;
   stage.counter = storage_.next_number();
   const auto gap = slice_jobs_ + add.jobs.size() / 4 + extra_gap_;
   stage.rows.first = job_at(segment_of(stage.counter + gap) + 1, 0);
@@ -77,7 +78,7 @@ void AddStager::plan(Turn& turn, Stage& stage) {
 std::size_t AddStager::write_contents(Turn& turn, Stage& stage) {
   const auto index = stage.written++;
   NewJob& spec = stage.add.jobs[index];
-  Job job = take_contents(turn, spec, stage.add.by, stage.numbers, stage.since.wall);
+  Job job = take_contents(turn, spec, stage.add.by, stage.numbers, stage.began);
   if (spec.step && stage.linker) stage.linker->link(turn, index, *spec.step, job);
   const auto bytes = stage.contents.add(turn, job);
   return_contents(job, spec);
@@ -127,7 +128,7 @@ std::optional<WallTime> AddStager::land(Turn& turn, const AddRequest& add) {
   std::erase(staged.adds, &stage.rows);
   storage_.numbers().skip_to(stage.rows.first);
   staged.landing = &stage.rows;
-  return stage.since.wall;
+  return stage.began;
 }
 
 void AddStager::end(Turn& turn) {
@@ -148,14 +149,14 @@ void AddStager::end_turn(Turn& turn) {
   Stage& stage = stages_.front();
   if (!stage.add.is_planned()) return plan(turn, stage);
   if (stage.rows.is_discarded || stage.is_written()) return end(turn);
-  if (pacer_.next_write(stage.since.mono) <= turn.mono) write_slice(turn, stage);
+  if (pacer_.next_write(stage.add.arrived) <= turn.mono) write_slice(turn, stage);
 }
 
 MonoTime AddStager::next_timer() const {
   if (stages_.empty()) return kNever;
   const Stage& stage = stages_.front();
   const bool writes = stage.add.is_planned() && !stage.rows.is_discarded && !stage.is_written();
-  return writes ? pacer_.next_timer(stage.since.mono) : stage.since.mono;
+  return writes ? pacer_.next_timer(stage.add.arrived) : stage.add.arrived;
 }
 
 }  // namespace headrace::job

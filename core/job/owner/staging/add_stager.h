@@ -32,7 +32,7 @@ class AddStager final {
 
   bool is_large(const AddRequest& add) const;
   // The lookups of the IDs must have ended in this turn. `add` must stay until Steps::end.
-  void begin(const Now& now, AddRequest& add, Steps steps);
+  void begin(AddRequest& add, Steps steps);
   // Call when `add` is sure to be accepted. If its rows are used, returns the time of its jobs, and
   // the journal writes only standings until end_landing().
   std::optional<WallTime> land(Turn& turn, const AddRequest& add);
@@ -44,18 +44,18 @@ class AddStager final {
 
  private:
   struct Stage {
-    Stage(AddRequest& its_add, Steps its_steps, const Now& now, QueueTablePtr table)
-        : add(its_add), steps(std::move(its_steps)), since(now), queues(std::move(table)) {}
+    Stage(AddRequest& its_add, Steps its_steps, QueueTablePtr table)
+        : add(its_add), steps(std::move(its_steps)), queues(std::move(table)) {}
 
     AddRequest& add;
     Steps steps;
-    Now since;
     QueueTablePtr queues;
     StagedAdd rows{};
     ContentsWriter contents{&rows.undo};
     std::size_t leader = 0;     // The last planned job that is unlike the job before it.
     Numbering numbers{};        // A copy that runs ahead of the store's counter.
     std::uint64_t counter = 0;  // The store's counter when the writing began.
+    WallTime began{};
     std::optional<WorkflowLinker> linker{};
     std::vector<Job> roots{};  // Of workflows.
     std::size_t written = 0;   // The jobs whose contents are written.

@@ -15,17 +15,25 @@ class WritePacer final {
  public:
   // When work that has arrived at `since` may write its next slice.
   MonoTime next_write(MonoTime since) const {
-    return unwritten_ < kMostUnwritten && !is_behind_ ? since : since + kLongestWait;
+    // Where each sync is slow, small writes are slow anyway, and several slices must share a sync.
+    const auto slices =
+        std::clamp<std::int64_t>(quickest_sync_.value_or(Nanos{}) / kTimeOfSlice, 1, 32);
+    return unwritten_ < kPieceBytes * static_cast<std::size_t>(slices) && !is_behind_
+               ? since
+               : since + kLongestWait;
   }
   void on_slice(Turn& turn, std::size_t bytes) {
     unwritten_ += bytes;
     unsynced_ += bytes;
     // The sync of a small write would otherwise have to flush all earlier slices.
-    if (unsynced_ >= kMostUnwritten) turn.batch(Level::kDisk);
-    unsynced_ %= kMostUnwritten;
+    const bool syncs = unsynced_ >= kPieceBytes;
+    if (syncs) turn.batch(Level::kDisk);
+    unsynced_ %= kPieceBytes;
     look_at_ = kNever;
-    turn.read([this, bytes](const Snapshot& store) -> Continuation {
-      return [this, bytes, is_behind = store.is_behind()](Turn& later) {
+    turn.read([this, bytes, syncs, began = turn.mono](const Snapshot& store) -> Continuation {
+      return [this, bytes, syncs, began, is_behind = store.is_behind()](Turn& later) {
+        if (syncs)
+          quickest_sync_ = std::min(quickest_sync_.value_or(Nanos::max()), later.mono - began);
         unwritten_ -= bytes;
         is_behind_ = is_behind;
         if (is_behind) look_at_ = later.mono + kLookEvery;
@@ -40,12 +48,13 @@ class WritePacer final {
   MonoTime next_timer(MonoTime since) const { return std::min(next_write(since), look_at_); }
 
  private:
-  static constexpr std::size_t kMostUnwritten = kPieceBytes;
+  static constexpr Millis kTimeOfSlice{4};
   static constexpr Millis kLookEvery{2};
   // Small writes alone can keep a store behind, and must not starve the large ones.
   static constexpr Millis kLongestWait{3'000};
 
   std::size_t unwritten_ = 0, unsynced_ = 0;
+  std::optional<Nanos> quickest_sync_;
   bool is_behind_ = false;
   MonoTime look_at_ = kNever;
 };
