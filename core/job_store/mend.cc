@@ -58,19 +58,26 @@ class CopyMender final {
  public:
   CopyMender(Store& copy, const Snapshot& rows) : copy_(copy), rows_(rows), reader_(rows) {}
 
-  Result<RepairResult> run() {
+  Result<RepairResult> run(bool was_sound) {
     using enum keys::Space;
     // Lane numbers are reused, so an old row or standing could name another topic.
     walk(kLane, [&](BytesView key, BytesView) { batch().erase(key); });
     // The index may lack a job that was erased and has reappeared.
     walk(kTagIndex, [&](BytesView key, BytesView) { batch().erase(key); });
     walk(kStandings, [&](BytesView key, BytesView sealed) { take_standings(key, sealed); });
-    walk(kContents, [&](BytesView key, BytesView sealed) { count_lost(key, sealed); });
+    // The next opening erases the rows of an incomplete add. After damage, they may be lost jobs.
+    const auto head = read_body(rows_, keys::meta("jobs")).value_or(std::nullopt);
+    const auto incomplete =
+        was_sound && head ? std::max(wire::Reader(*head).u64(), next_job_) : UINT64_MAX;
+    walk(kContents, [&](BytesView key, BytesView sealed) {
+      if (keys::parse_contents(key).value_or(0) < incomplete) count_lost(key, sealed);
+    });
     for (const auto space : {kContents, kErrors, kNotes, kUnique, kPayload, kResult}) {
       walk(space, [&](BytesView key, BytesView sealed) {
         const auto job = keys::KeyReader(key, space).u64();
         highest_ = std::max(highest_, job);
-        if (remains_[segment_of(job)].needs(space, slot_of(job), sealed)) return;
+        if (job >= incomplete || remains_[segment_of(job)].needs(space, slot_of(job), sealed))
+          return;
         quarantine(batch(), key, sealed, kStray);
       });
     }
@@ -249,12 +256,12 @@ Result<std::uint64_t> mend_segment(Turn& turn, const Snapshot& snapshot, std::ui
   return rows;
 }
 
-Result<RepairResult> mend_copy(Store& copy) {
+Result<RepairResult> mend_copy(Store& copy, bool was_sound) {
   const auto rows = copy.snapshot();
   if (!rows) return fail(rows.error());
   const auto old = keep_upgrade_due(copy, **rows);
   if (!old) return fail(old.error());
-  auto mended = *old ? RepairResult{} : CopyMender(copy, **rows).run();
+  auto mended = *old ? RepairResult{} : CopyMender(copy, **rows).run(was_sound);
   if (!mended) return mended;
   if (auto renumbered = renumber_copy(copy); !renumbered) return fail(renumbered.error());
   return mended;

@@ -22,7 +22,7 @@ struct RepairResult {
 
 // Repairs and renumbers a copy that nothing else uses. Its checksums must be right, but any row may
 // be missing, outdated, or back after an erase. Jobs of format 1 are left to the upgrade, and are
-// not counted.
-Result<RepairResult> mend_copy(Store& copy);
+// not counted. If the original `was_sound`, the rows of an incomplete add are no sign of a loss.
+Result<RepairResult> mend_copy(Store& copy, bool was_sound = false);
 
 }  // namespace headrace::job

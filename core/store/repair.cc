@@ -86,8 +86,7 @@ Result<Survey> survey(const std::filesystem::path& data, const UseRow& use) {
 }
 
 Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem::path& target,
-                        bool with_identity, const std::function<Result<void>(Store&)>& settle,
-                        const AddToCopy& add) {
+                        bool with_identity, const SettleCopy& settle, const AddToCopy& add) {
   const auto hold = hold_to_read(data);
   if (!hold) return fail(hold.error());
   if (lies_in(target, data)) {
@@ -102,7 +101,7 @@ Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem
     if (!copy) return fail(copy.error());
     const auto before = copy_rows(data, **copy);
     if (!before) return fail(before.error());
-    if (auto settled = settle(**copy); !settled) return settled;
+    if (auto settled = settle(**copy, before->sound()); !settled) return settled;
     copy->reset();
     const auto after = survey(path);
     if (!after) return fail(after.error());

@@ -32,10 +32,12 @@ struct Repaired {
   Survey before, after;
 };
 
+// `was_sound` says that the original has no damage.
+using SettleCopy = std::function<Result<void>(Store& copy, bool was_sound)>;
+
 // Creates the directory `target` as back_up() does, with the unreadable rows in quarantine.
 // `settle` makes the other rows consistent. A store of a newer format is refused.
 Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem::path& target,
-                        bool with_identity, const std::function<Result<void>(Store&)>& settle,
-                        const AddToCopy& add = {});
+                        bool with_identity, const SettleCopy& settle, const AddToCopy& add = {});
 
 }  // namespace headrace

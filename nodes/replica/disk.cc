@@ -154,14 +154,15 @@ Result<std::string> Disk::recover(const replica::Member& host,
   }
   // The log's entries refer to the rows as they were, so the job rows are repaired last.
   job::RepairResult jobs;
-  const auto repaired = repair(directory_.replica(), directory_.staging(), false, [&](Store& copy) {
-    WriteBatch gaps;
-    allow_gaps(gaps);
-    return restart(copy)
-        .and_then([&] { return copy.write(gaps, true); })
-        .and_then([&] { return job::mend_copy(copy); })
-        .map([&](const auto& counts) { jobs = counts; });
-  });
+  const auto repaired =
+      repair(directory_.replica(), directory_.staging(), false, [&](Store& copy, bool was_sound) {
+        WriteBatch gaps;
+        allow_gaps(gaps);
+        return restart(copy)
+            .and_then([&] { return copy.write(gaps, true); })
+            .and_then([&] { return job::mend_copy(copy, was_sound); })
+            .map([&](const auto& counts) { jobs = counts; });
+      });
   if (!repaired) return fail(repaired.error());
   return directory_.swap_in(true).map([&] {
     return "the replica was repaired first, so jobs may be missing or run again (unfinished "

@@ -41,7 +41,7 @@ HEAVY_WORK = {
     "flood_of_adds": "500,000 adds in batches",
     "large_payloads": "30 adds of 15 MB",
     "add_workflow": "The add of a workflow with 100,000 parts",
-    "count_by_tag": "Five counts by an unused tag",
+    "count_by_tag": "2,000 counts by an unused tag",
     "stop_by_tag": "Stopping 100,000 jobs by their tag",
     "backup": "A backup",
     "purge": "A purge or trim",

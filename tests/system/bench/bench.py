@@ -196,7 +196,7 @@ def neighbours():
         common = {"quiet": 0, "flood_of_adds": 500, "large_payloads": 1, "backup": 1}
         assert done.pop("redis") == ({} if report["skipped"] else common | {"purge": 501}), report
         for counts in done.values():
-            expect(counts, common | {"add_workflow": 100, "count_by_tag": 1, "stop_by_tag": 100, "large_results": 1},
+            expect(counts, common | {"add_workflow": 100, "count_by_tag": 2, "stop_by_tag": 100, "large_results": 1},
                    ["purge", "flood_of_events"])
 
         # A single row gets the backlog that it needs.

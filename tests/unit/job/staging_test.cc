@@ -1,6 +1,7 @@
 // Large adds and results take several turns, and still happen completely or not at all.
 #include "core/call/event_row.h"
 #include "core/call/workflow/item.h"
+#include "core/job_store/mend.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {
@@ -101,6 +102,16 @@ TEST_CASE("a large add that is refused in its last turn leaves no rows") {
   w.finish_all();
   CHECK(w.results.at(1).error().code == Code::kFull);
   CHECK(w.bulk_rows() == 0);
+}
+
+TEST_CASE("the repair of a sound store does not count an incomplete add as lost") {
+  StagingWorld w;
+  w.begin(1, 1, numbered_jobs(40));
+  w.turns(8);
+  REQUIRE(w.bulk_rows() > 0);
+  CHECK(mend_copy(w.store, true)->lost == 0);
+  w.reopen();
+  CHECK(w.bulk_rows() + w.rows(keys::Space::kQuarantine) == 0);
 }
 
 TEST_CASE("a large add is stored even if other adds use up its numbers") {

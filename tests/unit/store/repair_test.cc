@@ -45,7 +45,7 @@ Survey surveyed(const fs::path& data, Rows& into) {
 }
 
 Result<Repaired> repaired(const fs::path& data, const fs::path& target) {
-  return repair(data, target, true, [](Store&) { return Result<void>{}; });
+  return repair(data, target, true, [](Store&, bool) { return Result<void>{}; });
 }
 
 }  // namespace

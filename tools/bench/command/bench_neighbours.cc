@@ -43,7 +43,7 @@ int run_neighbours_bench(const cli::Arguments& arguments) {
       "  flood_of_adds *   add 500,000 jobs in batches of 10,000\n"
       "  large_payloads *  add 30 jobs of 15 MB\n"
       "  add_workflow      add a workflow of 100,000 parts\n"
-      "  count_by_tag      count the jobs with an unused tag, five times\n"
+      "  count_by_tag      count the jobs with an unused tag, 2,000 times\n"
       "  stop_by_tag       stop 100,000 jobs by their tag\n"
       "  backup *          make a backup\n"
       "  purge *           purge the queue, or trim the stream\n"

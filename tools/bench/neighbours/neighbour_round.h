@@ -30,7 +30,7 @@ inline constexpr std::array<NeighbourRow, 10> kNeighbourRows{{
     {"flood_of_adds", "jobs", kNeighbourBacklog},
     {"large_payloads", "jobs", 30},
     {"add_workflow", "parts", 100'000},
-    {"count_by_tag", "counts", 5, true},
+    {"count_by_tag", "counts", 2'000, true},
     {"stop_by_tag", "jobs", kNeighbourBacklog / kNeighbourTags, true},
     {"backup", "backups", 1, true},
     {"purge", "jobs", kNeighbourBacklog, true},

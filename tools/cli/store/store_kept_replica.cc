@@ -74,21 +74,24 @@ Result<void> KeptReplica::copy_from(const std::filesystem::path& directory) {
   std::error_code ignored;  // An interrupted run may have left these.
   std::filesystem::remove_all(copy, ignored);
   std::filesystem::remove_all(work_ / "rows.unfinished", ignored);
-  const auto repaired = repair(directory, copy, false, [&](Store& rows) -> Result<void> {
-    const auto applied = rows.snapshot().and_then(
-        [](const auto& snapshot) { return replica::get_row<replica::ConfigRow>(*snapshot); });
-    if (applied) summary_.generation = applied->config.generation;
-    Random random(0);
-    const auto config = replica::recover_set(rows, random, {}, {}, {});
-    if (!config) {
-      return fail(applied ? Code::kStore : Code::kInvalid,
-                  "cannot read " + directory.string() + " as a replica: " + config.error().message);
-    }
-    summary_.set = config->set;
-    summary_.name = config->name;
-    return job::mend_copy(rows).map(
-        [&](const job::RepairResult& jobs) { summary_.lost = jobs.lost; });
-  });
+  const auto repaired =
+      repair(directory, copy, false, [&](Store& rows, bool was_sound) -> Result<void> {
+        const auto applied = rows.snapshot().and_then(
+            [](const auto& snapshot) { return replica::get_row<replica::ConfigRow>(*snapshot); });
+        if (applied) summary_.generation = applied->config.generation;
+        Random random(0);
+        const auto config = replica::recover_set(rows, random, {}, {}, {});
+        if (!config) {
+          return fail(
+              applied ? Code::kStore : Code::kInvalid,
+              "cannot read " + directory.string() + " as a replica: " + config.error().message);
+        }
+        summary_.set = config->set;
+        summary_.name = config->name;
+        return job::mend_copy(rows, was_sound).map([&](const job::RepairResult& jobs) {
+          summary_.lost = jobs.lost;
+        });
+      });
   if (!repaired) return fail(repaired.error());
   summary_.superseded = hosting::was_superseded(directory);
   // The damage that the set's node has met may pass every checksum.

@@ -270,8 +270,10 @@ int run_store_repair(const Arguments& arguments) {
   transport::raise_file_limit();
   const bool same_node = identity_is_whole(data);
   job::RepairResult jobs;
-  const auto mend = [&](Store& copy) {
-    return job::mend_copy(copy).map([&](const job::RepairResult& counts) { jobs = counts; });
+  const auto mend = [&](Store& copy, bool was_sound) {
+    return job::mend_copy(copy, was_sound).map([&](const job::RepairResult& counts) {
+      jobs = counts;
+    });
   };
   std::optional<Survey> replica;
   auto done = repair(data, target, same_node, mend, [&](const auto& copy) {

@@ -15,7 +15,7 @@ namespace headrace::cli {
 namespace {
 
 // A copy must stay byte-equal to the other replicas, so only a recovery renumbers and repairs jobs.
-Result<void> leave_replica_rows(Store& /*copy*/) { return {}; }
+Result<void> leave_replica_rows(Store& /*copy*/, bool /*was_sound*/) { return {}; }
 
 // Returns whether `from` has a replica.
 Result<bool> copy_remembered_set(const hosting::Directory& from, const hosting::Directory& to) {
