@@ -53,7 +53,9 @@ struct LifecycleParts : TableParts {
   JobRequeuer requeuer{storage, queues, active, fetcher, waiting, notifier, finisher};
   JobSender sender{storage,  queues,   dispatcher, active, waiting,
                    notifier, finisher, requeuer,   true};
-  JobAdmission admission{storage, queues, waiting, notifier, sender};
+  WritePacer pacer;
+  AddStager stager{storage, queues, pacer, {}};
+  JobAdmission admission{storage, queues, waiting, notifier, sender, stager};
   JobOutcomes outcomes{random, storage,  queues,   active,   waiting,
                        nodes,  notifier, finisher, requeuer, admission};
 };

@@ -15,7 +15,7 @@ namespace headrace::cli {
 namespace {
 
 // A copy must stay byte-equal to the other replicas, so only a recovery renumbers and repairs jobs.
-Result<void> leave_replica_rows(Store& /*copy*/, bool /*was_sound*/) { return {}; }
+Result<void> leave_replica_rows(Store& /*copy*/) { return {}; }
 
 // Returns whether `from` has a replica.
 Result<bool> copy_remembered_set(const hosting::Directory& from, const hosting::Directory& to) {
@@ -115,7 +115,8 @@ Result<std::optional<Survey>> repair_replica(const std::filesystem::path& data,
   const auto there = copy_remembered_set(from, to);
   if (!there) return fail(there.error());
   if (!*there) return std::nullopt;
-  const auto done = repair(from.replica(), to.replica(), false, leave_replica_rows);
+  const auto done = repair(from.replica(), to.replica(), false,
+                           [](Store& rows, bool) { return leave_replica_rows(rows); });
   if (!done && done.error().code == Code::kInvalid) return survey_replica(data);  // No files left.
   if (!done) return fail(done.error());
   return to.mark_damaged("it has been repaired, so it may lack data").map([&] {
