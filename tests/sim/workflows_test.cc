@@ -10,8 +10,11 @@ namespace {
 TEST_CASE("simulated workflows fail, are stopped and retried, and span several owners") {
   for (const std::string_view name : {"workflows", "workflows-homes", "workflows-replicas"}) {
     std::map<std::string, std::uint64_t> seen;
-    // The retry of a single part is rare, so it may need further seeds.
-    for (std::uint64_t seed = 1; seed <= (seen["parts retried"] > 0 ? 8U : 60U); ++seed) {
+    // The stop and the retry of a single part are rare, so they may need further seeds.
+    const auto has_seen_both = [&] {
+      return seen["parts stopped"] > 0 && seen["parts retried"] > 0;
+    };
+    for (std::uint64_t seed = 1; seed <= (has_seen_both() ? 8U : 60U); ++seed) {
       const auto report = World(*find_scenario(name), seed, Plant::kNone, nullptr).run();
       for (const auto& [what, count] : report.figures.durable) seen[what] += count;
     }

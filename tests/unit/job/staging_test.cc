@@ -153,7 +153,9 @@ TEST_CASE("the root of a staged workflow runs after all its parts") {
   if (GENERATE(false, true)) w.reopen();
   TestConsumer& worker = w.consumer(2, "*", {400, 399});
   w.advance(std::chrono::seconds{1});
-  for (; !worker.held.empty(); w.settle()) w.finish(worker);
+  for (; !worker.held.empty(); w.advance(std::chrono::seconds{1})) {
+    while (!worker.held.empty()) w.finish(worker);
+  }
   REQUIRE(worker.history.size() == 304);
   CHECK(worker.history.back().id == w.results.at(1)->ids.front());
 }
@@ -163,7 +165,8 @@ TEST_CASE("a staged result is stored with its job, or leaves no rows") {
   const JobId id = w.add(spec());
   TestConsumer& worker = w.consumer(2);
   const Bytes expected = Bytes(3 * kPieceBytes, 'x') + "end";
-  Bytes result = expected;
+  Bytes result;
+  wire::Writer(result).text(expected);
   wire::JobDone done;
   done.token = worker.job().item.token;
   done.job_number = worker.job().item.job_number;
@@ -174,7 +177,7 @@ TEST_CASE("a staged result is stored with its job, or leaves no rows") {
   SECTION("the job succeeds") {
     w.finish_all();
     w.reopen();
-    CHECK((w.info(id).value_or(JobInfo{}).result == expected));
+    CHECK((w.info(id).value_or(JobInfo{}).result == Value(expected)));
   }
   SECTION("the owner crashes") {
     w.reopen();
