@@ -13,8 +13,8 @@ class StagingWorld : public OwnerWorld {
 
   // Each caller has its own line. The answer is stored under `number`.
   void begin(std::uint64_t number, std::uint64_t caller, std::vector<NewJob> jobs) {
-    const auto done = [this, number](Result<Added> added) {
-      REQUIRE(results.emplace(number, std::move(added)).second);
+    const auto done = [this, number](const Result<Added>& added) {
+      REQUIRE(results.emplace(number, added).second);
     };
     owner->admission().add(now, std::move(jobs), false, done, {.line = caller});
   }
@@ -152,6 +152,9 @@ TEST_CASE("the root of a staged workflow runs after all its parts") {
   w.finish_all();
   if (GENERATE(false, true)) w.reopen();
   TestConsumer& worker = w.consumer(2, "*", {400, 399});
+  // A parent needs a worker that knows workflows.
+  w.owner->consumers().set_consumers(w.now, worker.node, worker.life, {{worker.number, "*", 1}},
+                                     {"worker", {}, 1, kProtocolLevel});
   w.advance(std::chrono::seconds{1});
   for (; !worker.held.empty(); w.advance(std::chrono::seconds{1})) {
     while (!worker.held.empty()) w.finish(worker);

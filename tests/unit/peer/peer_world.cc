@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/engine/store_parts.h"
 #include "core/wire/frame.h"
 
 namespace headrace {
@@ -237,6 +238,11 @@ void PeerWorld::settle() {
     REQUIRE(rounds < 5000);
     bool moved = false;
     for (auto& one : peers) moved |= turn(*one);
+    for (auto& one : peers) {  // Some turns of a large add have no output.
+      const auto* store = one->peer->store();
+      moved |= !one->frozen && store != nullptr && store->owner->admission().has_large_adds() &&
+               store->owner->next_timer(now_at(*one)) <= now_at(*one).mono;
+    }
     for (auto& mail : std::exchange(wire_, {})) {
       if (is_delayed(mail)) {
         wire_.push_back(std::move(mail));
