@@ -151,7 +151,8 @@ TEST_CASE("the root of a staged workflow runs after all its parts") {
   w.begin(1, 1, read_items(items, 1)->jobs);
   w.finish_all();
   if (GENERATE(false, true)) w.reopen();
-  TestConsumer& worker = w.consumer(2, "*", {400, 399});
+  TestConsumer& worker = *w.consumers.emplace_back(
+      std::make_unique<TestConsumer>(node_id(2), 1000, 1, Marks{400, 399}));
   // A parent needs a worker that knows workflows.
   w.owner->consumers().set_consumers(w.now, worker.node, worker.life, {{worker.number, "*", 1}},
                                      {"worker", {}, 1, kProtocolLevel});
