@@ -1,0 +1,28 @@
+// Limits of `headrace gateway`.
+#pragma once
+
+#include <cstddef>
+
+#include "headrace/time.h"
+
+namespace headrace::limits {
+
+// The body of one request, and the bodies of all unanswered requests.
+inline constexpr std::size_t kGatewayBodyBytes = 48 << 20;
+inline constexpr std::size_t kGatewayBodiesBytes = 256 << 20;
+// A body of this size never waits for room, so that uploads cannot keep heartbeats out.
+inline constexpr std::size_t kGatewaySmallBodyBytes = 64 << 10;
+// The JSON values in one body. A parsed value takes much more memory than its text.
+inline constexpr std::size_t kGatewayBodyValues = 4'000'000;
+inline constexpr std::size_t kGatewayConnections = 10'000;
+// Each token has a client with two threads. A leaf has seven threads.
+inline constexpr std::size_t kGatewayTokens = 256;
+inline constexpr std::size_t kGatewayLeaves = 64;
+// The streams of workers. The streams of events have the same limit.
+inline constexpr std::size_t kGatewayStreams = 1000;
+// A stream drops events while this much is unsent.
+inline constexpr std::size_t kGatewayUnsentEventBytes = 1 << 20;
+// The longest wait for a job or a reply.
+inline constexpr Millis kGatewayWait{60'000};
+
+}  // namespace headrace::limits
