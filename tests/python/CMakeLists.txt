@@ -6,7 +6,7 @@ endif()
 
 # A plain interpreter cannot load a sanitizer's runtime. A sanitizer build therefore runs the folders that exercise
 # its program, and tools/test-python-asan runs the binding.
-set(program_folders cli console daemon operations)
+set(program_folders cli console daemon gateway operations)
 if(HEADRACE_SANITIZE)
   foreach(folder IN LISTS program_folders)
     headrace_add_test(python_${folder} NEEDS headrace_cli LABELS sanitized TIMEOUT 1200 COST 200
