@@ -5,7 +5,6 @@
 #include <algorithm>
 
 namespace headrace::database {
-namespace {
 
 // Line ends are ignored, because PostgreSQL's encode() writes them.
 Result<Bytes> from_base64(const std::string& text) {
@@ -13,10 +12,12 @@ Result<Bytes> from_base64(const std::string& text) {
   std::size_t size = 0;
   if (sodium_base642bin(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size(), text.data(),
                         text.size(), "\r\n", &size, nullptr, sodium_base64_VARIANT_ORIGINAL) != 0)
-    return fail(Code::kInvalid, "$bytes: the text is not base64");
+    return fail(Code::kInvalid, "the bytes are not base64");
   bytes.resize(size);
   return bytes;
 }
+
+namespace {
 
 Result<Value> special_float(const std::string& name) {
   using Limits = std::numeric_limits<double>;

@@ -12,5 +12,6 @@ namespace headrace::database {
 
 // Replaces those objects in parsed JSON by the values that they stand for. kInvalid.
 Result<Value> from_typed_json(const Value& json);
+Result<Bytes> from_base64(const std::string& text);
 
 }  // namespace headrace::database

@@ -7,6 +7,18 @@
 
 namespace headrace::runtime {
 
+std::string_view name_of(StopReason reason) {
+  switch (reason) {
+    case StopReason::kClosing: return "closing";
+    case StopReason::kSoftTimeLimit: return "soft_time_limit";
+    case StopReason::kStopped: return "stopped";
+    case StopReason::kLost: return "lost";
+    case StopReason::kTimeLimit: return "time_limit";
+    case StopReason::kNone: break;
+  }
+  return {};
+}
+
 DeferredRun::DeferredRun() : state_(HandlerWait::run()) { HEADRACE_CHECK(state_ != nullptr); }
 
 void DeferredRun::watch(std::function<void()> watcher) const {
@@ -18,6 +30,15 @@ void DeferredRun::watch(std::function<void()> watcher) const {
 }
 
 OwnerReplies DeferredRun::news() const { return state_->open_updates().news(); }
+
+Result<void> DeferredRun::keep(const ParamSet& values, MonoTime deadline) const {
+  return state_->open_updates().keep(values, deadline);
+}
+
+Result<void> DeferredRun::check_keep(const ParamSet& values) const {
+  ParamSet all = state_->open_updates().kept();
+  return RunUpdates::merge_kept(all, values).map([](const Bytes&) {});
+}
 
 Result<void> DeferredRun::begin_wait(const JobId& awaited) const {
   Result<void> lent;

@@ -1,7 +1,7 @@
 // DeferredRun gives an event loop non-blocking forms of a handler's waits. It lends the run's slot
 // during a wait for another job, and reports when a checkpoint is stored.
 //
-// Any thread may call it, and no call blocks. It may outlive the node. After the run has ended, the
+// Any thread may call it, and only keep() blocks. It may outlive the node. After the run has ended, the
 // calls have no effect.
 #pragma once
 
@@ -29,6 +29,8 @@ struct OwnerReplies {
 // The error of a handler that waits for a job which is ordered after its own.
 Error wait_refused(const JobId& awaited);
 
+std::string_view name_of(StopReason reason);  // "closing", "soft_time_limit" and so on.
+
 class DeferredRun final {
  public:
   DeferredRun();  // Refers to the run of the calling thread's handler.
@@ -37,6 +39,9 @@ class DeferredRun final {
   // caller, so `watcher` must not block, run user code or use this object.
   void watch(std::function<void()> watcher) const;
   OwnerReplies news() const;
+  // Like RunningJob::keep(), but stores several values together, and waits until `deadline`.
+  Result<void> keep(const ParamSet& values, MonoTime deadline) const;
+  Result<void> check_keep(const ParamSet& values) const;  // kInvalid: keep() would refuse them.
 
   // Tells the owner node which job the run waits for, and lets another job use the run's slot. Call
   // it again if the awaited job changes. kFull: too many handlers wait, so the run keeps its slot.

@@ -79,11 +79,10 @@ void RunUpdates::log(std::string_view line) {
   changed();
 }
 
-Result<void> RunUpdates::keep(std::string name, Value value, Millis timeout) {
-  transport::MutexLock lock(mutex_);
-  if (auto good = usable(); !good) return good;
-  auto all = kept_;
-  all.set(std::move(name), std::move(value));
+Result<Bytes> RunUpdates::merge_kept(ParamSet& all, const ParamSet& values) {
+  std::vector<Param> merged(all.begin(), all.end());
+  merged.insert(merged.end(), values.begin(), values.end());
+  all = ParamSet(std::move(merged));
   // The encoder's own limit would advise a payload, which a checkpoint lacks.
   auto encoded = encode(Value(all), SIZE_MAX);
   if (!encoded) return fail(encoded.error());
@@ -93,10 +92,19 @@ Result<void> RunUpdates::keep(std::string name, Value value, Millis timeout) {
                                     std::to_string(limits::kKeptBytes) +
                                     "; store the data elsewhere and keep a reference");
   }
+  return encoded;
+}
+
+Result<void> RunUpdates::keep(const ParamSet& values, MonoTime deadline) {
+  transport::MutexLock lock(mutex_);
+  if (auto good = usable(); !good) return good;
+  auto all = kept_;
+  auto encoded = merge_kept(all, values);
+  if (!encoded) return fail(encoded.error());
   kept_ = std::move(all);
   fresh_.kept = std::move(*encoded);
   const auto serial = kept_serial_ = changed();
-  wait_until(answered_, lock.native(), deadline_after(mono_now(), timeout),
+  wait_until(answered_, lock.native(), deadline,
              [&]() HEADRACE_REQUIRES(mutex_) { return noted_ >= serial || !call_loop_; });
   if (noted_ >= serial) return {};
   return call_loop_ ? fail(Code::kTimeout,

@@ -27,7 +27,9 @@ class RunUpdates final {
   // RunningJob describes these methods.
   void progress(std::uint64_t done, std::uint64_t total);
   void log(std::string_view line);
-  Result<void> keep(std::string name, Value value, Millis timeout);
+  // Adds `values` to `all`, and returns the encoded checkpoint. kInvalid: it is too large.
+  static Result<Bytes> merge_kept(ParamSet& all, const ParamSet& values);
+  Result<void> keep(const ParamSet& values, MonoTime deadline);
   ParamSet kept();
   Result<JobId> add(JobSpec spec);
   Result<std::vector<JobId>> add_many(std::vector<JobSpec> specs);

@@ -148,7 +148,8 @@ Result<EventId> RunningJob::publish(const DurableEvent& event) { return state_.o
 
 Result<void> RunningJob::keep(std::string name, Value value, Millis timeout) {
   const auto state = state_.shared_from_this();  // the handler may return meanwhile, on another thread
-  return state->open_updates().keep(std::move(name), std::move(value), timeout);
+  return state->open_updates().keep(ParamSet().set(std::move(name), std::move(value)),
+                                    runtime::deadline_after(runtime::mono_now(), timeout));
 }
 
 DeferredJob RunningJob::defer() {

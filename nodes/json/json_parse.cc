@@ -9,7 +9,7 @@ namespace {
 // Called by nlohmann's parser for each piece. Returning false ends the parse; error_ says why.
 class Builder final : public nlohmann::json_sax<nlohmann::json> {
  public:
-  explicit Builder(std::size_t depth) : depth_(depth) {}
+  Builder(std::size_t depth, std::size_t* values_left) : depth_(depth), values_left_(values_left) {}
 
   bool null() override { return put({}); }
   bool boolean(bool value) override { return put(value); }
@@ -74,6 +74,10 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
     return put(std::move(done));
   }
   bool put(Value value) {
+    if (values_left_ != nullptr) {
+      if (*values_left_ == 0) return stop("the text has too many values");
+      --*values_left_;
+    }
     if (open_.empty()) {
       root_ = std::move(value);
     } else if (auto* array = open_.back().value.get_if<Value::Array>()) {
@@ -85,6 +89,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   }
 
   const std::size_t depth_;
+  std::size_t* values_left_;
   Value root_;
   std::vector<Open> open_;
   std::string error_;
@@ -92,11 +97,11 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
 
 }  // namespace
 
-Result<Value> parse_json(std::string_view text, std::size_t depth) {
+Result<Value> parse_json(std::string_view text, std::size_t depth, std::size_t* values_left) {
   // The parser takes a NUL byte for the end of the text.
   if (text.find_first_not_of('\0', text.find('\0')) != std::string_view::npos)
     return fail(Code::kInvalid, "the JSON text contains a NUL byte; save it as UTF-8");
-  Builder builder(depth);
+  Builder builder(depth, values_left);
   nlohmann::json::sax_parse(text.begin(), text.end(), &builder);
   return builder.take();
 }

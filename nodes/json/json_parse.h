@@ -9,6 +9,8 @@
 namespace headrace {
 
 // kInvalid says what is wrong and where. An integer outside of 64 bits is refused, not rounded.
-Result<Value> parse_json(std::string_view text, std::size_t depth = limits::kValueDepth);
+// Each value counts down `values_left`, and the parse fails if that number is used up.
+Result<Value> parse_json(std::string_view text, std::size_t depth = limits::kValueDepth,
+                         std::size_t* values_left = nullptr);
 
 }  // namespace headrace

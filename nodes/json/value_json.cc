@@ -1,5 +1,7 @@
 #include "nodes/json/value_json.h"
 
+#include <cmath>
+
 #include "core/base/c1_controls.h"
 
 namespace headrace::value_json {
@@ -52,6 +54,26 @@ Json to_json(const ParamSet& params) {
   Json::object_t object;
   object.reserve(params.size());
   for (const auto& [name, value] : params) object.emplace_back(name, value_json::to_json(value));
+  return object;
+}
+
+Json to_typed_json(const Value& value) {
+  if (const auto* map = value.get_if<ParamSet>()) return to_typed_json(*map);
+  if (const auto* time = value.get_if<WallTime>()) return {{"$time", format_rfc3339(*time)}};
+  if (const auto* real = value.get_if<double>(); real != nullptr && !std::isfinite(*real))
+    return {{"$float", std::isnan(*real) ? "nan" : *real > 0 ? "inf" : "-inf"}};
+  const auto* array = value.get_if<Value::Array>();
+  if (array == nullptr) return to_json(value);
+  Json json = Json::array();
+  for (const auto& element : *array) json.push_back(to_typed_json(element));
+  return json;
+}
+
+Json to_typed_json(const ParamSet& params) {
+  Json::object_t object;
+  object.reserve(params.size());
+  for (const auto& [name, value] : params)
+    object.emplace_back(name.starts_with('$') ? '$' + name : name, to_typed_json(value));
   return object;
 }
 

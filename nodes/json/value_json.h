@@ -12,6 +12,9 @@ using Json = nlohmann::ordered_json;
 
 Json to_json(const Value& value);
 Json to_json(const ParamSet& params);
+// The form of nodes/database/typed_json.h, from which each value can be restored.
+Json to_typed_json(const Value& value);
+Json to_typed_json(const ParamSet& params);
 
 // Returns one line. Control characters are escaped, and invalid UTF-8 is replaced.
 std::string line(const Json& json);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <atomic>
 #include <cstdlib>
 #include <mutex>
 #include <utility>
@@ -15,6 +16,8 @@
 
 namespace headrace::runtime {
 namespace {
+
+std::atomic<bool> ignores_ambient_security{false};
 
 constexpr const char* kCredentialVariable = "HEADRACE_CREDENTIAL";
 constexpr const char* kServiceCredential = "headrace.credential";
@@ -149,12 +152,16 @@ std::filesystem::path find_unprotected_authority(const std::filesystem::path& cr
   return {};
 }
 
+void ignore_ambient_security() { ignores_ambient_security = true; }
+
 bool names_credential(std::string_view option) {
+  if (ignores_ambient_security) return !option.empty();
   return !option.empty() || !unquoted_value(environment_text(kCredentialVariable)).empty();
 }
 
 Result<FoundCredential> find_credential(std::string_view option) {
   if (!option.empty()) return named_credential(option, "the option credential");
+  if (ignores_ambient_security) return FoundCredential{};
   if (names_credential(option)) {
     return named_credential(environment_text(kCredentialVariable),
                             std::string("$") + kCredentialVariable);
@@ -174,7 +181,7 @@ Result<FoundCredential> find_credential(std::string_view option) {
 }
 
 Result<bool> wants_migration(bool option) {
-  if (option) return true;
+  if (option || ignores_ambient_security) return option;
   const auto value = environment_text("HEADRACE_MIGRATE");
   const auto word = plain_name(unquoted_value(value));
   if (word == "1" || word == "true" || word == "yes" || word == "on") return true;

@@ -39,4 +39,8 @@ Result<FoundCredential> find_credential(std::string_view option);
 // Whether `option` or $HEADRACE_MIGRATE asks for migration. kInvalid.
 Result<bool> wants_migration(bool option);
 
+// From now on, only options can name a credential or ask for migration, and the process has no
+// default credential. This is for a program that acts for others.
+void ignore_ambient_security();
+
 }  // namespace headrace::runtime

@@ -11,6 +11,8 @@ int run_pub(const Arguments& arguments);
 int run_request(const Arguments& arguments);
 int run_sub(const Arguments& arguments);
 int run_status(const Arguments& arguments);
+int run_gateway(const Arguments& arguments);
+int run_gateway_token(const Arguments& arguments);
 int run_console(const Arguments& arguments);
 int run_members(const Arguments& arguments);
 int run_metrics(const Arguments& arguments);

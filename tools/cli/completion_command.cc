@@ -73,7 +73,10 @@ _headrace() {
   local -A aliases_of
   _headrace_page ''
   while (( $#subcommands && CURRENT > 2 )); do
-    if [[ $words[2] == (--node|--credential) ]]; then
+    if (( $#flags > 1 )) && [[ $words[2] == -* ]]; then
+      subcommands=()
+      break
+    elif [[ $words[2] == (--node|--credential) ]]; then
       (( CURRENT > 3 )) || return 1
       shift words
       (( CURRENT-- ))
@@ -94,7 +97,7 @@ _headrace() {
     _normal
   elif [[ $page == worker ]]; then
     compadd -- ${=$(headrace worker --help 2>/dev/null | grep -oE '^  --[a-z-]+')}
-  elif (( $#subcommands )); then
+  elif (( $#subcommands )) && [[ $PREFIX != -* ]]; then
     _describe command subcommands
   else
     _arguments $flags
@@ -154,9 +157,8 @@ std::string bash_case(const HelpPage& page) {
            '\n';
   };
   return set("commands", commands) + set("aliases_of", aliases) +
-         set("flags", commands.empty() ? flags : " --help --version") +
-         set("with_value", with_value) + set("with_file", with_file) +
-         set("with_folder", with_folder);
+         set("flags", flags.empty() ? " --help --version" : flags) + set("with_value", with_value) +
+         set("with_file", with_file) + set("with_folder", with_folder);
 }
 
 // Escapes the characters that separate the parts of a specification for zsh's _arguments.

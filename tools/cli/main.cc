@@ -28,6 +28,7 @@ int run_program(const Arguments& arguments) {
        {"reload", "make a daemon apply its configuration file", run_reload},
        {"status", "show the troubles, hosts and queues", run_status, {"ping", "info"}},
        {"console", "serve the web console", run_console},
+       {"gateway", "serve jobs and events over HTTP, for any language", run_gateway},
        {"members", "list the nodes of the cluster", run_members},
        {"host", "drain, resume, retire or forget a host", run_host},
        {"replicas", "keep jobs on several machines", run_replicas, {"replica"}},

@@ -97,7 +97,7 @@ void Options::rest(const std::string& name) {
   positions_.add(name.c_str(), -1);
 }
 
-void Options::reaches_node() {
+void Options::declare_node() {
   auto node = node_in_environment();
   if (node.empty()) node = kDefaultEndpoint;
   group(kConnectionOptions)(
@@ -107,6 +107,10 @@ void Options::reaches_node() {
       "else the first that answers. Default: $HEADRACE_NODE, or else 127.0.0.1:7420.");
   group(kConnectionOptions)("owner", text_value("NAME"),
                             "Store new work only in this replica set or node, or else fail.");
+}
+
+void Options::reaches_node() {
+  declare_node();
   declare_link_security(*this, kConnectionOptions);
 }
 
@@ -123,6 +127,7 @@ HelpPage Options::help_page() const {
                 .synopsis = synopsis_,
                 .description = description_,
                 .examples = examples_};
+  if (!subcommands_.empty()) page.groups.push_back({.title = "Commands", .commands = subcommands_});
   for (const auto& group : groups_) {
     if (group.options.options().empty()) continue;
     page.groups.push_back({.title = group.title});

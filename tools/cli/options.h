@@ -43,6 +43,11 @@ class Options final {
   void rest(const std::string& name);
   // --node and the flags for a secure link, for commands that reach a running node.
   void reaches_node();
+  void declare_node();  // The same without the flags for a secure link.
+  // Lists a command below this one in the help. The caller runs that command instead of parse().
+  void subcommand(const Command& command) {
+    subcommands_.push_back({std::string(command.name), std::string(command.summary)});
+  }
   // Whether --node or $HEADRACE_NODE names the node.
   bool names_node() const;
 
@@ -93,6 +98,7 @@ class Options final {
   std::string description_;
   std::deque<Group> groups_;  // A deque, because group() hands out pointers into it.
   std::vector<std::string> examples_;
+  std::vector<HelpCommand> subcommands_;
   std::map<std::string, std::string> aliases_;
   std::map<std::string, std::string> bad_numbers_;  // By option. number() reports them.
   po::options_description hidden_;

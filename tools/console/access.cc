@@ -22,14 +22,15 @@ bool is_same_secret(std::string_view given, std::string_view secret) {
 }
 
 // Empty if the header Authorization has another scheme.
+}  // namespace
+
 std::string_view bearer_token(std::string_view header) {
   constexpr std::string_view kScheme = "Bearer ";
   const bool is_bearer = header.size() > kScheme.size() &&
                          ::strncasecmp(header.data(), kScheme.data(), kScheme.size()) == 0;
-  return is_bearer ? header.substr(kScheme.size()) : std::string_view();
+  if (!is_bearer) return {};
+  return header.substr(std::min(header.find_first_not_of(' ', kScheme.size()), header.size()));
 }
-
-}  // namespace
 
 std::string random_token() {
   constexpr std::size_t kRandomBytes = 16;

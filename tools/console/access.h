@@ -13,6 +13,8 @@
 namespace headrace::console {
 
 std::string random_token();
+// The token in the value of an Authorization header. Empty for another scheme.
+std::string_view bearer_token(std::string_view header);
 // Reads the token in the file, or creates the file with a random token. kInvalid, kForbidden.
 Result<std::string> token_from_file(const std::filesystem::path& path);
 

@@ -14,9 +14,9 @@ namespace headrace::gateway {
 
 struct TokenEntry {
   std::string name{};
-  Bytes hash{};            // From hash_of_secret().
+  Bytes hash{};              // From hash_of_secret().
   std::string credential{};  // An absolute path. Empty in a cluster without credentials.
-  Bytes certificate{};     // Changes if the file at `credential` is replaced.
+  Bytes certificate{};       // Changes if the file at `credential` is replaced.
   std::map<std::string, std::string> tags{};
 
   bool operator==(const TokenEntry&) const = default;

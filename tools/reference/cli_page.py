@@ -52,7 +52,8 @@ else the credential that `headrace pair` has stored. |
 | `--insecure` | Allow plain text on the network, without authentication. A node then listens in \
 plain text, and a client with a credential accepts such a node. |
 
-`headrace node` and the commands with `--node` accept `--credential`, `--migrate` and `--insecure`.
+`headrace node` and the commands with `--node`, except `gateway`, accept
+`--credential`, `--migrate` and `--insecure`.
 The [security](../operations/security.md) page explains when you need them.
 
 These options may also stand before the command, as in `headrace --json job list`. Write all other
@@ -154,7 +155,7 @@ def read_help(program: Path, command: Command = ()) -> dict[Command, str]:
     env = {"VIRTUAL_ENV": VIRTUAL_ENV}
     text = subprocess.check_output([program, *command, "--help"], env=env, encoding="utf-8")
     texts = {command: text}
-    if text.startswith(f"usage: {title(command)} COMMAND "):
+    if text.startswith(f"usage: {title(command)} COMMAND ") or "\nCommands:\n" in text:
         for name in re.findall(r"^  ([a-z][\w-]*)  ", text, re.M):
             texts |= read_help(program, (*command, name))
     return texts

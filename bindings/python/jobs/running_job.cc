@@ -10,6 +10,7 @@
 #include "bindings/python/jobs/jobs.h"
 #include "bindings/python/jobs/workflows.h"
 #include "nodes/threads/clock.h"
+#include "nodes/handlers/deferred_run.h"
 
 namespace headrace::python {
 
@@ -183,14 +184,7 @@ std::string repr(const Run& run) {
 }  // namespace
 
 py::object from_reason(StopReason reason) {
-  switch (reason) {
-    case StopReason::kClosing: return from_text("closing");
-    case StopReason::kSoftTimeLimit: return from_text("soft_time_limit");
-    case StopReason::kStopped: return from_text("stopped");
-    case StopReason::kLost: return from_text("lost");
-    case StopReason::kTimeLimit: return from_text("time_limit");
-    case StopReason::kNone: break;
-  }
+  if (reason != StopReason::kNone) return from_text(runtime::name_of(reason));
   return py::none();
 }
 

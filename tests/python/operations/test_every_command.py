@@ -77,6 +77,8 @@ ROWS = [
     Row("reload", "", "node file changes omitted"),
     Row("status", "--timeout 20s", STATUS, codes=(1, 2)),  # 2 if this machine's disk is full.
     Row("console", "--http 0", "url address token", until="token="),
+    Row("gateway", "--http 0 --tokens tokens.toml", "url", until="url"),
+    Row("gateway token", "$new", "name secret entry"),
     Row("members", "", MEMBER),
     Row("host drain", "birch", "host draining idle jobs awaited"),
     Row("host resume", "birch", "host was_drained pauses_lifted"),
@@ -192,7 +194,7 @@ ALL_ROWS += [
 ALL_ROWS.append(Row("outbox forward", "billing@anvil billing@birch", ""))
 KEY_COMMANDS = {"pair", "keygen", "keys", "revoke", "authority"}
 # These take --node, but a missing node is not an immediate error for them.
-PATIENT_COMMANDS = {"status", "store backup", "worker", "revoke"}
+PATIENT_COMMANDS = {"status", "store backup", "worker", "revoke", "gateway"}
 
 CONFIG = """
 name = "anvil"
@@ -220,6 +222,7 @@ class Cluster:
         self.folder = folder
         self.numbers = itertools.count(1)
         (folder / "node.toml").write_text(CONFIG)
+        (folder / "tokens.toml").write_text(run("gateway", "token", "shop").stdout)
         (folder / "tasks.py").write_text(
             'import headrace\napp = headrace.App("a")\n@app.task\ndef rest() -> None: ...\n'
         )

@@ -1,0 +1,33 @@
+// Request: what the handler of a route gets.
+#pragma once
+
+#include <string>
+
+#include "nodes/daemon/event_json.h"
+#include "tools/cli/http_json.h"
+#include "tools/gateway/server.h"
+#include "tools/gateway/token.h"
+
+namespace headrace::gateway {
+
+using daemon::Json;
+using value_json::to_typed_json;
+
+// The time for the cluster's answer to a call.
+inline constexpr Millis kCallTimeout{30'000};
+// An idle stream gets a line this often, so that proxies keep it open and clients notice its loss.
+inline constexpr Millis kPingEvery{2000};
+
+struct Request {
+  ExchangePtr exchange{};
+  TokenPtr token{};    // Null if the route needs none.
+  std::string name{};  // The part of the path that names a job or a delivery.
+  ParamSet query{};
+  std::string body{};
+};
+
+inline void answer(Exchange& exchange, const Json& json) {
+  exchange.respond(cli::json_response(200, daemon::line(json)));
+}
+
+}  // namespace headrace::gateway

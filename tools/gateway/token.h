@@ -1,0 +1,65 @@
+// Token: one entry of the token file, with the client and the leaf that act for it. Both use the
+// token's credential, so the stores decide all access. Any thread. Use Background::share().
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+#include "core/base/log.h"
+#include "headrace/client.h"
+#include "nodes/client/connection.h"
+#include "tools/gateway/token_file.h"
+
+namespace headrace::gateway {
+
+// What all tokens share. It outlives them.
+struct Cluster {
+  ClientOptions link{};  // Without a credential.
+  LogSink log{};
+  std::atomic<std::size_t> leaves{0};
+};
+
+class Token final {
+ public:
+  // Does not wait for a node.
+  static Result<std::unique_ptr<Token>> open(TokenEntry entry, Cluster& cluster);
+  ~Token();
+
+  const TokenEntry& entry() const { return entry_; }
+  Client& client() { return client_; }
+  const std::shared_ptr<client::Connection>& connection() const;
+  // Opens the leaf at the first call, and blocks until a store has admitted the leaf.
+  Result<Node*> leaf();
+
+  // Asks the node whether it answers this token, unless that question is still open.
+  void probe();
+  Result<void> last_probe() const;
+  void retire() { is_retired_ = true; }
+  // False once the token has left the file, and while the node refuses its credential.
+  bool may_stream() const { return !is_retired_ && !is_refused_; }
+  bool is_refused() const { return is_refused_; }
+
+ private:
+  Token(TokenEntry entry, Cluster& cluster, Client client)
+      : entry_(std::move(entry)), cluster_(cluster), client_(std::move(client)) {}
+  Result<Node> open_leaf();
+  void record_probe(Result<void> answer);
+
+  const TokenEntry entry_;
+  Cluster& cluster_;
+  std::atomic<bool> is_retired_{false}, is_refused_{false}, is_probing_{false};
+
+  mutable std::mutex probe_mutex_;
+  std::optional<Result<void>> last_probe_;
+
+  std::mutex leaf_mutex_;
+  Result<Node> leaf_ = fail(Code::kClosed, "");
+  MonoTime leaf_tried_at_{};
+
+  Client client_;  // The last member, because its callbacks use the others.
+};
+using TokenPtr = std::shared_ptr<Token>;
+
+}  // namespace headrace::gateway
