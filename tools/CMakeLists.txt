@@ -1,3 +1,4 @@
+add_subdirectory(gateway)
 add_subdirectory(cli)
 if(NOT HEADRACE_QUICK AND NOT HEADRACE_SANITIZE)  # The figures of such builds would mean nothing.
   add_subdirectory(bench)

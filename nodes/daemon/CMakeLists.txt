@@ -7,6 +7,10 @@ file(GLOB service_sources CONFIGURE_DEPENDS http/*.cc service_manager.cc)
 add_library(headrace_service STATIC ${service_sources})
 # Beast is slow to compile, so a change to another source should not compile it again.
 headrace_groups(headrace_service KIND cold ALONE http_message.cc)
+if(CMAKE_BUILD_TYPE MATCHES "Rel" AND NOT HEADRACE_QUICK AND NOT HEADRACE_SANITIZE)
+  # Each request to the gateway passes through this file.
+  set_source_files_properties(http/http_message.cc PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
+endif()
 target_include_directories(headrace_service PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_service PUBLIC headrace::node PRIVATE Boost::headers ZLIB::ZLIB headrace_warnings)
 if(NOT HEADRACE_TOOLS)

@@ -417,28 +417,22 @@ Result<void> read_entry(const toml::key& key, const toml::node& node, const Plac
   return {};
 }
 
-}  // namespace
-
-Result<NodeFile> parse_node_file(std::string_view text, const std::string& name) {
+Result<toml::table> parse_toml(std::string_view text, const std::string& name) {
   if (const auto within = check_node_file_limits(text, name); !within) return fail(within.error());
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF") ||
       text.substr(0, 2).find('\0') != std::string_view::npos) {
     return fail(Code::kInvalid, name + ":1: the file is in UTF-16; save it as UTF-8");
   }
   const Places places(name);
-  const toml::parse_result parsed = toml::parse(text);
+  toml::parse_result parsed = toml::parse(text);
   if (!parsed) {
     return fail(Code::kInvalid, places.of(parsed.error().source()) + without_values(parsed.error()) +
                                     syntax_hint(text, parsed.error()));
   }
-  NodeFile file;
-  for (const auto& [key, node] : in_order(parsed.table())) {
-    if (const auto read = read_entry(*key, *node, places, file); !read) return fail(read.error());
-  }
-  return file;
+  return std::move(parsed).table();
 }
 
-Result<NodeFile> read_node_file(const std::filesystem::path& path) {
+Result<std::string> read_toml_text(const std::filesystem::path& path) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rbe"),
                                                              std::fclose);
   std::string text;
@@ -447,8 +441,50 @@ Result<NodeFile> read_node_file(const std::filesystem::path& path) {
          text.size() <= kNodeFileBytes) {
     text.append(bytes.data(), std::fread(bytes.data(), 1, bytes.size(), file.get()));
   }
-  if (file != nullptr && std::ferror(file.get()) == 0) return parse_node_file(text, path.string());
+  if (file != nullptr && std::ferror(file.get()) == 0) return text;
   return fail(Code::kInvalid, "cannot read " + path.string() + ": " + std::strerror(errno));
+}
+
+}  // namespace
+
+Result<NodeFile> parse_node_file(std::string_view text, const std::string& name) {
+  const auto parsed = parse_toml(text, name);
+  if (!parsed) return fail(parsed.error());
+  const Places places(name);
+  NodeFile file;
+  for (const auto& [key, node] : in_order(*parsed)) {
+    if (const auto read = read_entry(*key, *node, places, file); !read) return fail(read.error());
+  }
+  return file;
+}
+
+Result<NodeFile> read_node_file(const std::filesystem::path& path) {
+  const auto text = read_toml_text(path);
+  if (!text) return fail(text.error());
+  return parse_node_file(*text, path.native());
+}
+
+Result<std::vector<FileTable>> read_file_tables(const std::filesystem::path& path,
+                                                const std::string& name) {
+  const auto text = read_toml_text(path);
+  if (!text) return fail(text.error());
+  const auto parsed = parse_toml(*text, path.native());
+  if (!parsed) return fail(parsed.error());
+  const Places places(path.native());
+  const auto rule = "begin each entry of this file with the line [[" + name + "]]";
+  std::vector<FileTable> tables;
+  for (const auto& [title, node] : in_order(*parsed)) {
+    if (dashed_key(title->str()) != name || !node->is_array_of_tables())
+      return wrong(places.of(title->source()), title->str(), rule.c_str());
+    for (const auto& table : *node->as_array()) {
+      tables.push_back({{}, places.of(table.source())});
+      for (const auto& [key, value] : in_order(*table.as_table())) {
+        tables.back().keys.push_back(
+            {std::string(key->str()), any_value(*value), places.of(key->source())});
+      }
+    }
+  }
+  return tables;
 }
 
 }  // namespace headrace::daemon

@@ -40,4 +40,18 @@ struct NodeFile {
 Result<NodeFile> read_node_file(const std::filesystem::path& path);
 Result<NodeFile> parse_node_file(std::string_view text, const std::string& name);
 
+struct FileTable {
+  struct Key {
+    std::string name{};  // As it is written.
+    Value value{};
+    std::string where{};
+  };
+  std::vector<Key> keys{};
+  std::string where{};
+};
+
+// Reads another TOML file, which has only tables [[name]], with the same limits and errors.
+Result<std::vector<FileTable>> read_file_tables(const std::filesystem::path& path,
+                                                const std::string& name);
+
 }  // namespace headrace::daemon

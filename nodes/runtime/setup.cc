@@ -50,27 +50,6 @@ Result<void> check_word(const std::string& what, std::string_view text) {
   return {};
 }
 
-Result<void> check_tags(const std::map<std::string, std::string>& tags) {
-  if (tags.size() > limits::kTags) {
-    return invalid("tags", std::to_string(tags.size()) + " were given; at most " +
-                               std::to_string(limits::kTags) + " are allowed");
-  }
-  std::size_t bytes = 0;
-  for (const auto& [key, value] : tags) {
-    if (auto good = check_word("the tag", key); !good) return good;
-    if (!is_utf8(value)) return invalid("the tag " + shown(key), "its value is not UTF-8");
-    if (key == kHostTag) {
-      if (auto good = check_word("the host", value); !good) return good;
-    }
-    bytes += key.size() + value.size();
-  }
-  if (bytes > limits::kTagsBytes) {
-    return invalid("tags", "they take " + std::to_string(bytes) + " bytes; at most " +
-                               std::to_string(limits::kTagsBytes) + " are allowed");
-  }
-  return {};
-}
-
 Result<void> check_dialled(const std::string& what, const std::string& text) {
   const auto endpoint = transport::Endpoint::parse(text);
   if (!endpoint) return fail(endpoint.error().code, what + ": " + endpoint.error().message);
@@ -264,6 +243,27 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
 }
 
 Result<void> check_node_name(std::string_view name) { return check_word("the name", name); }
+
+Result<void> check_tags(const std::map<std::string, std::string>& tags) {
+  if (tags.size() > limits::kTags) {
+    return invalid("tags", std::to_string(tags.size()) + " were given; at most " +
+                               std::to_string(limits::kTags) + " are allowed");
+  }
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : tags) {
+    if (auto good = check_word("the tag", key); !good) return good;
+    if (!is_utf8(value)) return invalid("the tag " + shown(key), "its value is not UTF-8");
+    if (key == kHostTag) {
+      if (auto good = check_word("the host", value); !good) return good;
+    }
+    bytes += key.size() + value.size();
+  }
+  if (bytes > limits::kTagsBytes) {
+    return invalid("tags", "they take " + std::to_string(bytes) + " bytes; at most " +
+                               std::to_string(limits::kTagsBytes) + " are allowed");
+  }
+  return {};
+}
 
 const std::filesystem::path& credential_path(const Node& node) {
   return setup_of(node).protection.credential_path;

@@ -76,6 +76,8 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal);
 
 // kInvalid unless a node may have this name.
 Result<void> check_node_name(std::string_view name);
+// kInvalid unless a node may have these tags.
+Result<void> check_tags(const std::map<std::string, std::string>& tags);
 
 // Where others reach a node whose sockets are bound there: the same, or if that means all interfaces,
 // this machine's addresses as they are now. Only what a Description says of that is filled in.

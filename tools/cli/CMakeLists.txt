@@ -18,9 +18,9 @@ target_link_libraries(headrace_cli_parts
 
 add_executable(headrace_cli main.cc)
 headrace_kind(headrace_cli hot)
-headrace_hot_objects_first(headrace_cli headrace_database)
+headrace_hot_objects_first(headrace_cli headrace_database headrace_gateway)
 set_target_properties(headrace_cli PROPERTIES OUTPUT_NAME headrace)
-target_link_libraries(headrace_cli PRIVATE headrace_cli_parts headrace_warnings)
+target_link_libraries(headrace_cli PRIVATE headrace_gateway headrace_cli_parts headrace_warnings)
 if(SKBUILD)
   install(TARGETS headrace_cli RUNTIME DESTINATION ${SKBUILD_SCRIPTS_DIR} COMPONENT python EXCLUDE_FROM_ALL)
   add_dependencies(python_package headrace_cli)

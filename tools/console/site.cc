@@ -7,12 +7,16 @@
 #include "core/base/words.h"
 #include "headrace/limits/console.h"
 #include "nodes/daemon/http/scrape.h"
+#include "tools/cli/http_json.h"
 #include "tools/console/guarded.h"
 #include "tools/console/web_files.h"
 
 namespace headrace::console {
 namespace {
 
+using cli::error_response;
+using cli::http_status_of;
+using cli::json_response;
 using daemon::HttpRequest;
 using daemon::HttpResponse;
 
@@ -20,38 +24,6 @@ constexpr const char* kContentSecurityPolicy =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
     "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
     "require-trusted-types-for 'script'; trusted-types 'none'";
-
-int http_status_of(Code code) {
-  switch (code) {
-    case Code::kInvalid: return 400;
-    case Code::kForbidden: return 403;
-    case Code::kNotFound: return 404;
-    case Code::kInUse:
-    case Code::kNoStore:
-    case Code::kJobFailed: return 409;
-    case Code::kFull: return 429;
-    case Code::kUnreachable:
-    case Code::kClosed: return 503;
-    case Code::kTimeout:
-    case Code::kOutcomeUnknown: return 504;
-    default: return 500;
-  }
-}
-
-HttpResponse json_response(int status, std::string text) {
-  return {status, std::move(text) + '\n', "application/json"};
-}
-
-HttpResponse error_response(const Error& error) {
-  return json_response(http_status_of(error.code), daemon::line(cli::error_json(error)));
-}
-
-HttpResponse error_response(int status, const Error& error, daemon::HttpHeaders headers) {
-  auto response = error_response(error);
-  response.status = status;
-  response.headers = std::move(headers);
-  return response;
-}
 
 HttpResponse lost_node_response(const Error& error) {
   Json body = cli::error_json(error);

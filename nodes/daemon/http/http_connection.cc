@@ -45,6 +45,8 @@ void HttpConnection::read() {
     if (!head) return;
     head_ = std::move(*head);
     has_head_ = true;
+    if (head_.expects_continue && received_.size() < head_.head_bytes + head_.body_bytes)
+      transport::tcp_send(socket_, kHttpContinue);
   }
   if (received_.size() < head_.head_bytes + head_.body_bytes) return;
   head_.request.body = received_.substr(head_.head_bytes, head_.body_bytes);

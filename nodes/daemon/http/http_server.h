@@ -30,7 +30,7 @@ Result<transport::Endpoint> parse_http_address(std::string_view text);
 using HttpHeaders = std::vector<std::pair<std::string, std::string>>;
 
 struct HttpRequest {
-  bool is_post = false;                             // Otherwise the method is GET or HEAD.
+  bool is_post = false;                             // Whether `method` is POST.
   std::string path{};                               // Decoded, and without the query.
   std::multimap<std::string, std::string> query{};  // Decoded.
   // Three of the headers. A header that is missing or repeated is empty.
@@ -38,6 +38,8 @@ struct HttpRequest {
   std::string authorization{};
   std::string token{};  // Headrace-Token.
   std::string body{};
+  std::string method{};  // An HttpServer passes on only GET, HEAD and POST.
+  std::multimap<std::string, std::string> headers{};  // The names are in lower case.
 };
 
 struct HttpResponse {
