@@ -178,7 +178,7 @@ ROWS = [
 # These print as the two benchmarks above do, but together they take too long. Only their errors are
 # tested here. tests/system/bench and cli/test_bench.py check their reports.
 SLOW_BENCHMARKS = """limits events jobs tasks backlog travel schedules turns outbox idle scrape mesh
-    neighbours console join compare replicas leaves workflows changes all"""
+    neighbours console gateway join compare replicas leaves workflows changes all"""
 ALL_ROWS = ROWS + [Row(f"bench {name}", "", "") for name in SLOW_BENCHMARKS.split()]
 # These need a set of several hosts, or end the set. replicas/test_replica_commands.py checks their
 # output.

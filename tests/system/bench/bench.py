@@ -208,6 +208,20 @@ def neighbours():
     assert "unknown store" in run("neighbours", "--store", "other").stderr
 
 
+def gateway():
+    def check(folder):
+        tiny = ["gateway", "--shrink", "160", "--rounds", "1", "--dir", folder]
+        rows = measure(*tiny)["rows"]
+        jobs = {"single_adds": 187, "batched_adds": 1250, "empty_jobs": 625, "start": 3}
+        assert {row["name"]: row["jobs"] for row in rows} == jobs, rows
+        for row in rows:
+            expect(row, {"ratio": row["gateway"] / row["native"]}, ["gateway", "native"])
+        text = run(*tiny, "--only", "batched_adds").stdout
+        assert "jobs/s" in text and "single_adds" not in text, text
+    in_scratch(check)
+    assert "unknown row" in run("gateway", "--only", "other").stderr
+
+
 def console():
     def check(folder):
         report = measure("console", "--waiting", "1000", "--rounds", "1", "--dir", folder)
@@ -503,5 +517,5 @@ CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
                         compare, table, bad_input, join, secure, compare_secure, user_credentials, console,
-                        replicas, leaves, jobs_in_queues, headline, lan, neighbours, backlog_kinds)}
+                        replicas, leaves, jobs_in_queues, headline, lan, neighbours, backlog_kinds, gateway)}
 CHECKS[sys.argv[2]]()

@@ -469,6 +469,7 @@ const std::vector<cli::Command>& benches() {
       {"idle", "the memory and CPU use of an idle node", run_idle},
       {"scrape", "the cost of a scrape of the metrics", run_scrape},
       {"console", "the cost of the web console", run_console_bench},
+      {"gateway", "the HTTP gateway beside a native client and worker", run_gateway_bench},
       {"mesh", "the cost of a cluster with many nodes", run_mesh},
       {"leaves", "the cost of many workers that are leaves", run_leaves_bench},
       {"join", "how long a node needs to join a cluster", run_joining},

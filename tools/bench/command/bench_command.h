@@ -11,6 +11,7 @@ int run_bench(const cli::Arguments& arguments);
 // The subcommands that have a file of their own.
 int run_headline_bench(const cli::Arguments& arguments);
 int run_changes_bench(const cli::Arguments& arguments);
+int run_gateway_bench(const cli::Arguments& arguments);
 int run_jobs_bench(const cli::Arguments& arguments);
 int run_leaves_bench(const cli::Arguments& arguments);
 int run_neighbours_bench(const cli::Arguments& arguments);
