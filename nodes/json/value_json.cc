@@ -63,7 +63,7 @@ Json to_typed_json(const Value& value) {
   if (const auto* real = value.get_if<double>(); real != nullptr && !std::isfinite(*real))
     return {{"$float", std::isnan(*real) ? "nan" : *real > 0 ? "inf" : "-inf"}};
   const auto* array = value.get_if<Value::Array>();
-  if (array == nullptr) return to_json(value);
+  if (array == nullptr) return value_json::to_json(value);
   Json json = Json::array();
   for (const auto& element : *array) json.push_back(to_typed_json(element));
   return json;
