@@ -6,10 +6,11 @@ tools/wheel runs this program in each fresh virtual environment. The environment
 import json
 import os
 import signal
+import ssl
 import subprocess
 import sys
 import tempfile
-from http.client import HTTPConnection
+from http.client import HTTPConnection, HTTPSConnection
 from importlib.metadata import files, version
 from pathlib import Path
 
@@ -96,6 +97,29 @@ def try_http() -> None:
             daemon.terminate()
 
 
+def try_gateway() -> None:
+    """Checks that the gateway adds a job through the package's OpenSSL."""
+    token = json.loads(output_of(PROGRAM, "gateway", "token", "shop", "--json"))
+    Path("tokens.toml").write_text(token["entry"])
+    make = "openssl req -x509 -nodes -subj /CN=shop -addext subjectAltName=IP:127.0.0.1"
+    output_of(*make.split(), "-keyout", "key.pem", "-out", "cert.pem")
+    command = [str(PROGRAM), "gateway", "--json", "--tokens", "tokens.toml", "--http", "0"]
+    command += ["--tls-cert", "cert.pem", "--tls-key", "key.pem"]
+    with (
+        headrace.Node(data="gateway") as node,
+        subprocess.Popen([*command, "--node", node.endpoint], stdout=subprocess.PIPE) as gateway,
+    ):
+        try:
+            url = json.loads(gateway.stdout.readline() if gateway.stdout else "")["url"]
+            trust = ssl.create_default_context(cafile="cert.pem")
+            connection = HTTPSConnection(url.removeprefix("https://"), timeout=60, context=trust)
+            headers = {"Authorization": f"Bearer {token['secret']}"}
+            connection.request("POST", "/v1/jobs", '{"topic": "shop"}', headers)
+            expect("the status of an add", connection.getresponse().status, 200)
+        finally:
+            gateway.terminate()
+
+
 def try_closed_pipe() -> None:
     """Checks that the program ends silently, as in `headrace --help | true`."""
     reader, writer = os.pipe()
@@ -141,6 +165,7 @@ def main() -> None:
         expect("the program's version", printed, f"headrace {headrace.__version__}")
         try_worker()
         try_http()
+        try_gateway()
         try_closed_pipe()
         try_environment()
         try_licenses()

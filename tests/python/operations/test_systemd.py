@@ -137,7 +137,7 @@ def test_a_secret_file_may_be_in_the_credentials_directory(machine, tmp_path):
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="systemd is not installed")
 def test_systemd_accepts_the_units(tmp_path):
     units = [tmp_path / unit.name for unit in PACKAGING.glob("*.service")]
-    assert len(units) == 3
+    assert len(units) == 4
     for unit in units:
         text = (PACKAGING / unit.name).read_text()
         unit.write_text(text.replace("/usr/bin/headrace", str(PROGRAM)))
