@@ -1,4 +1,5 @@
-// The bytes of one connection to an HttpServer on loopback, which answers or closes.
+// The bytes of one connection to an HttpServer on loopback, which answers or closes. The same bytes
+// also go through the parsers of the gateway's persistent connections.
 #include <arpa/inet.h>
 #include <sys/socket.h>
 
@@ -7,7 +8,7 @@
 #include <string>
 
 #include "core/base/check.h"
-#include "nodes/daemon/http/http_server.h"
+#include "nodes/daemon/http/http_message.h"
 #include "transport/system/tcp.h"
 
 namespace {
@@ -32,9 +33,36 @@ sockaddr_in address_of_http_server() {
   return address;
 }
 
+// The body, if it is valid and complete when `bytes` arrive in parts of the size `step`.
+std::optional<std::string> decode_chunks(std::string_view bytes, std::size_t step) {
+  headrace::daemon::HttpChunkParser parser;
+  std::string received, body;
+  for (std::size_t at = 0; at < bytes.size(); at += step) {
+    received += bytes.substr(at, step);
+    const auto complete = parser.parse(received, body);
+    if (!complete) return {};
+    if (*complete) return body;
+    HEADRACE_CHECK(received.size() < headrace::limits::kHttpRequestBytes);
+  }
+  return {};
+}
+
+void check_persistent_request(std::string_view bytes) {
+  const auto head = headrace::daemon::parse_persistent_http_head(bytes);
+  HEADRACE_CHECK(head || bytes.size() < headrace::limits::kHttpRequestBytes);
+  if (!head || head->refusal) return;
+  HEADRACE_CHECK(head->head_bytes > 0 && head->head_bytes <= bytes.size());
+  HEADRACE_CHECK(head->has_chunked_body == head->request.headers.contains("transfer-encoding"));
+  if (!head->has_chunked_body) return;
+  HEADRACE_CHECK(head->body_bytes == 0);
+  bytes.remove_prefix(head->head_bytes);
+  HEADRACE_CHECK(decode_chunks(bytes, 1) == decode_chunks(bytes, bytes.size()));
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  check_persistent_request({reinterpret_cast<const char*>(data), size});
   static const sockaddr_in kAddress = address_of_http_server();
   const headrace::transport::Descriptor socket(::socket(AF_INET, SOCK_STREAM, 0));
   if (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&kAddress), sizeof kAddress) != 0) {

@@ -165,6 +165,18 @@ def test_a_scan_is_shared_says_its_age_and_can_be_renewed(served: Server, birch:
     wait_for(renewed, PATIENCE)
 
 
+def test_the_console_asks_for_a_body_and_checks_the_host_of_a_target(birch: Daemon) -> None:
+    headers = "Host: localhost\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n"
+    with Server(birch) as server:
+        for host, status in (("localhost", b"401"), ("other.invalid", b"403")):
+            link = socket.create_connection(("127.0.0.1", server.port), PATIENCE)
+            with link, link.makefile("rb") as answer:
+                link.sendall(f"POST http://{host}/api/sign-in HTTP/1.1\r\n{headers}".encode())
+                assert answer.readline() + answer.readline() == b"HTTP/1.1 100 Continue\r\n\r\n"
+                link.sendall(b"{}")
+                assert answer.readline().split()[1] == status
+
+
 def test_idle_connections_block_neither_pages_nor_the_shutdown(birch: Daemon) -> None:
     with Server(birch) as server, ExitStack() as links:
         for _ in range(40):  # More than the server has threads.

@@ -7,8 +7,10 @@ import json
 import shutil
 import signal
 import socket
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
+from email.utils import formatdate
 from pathlib import Path
 
 import pytest
@@ -59,6 +61,27 @@ def test_metrics_come_whole_and_compressed_only_with_gzip(daemon: HttpDaemon) ->
     assert response.status == 200
     assert response.headers["Content-Type"].startswith("text/plain; version=0.0.4")
     assert samples(gzip.decompress(body).decode())["headrace_members_alive"] == 1
+
+
+def test_a_weight_of_zero_refuses_gzip(daemon: HttpDaemon) -> None:
+    def coding(accepted: str) -> str | None:
+        response, _ = daemon.request("/metrics", headers={"Accept-Encoding": accepted})
+        return response.headers["Content-Encoding"]
+
+    assert coding("gzip;q=0") is coding("br, gzip ; Q=0.000, *") is None
+    assert coding("gzip;q=0.001") == coding("br;q=0, GZIP;q=1.0") == "gzip"
+
+
+def test_a_response_has_the_date(daemon: HttpDaemon) -> None:
+    before = int(time.time())
+    date = daemon.request("/healthz")[0].headers["Date"]
+    seconds = range(before - 1, int(time.time()) + 1)
+    assert date in [formatdate(second, usegmt=True) for second in seconds]
+
+
+def test_a_target_may_be_absolute(daemon: HttpDaemon) -> None:
+    request = f"GET {daemon.url}/healthz?verbose HTTP/1.1\r\n\r\n"
+    assert exchange(daemon, request.encode()).startswith(b"HTTP/1.1 200")
 
 
 def test_a_request_is_limited_in_size(daemon: HttpDaemon) -> None:
