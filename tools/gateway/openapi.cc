@@ -47,8 +47,14 @@ Schema schema_of_option(const JobOption& option) {
     case JobOptionType::kTime: return {{"type", "string"}, {"format", "date-time"}};
     case JobOptionType::kId: return component_at("schemas/Id");
     case JobOptionType::kHeaders: return component_at("schemas/HeaderMap");
-    case JobOptionType::kText:
-    case JobOptionType::kChoice: break;
+    case JobOptionType::kChoice:  // The table has the choices only as words of the help.
+      for (auto rest = option.help; !rest.empty();) {
+        const std::string word(rest.substr(0, rest.find_first_of(" ,.")));
+        rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+        if (JobSpec job; set_option(job, option.name, word)) text["enum"].push_back(word);
+      }
+      break;
+    case JobOptionType::kText: break;
   }
   return text;
 }
