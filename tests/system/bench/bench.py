@@ -216,7 +216,7 @@ def gateway():
         assert {row["name"]: row["jobs"] for row in rows} == jobs, rows
         for row in rows:
             expect(row, {"ratio": row["gateway"] / row["native"]}, ["gateway", "native"])
-        text = run(*tiny, "--only", "batched_adds").stdout
+        text = run(*tiny, "--only", "empty_jobs", "--confirm").stdout
         assert "jobs/s" in text and "single_adds" not in text, text
     in_scratch(check)
     assert "unknown row" in run("gateway", "--only", "other").stderr

@@ -37,6 +37,9 @@ int run_gateway_bench(const cli::Arguments& arguments) {
   options.add()("only", cli::texts_value("ROW"), "Measure only this row. May be repeated.");
   add_number(options, "rounds", given.rounds, "Rounds of both measurements.");
   add_number(options, "shrink", given.shrink, "Use N times fewer jobs, for a quick trial.");
+  options.add()("confirm",
+                "Start each job over HTTP only when its first report is answered, as a worker must "
+                "if runs may not overlap.");
   add_directory(options);
   options.example("headrace bench gateway --only empty_jobs --rounds 3");
   if (const auto code = options.parse(arguments)) return *code;
@@ -45,6 +48,7 @@ int run_gateway_bench(const cli::Arguments& arguments) {
   given.rows = options.all("only");
   reader.number("rounds", given.rounds);
   reader.number("shrink", given.shrink);
+  given.confirm = options.has("confirm");
   given.directory = options.text("dir");
   if (!reader.wrong().empty()) return options.wrong(reader.wrong());
   const auto good = checked(given);

@@ -91,24 +91,35 @@ std::string_view scalar_after(std::string_view line, std::string_view key) {
   return line.substr(0, line.find_first_of(",}"));
 }
 
+void report_on_jobs(HttpLink& link, const std::vector<std::string_view>& lines,
+                    std::string_view keys) {
+  std::string body;
+  for (const auto line : lines) {
+    body.append(body.empty() ? R"({"reports":[)" : ",").append(R"({"delivery":)");
+    body.append(scalar_after(line, R"("delivery":)")).append(keys).append("}");
+  }
+  link.post("/v1/work/reports", body.append("]}"));
+}
+
 // Reports the outcomes of all jobs that have arrived in one request. Each job ends at once, so no
-// job needs a heartbeat.
+// job needs a timer for heartbeats.
 [[noreturn]] void work_over_http(const GatewayTrial& trial) {
   HttpLink stream(*trial.gateway), reporter(*trial.gateway);
   stream.post("/v1/work", std::string(R"({"topics":[")") + kTrialTopic + R"("],"parallel":)" +
                               std::to_string(kTrialSlots) + '}');
   for (;;) {
     const std::string lines = stream.read_lines();
-    std::string reports;
+    std::vector<std::string_view> jobs;
     for (std::string_view rest = lines; !rest.empty();) {
       const auto line = rest.substr(0, rest.find('\n'));
       rest.remove_prefix(line.size() + 1);
-      if (scalar_after(line, R"("type":)") != R"("job")") continue;
-      record_trial_start(trial, std::stoull(std::string(scalar_after(line, R"("n":)"))));
-      reports.append(reports.empty() ? R"({"reports":[)" : ",").append(R"({"delivery":)");
-      reports.append(scalar_after(line, R"("delivery":)")).append(R"(,"outcome":"succeeded"})");
+      if (scalar_after(line, R"("type":)") == R"("job")") jobs.push_back(line);
     }
-    if (!reports.empty()) reporter.post("/v1/work/reports", reports.append("]}"));
+    if (jobs.empty()) continue;
+    if (trial.confirm) report_on_jobs(reporter, jobs, "");
+    for (const auto line : jobs)
+      record_trial_start(trial, std::stoull(std::string(scalar_after(line, R"("n":)"))));
+    report_on_jobs(reporter, jobs, R"(,"outcome":"succeeded")");
   }
 }
 

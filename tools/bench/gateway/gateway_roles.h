@@ -14,6 +14,7 @@ struct GatewayTrial {
   explicit GatewayTrial(std::uint64_t jobs) : count(jobs), starts(jobs) {}
 
   std::uint64_t count;
+  bool confirm = false;  // See GatewayOptions.
   Starts starts;
   Shared<JobsBoard> board;
   std::optional<GatewayAccess> gateway;  // Unset for the native API.

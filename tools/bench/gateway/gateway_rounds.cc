@@ -62,9 +62,10 @@ GatewayAccess start_gateway(Crew& crew, const Scratch& scratch, const std::strin
 }
 
 double run_gateway_trial(const GatewayRow& row, std::uint64_t jobs, bool over_http,
-                         const std::filesystem::path& directory) {
-  const auto scratch = must(Scratch::make(directory));
+                         const GatewayOptions& options) {
+  const auto scratch = must(Scratch::make(options.directory));
   GatewayTrial trial(jobs);
+  trial.confirm = options.confirm;
   const Shared<double> figure;
   Crew crew;  // The destructor ends the owner, the gateway and the worker.
   const auto start = [&](const char* name, const std::function<void()>& role) {
@@ -94,7 +95,7 @@ nlohmann::json measure_gateway_row(const GatewayRow& row, const GatewayOptions& 
   for (unsigned round = 0; round < options.rounds; ++round) {
     if (progress) progress(row.name, static_cast<double>(round) / options.rounds);
     for (const bool over_http : {round % 2 == 0, round % 2 != 0}) {
-      const double figure = run_gateway_trial(row, jobs, over_http, options.directory);
+      const double figure = run_gateway_trial(row, jobs, over_http, options);
       (over_http ? http : native).push_back(figure);
     }
   }
@@ -123,7 +124,8 @@ Result<GatewayOptions> checked(GatewayOptions options) {
 }
 
 Result<nlohmann::json> measure_gateway(const GatewayOptions& options, const Progress& progress) {
-  nlohmann::json report{{"rounds", options.rounds}, {"shrink", options.shrink}};
+  nlohmann::json report{
+      {"rounds", options.rounds}, {"shrink", options.shrink}, {"confirm", options.confirm}};
   for (const auto& row : kGatewayRows) {
     if (!options.rows.empty() && std::ranges::count(options.rows, row.name) == 0) continue;
     try {

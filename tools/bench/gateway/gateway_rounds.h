@@ -16,7 +16,8 @@ namespace headrace::bench {
 struct GatewayOptions {
   std::vector<std::string> rows{};  // Empty means all rows.
   unsigned rounds = 5;
-  unsigned shrink = 1;  // Divides the number of jobs.
+  unsigned shrink = 1;   // Divides the number of jobs.
+  bool confirm = false;  // The HTTP worker starts a job only when its first report is answered.
   std::filesystem::path directory{"/var/tmp"};
 };
 
