@@ -127,11 +127,18 @@ prove_calendar() {
   HEADRACE_ROUNDS=25 pytest_all tests/unit/calendar/test_oracle.py
 }
 
+subject gateway "The HTTP gateway with Node.js, Go, Java, nginx, TLS and generated requests, and 1,200 keyed jobs under faults"
+prove_gateway() {
+  setup_groups=gateway setup_apt
+  build/venv/bin/python -m pip install --disable-pip-version-check schemathesis
+  pytest_all tests/python/gateway
+}
+
 subject python "The other Python tests with the marker long, such as the benchmarks of other systems"
 prove_python() {
   setup_groups=long setup_apt
   build/venv/bin/python -m pip install --disable-pip-version-check eclipse-zenoh 'celery[redis]'
-  pytest_all tests/python --ignore tests/python/replicas -m 'long and not released'
+  pytest_all tests/python --ignore tests/python/replicas --ignore tests/python/gateway -m 'long and not released'
 }
 
 subject cpp "The C++ examples that need protobuf and Qt"

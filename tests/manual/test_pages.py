@@ -14,9 +14,13 @@ PAGES = [
 EXAMPLES = sorted(folder for folder in (ROOT / "examples").iterdir() if folder.is_dir())
 IGNORED = (ROOT / "examples/.gitignore").read_text().splitlines()
 LEFT_BY_RUNS = shutil.ignore_patterns(*(line.rstrip("/").rpartition("/")[2] for line in IGNORED))
-# These examples need libraries that only `tools/test --long cpp` installs.
-LONG = {"protobuf-events", "qt-worker"}
-CASES = [pytest.param(x, marks=pytest.mark.long) if x.parent.name in LONG else x for x in PAGES]
+# These examples need packages that only `tools/test --all` or `tools/test --long cpp` installs.
+MARKS = {
+    "gateway": pytest.mark.ci,
+    "protobuf-events": pytest.mark.long,
+    "qt-worker": pytest.mark.long,
+}
+CASES = [pytest.param(page, marks=MARKS.get(page.parent.name, ())) for page in PAGES]
 
 
 @pytest.mark.parametrize("page", CASES, ids=lambda page: str(page.relative_to(ROOT)))

@@ -1,0 +1,13 @@
+// Your work goes here. Each job has a thread of its own, which a stop ends at any point.
+// A stop does not end the child processes of a job.
+export const topics = ["primes.count"];
+
+export async function handle(job) {
+  let count = 0;
+  for (let number = 2; number < job.params.below; number++) {
+    let divisor = 2;
+    while (divisor * divisor <= number && number % divisor !== 0) divisor++;
+    if (divisor * divisor > number) count++;
+  }
+  return count;
+}
