@@ -1,6 +1,8 @@
 """The tests of one file share a store and a gateway, so each test needs topics of its own."""
 
 import pytest
+from faulty_link import FaultyLink
+from foreign_workers import Crew
 from gateways import Gateway, add_token
 from processes import Daemon
 
@@ -18,3 +20,15 @@ def shop(store, tmp_path_factory):
     secret = add_token(tokens, "shop")
     with Gateway(tokens, store.endpoint) as gateway:
         yield gateway.caller(secret)
+
+
+@pytest.fixture
+def crew(shop, tmp_path):
+    with Crew(shop, tmp_path) as made:
+        yield made
+
+
+@pytest.fixture
+def link(shop):
+    with FaultyLink(shop.url) as made:
+        yield made
