@@ -24,7 +24,6 @@ void Background::wait() {
   ended_.wait(lock, [this] { return threads_ == 0; });
 }
 
-// The limit of connections also limits the tasks.
 void Background::start_thread() {
   auto thread = transport::start_thread("hr-gateway-task", [this] { work(); });
   if (!thread) return;

@@ -47,16 +47,19 @@ Result<std::vector<gateway::TokenEntry>> read_gateway_tokens(const Options& opti
 }
 
 // A broken certificate must not keep a removed token alive, so the two files are independent.
-void reload_gateway(gateway::Gateway& served, const Options& options, const Log& log) {
+bool reload_gateway(gateway::Gateway& served, const Options& options, const Log& log) {
   const auto tokens = read_gateway_tokens(options, log)
                           .and_then(std::bind_front(&gateway::Gateway::load_tokens, &served));
   const auto certificate = served.server().reload_certificate();
-  if (tokens && certificate)
-    return log(LogCode::info("gateway.reloaded"), "the reload has succeeded");
+  if (tokens && certificate) {
+    log(LogCode::info("gateway.reloaded"), "the reload has succeeded");
+    return true;
+  }
   log(LogCode::error("gateway.reload_failed"),
       "the reload has failed" +
           (tokens ? "" : "; the previous tokens stay: " + tokens.error().message) +
           (certificate ? "" : "; the previous certificate stays: " + certificate.error().message));
+  return false;
 }
 
 Result<void> serve_gateway(const Options& options) {
@@ -94,8 +97,8 @@ Result<void> serve_gateway(const Options& options) {
     served.tick();
     if (wish != Wish::kReadAgain) continue;
     manager.reloading();
-    reload_gateway(served, options, log);
-    manager.ready("Listening at " + url);
+    const bool is_current = reload_gateway(served, options, log);
+    manager.ready("Listening at " + url + (is_current ? "" : "; the last reload failed"));
   }
   manager.stopping("Waiting for running jobs");
   log(LogCode::info("gateway.stopping"),

@@ -94,11 +94,20 @@ Result<void> Router::admit(const Route& route, Request& request) const {
 }
 
 void Router::run(const Route& route, Request request) {
-  if (route.has(Route::kBlocks) || request.body.size() > limits::kGatewaySmallBodyBytes) {
-    background_.run([&route, request = std::move(request)] { run_handler(route, request); });
-  } else {
-    run_handler(route, request);
+  if (!route.has(Route::kBlocks) && request.body.size() <= limits::kGatewaySmallBodyBytes)
+    return run_handler(route, request);
+  // A task can outlast its connection, so the server's limits do not bound the tasks.
+  constexpr std::size_t kBytesOfThread = 256 << 10;
+  const auto bytes = std::max(request.body.size(), kBytesOfThread);
+  if (task_bytes_ + bytes > 2 * limits::kGatewayBodiesBytes) {
+    return request.exchange->respond(cli::error_response(
+        {Code::kFull, "the gateway has too many unfinished requests; try again later"}));
   }
+  task_bytes_ += bytes;
+  background_.run([this, &route, bytes, request = std::move(request)] {
+    run_handler(route, request);
+    task_bytes_ -= bytes;
+  });
 }
 
 }  // namespace headrace::gateway

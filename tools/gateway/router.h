@@ -44,6 +44,7 @@ class Router final {
   const TokenTable& tokens_;
   Background& background_;
   std::atomic<bool> is_shutting_down_{false};
+  std::atomic<std::size_t> task_bytes_{0};
 };
 
 }  // namespace headrace::gateway

@@ -82,7 +82,10 @@ WITHOUT_AND_WITH_BENCH = [
 def read_pages(command: Command = ()) -> dict[Command, str]:
     text = run(*command, "--help", env=os.environ | ENVIRONMENT).stdout
     pages = {command: text}
-    if text.startswith(" ".join(("usage: headrace", *command, "COMMAND "))) or "\nCommands:\n" in text:
+    if (
+        text.startswith(" ".join(("usage: headrace", *command, "COMMAND ")))
+        or "\nCommands:\n" in text
+    ):
         for name in re.findall(r"^  ([a-z][\w-]*)  ", text, re.MULTILINE):
             pages |= read_pages((*command, name))
     return pages
