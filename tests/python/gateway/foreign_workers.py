@@ -92,7 +92,7 @@ class Crew(contextlib.ExitStack):
         """Waits for the job's success, which must come from its first run."""
         shown = self.caller.job(job, wait=60)
         assert (shown["state"], len(self.runs(job))) == ("SUCCEEDED", 1), str(shown)[:2000]
-        assert not shown["kept"], "the gateway has lost the worker"
+        assert not shown["log"], "the gateway has lost the worker"
         return shown["result"]
 
     def ticks(self):

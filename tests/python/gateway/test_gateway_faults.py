@@ -44,6 +44,9 @@ def test_10000_streams_leave_no_memory_threads_or_descriptors(store, tmp_path):
             usage = {name: int(n) for name, n in re.findall(r"(RssAnon|Threads):\s+(\d+)", status)}
             return usage | {"files": len(os.listdir(f"/proc/{gateway.pid}/fd"))}
 
+        # A leaf keeps one thread for each stream of its busiest moment.
+        for stream in [caller.work("churn") for _ in range(100)]:
+            stream.close()
         before, after = usage_after(range(2000)), usage_after(range(2000, 12_000))
         print(f"before 10,000 streams of each kind: {before}; after them: {after}")
         assert after["Threads"] <= before["Threads"] and after["files"] <= before["files"]

@@ -205,7 +205,7 @@ def test_a_killed_idle_worker_takes_no_job_with_it(shop):
     with shop.work("idle") as stream:
         line = stream.next()
         shop.report(line, outcome="succeeded")
-    assert (line["attempt"], line["kept"]) == (1, {})
+    assert not shop.job(line["id"], wait=60)["log"]  # The log would record a loss.
 
 
 def test_a_silent_worker_loses_its_job_and_its_stream(shop):
@@ -216,12 +216,14 @@ def test_a_silent_worker_loses_its_job_and_its_stream(shop):
         with shop.work("silent") as other:
             second = other.next()
             assert time.monotonic() - began >= 9
+            assert shop.job(job)["kept"] == {"$$gateway_losses": 1}
             late = shop.report(first, outcome="succeeded", result="late")
             shop.report(second, outcome="succeeded", result="in time")
         assert all(line["type"] == "stop" for line in iter(lost.next, None))
     assert late["unknown"] == [first["delivery"]]
-    assert (second["attempt"], second["kept"]) == (1, {"$$gateway_losses": 1})
-    assert shop.job(job, wait=60)["result"] == "in time"
+    assert second["attempt"] == 1
+    shown = shop.job(job, wait=60)
+    assert shown["result"] == "in time" and "no report" in shown["log"][0]
 
 
 @pytest.mark.parametrize("drain", ["10m", "0s"])
@@ -251,7 +253,7 @@ def test_sigterm_lets_a_job_finish_or_stops_it_after_the_drain(store, shop, tmp_
             line = stream.next()
             shop.report(line, outcome="succeeded")
             jobs.remove(line["id"])
-            assert (line["attempt"], line["kept"]) == (1, {})
+            assert line["attempt"] == 1 and not shop.job(line["id"], wait=60)["log"]
 
 
 def test_a_worker_has_the_tags_and_the_name_of_its_token(store, tmp_path):
@@ -271,4 +273,7 @@ def test_a_worker_has_the_tags_and_the_name_of_its_token(store, tmp_path):
                 assert "painter" in painter.job(job, wait=60)["worker"]
                 assert "painter" in run("job", "show", job, *node).stdout
                 assert "painter" in console.get("job", id=job)["job"]["worker"]
+                for _ in range(10):  # The status names only workers that are in trouble.
+                    painter.add("paint", max_attempts=1)
+                    painter.report(stream.next(), outcome="failed", error="no paint")
                 first_that(lambda x: "painter" in x, lambda: run("status", *node, code=None).stdout)
