@@ -40,7 +40,7 @@ Error Connection::nobody_there() const {
   const auto advice =
       dialing_.on_demand
           ? "`headrace node --data DIR --listen " + node +
-                "`, or name another node with node= or $HEADRACE_NODE"
+                "`, or name another node with node=, --node or $HEADRACE_NODE"
           : "`headrace node --listen " + node + "`, or name another node with --node";
   return {Code::kUnreachable,
           "no answer from " + node + ": is a node running there? Start one with " + advice};

@@ -31,7 +31,8 @@ def help_texts(programs, command=()):
     result = run(programs, *command, "--help")
     assert result.returncode == 0, command
     texts = {command: result.stdout}
-    if result.stdout.startswith(" ".join(("usage: headrace", *command, "COMMAND "))):
+    is_group = result.stdout.startswith(" ".join(("usage: headrace", *command, "COMMAND ")))
+    if is_group or "\nCommands:\n" in result.stdout:
         for name in find(r"^  ([a-z][\w-]*)  ", result.stdout):
             texts |= help_texts(programs, (*command, name))
     return texts

@@ -179,8 +179,10 @@ void read_outcome(const std::string& word, Fields& fields, Report& report) {
 
 Result<JobProgress> to_progress(const Value& object) {
   Fields fields(object);
-  return fields.finish(JobProgress{fields.number("done", 0, UINT64_MAX).value_or(0),
-                                   fields.number("total", 0, UINT64_MAX).value_or(0)});
+  const auto done = fields.number("done", 0, UINT64_MAX);
+  if (!done) fields.refuse("done", {Code::kInvalid, "give the number of finished steps"});
+  return fields.finish(
+      JobProgress{done.value_or(0), fields.number("total", 0, UINT64_MAX).value_or(0)});
 }
 
 Result<Report> to_report(const Value& object) {

@@ -74,12 +74,22 @@ Result<void> send_body(const Request& request, const Read& read, const Send& sen
   return control::or_full(send(*body, *origin));
 }
 
+// A store refuses another job under a known ID, but only marks such an event.
+Result<void> check_repeat(const auto&) { return {}; }
+Result<void> check_repeat(const Stored& event) {
+  if (!event.differs) return {};
+  return fail(Code::kInvalid,
+              "event " + event.id.hex() +
+                  " was not stored, because a different event had the same ID or Idempotency-Key");
+}
+
 // Returns the callback for a call. It holds the token, so that a reload does not cut the call off.
 template <typename Format>
 auto answering(const Request& request, Format format) {
   return [exchange = request.exchange, token = request.token,
           format = std::move(format)](const auto& outcome) {
-    if (!outcome) return exchange->respond(cli::error_response(outcome.error()));
+    const auto good = outcome.and_then([](const auto& value) { return check_repeat(value); });
+    if (!good) return exchange->respond(cli::error_response(good.error()));
     answer(*exchange, format(*outcome));
   };
 }
@@ -128,7 +138,10 @@ Json committed_json(const Committed& committed, const std::vector<JobId>& sent) 
   Json jobs = Json::array(), events = Json::array();
   for (std::size_t i = 0; i < std::min(sent.size(), committed.jobs.size()); ++i)
     jobs.push_back(added_json(committed.jobs[i], committed.jobs[i] != sent[i]));
-  for (const Stored& event : committed.events) events.push_back(stored_json(event));
+  for (const Stored& event : committed.events) {
+    events.push_back(stored_json(event));
+    if (event.differs) events.back()["differs"] = true;
+  }
   return {{"jobs", std::move(jobs)}, {"events", std::move(events)}};
 }
 

@@ -205,6 +205,9 @@ def test_an_idempotency_key_keeps_a_given_id_and_covers_durable_events(shop, pee
     event = {"topic": "once", "durable": True}
     first = shop.call("/v1/events", event, headers=key)
     assert shop.call("/v1/events", event, headers=key) == first | {"existed": True}
+    shop.call("/v1/events", event | {"payload": "other"}, headers=key, status=400)
+    other = {"events": [event | {"payload": "other", "id": first["id"]}]}
+    assert shop.call("/v1/transactions", other)["events"][0]["differs"]
     last = shop.call("/v1/events", event)
     assert [events.get(timeout=DEADLINE).id for _ in range(2)] == [first["id"], last["id"]]
 
