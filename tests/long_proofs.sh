@@ -130,6 +130,7 @@ prove_calendar() {
 subject gateway "The HTTP gateway with Node.js, Go, Java, nginx, TLS and generated requests, and 1,200 keyed jobs under faults"
 prove_gateway() {
   setup_groups=gateway setup_apt
+  command -v npm >/dev/null || setup_groups=npm setup_apt
   build/venv/bin/python -m pip install --disable-pip-version-check schemathesis
   pytest_all tests/python/gateway
 }
