@@ -1,5 +1,5 @@
 // StoreList: the stores that a leaf worker knows besides its seeds. A file keeps the list for the
-// next start. docs/operations/network.md has the rules.
+// next start. docs/reference/network.md has the rules.
 //
 // One thread at a time. join() and save() block on the disk.
 #pragma once

@@ -5,6 +5,20 @@
 namespace headrace::cli {
 namespace {
 
+constexpr const char* kDescription =
+    "Publish events and run durable jobs on a LAN, with no broker.\n\n"
+    "For daily use:\n"
+    "  headrace status            see whether all is well\n"
+    "  headrace console           watch the cluster in a browser\n"
+    "  headrace members           list the nodes\n"
+    "  headrace queue list        count the jobs of each queue\n"
+    "  headrace job list          find jobs\n"
+    "  headrace job show ID       see why a job waits or has failed\n"
+    "  headrace job retry ID      run a finished job again\n"
+    "  headrace job stop ID       stop a waiting or running job\n"
+    "  headrace host drain NAME   let a host finish its jobs before maintenance\n"
+    "  headrace host resume NAME  let the host take jobs again";
+
 // `ls` and `rm` act on jobs. A plural such as `queues` lists them, unless a subcommand follows.
 Arguments without_shortcut(Arguments words) {
   const auto at = words.begin() + static_cast<std::ptrdiff_t>(leading_options(words));
@@ -23,7 +37,7 @@ int run_program(const Arguments& arguments) {
   const auto completion = [](const Arguments& rest) { return run_completion(rest, run_program); };
   const auto manual = [](const Arguments& rest) { return run_manual(rest, run_program); };
   return dispatch(
-      "", "Publish events and run durable jobs on a LAN, with no broker.",
+      "", kDescription,
       {{"node", "run a daemon, which stores jobs and acts on events", run_node, {"daemon"}, "Cluster"},
        {"reload", "make a daemon apply its configuration file", run_reload},
        {"status", "show the troubles, hosts and queues", run_status, {"ping", "info"}},

@@ -264,7 +264,7 @@ int run_replicas_remove(const Arguments& arguments) {
   Options options(
       "replicas remove", "NAME NODE [OPTION...]",
       "Remove the host NODE from the replica set NAME. NODE may be offline. The set keeps all its "
-      "jobs, and NODE uses its own store again. The command refuses if the remaining hosts that "
+      "jobs, and NODE continues to use the set. The command refuses if the remaining hosts that "
       "are online would not be a majority. If NODE is online and intact, damaged hosts do not "
       "count for that majority. Do not remove an intact host that is only briefly offline while "
       "another host is damaged.");
