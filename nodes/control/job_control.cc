@@ -4,7 +4,6 @@
 #include <deque>
 #include <map>
 #include <thread>
-#include <unordered_map>
 
 #include "core/base/answer_time.h"
 #include "core/base/utf8.h"
@@ -129,86 +128,6 @@ Result<void> check_change(const JobChange& change) {
     return fail(Code::kInvalid, "priority " + std::to_string(priority) + ": give 0 to 9");
   return {};
 }
-
-// Changes the waiting jobs of several owners. One pass misses the jobs that move between owners
-// meanwhile, and an owner refuses the jobs that it has sent. Further passes take these jobs.
-// A refused job can arrive during the next pass, which then misses the job at both owners. The change
-// therefore ends only after two successive passes without such a refusal.
-//
-// Further passes must not end a delay that the first pass has caused: a job has run, and has failed or
-// has added a job. With `run_now`, they therefore change only jobs that were seen before and have not
-// started since. This rule compares no clocks.
-class ChangePasses final {
- public:
-  ChangePasses(const Line& ask, const JobFilter& filter, const JobChange& change)
-      : ask_(ask), filter_(filter), change_(change) {}
-
-  Result<JobTally> run() {
-    // A job that the first pass misses must have been seen before.
-    if (change_.run_now) {
-      auto listed = pass([&](const JobInfo& job) {
-        see(job);
-        return false;
-      });
-      if (!listed) return listed;
-    }
-    const auto first = pass([&](const JobInfo& job) {
-      see(job);
-      return !is_terminal(job.state);
-    });
-    return first ? change_the_rest(*first) : first;
-  }
-
- private:
-  Result<control::ChangeTally> pass(const std::function<bool(const JobInfo&)>& wants) const {
-    const auto choose = [&](const JobInfo& job) {
-      return wants(job) ? std::optional(How::kAmend) : std::nullopt;
-    };
-    return control::change_all(ask_, filter_, choose, control::Scope::kJobs, change_);
-  }
-
-  void see(const JobInfo& job) {
-    if (change_.run_now) last_starts_[job.id] = job.started;
-  }
-
-  bool is_left(const JobInfo& job) const {
-    if (change_.run_now) {
-      const auto seen = last_starts_.find(job.id);
-      if (seen == last_starts_.end() || (job.started && job.started != seen->second)) return false;
-    }
-    return change_.priority.value_or(job.priority) != job.priority ||
-           (change_.run_now && job.state == JobState::kDelayed && !job.parts);
-  }
-
-  Result<control::ChangeTally> change_the_rest(const control::ChangeTally& first) const {
-    constexpr Millis kLongestPause{1000};
-    const auto deadline = runtime::deadline_after(runtime::mono_now(), ask_.timeout);
-    auto count = first.count;
-    bool had_moving_jobs = first.has_moving_jobs;
-    for (Millis pause{20};; pause = std::min(2 * pause, kLongestPause)) {
-      auto tally = pass([&](const JobInfo& job) { return is_left(job); });
-      if (!tally) {
-        return fail(Code::kOutcomeUnknown, "failed after changing at least " +
-                                               std::to_string(count) +
-                                               " jobs: " + tally.error().message);
-      }
-      count = tally->count += count;
-      // The jobs of an owner that has returned meanwhile were not seen.
-      for (const OwnerInfo& owner : first.away) {
-        if (change_.run_now && std::ranges::count(tally->away, owner.id, &OwnerInfo::id) == 0)
-          tally->away.push_back(owner);
-      }
-      if (tally->has_moving_jobs ? runtime::mono_now() >= deadline : !had_moving_jobs) return tally;
-      had_moving_jobs = tally->has_moving_jobs;
-      if (had_moving_jobs) std::this_thread::sleep_for(pause);
-    }
-  }
-
-  const Line& ask_;
-  const JobFilter& filter_;
-  const JobChange& change_;
-  std::unordered_map<JobId, std::optional<WallTime>> last_starts_;  // Of the jobs that were seen.
-};
 
 JobFilter with_usual_states(JobFilter filter, std::vector<JobState> states) {
   if (!filter.state && filter.states.empty() && !filter.failed) filter.states = std::move(states);
@@ -390,7 +309,6 @@ Result<JobTally> JobControl::change_all(const JobFilter& filter, const JobChange
   std::vector states{JobState::kDelayed};
   if (change.priority) states.push_back(JobState::kQueued);
   const auto selected = with_usual_states(filter, std::move(states));
-  if (filter.everywhere || filter.cluster_queues) return ChangePasses(ask, selected, change).run();
   const auto choose = [](const JobInfo& job) {
     return is_terminal(job.state) ? std::nullopt : std::optional(How::kAmend);
   };

@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <thread>
+#include <unordered_map>
 
 #include "core/base/utf8.h"
 #include "core/queue/queue_spec.h"
 #include "headrace/limits/fields.h"
 #include "nodes/control/workflow_changes.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
@@ -186,7 +189,7 @@ Result<void> stop_before_erasing(const Line& ask, std::vector<const JobInfo*>& j
 // What the caller must attend to after it has changed jobs.
 struct Remainder {
   WorkflowStops stops;
-  bool has_moving_jobs = false;
+  bool has_moving_jobs = false;  // An owner has refused jobs that are on their way to another one.
   std::set<JobId> refused_retries{};
   // Pages of parts, which wait because a later page or owner may have a root that is refused.
   std::vector<std::pair<NodeId, std::vector<JobToRetry>>> parts_to_retry{};
@@ -208,7 +211,7 @@ Result<ChangedJobs> retry_all_but_parts(const Line& ask, const std::vector<const
 }
 
 Result<void> retry_parts(const Line& ask, Remainder& remainder, JobTally& tally) {
-  for (const auto& [owner, parts] : remainder.parts_to_retry) {
+  for (const auto& [owner, parts] : std::exchange(remainder.parts_to_retry, {})) {
     const auto done = retry_jobs(ask, owner, parts, kPatienceOfRetries, remainder.refused_retries);
     if (!done && done.error().code != Code::kUnreachable) return fail(done.error());
     add_to_tally(tally, done ? *done : ChangedJobs{.refused = parts.size(), .why = done.error()});
@@ -237,8 +240,13 @@ Result<void> change_jobs(const Line& ask, const std::vector<JobInfo>& jobs, cons
     auto changed = how == How::kRetry ? retry_all_but_parts(ask, those, remainder)
                                       : ask_change(ask, std::move(call), options);
     if (changed) {
-      remainder.has_moving_jobs |=
-          how == How::kAmend && changed->refused > 0 && changed->why.code == Code::kUnreachable;
+      // A refused kill, and the refused retry of a workflow, have the same code.
+      const auto may_move = [retries = how == How::kRetry](const JobInfo* job) {
+        return job->state != JobState::kActive && !(retries && job->workflow);
+      };
+      remainder.has_moving_jobs |= changed->refused > 0 &&
+                                   changed->why.code == Code::kUnreachable &&
+                                   std::ranges::any_of(those, may_move);
     } else if (changed.error().code == Code::kUnreachable && needs_new_owner &&
                answers_searches(ask, jobs.front().owner)) {
       changed = ChangedJobs{.refused = those.size(), .why = changed.error()};
@@ -272,10 +280,162 @@ Result<void> resume_stops(const Line& ask, JobFilter filter, const std::set<JobI
       good = stops.add_finished({&job});
     return std::nullopt;
   };
-  return change_all(ask, std::move(filter), note).and_then([&](const JobTally&) {
+  return change_all(ask, std::move(filter), note, Scope::kOnePass).and_then([&](const JobTally&) {
     return good ? stops.finish(&away) : good;
   });
 }
+
+// One change by filter. A pass over several owners misses the jobs that move between them meanwhile,
+// and an owner refuses the jobs that it has sent. Further passes take these jobs. A refused job can
+// arrive during the next pass, which then misses the job at both owners. The change therefore ends
+// only after two successive passes without such a refusal.
+//
+// Further passes must spare new jobs and the effects of the first pass, such as a dropped job or a
+// copy that has failed again. They therefore change only jobs that the first pass, or a listing
+// before that pass, has chosen for the same change. This rule compares no clocks.
+class ChangePasses final {
+ public:
+  ChangePasses(const Line& ask, const JobFilter& filter, const Choose& choose, Scope scope,
+               const ChangeOptions& options)
+      : ask_(ask), filter_(filter), choose_(choose), scope_(scope), options_(options) {}
+
+  Result<void> run() {
+    auto good = covers_several_owners().and_then(
+        [this](bool several) { return several ? pass_until_settled() : pass(choose_); });
+    return good && scope_ == Scope::kWorkflows ? stop_workflows() : good;
+  }
+  JobTally& tally() { return tally_; }
+
+ private:
+  struct Chosen {
+    How how{};
+    std::optional<WallTime> started{};
+  };
+
+  Result<bool> covers_several_owners() {
+    if (scope_ == Scope::kOnePass || !(filter_.everywhere || filter_.cluster_queues)) return false;
+    std::size_t owners = 0;
+    const auto select_nothing = [](JobQuery& query) {
+      query.detail = JobQuery::Detail::kBrief;
+      query.below = 1;
+    };
+    const auto count = [&](const JobQuery&, const FoundJobs&) {
+      ++owners;
+      return Result<void>{};
+    };
+    return search_owners(nodes_, {filter_, select_nothing, count}).map([&](const Uncovered& rest) {
+      return owners + rest.away.size() > 1;
+    });
+  }
+
+  Result<void> pass_until_settled() {
+    constexpr Millis kLongestPause{1000};
+    auto good = pass([this](const JobInfo& job) {
+      note_choice(job);
+      return std::nullopt;
+    });
+    tally_.away.clear();
+    if (good) good = pass([this](const JobInfo& job) { return note_choice(job); });
+    const auto deadline = runtime::deadline_after(runtime::mono_now(), ask_.timeout);
+    for (Millis pause{20}; good && !chosen_.empty(); pause = std::min(2 * pause, kLongestPause)) {
+      const bool had_moving_jobs = std::exchange(remainder_.has_moving_jobs, false);
+      if (had_moving_jobs) std::this_thread::sleep_for(pause);
+      good =
+          pass([this](const JobInfo& job) { return is_left(job) ? choose_(job) : std::nullopt; });
+      // Only a JobChange waits for jobs that may have been sent to an offline owner.
+      const bool waits = runtime::mono_now() < deadline &&
+                         (tally_.away.empty() || std::holds_alternative<JobChange>(options_));
+      if (remainder_.has_moving_jobs ? !waits : !had_moving_jobs) break;
+    }
+    return good;
+  }
+
+  std::optional<How> note_choice(const JobInfo& job) {
+    const auto how = choose_(job);
+    if (how) chosen_[job.id] = {*how, job.started};
+    return how;
+  }
+
+  // Whether the job was chosen, and does not show the change yet.
+  bool is_left(const JobInfo& job) const {
+    const auto found = chosen_.find(job.id);
+    if (found == chosen_.end() || choose_(job) != found->second.how) return false;
+    const auto& [how, started] = found->second;
+    if (const auto* change = std::get_if<JobChange>(&options_)) {
+      if (change->run_now && job.started && job.started != started) return false;
+      return change->priority.value_or(job.priority) != job.priority ||
+             (change->run_now && job.state == JobState::kDelayed && !job.parts);
+    }
+    if (is_terminal(job.state)) return how != How::kStop;
+    if (job.state == JobState::kActive && std::get<StopOptions>(options_).kill_after)
+      return !job.kill_at;
+    // A stored stop follows a moving root.
+    if (how == How::kStop && !job.parent && job.workflow &&
+        remainder_.stops.contains(*job.workflow))
+      return false;
+    return how == How::kRetry || !job.stopping;
+  }
+
+  // Each pass meets the refused jobs again, so only the last pass counts them.
+  Result<void> pass(const Choose& choose) {
+    tally_.refused = 0;
+    tally_.why.clear();
+    remainder_.refused_retries.clear();
+    // The round only finds where the matching jobs of each owner begin. The jobs are read again just
+    // before the change, because the round may have waited long for a silent owner.
+    OwnerSearch search{
+        filter_, [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; },
+        [&](JobQuery& query, const FoundJobs& first) { return change_at(query, first, choose); }};
+    search.filter.limit = 1;
+    const auto uncovered = search_owners(nodes_, search);
+    if (!uncovered) return fail(uncovered.error());
+    tally_.partial |= uncovered->partial;
+    for (const OwnerInfo& owner : uncovered->away) {
+      if (std::ranges::count(tally_.away, owner.id, &OwnerInfo::id) == 0)
+        tally_.away.push_back(owner);
+    }
+    return retry_parts(ask_, remainder_, tally_);
+  }
+
+  Result<void> change_at(JobQuery& query, const FoundJobs& first, const Choose& choose) {
+    if (scope_ == Scope::kWorkflows && std::ranges::count(answered_, query.owner) == 0) {
+      answered_.push_back(query.owner);
+      if (may_have_ended_roots(filter_)) {
+        if (auto found = find_open_workflows(ask_, query.owner, open_); !found) return found;
+      }
+    }
+    if (first.jobs.empty()) return {};
+    query.above = first.jobs.front().number - 1;
+    while (!runtime::interrupted()) {
+      const auto page = find_at(ask_, filter_, query);
+      if (!page) return fail(page.error());
+      // Otherwise retried jobs that fail at once would keep the loop going.
+      query.below = std::min(query.below, page->end);
+      auto changed = change_jobs(ask_, page->jobs, choose, tally_, remainder_, options_);
+      if (!changed || page->jobs.size() < filter_.limit) return changed;
+    }
+    return fail(Code::kTimeout, "the wait was interrupted");
+  }
+
+  Result<void> stop_workflows() {
+    auto good = remainder_.stops.add_tag(filter_, answered_);
+    std::erase_if(open_, [this](const JobId& root) { return remainder_.stops.contains(root); });
+    if (good) good = remainder_.stops.finish(&tally_.away);
+    return good ? resume_stops(ask_, filter_, open_, options_, tally_.away) : good;
+  }
+
+  const Line& ask_;
+  const JobFilter& filter_;
+  const Choose& choose_;
+  const Scope scope_;
+  const ChangeOptions& options_;
+  FanOut nodes_{ask_.target, ask_.timeout};  // A silent owner costs one timeout in all passes.
+  Remainder remainder_{{ask_, options_}};
+  JobTally tally_;
+  std::unordered_map<JobId, Chosen> chosen_;
+  std::vector<NodeId> answered_;
+  std::set<JobId> open_;  // See find_open_workflows().
+};
 
 }  // namespace
 
@@ -349,59 +509,23 @@ Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, cons
       .and_then([&] { return remainder.stops.finish(); });
 }
 
-Result<ChangeTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope,
-                               const ChangeOptions& options) {
+Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose, Scope scope,
+                            const ChangeOptions& options) {
   filter.limit = limits::kChangedJobs;
   filter.newest = false;
   if (auto good = check_filter(filter); !good) return fail(good.error());
   if (!filter.after.empty())
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
-  ChangeTally tally;
-  Remainder remainder{{ask, options}};
-  std::set<JobId> open;
-  std::vector<NodeId> answered;
-  // The round only finds where the matching jobs of each owner begin. The jobs are read again just
-  // before the change, because the round may have waited long for a silent owner.
-  OwnerSearch search{filter, [](JobQuery& query) { query.detail = JobQuery::Detail::kBrief; }, {}};
-  search.filter.limit = 1;
-  search.use = [&](JobQuery& query, const FoundJobs& first) -> Result<void> {
-    answered.push_back(query.owner);
-    if (scope == Scope::kWorkflows && may_have_ended_roots(filter)) {
-      if (auto found = find_open_workflows(ask, query.owner, open); !found) return found;
-    }
-    if (first.jobs.empty()) return {};
-    query.above = first.jobs.front().number - 1;
-    while (!runtime::interrupted()) {
-      const auto page = find_at(ask, filter, query);
-      if (!page) return fail(page.error());
-      // Otherwise retried jobs that fail at once would keep the loop going.
-      query.below = std::min(query.below, page->end);
-      auto changed = change_jobs(ask, page->jobs, choose, tally, remainder, options);
-      if (!changed || page->jobs.size() < filter.limit) return changed;
-    }
-    return fail(Code::kTimeout, "the wait was interrupted");
-  };
-  FanOut nodes(ask.target, ask.timeout);
-  auto uncovered = search_owners(nodes, search);
-  if (auto good = uncovered ? retry_parts(ask, remainder, tally) : Result<void>{}; !good)
-    uncovered = fail(good.error());
-  if (uncovered && scope == Scope::kWorkflows) {
-    auto stopped = remainder.stops.add_tag(filter, answered);
-    std::erase_if(open, [&](const JobId& root) { return remainder.stops.contains(root); });
-    if (stopped) stopped = remainder.stops.finish(&uncovered->away);
-    if (stopped) stopped = resume_stops(ask, filter, open, options, uncovered->away);
-    if (!stopped) uncovered = fail(stopped.error());
-  }
-  if (!uncovered && tally.count == 0) return fail(uncovered.error());
-  if (!uncovered)
+  ChangePasses passes(ask, filter, choose, scope, options);
+  const auto good = passes.run();
+  JobTally& tally = passes.tally();
+  if (!good && tally.count == 0) return fail(good.error());
+  if (!good)
     return fail(Code::kOutcomeUnknown, "failed after changing " + std::to_string(tally.count) +
-                                           " jobs: " + uncovered.error().message);
+                                           " jobs: " + good.error().message);
   if (auto there = check_queue(ask, filter, tally.count + tally.refused > 0); !there)
     return fail(there.error());
-  tally.away = std::move(uncovered->away);
-  tally.partial = uncovered->partial;
-  tally.has_moving_jobs = remainder.has_moving_jobs;
-  return tally;
+  return std::move(tally);
 }
 
 Result<void> find_open_workflows(const Line& ask, const NodeId& owner, std::set<JobId>& open) {

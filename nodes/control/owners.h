@@ -50,15 +50,14 @@ Result<ChangedJobs> ask_change(const Line& ask, call::ChangeJobs call,
 using Choose = std::function<std::optional<How>(const JobInfo& job)>;
 // kWorkflows is for changes that end jobs. It also stops the other jobs of each workflow whose root
 // is ended now, or was ended by an earlier call that failed halfway.
-enum class Scope : std::uint8_t { kWorkflows, kJobs };
+// kOnePass is like kJobs, but can miss the jobs that move between owners meanwhile.
+enum class Scope : std::uint8_t { kWorkflows, kJobs, kOnePass };
 // Changes 1 to limits::kChangedJobs jobs of one owner node, and adds the outcome to `tally`.
 Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, const Choose& choose,
                          JobTally& tally, const ChangeOptions& options = {});
-struct ChangeTally : JobTally {
-  bool has_moving_jobs = false;  // An owner has refused jobs that are on their way to another one.
-};
-Result<ChangeTally> change_all(const Line& ask, JobFilter filter, const Choose& choose,
-                               Scope scope = Scope::kJobs, const ChangeOptions& options = {});
+// Unless the scope is kOnePass, `choose` may be called several times for a job.
+Result<JobTally> change_all(const Line& ask, JobFilter filter, const Choose& choose,
+                            Scope scope = Scope::kJobs, const ChangeOptions& options = {});
 
 // Adds to `open` the workflows in which a finished parent at `owner` still has unfinished parts. A
 // workflow whose root has finished has such a parent at some owner until all its jobs have finished.

@@ -67,11 +67,12 @@ Result<void> sweep_workflows(const Line& ask, const std::set<JobId>& roots,
   const auto stop = [&](bool only_parents) {
     filter.states = {JobState::kDelayed};
     if (!only_parents) filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
-    return change_all(ask, filter, [&](const JobInfo& job) {
+    const auto choose = [&](const JobInfo& job) {
       const bool wanted = job.workflow && roots.contains(*job.workflow) && !job.stopping &&
                           (job.parts || !only_parents);
       return wanted ? std::optional(How::kStop) : std::nullopt;
-    });
+    };
+    return change_all(ask, filter, choose, Scope::kOnePass);
   };
   // A job whose kill is refused is left to the stop() that follows.
   JobTally killed;
@@ -85,11 +86,12 @@ Result<void> sweep_workflows(const Line& ask, const std::set<JobId>& roots,
       has_found_job |= wanted && !job.stopping;
       return wanted ? std::optional(How::kStop) : std::nullopt;
     };
-    return change_all(ask, filter, choose, Scope::kJobs, options).map([&](const JobTally& tally) {
-      // The next pass would skip the refused jobs, because stop() reaches them in between.
-      if (kills == Kills::kAll || tally.refused > 0) killed = tally;
-      return tally;
-    });
+    return change_all(ask, filter, choose, Scope::kOnePass, options)
+        .map([&](const JobTally& tally) {
+          // The next pass would skip the refused jobs, because stop() reaches them in between.
+          if (kills == Kills::kAll || tally.refused > 0) killed = tally;
+          return tally;
+        });
   };
   // A pass can miss a job that moves between two owners, so two passes must find nothing.
   for (unsigned empty_passes = 0;;) {

@@ -82,6 +82,19 @@ void add_offline_owner(const call::Any& call, Answer& answer) {
     view->owners.push_back({.id = NodeId::from_halves(1, 1), .name = "birch", .away = true});
 }
 
+// Jobs can move only in a cluster with several owners.
+struct TwoOwners {
+  TwoOwners() {
+    const control::Line ask{runtime::target_of(node), kLong};
+    REQUIRE(eventually([&] { return control::owner_named(ask, "birch").has_value(); }));
+  }
+
+  const TemporaryDirectory data{}, other_data{};
+  Node node = open_owner(data);
+  Node other =
+      must(Node::open({.name = "birch", .data = other_data.path(), .join = {node.endpoint()}}));
+};
+
 const StopOptions kKillLater{.kill_after = std::chrono::hours{1}};
 
 }  // namespace
@@ -176,11 +189,8 @@ TEST_CASE("A removal keeps the root of a workflow that an offline owner may stil
   CHECK(root.info());
 }
 
-TEST_CASE("An owner that goes offline after the search is away, and an old owner refuses") {
-  const TemporaryDirectory data, other_data;
-  auto node = open_owner(data);
-  auto other =
-      must(Node::open({.name = "birch", .data = other_data.path(), .join = {node.endpoint()}}));
+TEST_CASE_METHOD(TwoOwners,
+                 "An owner that goes offline after the search is away, and an old owner refuses") {
   REQUIRE(other.jobs().add(spec("work")));
   REQUIRE(eventually([&] { return must(node.jobs().count({.everywhere = true})).count == 1; }));
   const bool goes_offline = GENERATE(true, false);
@@ -202,9 +212,8 @@ TEST_CASE("An owner that goes offline after the search is away, and an old owner
   CHECK(tally.refused == (goes_offline ? 0U : 1U));
 }
 
-TEST_CASE("A change waits for a moving job, whatever the words of the refusal are") {
-  const TemporaryDirectory data;
-  auto node = open_owner(data);
+TEST_CASE_METHOD(TwoOwners,
+                 "A change waits for a moving job, whatever the words of the refusal are") {
   const auto job = must(node.jobs().add(spec("work")));
   Interceptor caller(node);
   int refusals = 3;
@@ -218,9 +227,8 @@ TEST_CASE("A change waits for a moving job, whatever the words of the refusal ar
   CHECK(must(job.info()).priority == 9);
 }
 
-TEST_CASE("A change reaches a job that is refused in one pass and missed in the next pass") {
-  const TemporaryDirectory data;
-  auto node = open_owner(data);
+TEST_CASE_METHOD(TwoOwners,
+                 "A change reaches a job that is refused in one pass and missed in the next pass") {
   const auto job = must(node.jobs().add(spec("work")));
   Interceptor caller(node);
   int refusals = GENERATE(1, 2), misses = 1;
@@ -230,16 +238,55 @@ TEST_CASE("A change reaches a job that is refused in one pass and missed in the 
   };
   caller.edit = [&](const call::Any&, Answer& answer) {
     auto* found = std::get_if<FoundJobs>(&answer);
-    if (found != nullptr && refusals == 0 && misses-- > 0) found->jobs.clear();
+    if (found != nullptr && !found->jobs.empty() && refusals == 0 && misses-- > 0)
+      found->jobs.clear();
   };
   CHECK(must(caller.jobs.change_all({.everywhere = true}, {.priority = 9}, kLong)).count == 1);
   CHECK(must(job.info()).priority == 9);
 }
 
-TEST_CASE("run_now ends each delay once, whatever the clock of the owner shows") {
+TEST_CASE_METHOD(TwoOwners,
+                 "A stop, a removal and a purge reach a moving job, and spare new jobs") {
+  Interceptor caller(node);
+  const auto check = [&](JobState expected, const std::function<Result<JobTally>()>& change) {
+    const auto moving = must(node.jobs().add(spec("moving")));
+    const auto staying = must(node.jobs().add(spec("staying")));
+    // The first change misses the moving job, and the second change is refused.
+    int changes = 0;
+    caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
+      auto* jobs = std::get_if<call::ChangeJobs>(&call);
+      if (jobs == nullptr || ++changes > 2) return std::nullopt;
+      if (changes == 2)
+        return Answer{ChangedJobs{.refused = 1, .why = {Code::kUnreachable, "on its way"}}};
+      std::erase(jobs->numbers, must(moving.info()).number);
+      REQUIRE(node.jobs().add(spec("new")));
+      return std::nullopt;
+    };
+    const auto tally = must(change());
+    CHECK((tally.count == 2 && tally.refused == 0 && tally.why.empty()));
+    CHECK((must(moving.info()).state == expected && must(staying.info()).state == expected));
+    CHECK(must(node.jobs().stop_all({.topic = "new"})).count == 1);
+  };
+  check(JobState::kDropped, [&] { return caller.jobs.remove_all({.everywhere = true}); });
+  check(JobState::kStopped, [&] { return caller.jobs.stop_all({.everywhere = true}); });
+  check(JobState::kDropped, [&] { return Queues(caller.target).purge("default"); });
+}
+
+TEST_CASE_METHOD(TwoOwners, "A retry by filter reaches a moving job, and does not retry the copy") {
+  must(node.jobs().stop(must(node.jobs().add(spec("work"))).id()));
+  Interceptor caller(node);
+  int refusals = 1;
+  caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
+    if (!std::holds_alternative<call::ChangeJobs>(call) || refusals-- <= 0) return std::nullopt;
+    return Answer{ChangedJobs{.refused = 1, .why = {Code::kUnreachable, "on its way"}}};
+  };
+  caller.edit = [&](const call::Any&, Answer&) { must(node.jobs().stop_all({})); };
+  const auto tally = must(caller.jobs.retry_all({.state = JobState::kStopped, .everywhere = true}));
+  CHECK((tally.count == 1 && tally.ids.size() == 1 && tally.refused == 0));
+}
+
+TEST_CASE_METHOD(TwoOwners, "run_now ends each delay once, whatever the clock of the owner shows") {
   constexpr std::chrono::hours kHour{1};
-  const TemporaryDirectory data;
-  auto node = open_owner(data);
   JobSpec delayed = spec("work");
   delayed.delay = kHour;
   REQUIRE(node.jobs().add(delayed));
@@ -256,7 +303,7 @@ TEST_CASE("run_now ends each delay once, whatever the clock of the owner shows")
   Interceptor caller(node);
   caller.edit = [&](const call::Any& call, Answer& answer) {
     if (auto* found = std::get_if<FoundJobs>(&answer)) {
-      if (misses-- > 0) found->jobs.clear();
+      if (!found->jobs.empty() && misses-- > 0) found->jobs.clear();
       for (JobInfo& one : found->jobs) {
         one.added += skew;
         if (one.started) *one.started += skew;

@@ -129,6 +129,20 @@ def test_all_jobs_change_while_their_queue_moves(owners):
     consume(owners.b).expect(jobs)
 
 
+@pytest.mark.ci
+def test_all_jobs_stop_while_their_queue_moves(owners):
+    queue = owners.queue()
+    owners.a.jobs.add_many(
+        [{"topic": f"work.{n % 6}", "payload": bytes(8000)} for n in range(1200)]
+    )
+    with ThreadPoolExecutor() as pool:
+        moved = pool.submit(queue.move, "b", timeout=DEADLINE)
+        for n in range(6):
+            tally = owners.c.jobs.stop(topic=f"work.{n}", everywhere=True, timeout=DEADLINE)
+            assert (tally, tally.refused) == (200, 0)
+        moved.result()
+
+
 def test_an_app_tester_records_a_change():
     app = headrace.App("shop")
 
