@@ -11,7 +11,13 @@
 
 namespace headrace {
 
-template <typename T, typename Hash = std::hash<std::string_view>>
+// SipHash with a random key for each process, so that a caller cannot choose names that collide.
+// An index cannot be iterated, so the key has no effect on a simulated run.
+struct NameHash {
+  std::size_t operator()(std::string_view name) const;
+};
+
+template <typename T, typename Hash = NameHash>
 class NameIndex final {
  public:
   template <typename Name>

@@ -42,7 +42,7 @@ std::optional<std::string_view> group_name(QueueType type, std::string_view topi
 }
 
 std::size_t Queues::LaneHash::operator()(const LaneName& name) const {
-  const std::hash<std::string_view> hash;
+  const NameHash hash;
   return hash(name.topic) + (name.queue.empty() ? 0 : 31 * hash(name.queue)) +
          (name.key.empty() ? 0 : 961 * hash(name.key));
 }

@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 #include <map>
+#include <set>
 #include <string>
 
 #include "core/base/inline_text.h"
@@ -59,6 +60,15 @@ TEST_CASE("NameIndex and SortedPointers agree with a map while they grow and shr
       }
     }
   }
+}
+
+TEST_CASE("Names that collide under the standard hash spread over the tables of a NameIndex") {
+  std::set<std::size_t> tables;
+  for (int i = 0; i < 50'000; ++i) {
+    const auto name = std::to_string(i);
+    if (std::hash<std::string_view>{}(name) % 256 == 0) tables.insert(NameHash{}(name) % 256);
+  }
+  CHECK(tables.size() > 50);
 }
 
 TEST_CASE("An object that passes through both indexes in order costs a constant number of reads") {
