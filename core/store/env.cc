@@ -83,13 +83,14 @@ class ManifestFile final : public leveldb::WritableFile {
 // LevelDB flushes a table after each block of 4 KiB, but reads the table only after syncing it.
 // Without these flushes, the file below writes 64 KiB at a time, which costs the kernel much less.
 // The table is synced in steps, because a sync of the log waits behind all that the disk is writing.
+// A database that is being opened has no log yet, so the steps would only delay the opening.
 class BufferedTable final : public leveldb::WritableFile {
  public:
-  explicit BufferedTable(leveldb::WritableFile* below) : below_(below) {}
+  BufferedTable(leveldb::WritableFile* below, bool has_log) : below_(below), has_log_(has_log) {}
 
   leveldb::Status Append(const leveldb::Slice& data) override {
     constexpr std::size_t kStep = 2 << 20, kBlock = 1 << 10;  // A table ends with smaller parts.
-    if (unsynced_ >= kStep && data.size() >= kBlock) {
+    if (has_log_ && unsynced_ >= kStep && data.size() >= kBlock) {
       unsynced_ = 0;
       if (auto status = below_->Sync(); !status.ok()) return status;
     }
@@ -102,6 +103,7 @@ class BufferedTable final : public leveldb::WritableFile {
 
  private:
   const std::unique_ptr<leveldb::WritableFile> below_;
+  const bool has_log_;
   std::size_t unsynced_ = 0;
 };
 
@@ -153,7 +155,7 @@ leveldb::Status LogEnv::NewWritableFile(const std::string& name, leveldb::Writab
   leveldb::WritableFile* below = nullptr;
   if (auto status = target()->NewWritableFile(name, &below); !status.ok()) return status;
   if (name.compare(name.rfind('/') + 1, 9, "MANIFEST-") == 0) below = new ManifestFile(below);
-  if (name.ends_with(".ldb")) below = new BufferedTable(below);
+  if (name.ends_with(".ldb")) below = new BufferedTable(below, newest_ != nullptr);
   *file = log ? new LogFile(*this, below) : below;
   return leveldb::Status::OK();
 }
