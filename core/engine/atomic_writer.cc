@@ -18,16 +18,20 @@ AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& rela
       });
 }
 
+Result<Committed> AtomicWriter::publish(const std::vector<BytesView>& events, Level level,
+                                        const call::AddLabel& label, std::string_view holder) {
+  owner_.admission().caller_order().on_complete(turn_, label);
+  auto stored = relay_.publish(turn_, events, false, holder);
+  if (!stored) return fail(stored.error());
+  for (Stored& one : *stored) one.level = level;
+  return Committed{std::move(*stored)};
+}
+
 void AtomicWriter::commit(Items items, Level level, bool look_up, const job::Origin& from,
                           std::string_view holder, Done done) {
-  if (items.jobs.empty()) {
-    owner_.admission().caller_order().on_complete(turn_, from.label);
-    auto stored = relay_.publish(turn_, items.events, false, holder);
-    if (!stored) return done(fail(stored.error()), level);
-    for (Stored& one : *stored) one.level = level;
-    return done(Committed{std::move(*stored)}, level);
-  }
-  // The jobs may have to be looked up first.
+  if (items.jobs.empty() && !owner_.admission().has_waiting_adds(from))
+    return done(publish(items.events, level, from.label, holder), level);
+  // The events may have to wait for a later turn.
   struct Events {
     std::vector<Bytes> rows;
     std::string holder;
@@ -35,6 +39,13 @@ void AtomicWriter::commit(Items items, Level level, bool look_up, const job::Ori
   };
   const auto events = std::make_shared<Events>(
       Events{{items.events.begin(), items.events.end()}, std::string(holder)});
+  if (items.jobs.empty()) {
+    auto next = [this, events, level, label = from.label, done = std::move(done)] {
+      done(publish({events->rows.begin(), events->rows.end()}, level, label, events->holder),
+           level);
+    };
+    return owner_.admission().after_waiting_adds(from, std::move(next));
+  }
   const auto beside = [this, events](Turn&) {
     return relay_.publish(turn_, {events->rows.begin(), events->rows.end()}, false, events->holder)
         .map([&](std::vector<Stored> stored) {

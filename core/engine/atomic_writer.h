@@ -32,7 +32,8 @@ class AtomicWriter final {
   AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay, std::string_view credential);
 
   // Stores a transaction. `level` applies only if it has no jobs. `done` is called now, or in a
-  // later turn if the jobs must be looked up first. For `holder`, see Relay::publish().
+  // later turn if the jobs, or the caller's earlier adds, must be looked up or staged first.
+  // For `holder`, see Relay::publish().
   void commit(Items items, Level level, bool look_up, const job::Origin& from,
               std::string_view holder, Done done);
   // Stores the job or the event of a schedule together with the schedule's mark (last-fired time).
@@ -45,6 +46,8 @@ class AtomicWriter final {
   void end_turn(JobTransfer& job_transfer, schedule::Scheduler& scheduler);
 
  private:
+  Result<Committed> publish(const std::vector<BytesView>& events, Level level,
+                            const call::AddLabel& label, std::string_view holder);
   Result<schedule::Port::Run> fire_event(BytesView event, const schedule::Port::Beside& mark);
 
   Turn& turn_;

@@ -106,8 +106,14 @@ void DurableService::end_turn() {
 
 void DurableService::serve(Ticket ticket, call::Transact& call) {
   constexpr std::size_t kSmallJobBytes = 64;
+  if (!call.announced.empty()) {
+    NewDurables::expect(settings_, turn_.mono, std::exchange(call.announced, {}));
+    parts_.records.deliver();  // An announced record may have arrived earlier in this turn.
+    follow_conditions();
+  }
   job::Origin from = origin_of(pending_calls_.at(ticket).caller, call.label);
-  if (call.items.size() < node_.config.jobs.slice_jobs * 2 * kSmallJobBytes ||
+  const bool may_wait = parts_.waiting.any(Awaits::kRoutes) || !parts_.relay->conditions().routes();
+  if (may_wait || call.items.size() < node_.config.jobs.slice_jobs * 2 * kSmallJobBytes ||
       !is_workflow_item(call.items))
     return commit(ticket, call, read_items(call.items, limits::kTransactionItems), from);
   // Decoding a large workflow would hold up the loop, so the thread of searches does that.
@@ -130,15 +136,12 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
 void DurableService::commit(Ticket ticket, call::Transact& call, Result<Items> items,
                             const job::Origin& from) {
   if (!items) return router_.close_call(ticket, fail(items.error()));
-  if (!call.announced.empty()) {
-    NewDurables::expect(settings_, turn_.mono, std::exchange(call.announced, {}));
-    parts_.records.deliver();  // An announced record may have arrived earlier in this turn.
-    follow_conditions();
-  }
   // An event that requires destinations waits until they are known. Later events wait behind it.
   const auto requires_some = [](BytesView row) { return EventRow::read(row)->require > 0; };
-  if (parts_.waiting.any(Awaits::kRoutes) ||
-      (!parts_.relay->conditions().routes() && std::ranges::any_of(items->events, requires_some)))
+  // A call with a reserved place has come before all calls that wait here.
+  if (from.place == 0 &&
+      (parts_.waiting.any(Awaits::kRoutes) ||
+       (!parts_.relay->conditions().routes() && std::ranges::any_of(items->events, requires_some))))
     return parts_.waiting.add(Awaits::kRoutes, ticket, std::move(call));
   const Caller& caller = pending_calls_.at(ticket).caller;
   const auto bytes = caller.kind == Caller::Kind::kProgram ? 0 : call.items.size();

@@ -139,8 +139,10 @@ void JobOwner::forget(Turn& turn, const NodeId& node) {
 }
 
 void JobOwner::end_turn(Turn& turn) {
+  const bool adds_go_first = pacer_.last_work() == WritePacer::Work::kResult;
+  if (adds_go_first) add_stager_.end_turn(turn);
   result_stager_.end_turn(turn);
-  add_stager_.end_turn(turn);
+  if (!adds_go_first) add_stager_.end_turn(turn);
   queues_.advance(turn.mono, next_number());
   nodes_.open_new_windows(turn);
   if (!active_.waits().empty()) lender_.lend_places(turn);

@@ -133,7 +133,7 @@ class JobOwner final {
   RunReports reports_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, notifier_};
   Completions completions_{storage_, queues_, dispatcher_, active_, requeuer_, outcomes_, health_, reports_};
   ResultStager result_stager_{storage_.journal().staged(), pacer_, active_, completions_};
-  LostRuns lost_{storage_, queues_, active_, waiting_, requeuer_, completions_};
+  LostRuns lost_{storage_, queues_, active_, waiting_, requeuer_, completions_, result_stager_};
   ConsumerMonitor consumers_{dispatcher_, active_, nodes_, requeuer_, sender_, reports_, lost_};
   ReachabilityMonitor reachability_{dispatcher_, active_, nodes_, lost_, config_.self};
   JobExporter exporter_{storage_, queues_, dispatcher_, active_, fetcher_, waiting_, finisher_, requeuer_};

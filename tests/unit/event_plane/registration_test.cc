@@ -1,6 +1,7 @@
 #include <catch2/catch.hpp>
 #include <future>
 
+#include "nodes/events/clients.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;
@@ -139,4 +140,27 @@ TEST_CASE("nothing is delivered after closing") {
   world.run();
   CHECK(seen.empty());
   CHECK(world[0].add_registration({"a"}, into(seen)).error().code == Code::kClosed);
+}
+
+TEST_CASE("a worker pauses when 2,048 events for clients wait for the loop, and drops none") {
+  World world(1);
+  std::vector<std::function<void()>> posted;
+  std::vector<std::chrono::steady_clock::time_point> times;
+  const auto post = [&](std::function<void()> task) {
+    posted.push_back(std::move(task));
+    times.push_back(std::chrono::steady_clock::now());
+  };
+  Clients clients(world[0], [](const auto&) {}, post);
+  REQUIRE(clients.subscribe({1, {"a"}}));
+  const auto publish = [&](std::size_t count) {
+    for (; count > 0; --count) {
+      REQUIRE(world[0].publish("a", {}, "", kPatience));
+      world.settle();
+    }
+  };
+  publish(100);
+  for (const auto& send : std::exchange(posted, {})) send();  // These events no longer count.
+  publish(2048);
+  REQUIRE(posted.size() == 2048);
+  CHECK(times.back() - times[times.size() - 2] >= Millis{20});  // Load only lengthens the pause.
 }

@@ -66,7 +66,8 @@ struct WorkerParts : LifecycleParts {
   HealthMonitor health{storage, queues, dispatcher, nodes, requeuer};
   RunReports reports{storage, queues, dispatcher, active, fetcher, waiting, notifier};
   Completions completions{storage, queues, dispatcher, active, requeuer, outcomes, health, reports};
-  LostRuns lost{storage, queues, active, waiting, requeuer, completions};
+  ResultStager results{storage.journal().staged(), pacer, active, completions};
+  LostRuns lost{storage, queues, active, waiting, requeuer, completions, results};
   ReachabilityMonitor reachability{dispatcher, active, nodes, lost, node_id(1)};
 };
 

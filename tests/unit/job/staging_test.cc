@@ -7,6 +7,20 @@
 namespace headrace::job {
 namespace {
 
+class PacedSnapshot final : public Snapshot {
+ public:
+  PacedSnapshot(Store& store, bool is_behind)
+      : rows_(store.snapshot().value()), is_behind_(is_behind) {}
+
+  Result<std::optional<Bytes>> get(BytesView key) const override { return rows_->get(key); }
+  std::unique_ptr<Cursor> cursor() const override { return rows_->cursor(); }
+  bool is_behind() const override { return is_behind_; }
+
+ private:
+  std::unique_ptr<Snapshot> rows_;
+  bool is_behind_;
+};
+
 class StagingWorld : public OwnerWorld {
  public:
   StagingWorld() : OwnerWorld({}, {.slice_jobs = 4}) {}
@@ -24,6 +38,21 @@ class StagingWorld : public OwnerWorld {
   void finish_all() {
     for (int round = 0; round < 200; ++round) settle();
     REQUIRE_FALSE(owner->admission().has_large_adds());
+  }
+  void return_large(const TestConsumer& worker, const Bytes& text) {
+    Bytes result;
+    wire::Writer(result).text(text);
+    wire::JobDone message;
+    message.token = worker.job().item.token;
+    message.job_number = worker.job().item.job_number;
+    message.result = result;
+    REQUIRE(owner->result_stager().take(now, worker.node, message, result));
+  }
+  // One turn, after which the store has written all slices.
+  void write_once(bool is_behind = false) {
+    turn();
+    const PacedSnapshot snapshot(store, is_behind);
+    for (auto& read : std::exchange(log().reads, {})) read(snapshot)(now);
   }
   std::size_t bulk_rows() {
     using enum keys::Space;
@@ -140,6 +169,65 @@ TEST_CASE("a large payload waits for the store after each piece") {
   CHECK(w.stored() == 1);
 }
 
+TEST_CASE("a large payload pauses while the store is behind, but for at most 3 s") {
+  StagingWorld w;
+  w.begin(1, 1, {{.topic = "work", .payload = Bytes(3 * kPieceBytes, 'x')}});
+  const auto write_for = [&](int tenths, bool is_behind) {
+    for (; tenths > 0; --tenths, w.now.mono += Millis{100}) w.write_once(is_behind);
+  };
+  write_for(20, true);
+  CHECK(w.rows(keys::Space::kPayload) == 1);
+  SECTION("the store catches up") { write_for(5, false); }
+  SECTION("the store stays behind") { write_for(15, true); }
+  CHECK(w.stored() == 1);
+}
+
+TEST_CASE("large results and large adds take turns") {
+  StagingWorld w;
+  w.add(spec());
+  w.return_large(w.consumer(2), Bytes(6 * kPieceBytes, 'x'));
+  w.begin(1, 1, {{.topic = "work", .payload = Bytes(6 * kPieceBytes, 'x')}});
+  for (int i = 0; i < 6; ++i) w.write_once();
+  CHECK(w.rows(keys::Space::kPayload) == 3);
+  CHECK(w.rows(keys::Space::kResult) == 3);
+}
+
+TEST_CASE("a large add succeeds if the queue of its task is removed meanwhile") {
+  StagingWorld w;
+  TaskTable tasks;
+  REQUIRE(tasks.read({{"topic", "work"}, {"options", ParamSet{{"queue", "bulk"}}}}));
+  const std::set<std::string> none;
+  w.owner->set_queues(
+      w.now, std::make_shared<QueueTable>(std::vector{QueueSpec{"bulk"}}, none, none, tasks));
+  w.begin(1, 1, numbered_jobs(40));
+  w.turns(GENERATE(1U, 8U));
+  w.owner->set_queues(w.now, std::make_shared<QueueTable>());
+  w.finish_all();
+  REQUIRE(w.results.at(1));
+  CHECK(w.info(w.results.at(1)->ids.back())->queue == kDefaultQueue);
+}
+
+TEST_CASE("the stop of an earlier workflow with the same ID spares a staged workflow") {
+  StagingWorld w;
+  const JobId root = JobId::from_halves(99, 1);
+  Workflow workflow{.job = {.topic = "root"}};
+  workflow.job.id = root;
+  workflow.parts.resize(40, {.job = {.topic = "part"}});
+  Bytes items;
+  REQUIRE(append_workflow(items, workflow, WorkflowOrigin::kAdded));
+  w.begin(1, 1, read_items(items, 1)->jobs);
+  w.turns(8);
+  FactTable& facts = w.owner->workflows().facts();
+  facts.conditions.stores_facts = true;
+  facts.request_stop(w.now, {.key = {root, FactKind::kStopped}});
+  w.finish_all();
+  w.reopen();
+  const TestConsumer& worker = w.consumer(2, "part", {100, 1});
+  w.advance(std::chrono::seconds{5});
+  CHECK(worker.held.size() == 40);
+  CHECK(w.state(root) == JobState::kDelayed);
+}
+
 TEST_CASE("the root of a staged workflow runs after all its parts") {
   StagingWorld w;
   Workflow workflow{.job = {.topic = "root"}};
@@ -169,16 +257,18 @@ TEST_CASE("a staged result is stored with its job, or leaves no rows") {
   const JobId id = w.add(spec());
   TestConsumer& worker = w.consumer(2);
   const Bytes expected = Bytes(3 * kPieceBytes, 'x') + "end";
-  Bytes result;
-  wire::Writer(result).text(expected);
-  wire::JobDone done;
-  done.token = worker.job().item.token;
-  done.job_number = worker.job().item.job_number;
-  done.result = result;
-  REQUIRE(w.owner->result_stager().take(w.now, worker.node, done, result));
+  w.return_large(worker, expected);
   w.turn();
   REQUIRE(w.rows(keys::Space::kResult) == 1);
   SECTION("the job succeeds") {
+    w.finish_all();
+    w.reopen();
+    CHECK((w.info(id).value_or(JobInfo{}).result == Value(expected)));
+  }
+  SECTION("the worker is lost") {
+    worker.deaf = true;
+    GENERATE(false, true) ? w.owner->forget(w.now, worker.node)
+                          : w.owner->consumers().on_restarted(w.now, worker.node, worker.life + 1);
     w.finish_all();
     w.reopen();
     CHECK((w.info(id).value_or(JobInfo{}).result == Value(expected)));

@@ -1,9 +1,12 @@
 // Adds through another node that are large, or meet a slow disk.
+#include "core/call/event_row.h"
+#include "core/call/workflow/item.h"
 #include "core/job/owner/job_owner.h"
 #include "core/router/add_parts.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 #include "tests/unit/peer/peer_world.h"
+#include "tests/unit/peer/test_client.h"
 
 namespace headrace {
 namespace {
@@ -70,6 +73,49 @@ TEST_CASE("Adds wait with their callers while too much is not written") {
   w.owner.disk_stands_still = false;
   REQUIRE(w.until([&] { return w.adder.answers.contains(kFit); }));
   CHECK(w.stored() == kFit + 1);
+}
+
+TEST_CASE("A durable event does not overtake the large transaction of its caller") {
+  TwoPeers w;
+  w.advance(Millis{5000});
+  // The owner decodes a transaction on another thread if its first item is a workflow.
+  const bool starts_with_workflow = GENERATE(false, true);
+  Workflow workflow{.job = {.topic = "root"}};
+  workflow.parts.resize(3, {.job = {.topic = "part", .payload = Bytes(1 << 20, 'x')}});
+  // Both calls have the same event, so the call that is stored later reports a repeat.
+  Bytes event, jobs;
+  const auto id = EventId::from_halves(7, 7);
+  REQUIRE(append_item(event, DurableEvent{.topic = "news", .id = id}, id));
+  REQUIRE(append_workflow(jobs, workflow, WorkflowOrigin::kAdded));
+  w.owner.reads_stand_still = true;
+  w.owner.peer->ask(w.now, 1,
+                    call::Transact{.items = starts_with_workflow ? jobs + event : event + jobs},
+                    kNever);
+  w.owner.peer->ask(w.now, 2, call::Transact{.items = event}, kNever);
+  w.settle();
+  CHECK(w.owner.answers.empty());
+  w.owner.reads_stand_still = false;
+  REQUIRE(w.until([&] { return w.owner.answers.size() == 2; }));
+  CHECK_FALSE(std::get<Committed>(w.owner.answers.at(1).value()).events.at(0).repeated);
+  CHECK(std::get<Committed>(w.owner.answers.at(2).value()).events.at(0).repeated);
+}
+
+TEST_CASE("A forwarded add waits only for the large add of its own client") {
+  TwoPeers w;
+  TestClient importer(w, w.adder, {}), other(w, w.adder, {});
+  w.owner.reads_stand_still = true;
+  const auto add = [](std::uint64_t client, std::uint64_t position, std::size_t bytes) {
+    NewJob job{.topic = "work", .payload = Bytes(bytes, 'x')};
+    job.id = JobId::from_halves(10 * client + position, 1);
+    return call::AddJobs{.jobs = {job}, .label = {client, position}};
+  };
+  importer.begin(add(1, 1, 3 << 20));
+  importer.begin(add(1, 2, 0));
+  const auto answer = other.ask(add(2, 1, 0));
+  if (!answer) FAIL(answer.error().message);
+  CHECK(w.stored() == 1);
+  w.owner.reads_stand_still = false;
+  CHECK(w.until([&] { return w.stored() == 3; }));
 }
 
 TEST_CASE("Parts are held up to their limit, and until their caller falls silent") {

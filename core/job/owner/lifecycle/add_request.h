@@ -40,6 +40,8 @@ struct AddRequest {
   MonoTime arrived{};
   // From AddStager: how many of the following jobs are like each job. Checks skip those jobs.
   std::vector<std::uint32_t> alike{};
+  // The queues when the staging began. A later removal treats the jobs like waiting jobs.
+  QueueTablePtr planned_with{};
   bool is_all_new = true;  // No check has found a repeat or a duplicate.
 
   // Whether `alike` is complete. The jobs then have the defaults of their tasks and queues.

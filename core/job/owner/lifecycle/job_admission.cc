@@ -129,6 +129,11 @@ void JobAdmission::release_place(Turn& turn, const Origin& from) {
   advance_line(turn, from.line);
 }
 
+void JobAdmission::after_waiting_adds(const Origin& from, std::function<void()> next) {
+  Pending& without_jobs = *lines_.at(from.line).emplace_back(std::make_shared<Pending>());
+  without_jobs.done = [next = std::move(next)](const Result<Added>&) { next(); };
+}
+
 void JobAdmission::stage(const std::shared_ptr<Pending>& add) {
   add->is_held = true;
   const auto is_good = [this, add](const Now& later) {
@@ -215,6 +220,7 @@ void JobAdmission::answer_first(Turn& turn, std::uint64_t line) {
   const auto add = std::move(at->second.front());
   at->second.pop_front();
   if (at->second.empty()) lines_.erase(at);
+  if (add->jobs.empty()) return add->done(Added{});
   add->good ? answer(turn, *add) : add->done(fail(add->good.error()));
 }
 
@@ -469,7 +475,8 @@ Result<void> JobAdmission::count_jobs(const Now& now, AddRequest& add, std::size
   const JobExtras& extras = *job.extras;
   auto key = extras.unique.empty() ? "" : UniqueKeys::name_of(job.topic, extras.unique);
   if (refusal_ && add.parent == 0) return fail(*refusal_);
-  if (!extras.queue.empty() && table.find(extras.queue) == nullptr)
+  if (!extras.queue.empty() && table.find(extras.queue) == nullptr &&
+      (!add.planned_with || add.planned_with->find(extras.queue) == nullptr))
     return fail(no_such_queue(extras.queue));
   const bool in_memory = job.level == Level::kMemory;
   const auto memory_jobs = demand.memory_jobs + (in_memory ? 1 : 0);

@@ -49,6 +49,9 @@ class JobAdmission final {
   // Holds up the later adds of `from.line`, except the one with the same `from.place`, which is not 0.
   void reserve_place(const Origin& from);
   void release_place(Turn& turn, const Origin& from);
+  bool has_waiting_adds(const Origin& from) const { return lines_.contains(from.line); }
+  // Calls `next` after the waiting adds of `from.line`, of which there must be one.
+  void after_waiting_adds(const Origin& from, std::function<void()> next);
   bool has_large_adds() const { return places_ > 0 || !stager_.is_idle(); }
 
   // The answer has no IDs for the jobs of a workflow other than its root.

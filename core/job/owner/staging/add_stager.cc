@@ -44,7 +44,8 @@ bool AddStager::is_large(const AddRequest& add) const {
 }
 
 void AddStager::begin(AddRequest& add, Steps steps) {
-  StagedAdd& rows = stages_.emplace_back(add, std::move(steps), queues_.table()).rows;
+  add.planned_with = queues_.table();
+  StagedAdd& rows = stages_.emplace_back(add, std::move(steps)).rows;
   for (const NewJob& job : add.jobs) {
     if (job.id) rows.ids.push_back(*job.id);
   }
@@ -56,7 +57,7 @@ void AddStager::plan(Turn& turn, Stage& stage) {
   AddRequest& add = stage.add;
   const auto end = std::min(add.alike.size() + kPlannedSlicesInTurn * slice_jobs_, add.jobs.size());
   for (auto i = add.alike.size(); i < end; ++i) {
-    apply_defaults(add.jobs[i], *stage.queues);
+    apply_defaults(add.jobs[i], *add.planned_with);
     add.alike.push_back(0);
     if (i > 0 && are_alike(add.jobs[i - 1], add.jobs[i])) {
       ++add.alike[stage.leader];
@@ -106,7 +107,7 @@ void AddStager::write_slice(Turn& turn, Stage& stage) const {
     }
   }
   if (stage.is_written()) stage.contents.flush(turn);
-  pacer_.on_slice(turn, bytes);
+  pacer_.on_slice(turn, WritePacer::Work::kAdd, bytes);
 }
 
 std::optional<WallTime> AddStager::land(Turn& turn, const AddRequest& add) {

@@ -44,12 +44,10 @@ class AddStager final {
 
  private:
   struct Stage {
-    Stage(AddRequest& its_add, Steps its_steps, QueueTablePtr table)
-        : add(its_add), steps(std::move(its_steps)), queues(std::move(table)) {}
+    Stage(AddRequest& its_add, Steps its_steps) : add(its_add), steps(std::move(its_steps)) {}
 
     AddRequest& add;
     Steps steps;
-    QueueTablePtr queues;
     StagedAdd rows{};
     ContentsWriter contents{&rows.undo};
     std::size_t leader = 0;     // The last planned job that is unlike the job before it.

@@ -9,16 +9,18 @@ bool ResultStager::is_current(const NodeId& from, const wire::JobDone& done) {
   return active != nullptr && active->job->stored() && active->job->dispatch->consumer == from;
 }
 
+bool ResultStager::has_result_of(const wire::Token& dispatch) const {
+  return std::ranges::any_of(held_, [&](const Held& held) { return held.done.token == dispatch; });
+}
+
 bool ResultStager::take(const Now& now, const NodeId& from, const wire::JobDone& done,
                         Bytes& result) {
   if (result.size() < kPieceBytes || done.outputs > 0 ||
       static_cast<JobEnd::Kind>(done.end) != JobEnd::Kind::kOk || !is_current(from, done))
     return false;
+  if (has_result_of(done.token)) return true;
   std::size_t bytes = result.size();
-  for (const Held& held : held_) {
-    if (held.done.token == done.token) return true;
-    bytes += held.result.bytes.size();
-  }
+  for (const Held& held : held_) bytes += held.result.bytes.size();
   if (bytes > limits::kUnwrittenBytes) return false;
   Held& held = held_.emplace_back(
       Held{from, done, Bytes(done.notes), {done.job_number, std::move(result)}, now.mono});
@@ -36,7 +38,8 @@ void ResultStager::end_turn(Turn& turn) {
   if (!result.is_discarded && is_current(held.from, held.done)) {
     if (turn.mono < pacer_.next_write(held.since)) return;
     staged_.result = &result;
-    pacer_.on_slice(turn, put_piece(turn, keys::result(result.job), result.pieces++, result.bytes));
+    pacer_.on_slice(turn, WritePacer::Work::kResult,
+                    put_piece(turn, keys::result(result.job), result.pieces++, result.bytes));
     if (!result.is_written()) return;
   }
   completions_.on_done(turn, held.from, held.done);

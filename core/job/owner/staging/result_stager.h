@@ -16,6 +16,7 @@ class ResultStager final {
 
   // `done.result` is a view of `result`. Returns false if the caller must pass the completion on.
   bool take(const Now& now, const NodeId& from, const wire::JobDone& done, Bytes& result);
+  bool has_result_of(const wire::Token& dispatch) const;
   void end_turn(Turn& turn);
   MonoTime next_timer() const {
     return held_.empty() ? kNever : pacer_.next_timer(held_.front().since);

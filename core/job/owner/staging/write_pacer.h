@@ -13,6 +13,10 @@ namespace headrace::job {
 
 class WritePacer final {
  public:
+  enum class Work : std::uint8_t { kAdd, kResult };
+
+  // The other kind of work must be served first, so that both kinds take turns.
+  Work last_work() const { return last_work_; }
   // When work that has arrived at `since` may write its next slice.
   MonoTime next_write(MonoTime since) const {
     // Where each sync is slow, small writes are slow anyway, and several slices must share a sync.
@@ -22,7 +26,8 @@ class WritePacer final {
                ? since
                : since + kLongestWait;
   }
-  void on_slice(Turn& turn, std::size_t bytes) {
+  void on_slice(Turn& turn, Work work, std::size_t bytes) {
+    last_work_ = work;
     unwritten_ += bytes;
     unsynced_ += bytes;
     // The sync of a small write would otherwise have to flush all earlier slices.
@@ -43,7 +48,7 @@ class WritePacer final {
 
   // Call these two only while work is waiting.
   void end_turn(Turn& turn) {
-    if (look_at_ <= turn.mono) on_slice(turn, 0);
+    if (look_at_ <= turn.mono) on_slice(turn, last_work_, 0);
   }
   MonoTime next_timer(MonoTime since) const { return std::min(next_write(since), look_at_); }
 
@@ -53,6 +58,7 @@ class WritePacer final {
   // Small writes alone can keep a store behind, and must not starve the large ones.
   static constexpr Millis kLongestWait{3'000};
 
+  Work last_work_ = Work::kAdd;
   std::size_t unwritten_ = 0, unsynced_ = 0;
   std::optional<Nanos> quickest_sync_;
   bool is_behind_ = false;

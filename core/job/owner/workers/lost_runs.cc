@@ -35,6 +35,9 @@ void LostRuns::lose(Turn& turn, std::uint64_t number, LossProof proof) {
   const JobPtr job = active.job;
   active.purged_until = {};
   if (active.window != nullptr) active.heard = active.window->heard;
+  // The owner has the whole result, and finishes the job without the worker.
+  if (results_.has_result_of(job->dispatch->token))
+    return active_.detach(turn, active, turn.mono + job->extended->lease);
   if (proof == LossProof::kReopened) job->extended.edit().alone = false;
   const bool may_still_run = proof < LossProof::kRestarted;  // A firewall can refuse too.
   const bool limited = is_limited(queues_.lane(job->lane));

@@ -7,6 +7,7 @@
 // requeued at once, and RunReports may resume its dispatch.
 #pragma once
 
+#include "core/job/owner/staging/result_stager.h"
 #include "core/job/owner/workers/completions.h"
 
 namespace headrace::job {
@@ -17,13 +18,14 @@ enum class LossProof { kNone, kRefused, kRestarted, kReopened };
 class LostRuns final {
  public:
   LostRuns(JobStorage& storage, Queues& queues, ActiveJobs& active, WaitingJobs& waiting,
-           JobRequeuer& requeuer, Completions& completions)
+           JobRequeuer& requeuer, Completions& completions, const ResultStager& results)
       : storage_(storage),
         queues_(queues),
         active_(active),
         waiting_(waiting),
         requeuer_(requeuer),
-        completions_(completions) {}
+        completions_(completions),
+        results_(results) {}
 
   void lose(Turn& turn, std::uint64_t number, LossProof proof);
   // The consumer says that it does not run the job. `started`: it has interrupted the run.
@@ -40,6 +42,7 @@ class LostRuns final {
   WaitingJobs& waiting_;
   JobRequeuer& requeuer_;
   Completions& completions_;
+  const ResultStager& results_;
 };
 
 }  // namespace headrace::job
