@@ -194,7 +194,10 @@ def neighbours():
             expect(row, {"failed_adds": 0}, ["adds", "add_p50_ms", "add_p99_ms", "add_max_ms", "start_p99_ms"])
             done[row["store"]][row["name"]] = row["work_count"]
         common = {"quiet": 0, "flood_of_adds": 500, "large_payloads": 1, "backup": 1}
-        assert done.pop("redis") == ({} if report["skipped"] else common | {"purge": 501}), report
+        has_redis = "redis" in report["versions"]
+        assert done.pop("redis") == (common | {"purge": 501} if has_redis else {}), report
+        (note,) = report["skipped"]
+        assert ("add_workflow" in note) == has_redis and "purge" not in note, note
         for counts in done.values():
             expect(counts, common | {"add_workflow": 100, "count_by_tag": 2, "stop_by_tag": 100, "large_results": 1},
                    ["purge", "flood_of_events"])

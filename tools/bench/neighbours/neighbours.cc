@@ -40,6 +40,19 @@ void report_neighbours(nlohmann::json& rows, const std::string& store,
   }
 }
 
+// Names the requested rows that a round in Redis has not measured.
+void report_rows_without_redis(nlohmann::json& skipped, const NeighboursOptions& options,
+                               const NeighbourFigures& round) {
+  std::vector<std::string> names;
+  for (const NeighbourRow& row : kNeighbourRows) {
+    const bool is_requested =
+        options.rows.empty() || std::ranges::count(options.rows, row.name) > 0;
+    if (is_requested && !round.contains(row.name)) names.emplace_back(row.name);
+  }
+  if (!names.empty())
+    skipped.push_back("Redis Streams has no counterpart of these rows: " + join_texts(names));
+}
+
 }  // namespace
 
 Result<NeighboursOptions> checked(NeighboursOptions options) {
@@ -87,6 +100,8 @@ nlohmann::json measure_neighbours(const NeighboursOptions& options, const Progre
                                             : neighbours_in_headrace(options, store == "replicas");
       if (figures) {
         rounds.push_back(*figures);
+        if (store == "redis" && round == 0)
+          report_rows_without_redis(report["skipped"], options, *figures);
       } else {
         report["failed"].push_back(step + ": " + figures.error().message);
       }
