@@ -40,6 +40,7 @@ struct InternalOptions {
   std::unique_ptr<Hosting> (*make_hosting)(HostParts parts) = nullptr;
   std::shared_ptr<const SetNodeOptions> set{};  // of the node of a replica set
   bool logs_abandoned_jobs = false;  // Otherwise the program reports abandoned_jobs() itself.
+  bool awaits_late_runs = false;     // For all consumers. See job::ConsumerConfig.
 };
 
 // As Node::open, for those programs.

@@ -72,7 +72,12 @@ bool Delivery::is_lost() {
   return runtime::mono_now() - heard_at_.load() >= kLostAfter;
 }
 
-Result<void> Delivery::check(const Report& report) const { return run_.check_keep(report.keep); }
+// The checkpoint must leave room for the count of losses.
+Result<void> Delivery::check(const Report& report) const {
+  if (report.keep.contains(kLossesKey))
+    return fail(Code::kInvalid, std::string("the name ") + kLossesKey + " is reserved");
+  return run_.check_keep(ParamSet(report.keep).set(kLossesKey, UINT32_MAX));
+}
 
 void Delivery::update(const Report& report, MonoTime deadline) {
   RunningJob run = job();

@@ -9,6 +9,7 @@
 #include "tools/cli/json.h"
 #include "tools/gateway/bodies.h"
 #include "tools/gateway/fields.h"
+#include "tools/gateway/stream.h"
 
 namespace headrace::gateway {
 namespace {
@@ -88,7 +89,8 @@ template <typename Format>
 auto answering(const Request& request, Format format) {
   return [exchange = request.exchange, token = request.token,
           format = std::move(format)](const auto& outcome) {
-    const auto good = outcome.and_then([](const auto& value) { return check_repeat(value); });
+    auto good = outcome.and_then([](const auto& value) { return check_repeat(value); });
+    if (!good && good.error().code == Code::kClosed) good = shutting_down();
     if (!good) return exchange->respond(cli::error_response(good.error()));
     answer(*exchange, format(*outcome));
   };

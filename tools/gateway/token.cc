@@ -62,7 +62,7 @@ Result<Node> Token::open_leaf() {
         node.tags.clear();
       });
   if (!options) return fail(options.error());
-  return runtime::open_node(std::move(*options), {.log = cluster_.log});
+  return runtime::open_node(std::move(*options), {.log = cluster_.log, .awaits_late_runs = true});
 }
 
 void Token::probe() {
@@ -81,6 +81,11 @@ void Token::record_probe(Result<void> answer) {
     return;
   const bool had_failed = last_probe_ && !*last_probe_;
   const bool was_refused = is_refused_.exchange(!answer && answer.error().code == Code::kForbidden);
+  if (is_refused_ && entry_.credential.empty()) {  // The client's own advice does not apply here.
+    std::string& why = answer.error().message;
+    why = why.substr(0, why.find(';')) +
+          "; in a secure cluster, each entry of the token file needs a `credential`";
+  }
   const auto token = "token " + shown(entry_.name);
   const Log& log = cluster_.log.write;
   if (is_refused_ && !was_refused) {

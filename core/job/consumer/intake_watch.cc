@@ -142,7 +142,9 @@ void JobIntake::fail_overdue(Turn& turn, RunId run) {
   const bool cleans_up = supervision_ && supervision_->cancellable.contains(running.job->topic);
   if (!std::exchange(running.late, true) && (terms.in_order || cleans_up)) {
     // On a supervised node, the run keeps its place until it returns or its process is killed.
-    watch(turn, run).fail_at = supervision_ ? kNever : turn.mono + terms.grace();
+    const bool keeps_place =
+        supervision_ || consumers_.at(running.consumer).config.awaits_late_runs;
+    watch(turn, run).fail_at = keeps_place ? kNever : turn.mono + terms.grace();
     if (overrun_) keep_reporting(run);
     return tell_to_stop(turn, run);
   }

@@ -94,6 +94,7 @@ struct ConsumerConfig {
   bool may_pause = false;      // see ConsumerOptions::pause_when_failing
   bool kills_work = false;     // see ConsumerOptions::kills_work
   bool one_thread = false;  // As in ConsumerOptions. Only the status report uses it.
+  bool awaits_late_runs = false;  // A restricted run keeps its place after its time limit, until it ends.
 };
 
 struct KnownHome {

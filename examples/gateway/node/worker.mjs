@@ -44,7 +44,8 @@ class Run {
       this.thread.terminate();
     });
     this.thread.on("error", (error) => {
-      outcome = { outcome: "failed", error: String(error), traceback: error?.stack };
+      const text = (value) => Buffer.from(String(value)).toString(); // Without lone surrogates.
+      outcome = { outcome: "failed", error: text(error), traceback: text(error?.stack ?? "") };
     });
     return new Promise((resolve) => this.thread.on("exit", () => resolve(outcome)));
   }

@@ -184,6 +184,30 @@ def test_a_stopping_job_holds_its_place_until_it_is_reported(shop, client, reaso
     assert shop.job(job, wait=60)["state"] == ("STOPPED" if reason == "stopped" else "GIVEN_UP")
 
 
+def test_a_late_job_holds_its_key_for_longer_than_at_a_native_worker(shop, store):
+    run("queue", "set", "late", "topics=late", "lease=10s", "--node", store.endpoint)
+    job = shop.add("late", key="k", max_attempts=1, time_limit=0.2)
+    shop.add("late", key="k")
+    with shop.work("late", parallel=2) as stream:
+        line = stream.next()
+        assert stream.next()["reason"] == "time_limit"
+        for _ in range(3):  # These 6 s are twice the 0.3 leases of a native worker.
+            assert shop.report(line)["stop"]
+            assert json.loads(stream.line()) == {"type": "ping"}
+        shop.report(line, outcome="succeeded")
+        shop.report(stream.next(), outcome="succeeded")
+    assert shop.job(job, wait=60)["state"] == "GIVEN_UP"
+
+
+def test_a_checkpoint_leaves_room_for_the_count_of_losses(shop):
+    shop.add("room")
+    with shop.work("room") as stream:
+        line = stream.next()
+        shop.report(line, keep={"$$gateway_losses": 0}, status=400)
+        shop.report(line, keep={"a": "x" * 65_525}, status=400)
+        shop.report(line, keep={"a": "x" * 65_500}, outcome="succeeded")
+
+
 def test_kill_after_is_refused(shop, client):
     job = shop.add("kill")
     with shop.work("kill") as stream:
