@@ -51,7 +51,7 @@ std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object
                                         const py::object& credential, bool migrate, bool insecure,
                                         const py::object& timeout, const py::object& owner) {
   const auto named = named_endpoint(node);
-  ClientOptions options{.endpoint = named.value_or(std::string(kDefaultEndpoint)),
+  ClientOptions options{.endpoint = named.value_or(std::string(kUnnamedEndpoint)),
                         .cluster = text_or_empty(cluster, "cluster"),
                         .timeout = to_millis_or_none(timeout, "timeout").value_or(Millis{5000}),
                         .credential = to_credential(credential),
@@ -61,14 +61,13 @@ std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object
                         .extend_timeout = timeout.is_none()};
   if (const auto good = client::check_owner(options.owner); !good) raise(good.error());
   cooperate_with_gevent();
-  return std::make_shared<OpenClient>(std::move(options), !named);
+  options = take(client::with_default_node(std::move(options)));
+  const bool is_default = !named && options.endpoint == kDefaultEndpoint;
+  return std::make_shared<OpenClient>(std::move(options), is_default);
 }
 
 client::StoreList store_list_of(const py::object& node, const py::object& cluster) {
-  const auto named = named_endpoint(node);
-  const auto endpoint = named.value_or(std::string(kDefaultEndpoint));
-  if (!named)
-    client::warn_of_another_users_node(take(transport::Endpoint::parse(endpoint)), "--node");
+  const auto endpoint = named_endpoint(node).value_or(std::string(kUnnamedEndpoint));
   return {endpoint, text_or_empty(cluster, "cluster")};
 }
 

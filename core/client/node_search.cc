@@ -107,7 +107,8 @@ Result<FoundNode> NodeSearch::result() const {
     return fail(Code::kForbidden, "this client cannot use any of its nodes: " + reasons);
   return fail(Code::kUnreachable,
               "no node can be reached: " + reasons +
-                  "; check the addresses, and that one of the nodes is running");
+                  "; check the addresses, and that one of the nodes is running, with --lan if "
+                  "it is on another machine");
 }
 
 }  // namespace headrace::client

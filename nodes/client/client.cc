@@ -9,6 +9,7 @@
 #include "core/settings/settings_table.h"
 #include "headrace/limits/security.h"
 #include "nodes/client/connection.h"
+#include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
 #include "nodes/control/job_failure.h"
 #include "nodes/control/metrics.h"
@@ -60,7 +61,9 @@ Client::~Client() {
 }
 
 Result<Client> Client::connect(ClientOptions options) {
-  auto connection = open_connection(options, false);
+  const auto chosen = client::with_default_node(std::move(options));
+  if (!chosen) return fail(chosen.error());
+  auto connection = open_connection(*chosen, false);
   if (!connection) return fail(connection.error());
   return Client(std::move(*connection));
 }

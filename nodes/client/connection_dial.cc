@@ -37,6 +37,11 @@ Result<std::shared_ptr<Connection>> Connection::open(Dialing dialing,
 
 Error Connection::nobody_there() const {
   const auto node = this->node().text();
+  if (!this->node().is_loopback()) {
+    return {Code::kUnreachable, "no answer from " + node +
+                                    ": is a node running there? Start the daemon or the worker on "
+                                    "that machine with --lan, or else it listens only on loopback"};
+  }
   const auto advice =
       dialing_.on_demand
           ? "`headrace node --data DIR --listen " + node +

@@ -2,12 +2,42 @@
 
 #include <atomic>
 #include <cstdio>
+#include <cstdlib>
 #include <string>
 
+#include "nodes/trust/credential_files.h"
+#include "nodes/trust/private_file.h"
+#include "nodes/trust/saved_endpoints.h"
 #include "nodes/trust/user_names.h"
 #include "transport/listening/local_users.h"
 
 namespace headrace::client {
+
+Result<ClientOptions> with_default_node(ClientOptions options) {
+  if (options.endpoint != kUnnamedEndpoint) return options;
+  options.endpoint = kDefaultEndpoint;
+  const auto path = runtime::saved_endpoints_path();
+  if (!runtime::is_visible(path)) return options;
+  const auto found = runtime::find_credential(options.credential);
+  if (!found) return fail(found.error());
+  if (!found->credential) return options;
+  const auto saved = runtime::load_endpoints(path, found->credential->certificate.key);
+  if (saved && saved->empty()) return options;
+  if (const char* named = std::getenv("HEADRACE_NODE"); named != nullptr && *named != '\0') {
+    options.endpoint = named;
+    return options;
+  }
+  if (!saved) return fail(saved.error());
+  if (options.insecure || runtime::wants_migration(options.migrate).value_or(false)) {
+    return fail(Code::kInvalid,
+                "the saved endpoints (" + *saved +
+                    ") need a secure link; leave out --insecure, --migrate and $HEADRACE_MIGRATE, "
+                    "or name a node with --node or $HEADRACE_NODE");
+  }
+  options.endpoint = *saved;
+  if (!runtime::names_credential(options.credential)) options.credential = found->path.string();
+  return options;
+}
 
 void warn_of_another_users_node(const transport::Endpoint& node, std::string_view option) {
   static std::atomic<bool> warned{false};

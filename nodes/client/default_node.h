@@ -1,12 +1,16 @@
-// The warning for a program that names no node, and finds another user's node at the default
-// endpoint.
+// The node of a program that names none. docs/reference/security.md has the rules.
 #pragma once
 
 #include <string_view>
 
+#include "headrace/client.h"
 #include "transport/endpoint.h"
 
 namespace headrace::client {
+
+// Replaces kUnnamedEndpoint by the saved endpoints, or else by kDefaultEndpoint. With saved
+// endpoints, the result names its credential, and so accepts no plain node. Any thread. kInvalid.
+Result<ClientOptions> with_default_node(ClientOptions options);
 
 // Warns on standard error if the program that listens at `node` belongs to another ordinary user.
 // A process warns only once. `option` is the flag or the argument that names a node. Any thread.

@@ -47,4 +47,7 @@ std::string short_machine_name();
 // leaf instead.
 std::optional<Note> recommend_leaf(const std::vector<Member>& members);
 
+// Applies with_default_node() to the endpoint and the credential of a worker.
+Result<void> choose_default_node(std::string& endpoint, NodeOptions& worker);
+
 }  // namespace headrace::client

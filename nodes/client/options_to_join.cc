@@ -12,6 +12,7 @@
 #include "core/trust/mode.h"
 #include "headrace/client.h"
 #include "nodes/client/connection.h"
+#include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
 #include "nodes/client/follow_node.h"
 #include "nodes/trust/credential_files.h"
@@ -104,7 +105,22 @@ Result<bool> role_implies_leaf(Client& client, const ClientOptions& via) {
   return own.role == trust::Role::kWorker;
 }
 
+ClientOptions link_of_worker(std::string endpoint, const NodeOptions& worker) {
+  return {.endpoint = std::move(endpoint),
+          .credential = worker.credential,
+          .migrate = worker.migrate,
+          .insecure = worker.insecure};
+}
+
 }  // namespace
+
+Result<void> client::choose_default_node(std::string& endpoint, NodeOptions& worker) {
+  const auto link = with_default_node(link_of_worker(endpoint, worker));
+  if (!link) return fail(link.error());
+  endpoint = link->endpoint;
+  worker.credential = link->credential;
+  return {};
+}
 
 std::string client::short_machine_name() {
   std::array<char, HOST_NAME_MAX + 1> text{};
@@ -114,15 +130,13 @@ std::string client::short_machine_name() {
 }
 
 Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
+  if (auto good = client::choose_default_node(endpoint, options); !good) return fail(good.error());
   return client::ask_how_to_join(std::move(endpoint), std::move(options), [](const auto&) {});
 }
 
 Result<NodeOptions> client::ask_how_to_join(std::string endpoint, NodeOptions options,
                                             const std::function<void(FollowedNode&)>& adjust) {
-  const ClientOptions via{.endpoint = std::move(endpoint),
-                          .credential = options.credential,
-                          .migrate = options.migrate,
-                          .insecure = options.insecure};
+  const auto via = link_of_worker(std::move(endpoint), options);
   auto client = Client::connect(via);
   if (!client) return fail(client.error());
   const auto implied = role_implies_leaf(*client, via);

@@ -11,6 +11,7 @@
 #include "headrace/limits/clients.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
+#include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
 #include "nodes/threads/clock.h"
 #include "nodes/trust/private_file.h"
@@ -90,7 +91,11 @@ void StoreList::save(const Node& leaf) {
 }
 
 // The user has named the seeds, so a seed that answers decides which cluster the worker serves.
-Result<NodeOptions> StoreList::join(const NodeOptions& options) {
+Result<NodeOptions> StoreList::join(NodeOptions options) {
+  seeds_ = given_;
+  if (auto good = choose_default_node(seeds_, options); !good) return fail(good.error());
+  if (given_ == kUnnamedEndpoint && seeds_ == kDefaultEndpoint)
+    warn_of_another_users_node(transport::Endpoint::parse(seeds_).value(), "--node");
   const auto began = runtime::mono_now();
   auto named = ask_how_to_join(seeds_, options, [this](FollowedNode& node) { seed_ = node; });
   time_to_reach_ = std::chrono::ceil<Millis>(runtime::mono_now() - began);

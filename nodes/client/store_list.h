@@ -20,11 +20,12 @@ class StoreList final {
  public:
   // `cluster` is the name that the worker's options demand, or empty.
   StoreList(std::string seeds, std::string cluster)
-      : seeds_(std::move(seeds)), cluster_(std::move(cluster)) {}
+      : given_(std::move(seeds)), seeds_(given_), cluster_(std::move(cluster)) {}
 
+  // join() replaces kUnnamedEndpoint by the endpoints that it stands for.
   const std::string& seeds() const { return seeds_; }
   // Like options_to_join(). If no seed answers, a leaf asks the stores in the file.
-  Result<NodeOptions> join(const NodeOptions& options);
+  Result<NodeOptions> join(NodeOptions options);
   // What the last join() took. That shows how slow the link is, and a node needs more connections.
   Millis time_to_reach() const { return time_to_reach_; }
   // Call this after join(). Writes only a changed list, and ignores a folder that is not writable.
@@ -34,7 +35,8 @@ class StoreList final {
   std::filesystem::path file(bool for_this_machine) const;
   std::vector<std::string> load();
 
-  const std::string seeds_;
+  const std::string given_;
+  std::string seeds_;
   const std::string cluster_;
   FollowedNode seed_;  // The file keeps its host and tags, which the worker takes.
   Bytes saved_;

@@ -18,8 +18,10 @@
 #include "core/call/fields.h"
 #include "core/trust/authority.h"
 #include "core/trust/security_report.h"
+#include "headrace/limits/clients.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
+#include "nodes/trust/saved_endpoints.h"
 #include "tools/cli/security/authority_text.h"
 #include "tools/cli/security/pairing_code.h"
 #include "tools/cli/security/pairing_message.h"
@@ -261,6 +263,23 @@ void fuzz_pairing_code(std::string_view text) {
   HEADRACE_CHECK(again->listener_keys().secret_key == code->listener_keys().secret_key);
 }
 
+// The new machine must be able to read whatever a grant has made it save.
+void fuzz_granted_endpoints(BytesView text) {
+  const auto nodes = cli::granted_endpoints(std::string(text), "anvil").nodes;
+  HEADRACE_CHECK(!nodes.empty() && nodes.size() <= limits::kClientEndpoints);
+  const auto path = write_file("endpoints", "");
+  HEADRACE_CHECK(runtime::save_endpoints(path, {}, nodes));
+  HEADRACE_CHECK(!runtime::load_endpoints(path, {}).value_or("").empty());
+}
+
+// Damage to the addresses must not lead a program to the default address.
+void fuzz_endpoints_file(BytesView contents) {
+  static_cast<void>(runtime::load_endpoints(write_file("endpoints", contents), {}));
+  const auto own = to_base64(bytes_of(Key{})) + '\n' + std::string(contents);
+  const auto list = runtime::load_endpoints(write_file("endpoints", own), {});
+  HEADRACE_CHECK(!list || !list->empty());
+}
+
 void fuzz_pairing_message(BytesView bytes) {
   const auto message = cli::decode_pairing(bytes);
   if (!message) return;
@@ -291,6 +310,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 's': fuzz_security_report(input); break;
     case 'i': fuzz_issued_file(input); break;
     case 'p': fuzz_pairing_code(input); break;
+    case 'g': fuzz_granted_endpoints(input); break;
+    case 'e': fuzz_endpoints_file(input); break;
     case 'm': fuzz_pairing_message(input); break;
     default: break;
   }

@@ -13,7 +13,7 @@ endfunction()
 headrace_network_checks(netns.py partition one_way loss delay slow interface killed seed stopped_4_s stopped_60_s)
 
 # Secure clusters.
-headrace_network_checks(joining.py pairing outsiders plain_listeners)
+headrace_network_checks(joining.py pairing second_machine outsiders plain_listeners)
 headrace_network_checks(under_load.py revocation upgrade)
 headrace_network_checks(authority.py lost_authority)
 headrace_network_checks(tampering.py plain_recording secure_recording altered stalled)

@@ -7,13 +7,26 @@ import json
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from machines import JOBS, PATIENCE, now, on_machines, say
+from machines import JOBS, PATIENCE, end, now, on_machines, say
+from network import Network
 
 # isort: split
 from harness import main
+from processes import run_command
 from resident import TOPIC
 from waiting import wait_for
 from wire import PlainListener
+
+APP = """
+import socket
+import headrace
+
+app = headrace.App("images")
+
+@app.task
+def where() -> str:
+    return socket.gethostname()
+"""
 
 
 def result_of_job(machine, topic, *options):
@@ -62,6 +75,50 @@ def pairing(site):
     assert result_of_job(first, "where") == f"{others[-1].name}\n"
     assert result_of_job(others[0], "where", "--node", others[1].endpoint) == f"{others[-1].name}\n"
     site.check_events()
+
+
+def second_machine(site):
+    """After `pair --role worker`, neither a worker nor a producer needs --node."""
+    first, second = site.machines
+    (second.home / "images.py").write_text(APP)
+    second.variables["PYTHONPATH"] = second.home
+    rights = "--role", "worker", "--topic", "images"
+    work = "worker", "images:app", "--processes", "1"
+
+    def produce(code):
+        script = "from images import where; print(where.enqueue().result(timeout=50))"
+        command = [sys.executable, "-c", script]
+        return run_command(command, prefix=second.prefix(), code=code, timeout=PATIENCE)
+
+    def start_node(machine, name, *options):
+        node = machine.start(name, "node", "--data", str(machine.home / name), *options)
+        node.line(PATIENCE)
+        return node
+
+    # The second machine's own node must never stand in for the cluster.
+    start_node(second, "local")
+    hidden = start_node(first, "hidden")
+    offer = first.start("offer", "pair", *rights)
+    joined = second.attempt(*offer.stdout.line_with("headrace pair ").split()[1:])
+    assert (joined.returncode, offer.wait(PATIENCE)) == (0, 0), joined.stderr
+    offer.stderr.line_with("restart that daemon or worker with --lan")
+    for error in joined.stderr, second.refused(*work), produce(1).stderr:
+        assert "--lan" in error and "--data" not in error, error
+    assert json.loads(second.run("job", "list", "--json", "--node", "127.0.0.1") or "[]") == []
+
+    end(hidden)
+    daemon = first.daemon()
+    worker = second.start("worker", *work)
+    assert produce(0).stdout == f"{second.name}\n"
+    end(worker)
+
+    start_node(first, "other", "--listen", "tcp://*:7430", "--join", first.endpoint)
+    wait_for(lambda: len(first.members()) == 2, PATIENCE, "the second store joins", interval=0.1)
+    first.pair(second, (*rights, "--name", "again"), ["--replace"])
+    saved = second.credential.with_name("endpoints").read_text().split()[1:]
+    assert saved == [first.endpoint, f"tcp://{first.address}:7430"], saved
+    end(daemon)
+    second.run("job", "add", "images.where")
 
 
 def outsiders(site):
@@ -140,6 +197,7 @@ def plain_listeners(site):
 
 
 CHECKS = {check.__name__: on_machines(check) for check in (pairing, outsiders, plain_listeners)}
+CHECKS["second_machine"] = on_machines(second_machine, lambda folder: Network(folder, nodes=2))
 
 if __name__ == "__main__":
     sys.exit(main(CHECKS))

@@ -104,7 +104,8 @@ void Options::declare_node() {
       "node", po::value<std::string>()->default_value(node)->value_name("ENDPOINT"),
       "The running node to use, as HOST:PORT or as the name of a member. With several nodes, "
       "repeated or separated by commas, the command uses the first that leads to a replica set, or "
-      "else the first that answers. Default: $HEADRACE_NODE, or else 127.0.0.1:7420.");
+      "else the first that answers. Default: $HEADRACE_NODE, or else the endpoints that "
+      "pairing has saved for the credential, or else 127.0.0.1:7420.");
   group(kConnectionOptions)("owner", text_value("NAME"),
                             "Store new work only in this replica set or node, or else fail.");
 }

@@ -14,6 +14,14 @@ namespace headrace::cli {
 
 namespace {
 
+// False if saved endpoints replace the default address. Otherwise warns of another user's node.
+bool check_default_address(const Options& options) {
+  const auto link = client_options(options, std::string(kUnnamedEndpoint));
+  if (!link || link->endpoint != kDefaultEndpoint) return false;
+  client::warn_of_another_users_node(transport::Endpoint::parse(link->endpoint).value(), "--node");
+  return true;
+}
+
 // Empty if `name` from --node is no member, or if no node answers at the default endpoint.
 std::string endpoint_of_named_member(const Options& options, const std::string& name) {
   const bool is_address = name == "localhost" || name.find(':') != std::string::npos ||
@@ -23,9 +31,8 @@ std::string endpoint_of_named_member(const Options& options, const std::string& 
   const char* named = std::getenv("HEADRACE_NODE");
   const bool is_default = named == nullptr || *named == '\0';
   const std::string usual(is_default ? kDefaultEndpoint : named);
-  if (is_default) {
-    client::warn_of_another_users_node(transport::Endpoint::parse(usual).value(), "--node");
-  }
+  // The roles that have saved endpoints may not list the members.
+  if (is_default && !check_default_address(options)) return "";
   const auto member = reach_at(options, usual)
                           .and_then([](Client client) { return client.members(); })
                           .and_then([&](auto all) {
@@ -39,16 +46,16 @@ std::string endpoint_of_named_member(const Options& options, const std::string& 
 }  // namespace
 
 std::string node_to_reach(const Options& options) {
+  if (!options.names_node()) {
+    check_default_address(options);
+    return std::string(kUnnamedEndpoint);
+  }
   auto nodes = transport::split_addresses(options.text("node"));
   for (auto& node : nodes) {
     const auto member = endpoint_of_named_member(options, node);
     node = member.empty() ? transport::complete_address(node) : member;
   }
-  auto endpoint = client::join_endpoints(nodes);
-  if (!options.names_node()) {
-    client::warn_of_another_users_node(transport::Endpoint::parse(endpoint).value(), "--node");
-  }
-  return endpoint;
+  return client::join_endpoints(nodes);
 }
 
 Result<Client> reach(const Options& options) {
@@ -63,12 +70,12 @@ Result<ClientOptions> client_options(const Options& options, std::string endpoin
   // An unset shell variable must not silently turn the demand off.
   if (options.has("owner") && options.text("owner").empty())
     return fail(Code::kInvalid, "option --owner: the name is empty; give a replica set or a node");
-  return ClientOptions{.endpoint = std::move(endpoint),
-                       .timeout = timeout,
-                       .credential = std::move(*credential),
-                       .migrate = options.has("migrate"),
-                       .insecure = options.has("insecure"),
-                       .owner = options.text_or_empty("owner")};
+  return client::with_default_node({.endpoint = std::move(endpoint),
+                                    .timeout = timeout,
+                                    .credential = std::move(*credential),
+                                    .migrate = options.has("migrate"),
+                                    .insecure = options.has("insecure"),
+                                    .owner = options.text_or_empty("owner")});
 }
 
 Result<Client> reach_at(const Options& options, std::string endpoint) {

@@ -11,6 +11,7 @@ namespace headrace::cli {
 // cluster, returns the endpoint of that member, which takes a call to find out.
 // Warns on standard error if that is only the default, and the program that
 // listens there belongs to another ordinary user.
+// Without a named node, returns kUnnamedEndpoint, which client_options() replaces.
 std::string node_to_reach(const Options& options);
 
 // Connects to node_to_reach().

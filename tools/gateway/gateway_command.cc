@@ -74,10 +74,10 @@ Result<void> serve_gateway(const Options& options) {
   if (!server) return fail(server.error());
 
   daemon::ServiceManager manager;
-  auto link = client_options(options, node_to_reach(options));
-  if (!link) return fail(link.error());
   // A token must get no rights from the machine, and a plain node would not check a token's limits.
   runtime::ignore_ambient_security();
+  auto link = client_options(options, node_to_reach(options));
+  if (!link) return fail(link.error());
   link->insecure = false;
   const auto tokens = read_gateway_tokens(options, log);
   if (!tokens) return fail(tokens.error());

@@ -69,7 +69,8 @@ act on jobs.
 ## How a command finds its node
 
 Most commands connect to one running node as a client. They use the address in `--node`, then the
-one in `HEADRACE_NODE`, and otherwise `tcp://127.0.0.1:7420`. They do not use discovery. If no node
+one in `HEADRACE_NODE`, then the [saved endpoints](security.md#saved-endpoints) of a pairing,
+and otherwise `tcp://127.0.0.1:7420`. They do not use discovery. If no node
 answers, the command fails within 5 s. If you name no node and the default address belongs to
 another ordinary user (ID 1000 and above), the command prints a warning.
 

@@ -42,8 +42,8 @@ def connect(
     Args:
         node: The node's address, in any form of docs/reference/formats.md. For failover, a list of
             up to 16 nodes of one cluster, or a comma-separated string. By default, `HEADRACE_NODE`,
-            or else `tcp://127.0.0.1:7420`. If that last address belongs to another ordinary user,
-            the client warns on standard error.
+            or else the endpoints that `headrace pair` has saved, or else `tcp://127.0.0.1:7420`.
+            If that address belongs to another ordinary user, the client warns on standard error.
         cluster: The cluster that the node must belong to. By default, any cluster.
         credential: The path or the text of a credential. By default, `HEADRACE_CREDENTIAL`, or else
             the credential that `headrace pair` has stored.
@@ -56,6 +56,6 @@ def connect(
             events and schedules. If no endpoint leads there, these calls raise `Unreachable`.
 
     Raises:
-        Invalid: The endpoint or the owner is malformed.
+        Invalid: The endpoint or the owner is malformed, or the saved endpoints are unusable.
     """
     return _open_client(endpoint_list(node), cluster, credential, migrate, insecure, timeout, owner)

@@ -36,8 +36,9 @@ def quotes_a_secret(output, *files):
 class Invitation(Program):
     """A `headrace pair` that waits for a new machine."""
 
-    def __init__(self, home, *arguments):
-        super().__init__("pair", "--json", *ON_LOOPBACK, *arguments, **inside(home))
+    def __init__(self, home, *arguments, node=None):
+        user = inside(home, HEADRACE_NODE=node or f"127.0.0.1:{closed_port()}")
+        super().__init__("pair", "--json", *ON_LOOPBACK, *arguments, **user)
         with self.starting():
             first = json.loads(self.line())
         self.port, self.code = first["port"], first["code"]

@@ -1,11 +1,16 @@
 // `headrace pair`: gives a new machine a credential over the network.
 #include <algorithm>
+#include <cstdlib>
 #include <iostream>
 
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "headrace/limits/clients.h"
+#include "nodes/client/connection.h"
+#include "nodes/client/endpoint_list.h"
 #include "nodes/trust/credential_files.h"
+#include "nodes/trust/saved_endpoints.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/security/authority_folder.h"
 #include "tools/cli/security/authority_options.h"
@@ -20,6 +25,8 @@ namespace {
 
 constexpr std::uint16_t kPairingPort = 7419;
 constexpr std::chrono::seconds kCodeLifetime{600};
+// The new machine waits 15 s for its grant, which takes two answers of the node.
+constexpr Millis kOwnNodeTime{4000};
 // A request has this in place of a certificate if --replace finds no credential.
 constexpr const char* kMissingCertificate = "?";
 
@@ -55,6 +62,44 @@ void print_invitation(const Options& options, const PairingOffer& offer, std::ui
       std::cout << "This machine also has the address " << hosts[i] << ".\n";
   }
   std::cout.flush();
+}
+
+bool saves_endpoints(const trust::Certificate& certificate) {
+  return certificate.role == trust::Role::kWorker || certificate.role == trust::Role::kClient;
+}
+
+// Asks this machine's node for the text of a grant. Warns if the new machine cannot use that node.
+std::string endpoints_to_grant(const std::string& cluster) {
+  ClientOptions link{.cluster = cluster, .timeout = kOwnNodeTime};
+  if (const char* named = std::getenv("HEADRACE_NODE"); named != nullptr && *named != '\0')
+    link.endpoint = named;
+  auto node = Client::connect(link);
+  if (!node) {
+    if (node.error().code != Code::kUnreachable) print_warning(node.error().message);
+    std::cerr << "The new machine will use port 7420 of this machine. Start the daemon or the "
+                 "worker that stores the jobs here with --lan.\n";
+    return "";
+  }
+  const auto listening = node->listening();
+  auto first = client::connection_of(*node)->node();
+  if (first.is_loopback()) first.host = listening.host;
+  if (first.is_loopback()) {
+    print_warning("the node at " + first.text() +
+                  " listens only on loopback, so other machines "
+                  "cannot reach it; restart that daemon or worker with --lan");
+  } else if (!listening.security.starts_with("secure")) {
+    print_warning("the node at " + first.text() +
+                  " listens in plain text, which the new machine "
+                  "refuses; restart that daemon or worker with --lan and without --insecure");
+  }
+  std::vector endpoints{first.text()};
+  for (const auto& member : node->members(kOwnNodeTime).value_or(std::vector<Member>())) {
+    const auto at = transport::Endpoint::parse(member.endpoint);
+    if (!at || at->is_loopback() || at->is_link_local() || member.id == node->node()) continue;
+    if (member.has_store && member.state == "alive" && endpoints.size() < limits::kClientEndpoints)
+      endpoints.push_back(member.endpoint);
+  }
+  return client::join_endpoints(endpoints);
 }
 
 // Sets the key of `certificate`, and its name unless --name has fixed the name.
@@ -136,6 +181,8 @@ int invite_machine(const Options& options, std::uint64_t port) {
     from = address;
     auto grant = grant_certificate(options, *signer, request, *certificate);
     if (!grant) std::cerr << "Refused " << from << ": " << grant.error().message << '\n';
+    if (grant && saves_endpoints(*certificate))
+      grant->text = endpoints_to_grant(certificate->cluster);
     return grant;
   };
   if (auto paired = listen_for_newcomer(code, *offer); !paired) {
@@ -172,25 +219,49 @@ Result<std::filesystem::path> place_for_credential(bool replace) {
                   " away and repeat this command, or add --replace; the code stays valid");
 }
 
+std::string step_after_pairing(const trust::Certificate& certificate, const std::string& host) {
+  std::string worker = "Start a worker with: headrace worker MODULE:APP";
+  if (certificate.role == trust::Role::kWorker) return worker;
+  if (certificate.role == trust::Role::kClient)
+    return "Start your producer, or add a job with: headrace job add TOPIC";
+  const auto node =
+      " --node " + shell_word(transport::Endpoint{host}.is_ipv6() ? "[" + host + "]" : host);
+  if (certificate.role != trust::Role::kNode) return "See the cluster with: headrace status" + node;
+  return worker + node +
+         "\nTo store jobs on this machine too, start a node with: headrace node --lan" +
+         (certificate.cluster.empty() ? "" : " --cluster " + shell_word(certificate.cluster));
+}
+
 void print_joined(const Options& options, const trust::Certificate& certificate,
-                  const std::filesystem::path& path) {
+                  const std::filesystem::path& path, const std::string& host,
+                  const GrantedEndpoints& saved) {
+  std::vector<std::string> endpoints(saved.nodes.size());
+  std::ranges::transform(saved.nodes, endpoints.begin(), &transport::Endpoint::text);
+  if (saved.lacks_lan) {
+    print_warning("the node on " + host +
+                  " listens only on loopback, so this machine cannot reach "
+                  "it; restart that daemon or worker with --lan");
+  }
+  if (!endpoints.empty() && options.names_node())
+    print_warning("unset HEADRACE_NODE, or programs will not use the saved endpoints");
   if (runtime::names_credential(""))
     std::cerr
         << "warning: unset HEADRACE_CREDENTIAL, or programs will not use the new credential\n";
   if (options.json()) {
     auto json = certificate_json(certificate);
+    json["endpoints"] = endpoints;
     json["path"] = printable(path.native());
     std::cout << line(json) << '\n';
     return;
   }
   std::cout << "Paired as " << certificate_summary(certificate) << ". The credential is in "
             << printable(path.native()) << ".\n";
-  if (certificate.role == trust::Role::kWorker)
-    std::cout << "Start a worker with: headrace worker MODULE:APP --node HOST\n";
-  if (certificate.role != trust::Role::kNode) return;
-  std::cout << "Start a node with: headrace node --lan"
-            << (certificate.cluster.empty() ? "" : " --cluster " + shell_word(certificate.cluster))
-            << '\n';
+  if (!endpoints.empty()) {
+    std::cout << "Programs on this machine now use " << client::join_endpoints(endpoints)
+              << ", which is saved in " << printable(runtime::saved_endpoints_path().native())
+              << ".\n";
+  }
+  std::cout << step_after_pairing(certificate, host) << '\n';
 }
 
 int join_cluster(const Options& options, const std::vector<std::string>& words,
@@ -221,12 +292,17 @@ int join_cluster(const Options& options, const std::vector<std::string>& words,
   if (!replaced) return failure(replaced.error());
   Bytes earlier = options.has("replace") ? kMissingCertificate : "";
   if (replaces) earlier = replaced->credential->signed_certificate;
-  const auto credential =
-      join_by_code(*code, *at, name, earlier, [&](const trust::Credential& granted) {
+  GrantedEndpoints saved;
+  const auto credential = join_by_code(
+      *code, *at, name, earlier, [&](const trust::Credential& granted, const std::string& text) {
+        if (saves_endpoints(granted.certificate)) saved = granted_endpoints(text, at->host);
+        auto written = runtime::save_endpoints(runtime::saved_endpoints_path(),
+                                               granted.certificate.key, saved.nodes);
+        if (!written) return written;
         return write_credential(*path, granted, options.has("replace"));
       });
   if (!credential) return failure(credential.error());
-  print_joined(options, credential->certificate, *path);
+  print_joined(options, credential->certificate, *path, at->host, saved);
   return kDone;
 }
 
@@ -238,7 +314,8 @@ int run_pair(const Arguments& arguments) {
       "Add a machine to a secure cluster. First run the command without arguments on "
       "a machine of the cluster. It shows a code and waits. Then run the command on "
       "the new machine, with the first machine as HOST and with that CODE. A code works "
-      "once, for 10 minutes.\n\n"
+      "once, for 10 minutes. With the role worker or client, the new machine saves the cluster's "
+      "endpoints, and then needs no --node.\n\n"
       "The first use also creates the cluster's authority (its signing key) and this "
       "machine's credential. Jobs can read every file of their user, so pass --protect on a "
       "machine that runs jobs.");
@@ -258,7 +335,7 @@ int run_pair(const Arguments& arguments) {
       "That machine must give --role if it cannot verify the old credential.");
   declare_rights(options);
   declare_authority(options, true);
-  options.example("headrace pair --protect");
+  options.example("headrace pair --role worker --topic shop --protect");
   options.example("headrace pair 10.0.0.5 K7QM-2XHD-9RTB-4WPA");
   if (const auto code = options.parse(arguments)) return *code;
   const auto port = options.number("port", 0, UINT16_MAX);

@@ -2,7 +2,9 @@
 
 #include "core/trust/revocations.h"
 #include "core/wire/codec.h"
+#include "headrace/limits/clients.h"
 #include "headrace/limits/security.h"
+#include "transport/address.h"
 
 namespace headrace::cli {
 namespace {
@@ -12,7 +14,7 @@ constexpr std::size_t kPairingTextBytes = 8192;
 
 // The largest grant fits, with room for the heads of msgpack and CURVE.
 static_assert(limits::kCertificateBytes + limits::kAllRevocations * (trust::kRevocationBytes + 2) +
-                  256 <
+                  kPairingTextBytes + 256 <
               kPairingAnswerBytes);
 
 }  // namespace
@@ -46,6 +48,20 @@ std::optional<PairingMessage> decode_pairing(BytesView bytes) {
   if (!in.ok() || !key) return std::nullopt;
   message.key = *key;
   return message;
+}
+
+GrantedEndpoints granted_endpoints(const std::string& text, const std::string& host) {
+  const transport::Endpoint usual{host, transport::kDefaultPort};
+  GrantedEndpoints granted;
+  for (const auto& entry : transport::split_addresses(text)) {
+    auto node = transport::Endpoint::parse(entry);
+    if (!node || node->port == 0 || granted.nodes.size() == limits::kClientEndpoints) continue;
+    if (node->is_loopback() && !usual.is_loopback()) granted.lacks_lan = true;
+    if (node->is_loopback() || node->is_wildcard()) node->host = host;
+    granted.nodes.push_back(*node);
+  }
+  if (granted.nodes.empty()) granted.nodes.push_back(usual);
+  return granted;
 }
 
 }  // namespace headrace::cli

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/trust/key.h"
+#include "transport/endpoint.h"
 
 namespace headrace::cli {
 
@@ -15,7 +16,7 @@ struct PairingMessage {
 
   Kind kind = Kind::kRequest;
   trust::Key key{};     // The authority's key in a grant, and otherwise the newcomer's key.
-  std::string text{};   // The proposed name in a request, or the reason of a refusal.
+  std::string text{};   // A request's proposed name, a grant's endpoints or a refusal's reason.
   Bytes certificate{};  // The new one in a grant. In a request, the one to be replaced, if any.
   std::vector<Bytes> revocations{};  // Only in a grant.
   std::optional<trust::Key>
@@ -28,5 +29,12 @@ inline constexpr std::int64_t kPairingAnswerBytes = std::int64_t{128} << 10;
 
 Bytes encode_pairing(const PairingMessage& message);
 std::optional<PairingMessage> decode_pairing(BytesView bytes);
+
+struct GrantedEndpoints {
+  std::vector<transport::Endpoint> nodes{};  // At least one.
+  bool lacks_lan = false;
+};
+// Reads the text of a grant from `host`, and skips the entries that a client cannot use.
+GrantedEndpoints granted_endpoints(const std::string& text, const std::string& host);
 
 }  // namespace headrace::cli

@@ -107,8 +107,8 @@ Result<std::vector<transport::Endpoint>> pairing_addresses(const transport::Endp
   return addresses;
 }
 
-Result<trust::Credential> credential_from_answer(const trust::Key& secret, BytesView bytes) {
-  const auto answer = decode_pairing(bytes);
+Result<trust::Credential> credential_from_answer(const trust::Key& secret,
+                                                 const std::optional<PairingMessage>& answer) {
   if (answer && answer->kind == PairingMessage::Kind::kRefusal)
     return fail(Code::kForbidden, "the other machine refused: " + printable(answer->text));
   const auto invalid = [] {
@@ -159,9 +159,11 @@ Result<trust::Credential> ask_for_credential(const PairingCode& code, const tran
       PairingLink link(code, address);
       if (const auto answer =
               link.exchange({PairingMessage::Kind::kRequest, key, name, replaced})) {
-        auto credential = credential_from_answer(secret, *answer);
+        const auto grant = decode_pairing(*answer);
+        auto credential = credential_from_answer(secret, grant);
         if (!credential) return credential;
-        if (const auto stored = store(*credential); !stored) return fail(stored.error());
+        if (const auto stored = store(*credential, grant->text); !stored)
+          return fail(stored.error());
         // The listener answers a confirmation by closing the connection.
         link.exchange({PairingMessage::Kind::kConfirmation, key});
         return credential;

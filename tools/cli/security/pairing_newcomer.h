@@ -10,7 +10,8 @@
 
 namespace headrace::cli {
 
-using StoreCredential = std::function<Result<void>(const trust::Credential&)>;
+// The second argument is the text of the grant.
+using StoreCredential = std::function<Result<void>(const trust::Credential&, const std::string&)>;
 
 // Makes a key, asks the listener at `at` to certify the key as `name`, calls `store`, and confirms.
 // `replaced` is the signed certificate whose limits the new one is to keep, or empty.

@@ -179,7 +179,8 @@ class App:
     Args:
         name: The prefix of the tasks' topics.
         node: The endpoint of the daemon or worker that stores the jobs, or a list of endpoints
-            for failover. By default, `HEADRACE_NODE`, or else `tcp://127.0.0.1:7420`.
+            for failover. By default, `HEADRACE_NODE`, or else the endpoints that `headrace pair`
+            has saved, or else `tcp://127.0.0.1:7420`.
         include: The modules with tasks that a worker imports. A package stands for all modules in
             it, at any depth.
         eager: Runs each job inside `enqueue()`, in the calling process and without a node.

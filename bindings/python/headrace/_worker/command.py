@@ -239,6 +239,9 @@ def _client_environment(
         environment["HEADRACE_NODE"] = connect(options.node).endpoint
     elif options.data is not None and app.endpoint is None:
         environment["HEADRACE_NODE"] = endpoint
+    elif migrates and app.endpoint is None and not os.environ.get("HEADRACE_NODE"):
+        # A client that migrates does not use saved endpoints by itself.
+        environment["HEADRACE_NODE"] = connect(credential=options.credential).endpoint
     if options.credential is not None:
         environment["HEADRACE_CREDENTIAL"] = os.path.abspath(options.credential)
     if migrates:

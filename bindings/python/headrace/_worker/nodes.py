@@ -36,16 +36,19 @@ def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any], _StoreL
 
 
 def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[Node, dict[str, Any]]:
-    endpoint = stores.seeds
     try:
         keywords = stores.options_to_join(
             leaf=options.leaf, **_shared_keywords(options), **_own_keywords(options)
         )
     except (Unreachable, Timeout) as error:
+        if not _LOOPBACK.match(stores.seeds):
+            # The advice to pass --data would lead to a second store.
+            raise WorkerError(f"no node answers at {stores.seeds} ({error})") from None
         raise WorkerError(
-            f"no node answers at {endpoint}; pass --data DIR to store the jobs in this worker, "
+            f"no node answers at {stores.seeds}; pass --data DIR to store the jobs in this worker, "
             f"start a daemon with `headrace node`, or name a running node with --node ({error})"
         ) from None
+    endpoint = stores.seeds
     if cluster not in (None, keywords["cluster"]):
         raise WorkerError(
             f"the node at {endpoint} belongs to the cluster {keywords['cluster']!r}, not "

@@ -287,7 +287,8 @@ def _add_node_options(add: Callable[..., object]) -> None:
         action="append",
         metavar="ENDPOINT",
         help="The node to join. For failover, repeat the option or separate endpoints with commas. "
-        "Default: the app's node, $HEADRACE_NODE or tcp://127.0.0.1:7420.",
+        "Default: the app's node, $HEADRACE_NODE, the endpoints that pairing has saved, "
+        "or tcp://127.0.0.1:7420.",
     )
     add("--owner", metavar="NAME", help="The replica set or node that stores the added jobs.")
     add("--data", type=_path, metavar="DIR", help="Store the jobs here, so no daemon is needed.")
