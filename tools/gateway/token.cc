@@ -55,9 +55,12 @@ Result<Node> Token::open_leaf() {
                            .tags = entry_.tags,
                            .credential = entry_.credential,
                            .leaf = true};
-  // The jobs run elsewhere, so the tags of a daemon on this machine do not describe the workers.
-  auto options = client::ask_how_to_join(cluster_.link.endpoint, wanted,
-                                         [](client::FollowedNode& node) { node.tags.clear(); });
+  // The jobs run on other machines, so the token stands for their host.
+  auto options =
+      client::ask_how_to_join(cluster_.link.endpoint, wanted, [this](client::FollowedNode& node) {
+        node.host = entry_.name;
+        node.tags.clear();
+      });
   if (!options) return fail(options.error());
   return runtime::open_node(std::move(*options), {.log = cluster_.log});
 }
