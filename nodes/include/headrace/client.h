@@ -54,12 +54,11 @@ Subscription to_shared(ClientSubscription subscription);
 
 // The endpoint on which `headrace node` listens by default.
 inline constexpr std::string_view kDefaultEndpoint = "tcp://127.0.0.1:7420";
-// Stands for the endpoints that `headrace pair` has saved, or else for kDefaultEndpoint. The final
-// slash distinguishes this value from an address that a program has chosen.
+// Pass this endpoint to use the endpoints that `headrace pair` has saved, or else kDefaultEndpoint.
 inline constexpr std::string_view kUnnamedEndpoint = "tcp://127.0.0.1:7420/";
 
 struct ClientOptions {
-  std::string endpoint{kUnnamedEndpoint};  // The node's endpoint, or a comma-separated list.
+  std::string endpoint{kDefaultEndpoint};  // The node's endpoint, or a comma-separated list.
   std::string cluster{};                   // The cluster that the node must be in. Empty: any.
   Millis timeout{5000};                    // How long connect() waits for the node's first answer.
   // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that

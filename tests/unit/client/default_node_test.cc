@@ -9,7 +9,8 @@
 
 namespace headrace::client::default_node_test {
 
-TEST_CASE("a C++ program uses the saved endpoints unless it names a node") {
+TEST_CASE("a C++ program uses the saved endpoints if it asks for them") {
+  const ClientOptions unnamed{std::string(kUnnamedEndpoint)};
   const headrace::test::TemporaryDirectory home;
   const headrace::test::Variable config("XDG_CONFIG_HOME", home.path());
   const trust::Authority authority(trust::Key{1});
@@ -21,15 +22,15 @@ TEST_CASE("a C++ program uses the saved endpoints unless it names a node") {
   const auto path = runtime::saved_endpoints_path();
   REQUIRE(runtime::make_private_folder(path.parent_path()));
   REQUIRE(runtime::create_private_file(path.parent_path() / "credential", credential_text(own)));
-  CHECK(with_default_node({}).value().endpoint == kDefaultEndpoint);
+  CHECK(with_default_node(unnamed).value().endpoint == kDefaultEndpoint);
 
   const std::vector saved{transport::Endpoint::parse(node.endpoint()).value()};
   REQUIRE(runtime::save_endpoints(path, own.certificate.key, saved));
-  CHECK(Client::connect().value().node() == node.id());
+  CHECK(Client::connect(unnamed).value().node() == node.id());
   CHECK(options_to_join(std::string(kUnnamedEndpoint), {}).value().join.front() == node.endpoint());
-  CHECK(with_default_node({std::string(kDefaultEndpoint)}).value().endpoint == kDefaultEndpoint);
+  CHECK(with_default_node({}).value().endpoint == kDefaultEndpoint);
   const headrace::test::Variable named("HEADRACE_NODE", "anvil");
-  CHECK(with_default_node({}).value().endpoint == "anvil");
+  CHECK(with_default_node(unnamed).value().endpoint == "anvil");
 }
 
 }  // namespace headrace::client::default_node_test
