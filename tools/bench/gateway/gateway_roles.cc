@@ -157,7 +157,8 @@ void run_trial_worker(const GatewayTrial& trial) {
     record_trial_start(trial, job.params().get<std::uint64_t>("n").value_or(trial.count));
     return JobOutcome::ok();
   };
-  const Consumer consumer = must(node.consume(kTrialTopic, run, {.parallel = kTrialSlots}));
+  const Consumer consumer =
+      must(node.consume(kTrialTopic, run, {.parallel = kTrialSlots, .one_thread = true}));
   std::this_thread::sleep_for(kCase);
 }
 
