@@ -25,7 +25,7 @@ def narrow(schemas):
     schemas["Duration"] = {"type": "number", "minimum": 1, "maximum": 60}
     schemas["HeaderMap"]["propertyNames"] = {"enum": ["a", "traceparent"]}
     for name in "NewJob", "WorkflowJob", "NewEvent":
-        for key in "payload_base64", "queue", "not_before", "unique_for", "unique_until":
+        for key in "id", "payload_base64", "queue", "delay", "not_before", "unique_for":
             schemas[name]["properties"].pop(key, None)
 
 
