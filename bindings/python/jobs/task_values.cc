@@ -76,7 +76,8 @@ void bind_run_checks(py::module_& module) {
            })
       .def("keep", [](RunUpdates& run, py::handle name, py::handle value) {
         const auto kept =
-            run.keep(std::string(to_text(name, "name")), to_value(value, "value"), Millis{0});
+            run.keep(ParamSet().set(std::string(to_text(name, "name")), to_value(value, "value")),
+                     MonoTime{});
         if (!kept && kept.error().code != Code::kTimeout) raise(kept.error());
       });
 }
