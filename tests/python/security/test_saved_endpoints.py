@@ -59,7 +59,7 @@ def test_commands_and_shell_workers_need_no_node(tmp_path):
     with Daemon("--data", str(first / "data"), "--credential", own, **inside(first)) as node:
         joined = json.loads(pair(second, "worker", "--json", node=node.endpoint))
         assert joined["endpoints"] == [node.endpoint]
-        with Program("job", "run", "shop", "--", "echo", "sent", **inside(second)):
+        with Program("job", "run", "shop.mail", "--", "echo", "sent", **inside(second)):
             assert "sent" in run(*ADD, "--wait", "30", **inside(second)).stdout
 
 
@@ -81,7 +81,7 @@ def test_the_endpoints_apply_only_to_their_credential(paired, tmp_path):
 def test_a_plain_node_at_a_saved_endpoint_is_used_only_if_it_is_named(paired):
     with Daemon("--data", str(paired / "data"), **inside(paired)) as plain:
         save(paired, plain.endpoint)
-        for command in ADD, ("job", "run", "shop", "--", "true"):
+        for command in ADD, ("job", "run", "shop.mail", "--", "true"):
             assert "plain text" in run(*command, code=1, **inside(paired)).stderr
         for option in "--insecure", "--migrate":
             assert "need a secure link" in run(*ADD, option, code=None, **inside(paired)).stderr
