@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <numeric>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "tools/bench/command/in_range.h"
 #include "tools/bench/neighbours/neighbour_round.h"
