@@ -27,8 +27,12 @@ pytest_all() { # arguments of pytest...
 
 network_check() { HEADRACE_BIN=$bin tests/fault/run "tests/netns/$1.py" "$2"; } # script, check
 
-subject lint "The linters, with clang-tidy on all folders"
-prove_lint() { tools/lint --all; }
+subject lint "The linters, with clang-tidy on all folders, and actionlint from conda-forge (needs micromamba)"
+prove_lint() {
+  tools/lint --all
+  micromamba create --yes --quiet --prefix "$root/build/actionlint" --override-channels --channel conda-forge actionlint=1.7.12
+  build/actionlint/bin/actionlint
+}
 
 subject alone "Each source of the libraries compiles and links outside its unit, as tools/edit needs"
 prove_alone() {

@@ -8,6 +8,9 @@ set(farm tests/manual/test_farm.py)
 headrace_add_test(manual_pages COMMAND ${HEADRACE_PYTEST} ${pages} NEEDS installed_files TIMEOUT 900 COST 250)
 headrace_add_test(manual_farm COMMAND ${HEADRACE_PYTEST} ${farm} NEEDS headrace_cli TIMEOUT 900 COST 60)
 
-set(others ${pages} ${farm})
+set(site tests/manual/test_site.py)
+headrace_add_test(manual_site COMMAND ${HEADRACE_PYTEST} ${site} LABELS ci online TIMEOUT 1200 COST 100)
+
+set(others ${pages} ${farm} ${site})
 list(TRANSFORM others PREPEND --ignore=)
 headrace_add_test(manual_reference COMMAND ${HEADRACE_PYTEST} tests/manual ${others} NEEDS headrace_cli)

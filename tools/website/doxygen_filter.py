@@ -1,0 +1,51 @@
+"""Prints a header with its plain comments marked as documentation, for Doxygen."""
+
+import re
+import sys
+from collections.abc import Iterator
+
+COMMENTED_LINE = re.compile(r'((?:"(?:\\.|[^"\\])*"|[^"])*?)//(.*)')
+# Doxygen reports an error for a specialization in a namespace that it has not read.
+FOREIGN_SPECIALIZATION = re.compile(
+    r"^(//.*\n)*template <.*\nstruct (std|tl)::[^{]*\{(\};|(?s:.*?)^\};)", re.MULTILINE
+)
+
+
+def escaped(comment: str) -> str:
+    """Keeps Doxygen from reading text as its commands, and links the pages of the manual."""
+    comment = re.sub(r"""(`[^`]*`)|[\\@<>&#%"]|--""", lambda m: m[1] or "\\" + m[0], comment)
+    return re.sub(r"\bdocs/([\w/-]+)\.md", r'<a href="../\1.html">\g<0></a>', comment)
+
+
+def documented(header: str) -> Iterator[str]:
+    """The first comment describes the file. Indented lines outside a list are example code."""
+    trailing_column = None
+    in_example = in_list = False
+    for number, line in enumerate(FOREIGN_SPECIALIZATION.sub("", header).splitlines()):
+        match = COMMENTED_LINE.fullmatch(line)
+        if not match or re.match(r" (namespace|NOLINT|clang-format)", match[2]):
+            trailing_column, in_example, in_list = None, False, False
+            yield line
+            continue
+        code, comment = match.groups()
+        indented = comment.startswith("   ")
+        list_ends = in_list and not indented and not comment.startswith(" - ")
+        in_list = comment.startswith(" - ") or (in_list and indented)
+        example_starts = indented and not in_list and not in_example
+        in_example = indented and not in_list
+        if code.rstrip().endswith("{"):
+            yield f"/**{escaped(comment)} */ {code}"
+        elif code.strip() or len(code) == trailing_column:
+            trailing_column = len(code)
+            yield f"{code}///<{escaped(comment)}"
+        else:
+            if number == 0:
+                yield "/// @file"
+            if example_starts or list_ends:
+                yield f"{code}///"
+            yield f"{code}///{'    ' + comment if in_example else escaped(comment)}"
+
+
+if __name__ == "__main__":
+    with open(sys.argv[1], encoding="utf-8") as file:
+        print("\n".join(documented(file.read())))

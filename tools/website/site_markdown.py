@@ -1,0 +1,65 @@
+"""Makes MkDocs read Markdown by GitHub's rules.
+
+Python-Markdown has other rules for lists, tables and nested code. This extension replaces its parser
+with a CommonMark parser. MkDocs still checks the links in the resulting tree.
+"""
+
+from collections.abc import Sequence
+from html import escape
+from typing import Any
+from xml.etree.ElementTree import ElementTree, TreeBuilder
+
+from markdown import Extension
+from markdown_it import MarkdownIt
+from pymdownx.highlight import Highlight
+from site_pages import Anchors
+
+PARSER = MarkdownIt("commonmark").enable(["table", "strikethrough"])
+
+
+def code_block(code: str, language: str) -> str:
+    if language == "mermaid":
+        return f'<div class="diagram"><pre class="mermaid"><code>{escape(code)}</code></pre></div>'
+    return str(Highlight().highlight(code, language or "text"))
+
+
+def add_tokens(tree: TreeBuilder, tokens: Sequence[Any], html_stash: Any) -> None:
+    for token in tokens:
+        attributes = {name: str(value) for name, value in token.attrs.items()}
+        if token.hidden:
+            continue
+        if token.type == "inline":
+            add_tokens(tree, token.children, html_stash)
+        elif token.type in ("fence", "code_block"):
+            tree.data(html_stash.store(code_block(token.content, token.info)))
+        elif token.type in ("html_block", "html_inline"):
+            tree.data(html_stash.store(token.content))
+        elif token.type == "softbreak":
+            tree.data("\n")
+        elif token.type == "image":
+            tree.start("img", {**attributes, "alt": token.content})
+            tree.end("img")
+        else:
+            if token.tag and token.nesting >= 0:
+                tree.start(token.tag, attributes)
+            tree.data(token.content.replace("&", "&amp;"))  # The serializer keeps entities.
+            if token.tag and token.nesting <= 0:
+                tree.end(token.tag)
+
+
+class GitHubMarkdown(Extension):  # type: ignore[misc]
+    def extendMarkdown(self, md: Any) -> None:
+        def parse(lines: list[str]) -> ElementTree:
+            tree, anchors = TreeBuilder(), Anchors()
+            tokens = PARSER.parse("\n".join(lines))
+            for token, following in zip(tokens, tokens[1:], strict=False):
+                if token.type == "heading_open":
+                    token.attrSet("id", anchors.add(following.content))
+            tree.start("div", {})
+            add_tokens(tree, tokens, md.htmlStash)
+            return ElementTree(tree.end("div"))
+
+        md.preprocessors.deregister("fenced_code_block")
+        md.preprocessors.deregister("html_block")
+        md.treeprocessors.deregister("inline")
+        md.parser.parseDocument = parse
