@@ -61,7 +61,7 @@ def test_the_cpp_reference_has_the_comments_and_no_internal_namespace(site):
     assert "Opens the store" in (site / "cpp/classheadrace_1_1Node.html").read_text()
     assert 'href="../cpp/error_8h.html"' in (site / "reference/cpp.html").read_text()
     namespaces = re.findall(r'"_self">(\w+)<', (site / "cpp/namespaces.html").read_text())
-    assert set(filter(str.islower, namespaces)) == {"headrace", "asio", "limits", "testing"}
+    assert set(filter(str.islower, namespaces)) == {"headrace", "asio", "limits", "testing", "wire"}
 
 
 def test_the_links_of_the_cpp_reference_lead_to_pages(site):

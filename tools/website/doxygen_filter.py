@@ -5,6 +5,8 @@ import sys
 from collections.abc import Iterator
 
 COMMENTED_LINE = re.compile(r'((?:"(?:\\.|[^"\\])*"|[^"])*?)//(.*)')
+# Doxygen would attach these comments to the wrong declaration.
+NO_DOCUMENTATION = re.compile(r"// (namespace|NOLINT|clang-format)|^ *(class \w+;|struct \w+;|#)")
 # Doxygen reports an error for a specialization in a namespace that it has not read.
 FOREIGN_SPECIALIZATION = re.compile(
     r"^(//.*\n)*template <.*\nstruct (std|tl)::[^{]*\{(\};|(?s:.*?)^\};)", re.MULTILINE
@@ -23,7 +25,7 @@ def documented(header: str) -> Iterator[str]:
     in_example = in_list = False
     for number, line in enumerate(FOREIGN_SPECIALIZATION.sub("", header).splitlines()):
         match = COMMENTED_LINE.fullmatch(line)
-        if not match or re.match(r" (namespace|NOLINT|clang-format)", match[2]):
+        if not match or NO_DOCUMENTATION.search(line):
             trailing_column, in_example, in_list = None, False, False
             yield line
             continue
@@ -33,9 +35,7 @@ def documented(header: str) -> Iterator[str]:
         in_list = comment.startswith(" - ") or (in_list and indented)
         example_starts = indented and not in_list and not in_example
         in_example = indented and not in_list
-        if code.rstrip().endswith("{"):
-            yield f"/**{escaped(comment)} */ {code}"
-        elif code.strip() or len(code) == trailing_column:
+        if code.strip() or len(code) == trailing_column:
             trailing_column = len(code)
             yield f"{code}///<{escaped(comment)}"
         else:

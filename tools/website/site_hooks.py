@@ -51,8 +51,10 @@ def on_files(files: Any, config: Any) -> None:
         files.append(File.generated(config, path, abs_src_path=str(file)))
 
 
-def on_page_markdown(_markdown: str, page: Any, **_: Any) -> None:
-    """Ranks the pages for users first in the search."""
+def on_page_markdown(markdown: str, page: Any, **_: Any) -> None:
+    """Ranks the pages for users first in the search, and widens a page without sections."""
+    if "\n## " not in markdown:
+        page.meta["hide"] = ["toc"]
     if page.url.startswith(("internals/", "repository/")):
         page.meta["search"] = {"boost": 0.3}
 

@@ -1,7 +1,7 @@
 """Makes MkDocs read Markdown by GitHub's rules.
 
-Python-Markdown has other rules for lists, tables and nested code. This extension replaces its parser
-with a CommonMark parser. MkDocs still checks the links in the resulting tree.
+Python-Markdown has other rules for lists, tables and nested code. This extension replaces its
+parser with a CommonMark parser. MkDocs still checks the links in the resulting tree.
 """
 
 from collections.abc import Sequence
@@ -17,23 +17,23 @@ from site_pages import Anchors
 PARSER = MarkdownIt("commonmark").enable(["table", "strikethrough"])
 
 
-def code_block(code: str, language: str) -> str:
+def code_block(code: str, language: str, md: Any) -> str:
     if language == "mermaid":
         return f'<div class="diagram"><pre class="mermaid"><code>{escape(code)}</code></pre></div>'
-    return str(Highlight().highlight(code, language or "text"))
+    return str(Highlight(md).highlight(code, language or "text"))
 
 
-def add_tokens(tree: TreeBuilder, tokens: Sequence[Any], html_stash: Any) -> None:
+def add_tokens(tree: TreeBuilder, tokens: Sequence[Any], md: Any) -> None:
     for token in tokens:
         attributes = {name: str(value) for name, value in token.attrs.items()}
         if token.hidden:
             continue
         if token.type == "inline":
-            add_tokens(tree, token.children, html_stash)
+            add_tokens(tree, token.children, md)
         elif token.type in ("fence", "code_block"):
-            tree.data(html_stash.store(code_block(token.content, token.info)))
+            tree.data(md.htmlStash.store(code_block(token.content, token.info, md)))
         elif token.type in ("html_block", "html_inline"):
-            tree.data(html_stash.store(token.content))
+            tree.data(md.htmlStash.store(token.content))
         elif token.type == "softbreak":
             tree.data("\n")
         elif token.type == "image":
@@ -56,7 +56,7 @@ class GitHubMarkdown(Extension):  # type: ignore[misc]
                 if token.type == "heading_open":
                     token.attrSet("id", anchors.add(following.content))
             tree.start("div", {})
-            add_tokens(tree, tokens, md.htmlStash)
+            add_tokens(tree, tokens, md)
             return ElementTree(tree.end("div"))
 
         md.preprocessors.deregister("fenced_code_block")

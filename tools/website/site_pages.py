@@ -15,7 +15,7 @@ LINK = re.compile(FENCE + r"|`[^`\n]*`|\]\((?P<target>[^):\s]+)\)", re.MULTILINE
 
 # A section of a generated reference gets its own page if the section starts like this.
 SPLITS = {
-    "docs/reference/python.md": r"## |### .*\n\n```python\n(@.*\n)*class ",
+    "docs/reference/python.md": r"## |### (\w+\.)*[A-Z][a-z]\w*\n",
     "docs/reference/cli.md": r"###? headrace ",
 }
 RENAMED = {"README.md": "index.md", "docs/index.md": "contents.md"}
@@ -156,8 +156,10 @@ class Site:
         for part, row in re.findall(r"^\| (.+?) \| (\[.*)", contents, re.MULTILINE):
             links = re.findall(r"\[(.+?)\]\(([^)#]+)\)", row)
             parts[part] = [entry(name[0].upper() + name[1:], pages[path]) for name, path in links]
-        parts["Reference"].insert(1, {"C++ API": "cpp/index.html"})
-        parts["Maintainers"] += [p for p in pages if p.startswith("internals/") and p not in contents]
+        parts["Reference"].insert(1, {"C++ API": "cpp/annotated.html"})
+        parts["Maintainers"] += [
+            p for p in pages if p.startswith("internals/") and p not in contents
+        ]
         return [
             {"Overview": "index.md"},
             {"Contents": "contents.md"},
