@@ -54,6 +54,8 @@ Subscription to_shared(ClientSubscription subscription);
 
 // The endpoint on which `headrace node` listens by default.
 inline constexpr std::string_view kDefaultEndpoint = "tcp://127.0.0.1:7420";
+// Pass this endpoint to use the endpoints that `headrace pair` has saved, or else kDefaultEndpoint.
+inline constexpr std::string_view kUnnamedEndpoint = "tcp://127.0.0.1:7420/";
 
 struct ClientOptions {
   std::string endpoint{kDefaultEndpoint};  // The node's endpoint, or a comma-separated list.
