@@ -160,9 +160,10 @@ class Site:
         parts["Maintainers"] += [
             p for p in pages if p.startswith("internals/") and p not in contents
         ]
+        rows: Navigation = [{part: entries} for part, entries in parts.items()]
         return [
             {"Overview": "index.md"},
             {"Contents": "contents.md"},
-            *({part: entries} for part, entries in parts.items()),
+            *rows,
             {"Changelog": self.paths["CHANGELOG.md"]},
         ]
