@@ -10,7 +10,7 @@ from page import ROOT
 from processes import Daemon
 from waiting import first_that
 
-PRODUCT = ["core", "transport", "nodes", "bindings", "tools/cli"]
+PRODUCT = ["core", "transport", "nodes", "bindings", "tools/cli", "tools/gateway"]
 
 
 def sources(*suffixes):

@@ -241,7 +241,7 @@ READS_FOREIGN_WORDING = {"nodes/database/connection.cc"}  # Python's drivers giv
 
 
 def wording_decides_nothing(root: Root) -> Violations:
-    files = list(sources(root, "core", "transport", "nodes", "bindings", "tools/cli", "tools/console"))
+    files = list(sources(root, "core", "transport", "nodes", "bindings", "tools/cli", "tools/console", "tools/gateway"))
     files += [(module, path.read_text()) for module, path in python_modules(root).items()]
     for name, text in files:
         if name not in READS_FOREIGN_WORDING and READS_WORDING.search(text):
