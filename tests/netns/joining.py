@@ -81,7 +81,7 @@ def second_machine(site):
     """After `pair --role worker`, neither a worker nor a producer needs --node."""
     first, second = site.machines
     (second.home / "images.py").write_text(APP)
-    second.variables["PYTHONPATH"] = second.home
+    second.variables.update(PYTHONPATH=second.home, VIRTUAL_ENV=sys.prefix)
     rights = "--role", "worker", "--topic", "images"
     work = "worker", "images:app", "--processes", "1"
 

@@ -16,6 +16,7 @@ LONGER_THAN_A_LOSS = 600  # Ticks, which take at least 12 s.
 def test_a_worker_runs_a_python_task_and_python_runs_a_producers_job(language, store, shop, link):
     worker, producer = build(language, False)
     env = variables(shop, HEADRACE_NODE=store.endpoint, PYTHONDONTWRITEBYTECODE=1)
+    env["VIRTUAL_ENV"] = sys.prefix
     python = ("worker", "primes:app", "--foreground", "--node", store.endpoint)
     with Process(worker, env=env), Program(*python, cwd=EXAMPLE, env=env):
         assert run_command([sys.executable, EXAMPLE / "primes.py"], env=env).stdout == "78498\n"
