@@ -12,13 +12,19 @@ void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) cons
     unsigned count = 0;
     const Running* oldest = nullptr;
   };
+  const auto ended_at = [](const Running& run) {
+    return run.refused ? run.refused_at : run.since + run.job->terms->time_limit;
+  };
   std::map<ConsumerNumber, Ended> ended;
   bool works = false;
   for (const auto& [run, running] : running_) {
     works |= !running.refused && !running.late && !failures_.predicts_failure(now - running.since);
-    if (!running.refused || running.waits) continue;  // A run that waits has lent its slot.
+    const bool has_ended =
+        running.refused ||
+        (running.late && consumers_.at(running.consumer).config.awaits_late_runs);
+    if (!has_ended || running.waits) continue;  // A run that waits has lent its slot.
     Ended& of_consumer = ended[running.consumer];
-    if (of_consumer.count++ == 0 || running.refused_at < of_consumer.oldest->refused_at)
+    if (of_consumer.count++ == 0 || ended_at(running) < ended_at(*of_consumer.oldest))
       of_consumer.oldest = &running;
   }
   // The consumers may share their slots, so each of them counts as busy while one of them works.
@@ -31,7 +37,7 @@ void JobIntake::report_progress(MonoTime now, call::ProgressReport& report) cons
     if (oldest == nullptr) continue;
     report.waits.push_back({.cause = call::WaitingWork::Cause::kEndedRuns,
                             .subject = consumer.config.topics.text(),
-                            .age = std::chrono::floor<Micros>(now - oldest->refused_at),
+                            .age = std::chrono::floor<Micros>(now - ended_at(*oldest)),
                             .count = std::min(count, slots),
                             .total = slots,
                             .detail = "the first one was job " + oldest->job->id.hex()});

@@ -9,7 +9,7 @@ import pytest
 from consoles import Server
 from gateways import Gateway, add_token
 from processes import DEADLINE, Process, run
-from waiting import first_that
+from waiting import first_that, wait_for
 
 NOTHING = {"stop": [], "unknown": [], "unconfirmed": []}
 
@@ -194,6 +194,8 @@ def test_a_late_job_holds_its_key_for_longer_than_at_a_native_worker(shop, store
         for _ in range(3):  # These 6 s are twice the 0.3 leases of a native worker.
             assert shop.report(line)["stop"]
             assert json.loads(stream.line()) == {"type": "ping"}
+        status = "status", "--json", "--max-wait", "1s", "--node", store.endpoint
+        wait_for(lambda: shop.report(line) and "worker.stuck" in run(*status, code=None).stdout)
         shop.report(line, outcome="succeeded")
         shop.report(stream.next(), outcome="succeeded")
     assert shop.job(job, wait=60)["state"] == "GIVEN_UP"
