@@ -77,7 +77,7 @@ ROWS = [
     Row("reload", "", "node file changes omitted"),
     Row("status", "--timeout 20s", STATUS, codes=(1, 2)),  # 2 if this machine's disk is full.
     Row("console", "--http 0", "url address token", until="token="),
-    Row("gateway", "--http 0 --tokens tokens.toml", "url", until="url"),
+    Row("gateway", "--http 0 --tokens tokens.toml", "url", until="url", wide=True),
     Row("gateway token", "$new", "name secret entry"),
     Row("members", "", MEMBER),
     Row("host drain", "birch", "host draining idle jobs awaited"),
