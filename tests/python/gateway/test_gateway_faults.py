@@ -123,9 +123,18 @@ class Farm:
         time.sleep(12)
         seen, streams = len(self.crew.ticks()), len(worker.stdout.lines())
         worker.resume()
-        ticks = first_that(lambda _: len(worker.stdout.lines()) > streams, self.crew.ticks)
-        late = dict.fromkeys(tick for tick in ticks[seen:] if tick.pid == str(worker.pid))
-        self.frozen_runs.update(list(late)[:2])  # The worker has two slots.
+
+        def late_runs():
+            ticks = self.crew.ticks()[seen:]
+            return list(dict.fromkeys(tick for tick in ticks if tick.pid == str(worker.pid)))
+
+        def has_reconnected():
+            return len(worker.stdout.lines()) > streams
+
+        # The worker has two slots. If it had no job during the pause, it may keep its stream.
+        late = first_that(lambda runs: has_reconnected() or len(runs) > 2, late_runs)
+        if has_reconnected():
+            self.frozen_runs.update(late[:2])
 
     def kill_gateway(self, _):
         self.gateway.kill()
