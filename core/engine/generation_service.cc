@@ -90,22 +90,32 @@ void GenerationService::end_turn(bool can_send) {
     });
   }
   awaits_queues_ = awaits_queues_ && may_lack_queues();
+  awaits_live_store_ =
+      settings_.catches_up(turn_.mono) && may_lack_queues() && !node_.config.is_replica_set;
   if (!parts_.waiting.any(Awaits::kGeneration) || adds_wait()) return;
   adds_wait_until_ = {};
+  callers_wait_until_ = kNever;
   parts_.waiting.release(Awaits::kGeneration, [this](Ticket ticket, call::Any& call) {
     router_.dispatch(ticket, call);
   });
 }
 
 MonoTime GenerationService::next_timer() const {
-  return std::min(
-      parts_.generation.next_timer(),
-      parts_.waiting.any(Awaits::kGeneration) && !awaits_queues_ ? adds_wait_until_ : kNever);
+  return std::min(parts_.generation.next_timer(),
+                  parts_.waiting.any(Awaits::kGeneration) ? end_of_wait() : kNever);
 }
 
 bool GenerationService::adds_wait() const {
   const bool asks = parts_.generation.is_asking() || router_.used_set().is_undecided();
-  return (awaits_queues_ || (asks && turn_.mono < adds_wait_until_)) && !node_.closing;
+  return (asks || awaits_live_store_ || awaits_queues_) && turn_.mono < end_of_wait() &&
+         !node_.closing;
+}
+
+// The shared records have their own timer, which limits the first two waits.
+MonoTime GenerationService::end_of_wait() const {
+  if (awaits_queues_) return kNever;
+  if (awaits_live_store_) return callers_wait_until_;
+  return std::min(callers_wait_until_, adds_wait_until_);
 }
 
 bool GenerationService::may_lack_queues() const {
@@ -127,15 +137,16 @@ bool GenerationService::names_unknown_queue(const call::Any& call) const {
   return items && has_unknown(items->jobs);
 }
 
-// Work that a superseded store acknowledged would never be done, and a new store may have to use a
-// replica set. So the first adds wait while the node asks, but for at most half of their timeout.
+// Work that a superseded store acknowledged would never be done, a new store may have to use a
+// replica set, and a live store may know the queue of a topic. So the first adds wait while the
+// node asks, but for at most half of their timeout.
 // A store says that a queue does not exist only after it has caught up on the shared records.
 bool GenerationService::hold_early_add(Ticket ticket, call::Any& call) {
   if (!settings_.up_to_date() && may_lack_queues() && names_unknown_queue(call))
     awaits_queues_ = true;
   if ((!parts_.waiting.any(Awaits::kGeneration) && !adds_wait()) || !call::adds(call)) return false;
   const auto deadline = pending_calls_.at(ticket).deadline;
-  adds_wait_until_ = std::min(adds_wait_until_, turn_.mono + (deadline - turn_.mono) / 2);
+  callers_wait_until_ = std::min(callers_wait_until_, turn_.mono + (deadline - turn_.mono) / 2);
   parts_.waiting.add(Awaits::kGeneration, ticket, std::move(call));
   return true;
 }

@@ -26,12 +26,15 @@ class GenerationService final : public Service {
   void follow_generation_record(const std::string& name);
   void record_generation();
   bool adds_wait() const;
+  MonoTime end_of_wait() const;
   bool names_unknown_queue(const call::Any& call) const;
   bool may_lack_queues() const;
   void stand_down();
 
   std::optional<std::uint64_t> stated_generation_;
   MonoTime adds_wait_until_ = kNever;
+  MonoTime callers_wait_until_ = kNever;  // Half of the timeout of the most urgent waiting add.
+  bool awaits_live_store_ = false;        // Changes only after new records have taken effect.
   bool awaits_queues_ = false;
 };
 
