@@ -296,12 +296,17 @@ int join_cluster(const Options& options, const std::vector<std::string>& words,
   const auto credential = join_by_code(
       *code, *at, name, earlier, [&](const trust::Credential& granted, const std::string& text) {
         if (saves_endpoints(granted.certificate)) saved = granted_endpoints(text, at->host);
-        auto written = runtime::save_endpoints(runtime::saved_endpoints_path(),
-                                               granted.certificate.key, saved.nodes);
-        if (!written) return written;
         return write_credential(*path, granted, options.has("replace"));
       });
   if (!credential) return failure(credential.error());
+  const auto written = runtime::save_endpoints(runtime::saved_endpoints_path(),
+                                               credential->certificate.key, saved.nodes);
+  if (!written) {
+    return failure({written.error().code,
+                    "this machine is paired, but could not save the cluster's endpoints: " +
+                        written.error().message + "; give its programs --node " +
+                        saved.nodes.front().text()});
+  }
   print_joined(options, credential->certificate, *path, at->host, saved);
   return kDone;
 }
