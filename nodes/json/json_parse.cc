@@ -18,7 +18,8 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   bool number_float(number_float_t value, const string_t& digits) override {
     const auto point = digits.find_first_not_of("-0123456789");
     if (point == string_t::npos) {
-      return stop("the integer " + digits + " does not fit into 64 bits");
+      return stop("the integer " + digits +
+                  " does not fit into 64 bits; write it as a string, or with a decimal point");
     }
     // The parser has put the first byte of the locale's decimal point there, and has called strtod().
     if (std::string_view(".eE").find(digits[point]) == std::string_view::npos) {

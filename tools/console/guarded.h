@@ -1,4 +1,4 @@
-// Turns the exceptions of a route's handler into errors, so that no request can end the console.
+// Turns the exceptions of a route's handler into errors, so that no request can end the program.
 #pragma once
 
 #include <exception>
@@ -15,7 +15,7 @@ auto guarded(const Function& function) -> decltype(function()) {
   } catch (const BadResult& bad) {
     return fail(bad.error());
   } catch (const std::exception& fault) {
-    return fail(Code::kInternal, std::string("the console could not answer: ") + fault.what());
+    return fail(Code::kInternal, std::string("the server could not answer: ") + fault.what());
   }
 }
 

@@ -52,8 +52,10 @@ Result<void> Deliveries::post_reports(const Request& request) {
   auto task = [this, exchange = request.exchange, token = request.token,
                all = std::make_shared<std::vector<Report>>(std::move(*reports))] {
     answer(*exchange, apply(*token, *all));
+    return Result<void>{};
   };
-  may_wait ? background_.run(std::move(task)) : task();
+  if (!may_wait) return task();
+  tasks_.start(request.exchange, request.body.size(), std::move(task));
   return {};
 }
 

@@ -4,14 +4,14 @@
 
 #include <unordered_map>
 
-#include "tools/gateway/background.h"
 #include "tools/gateway/delivery.h"
+#include "tools/gateway/request_tasks.h"
 
 namespace headrace::gateway {
 
 class Deliveries final {
  public:
-  Deliveries(Background& background, Log log) : background_(background), log_(std::move(log)) {}
+  Deliveries(Background& background, Log log) : tasks_(background), log_(std::move(log)) {}
 
   // The body of a consumer's handler.
   JobOutcome start(RunningJob& job, const std::shared_ptr<Worker>& worker);
@@ -33,7 +33,7 @@ class Deliveries final {
   DeliveryPtr claim(const Token& token, const Report& report);
   Json apply(const Token& token, std::vector<Report>& reports);
 
-  Background& background_;
+  RequestTasks tasks_;  // Apart from the router's tasks, so that producers leave room for reports.
   const Log log_;
   mutable std::mutex mutex_;
   std::unordered_map<std::string, DeliveryPtr> by_name_;

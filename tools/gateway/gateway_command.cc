@@ -8,6 +8,7 @@
 #include "tools/cli/daemon/daemon_signals.h"
 #include "tools/cli/log_options.h"
 #include "tools/cli/reach.h"
+#include "tools/gateway/connection_socket.h"
 #include "tools/gateway/gateway.h"
 #include "transport/system/file_limit.h"
 
@@ -62,6 +63,17 @@ bool reload_gateway(gateway::Gateway& served, const Options& options, const Log&
   return false;
 }
 
+Result<void> check_gateway(const gateway::ServerOptions& server, std::size_t tokens, bool json) {
+  if (!server.certificate_file.empty()) {
+    const auto loaded = gateway::load_tls_context(server.certificate_file, server.key_file);
+    if (!loaded) return fail(loaded.error());
+  }
+  std::cout << (json ? daemon::line({{"tokens", tokens}})
+                     : "The options and the files are valid. Tokens: " + std::to_string(tokens))
+            << '\n';
+  return {};
+}
+
 Result<void> serve_gateway(const Options& options) {
   if (options.text_or_empty("tokens").empty()) {
     return fail(Code::kInvalid,
@@ -84,6 +96,7 @@ Result<void> serve_gateway(const Options& options) {
   link->insecure = false;
   const auto tokens = read_gateway_tokens(options, log);
   if (!tokens) return fail(tokens.error());
+  if (options.has("check")) return check_gateway(*server, tokens->size(), options.json());
 
   transport::raise_file_limit();
   DaemonSignals signals;
@@ -128,6 +141,7 @@ int run_gateway(const Arguments& arguments) {
   add("drain", text_value("DURATION")->default_value("5", "5s"),
       "After SIGTERM, let running jobs continue for this long, and then ask them to stop. With "
       "\"unlimited\", all running jobs finish.");
+  add("check", "Validate the options, the tokens and the TLS files, and start nothing.");
   options.group("TLS")("tls-cert", text_value("FILE"), "The certificate and its chain, as PEM.")(
       "tls-key", text_value("FILE"), "The private key, as PEM without a passphrase.")(
       "insecure", "Allow an --http address on the network without TLS.");

@@ -1,7 +1,6 @@
 #include "tools/gateway/router.h"
 
 #include "core/base/utf8.h"
-#include "tools/console/guarded.h"
 #include "tools/gateway/stream.h"
 
 namespace headrace::gateway {
@@ -17,11 +16,6 @@ std::optional<std::string_view> match_path(std::string_view pattern, std::string
   const auto name = path.substr(0, path.find('/'));
   if (name.empty() || path.substr(name.size()) != pattern.substr(star + 1)) return {};
   return name;
-}
-
-void run_handler(const Route& route, const Request& request) {
-  const auto handled = console::guarded([&] { return route.handler(request); });
-  if (!handled) request.exchange->respond(cli::error_response(handled.error()));
 }
 
 }  // namespace
@@ -94,20 +88,12 @@ Result<void> Router::admit(const Route& route, Request& request) const {
 }
 
 void Router::run(const Route& route, Request request) {
-  if (!route.has(Route::kBlocks) && request.body.size() <= limits::kGatewaySmallBodyBytes)
-    return run_handler(route, request);
-  // A task can outlast its connection, so the server's limits do not bound the tasks.
-  constexpr std::size_t kBytesOfThread = 256 << 10;
-  const auto bytes = std::max(request.body.size(), kBytesOfThread);
-  if (task_bytes_ + bytes > 2 * limits::kGatewayBodiesBytes) {
-    return request.exchange->respond(cli::error_response(
-        {Code::kFull, "the gateway has too many unfinished requests; try again later"}));
-  }
-  task_bytes_ += bytes;
-  background_.run([this, &route, bytes, request = std::move(request)] {
-    run_handler(route, request);
-    task_bytes_ -= bytes;
-  });
+  const auto bytes = request.body.size();
+  if (!route.has(Route::kBlocks) && bytes <= limits::kGatewaySmallBodyBytes)
+    return RequestTasks::run_here(*request.exchange, [&] { return route.handler(request); });
+  const auto exchange = request.exchange;
+  tasks_.start(exchange, bytes,
+               [&route, request = std::move(request)] { return route.handler(request); });
 }
 
 }  // namespace headrace::gateway

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "tools/gateway/request.h"
+#include "tools/gateway/request_tasks.h"
 #include "tools/gateway/token_table.h"
 
 namespace headrace::gateway {
@@ -29,7 +29,7 @@ struct Route {
 class Router final {
  public:
   Router(std::vector<Route> routes, const TokenTable& tokens, Background& background)
-      : routes_(std::move(routes)), tokens_(tokens), background_(background) {}
+      : routes_(std::move(routes)), tokens_(tokens), tasks_(background) {}
 
   void handle(const ExchangePtr& exchange);  // On the server's thread.
   void begin_shutdown() { is_shutting_down_ = true; }
@@ -42,9 +42,8 @@ class Router final {
 
   const std::vector<Route> routes_;
   const TokenTable& tokens_;
-  Background& background_;
+  RequestTasks tasks_;
   std::atomic<bool> is_shutting_down_{false};
-  std::atomic<std::size_t> task_bytes_{0};
 };
 
 }  // namespace headrace::gateway

@@ -6,8 +6,18 @@
 #include "nodes/control/try_calls.h"
 #include "nodes/runtime/setup.h"
 #include "nodes/threads/clock.h"
+#include "nodes/trust/credential_files.h"
 
 namespace headrace::gateway {
+namespace {
+
+tl::unexpected<Error> needs_worker_credential(const std::string& why) {
+  return fail(Code::kForbidden,
+              "this token cannot run jobs, because its credential " + why +
+                  "; use a token with a credential from `headrace keygen NAME --role worker`");
+}
+
+}  // namespace
 
 Result<std::unique_ptr<Token>> Token::open(TokenEntry entry, Cluster& cluster) {
   ClientOptions link = cluster.link;
@@ -43,13 +53,19 @@ Result<Node*> Token::leaf() {
   Node& node = *leaf_;
   lock.unlock();
   if (node.wait_ready()) return &node;
-  if (const auto valid = runtime::check_credential(node); !valid) return fail(valid.error());
+  if (!runtime::check_credential(node)) return needs_worker_credential("has been revoked");
   return fail(Code::kUnreachable,
               "no node with a data directory has admitted the gateway's worker yet; check that "
               "such a node runs, and that the gateway's machine reaches all its ports");
 }
 
 Result<Node> Token::open_leaf() {
+  if (!entry_.credential.empty()) {
+    const auto found = runtime::find_credential(entry_.credential);
+    if (!found) return fail(found.error());
+    if (const auto role = found->credential->certificate.role; role != trust::Role::kWorker)
+      return needs_worker_credential("has the role " + std::string(trust::role_name(role)));
+  }
   const NodeOptions wanted{.name = entry_.name,
                            .owner = cluster_.link.owner,
                            .tags = entry_.tags,
@@ -67,18 +83,26 @@ Result<Node> Token::open_leaf() {
 
 void Token::probe() {
   if (is_probing_.exchange(true)) return;
+  const auto finish = [this](Result<void> answer) {
+    record_probe(std::move(answer));
+    is_probing_ = false;
+  };
   const auto begun = connection()->try_ask(
       call::Hello{}, cluster_.link.timeout,
-      [this](const Result<Answer>& answer) { record_probe(answer.map([](const Answer&) {})); });
-  if (!begun || !*begun) record_probe(control::or_full(begun));
+      [finish](const Result<Answer>& answer) { finish(answer.map([](const Answer&) {})); });
+  if (!begun || !*begun) finish(control::or_full(begun));
 }
 
+// Only one probe is open at a time.
 void Token::record_probe(Result<void> answer) {
-  const std::lock_guard lock(probe_mutex_);
-  is_probing_ = false;
-  // A busy or closing client says nothing about the node.
-  if (!answer && (answer.error().code == Code::kFull || answer.error().code == Code::kClosed))
+  // A closing or briefly busy client says nothing about the node.
+  const auto now = runtime::mono_now();
+  const bool may_be_busy = is_refused_ || now - recorded_at_ < cluster_.link.timeout;
+  if (!answer &&
+      (answer.error().code == Code::kClosed || (answer.error().code == Code::kFull && may_be_busy)))
     return;
+  recorded_at_ = now;
+  std::unique_lock lock(probe_mutex_);
   const bool had_failed = last_probe_ && !*last_probe_;
   const bool was_refused = is_refused_.exchange(!answer && answer.error().code == Code::kForbidden);
   if (is_refused_ && entry_.credential.empty()) {  // The client's own advice does not apply here.
@@ -86,6 +110,8 @@ void Token::record_probe(Result<void> answer) {
     why = why.substr(0, why.find(';')) +
           "; in a secure cluster, each entry of the token file needs a `credential`";
   }
+  last_probe_ = answer;
+  lock.unlock();  // The log may block, and the server's thread takes this lock.
   const auto token = "token " + shown(entry_.name);
   const Log& log = cluster_.log.write;
   if (is_refused_ && !was_refused) {
@@ -96,7 +122,6 @@ void Token::record_probe(Result<void> answer) {
   } else if (answer && had_failed) {
     log(LogCode::info("gateway.node_reached"), token + " has a node again");
   }
-  last_probe_ = std::move(answer);
 }
 
 Result<void> Token::last_probe() const {

@@ -50,6 +50,7 @@ class Token final {
   const TokenEntry entry_;
   Cluster& cluster_;
   std::atomic<bool> is_retired_{false}, is_refused_{false}, is_probing_{false};
+  MonoTime recorded_at_{};  // Belongs to the open probe.
 
   mutable std::mutex probe_mutex_;
   std::optional<Result<void>> last_probe_;

@@ -29,7 +29,7 @@ inline Result<void> check_content(const NewJob& job, const JobContent& known) {
   return fail(Code::kInvalid,
               "the id " + job.id->hex() +
                   " belongs to a job whose topic, parameters or payload differ from "
-                  "this job's: give each job its own id");
+                  "this job's: give each job its own id or idempotency key");
 }
 
 // `known` is 0 if only the ID of the other job is left.
@@ -38,7 +38,8 @@ inline Result<void> check_fingerprint(const NewJob& job, std::uint32_t known) {
   return fail(Code::kInvalid,
               "the id " + job.id->hex() +
                   " belongs to a job that has moved or is past its retention, and whose topic, "
-                  "parameters or payload differ from this job's: give each job its own id");
+                  "parameters or payload differ from this job's: give each job its own id or "
+                  "idempotency key");
 }
 
 // Fails with kInvalid unless `job` is a repeat of the stored job that has its ID.
