@@ -105,7 +105,8 @@ def test_a_token_stays_within_its_topics(cluster, callers, name):
 def test_a_client_cannot_work_and_a_viewer_can_only_read(callers):
     job_id = callers["till"].add("shop.roles")
     for name in "till", "audit":
-        assert_forbidden(callers[name], "/v1/work", {"topics": ["shop.roles"]})
+        refusal = callers[name].call("/v1/work", {"topics": ["shop.roles"]}, status=403)["error"]
+        assert refusal["code"] == "Forbidden" and "keygen NAME --role worker" in refusal["message"]
     assert_forbidden(callers["audit"], "/v1/jobs", {"topic": "shop.roles"})
     assert callers["audit"].job(job_id)["deliveries"] == 0
 

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import pytest
 from gateways import Gateway, add_token
-from processes import DEADLINE, run, run_command
+from processes import DEADLINE, Daemon, run, run_command
 from waiting import wait_for
 
 MIB = 1 << 20
@@ -268,11 +268,12 @@ def test_a_reload_takes_a_new_certificate_only_if_it_is_valid(with_tls, tmp_path
             assert old.ask("GET /healthz") == new.ask("GET /healthz") == 200
 
 
-def test_unusable_tls_files_are_explained(store, tmp_path):
+@pytest.mark.parametrize("check", [[], ["--check"]])
+def test_unusable_tls_files_are_explained(store, tmp_path, check):
     def complaint(certificate, key):
         options = ("--tokens", "tokens.toml", "--http", 0, "--node", store.endpoint)
         files = ("--tls-cert", certificate, "--tls-key", key)
-        return run("gateway", *options, *files, cwd=tmp_path, code=2).stderr
+        return run("gateway", *options, *files, *check, cwd=tmp_path, code=2).stderr
 
     add_token(tmp_path / "tokens.toml", "tls")
     for name in "ab":
@@ -284,3 +285,20 @@ def test_unusable_tls_files_are_explained(store, tmp_path):
     assert "a.key: give a PEM file with the certificate" in complaint("a.key", "a.pem")
     assert "b.key: give a PEM file with the private key of" in complaint("a.pem", "b.key")
     assert "locked.key: the key has a passphrase" in complaint("a.pem", "locked.key")
+
+
+@pytest.mark.long
+def test_requests_that_outlast_their_connections_are_bounded(tmp_path):
+    secret = add_token(tokens := tmp_path / "tokens.toml", "impatient")
+    body = b'{"jobs": [%s]}' % JOB + b" " * (40 * MIB)
+    with Daemon("--data", tmp_path / "store") as store, Gateway(tokens, store.endpoint) as gateway:
+        caller = gateway.caller(secret)
+        caller.add("http.job")
+        store.pause()
+        for _ in range(13):  # The tasks may hold 512 MiB.
+            with Link(caller) as link:
+                link.send(link.request("POST /v1/transactions", body=body))
+        refusal = caller.call("/v1/transactions", body, status=429)
+        assert "unfinished requests" in refusal["error"]["message"]
+        store.resume()
+        wait_for(lambda: "jobs" in caller.call("/v1/transactions", body, status=None))

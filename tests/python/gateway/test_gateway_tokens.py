@@ -63,10 +63,13 @@ INVALID = {
 def test_an_invalid_file_names_its_line_and_changes_nothing(store, tmp_path):
     secret = add_token(tokens := tmp_path / "tokens.toml", "kept")
     with Gateway(tokens, store.endpoint) as gateway:
+        check = "gateway", "--tokens", tokens, "--http", gateway.url.split(":")[-1], "--check"
+        assert json.loads(run(*check, "--json").stdout) == {"tokens": 1}
         for words, text in INVALID.items():
             tokens.write_text(text)
             assert f"tokens.toml:{words}" in gateway.reload()
         assert "hidden" not in gateway.log()
+        assert "tokens.toml:1: " in run(*check, code=2).stderr
         gateway.caller(secret).add("tokens.kept")
     start = run("gateway", "--tokens", tokens, "--http", 0, "--node", store.endpoint, code=2)
     assert "tokens.toml:1: " in start.stderr

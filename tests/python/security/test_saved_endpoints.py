@@ -103,3 +103,14 @@ def test_pairing_again_leaves_no_stale_endpoints(paired, role, advice):
     assert pair(paired, role, "--replace").endswith(f"headrace {advice}\n")
     assert (config_folder(paired) / "endpoints").exists() == (role == "client")
     assert chosen(paired) == DEFAULT
+
+
+def test_a_pairing_that_cannot_save_the_endpoints_keeps_its_credential_and_fails(paired):
+    (file := config_folder(paired) / "endpoints").unlink()
+    file.mkdir()
+    earlier = (config_folder(paired) / "credential").read_text()
+    rights = "--role", "client", "--topic", "shop"
+    with Invitation(paired.with_name("first"), "--name", "again", *rights) as invitation:
+        assert "give its programs --node" in invitation.join(paired, "--replace", code=1).stderr
+        assert invitation.wait() == 0
+    assert (config_folder(paired) / "credential").read_text() != earlier

@@ -180,6 +180,33 @@ TEST_CASE("A silent store is awaited for ten seconds, and a call that times out 
   CHECK_THAT(w.log(late), Contains("stopped waiting") && Contains("node-1"));
 }
 
+TEST_CASE("The first add of a new store waits for the queues of a live store, but not for long") {
+  StartWorld w;
+  w.advance(1s);
+  REQUIRE(w.call(w.hub, call::ChangeQueue{.name = "small",
+                                          .options = {{"topics", "work"}, {"max_length", 1}}}));
+  w.silence_records(true);
+  TestPeer& late = w.add(2, true);
+  w.advance(GENERATE(0ms, 1100ms));
+  const call::AddJobs two{false, {new_job(), new_job()}};
+  const auto first = w.begin(late, two);
+  w.advance(200ms);
+  REQUIRE(late.peer->ready());
+  REQUIRE_FALSE(late.answers.contains(first));
+
+  SECTION("the records arrive") {
+    w.silence_records(false);
+    w.advance(500ms);
+    REQUIRE_FALSE(late.answers.at(first));
+    CHECK(late.answers.at(first).error().code == Code::kFull);
+  }
+  SECTION("the store stays silent") {
+    w.advance(2s);
+    CHECK(late.answers.at(first));
+  }
+  SECTION("a caller has a short timeout") { CHECK(w.call(late, two, 200ms)); }
+}
+
 TEST_CASE("The wait for other stores begins when the first sync lets messages out") {
   StartWorld w;
   w.hub.disk_stands_still = true;
