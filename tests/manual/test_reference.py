@@ -10,6 +10,7 @@ import headrace
 import pytest
 from lookup import find, read, rows, run
 from page import ROOT, blocks, pages, prose
+from processes import run_command
 
 GENERATOR = "tools/reference/cli_page.py"
 SHARED_FLAGS = {"json", "wide", "help", "version", "node", "credential", "migrate", "insecure"}
@@ -122,6 +123,15 @@ def test_a_page_uses_only_flags_that_exist(page, flags):
 )
 def test_unknown_flags_are_found(markdown, unknown, flags):
     assert unknown_flags(markdown, flags) == unknown
+
+
+# Metrics
+
+
+def test_the_metrics_page_is_current():
+    generator, page = "tools/reference/metrics_page.py", "docs/reference/metrics.md"
+    is_current = read(page) == run_command([sys.executable, ROOT / generator]).stdout
+    assert is_current, f"run: python3 {generator} > {page}"
 
 
 # Errors

@@ -91,9 +91,10 @@ def log_codes():
 
 
 def test_the_log_page_lists_every_code_with_its_level():
-    page = documented("docs/reference/log-messages.md")
-    logged = {code: {level for _, level in uses} for code, uses in log_codes().items()}
-    assert logged == {code: {level} for code, (level, _) in page.items()}
+    first_cells = " ".join(row[0] for row in rows(read("docs/reference/log-messages.md")))
+    listed = find(r"`(\S+)`(?: \((\w+)\))?", first_cells)
+    logged = {(code, level) for code, uses in log_codes().items() for _, level in uses}
+    assert sorted(logged) == sorted((code, level or "warning") for code, level in listed)
 
 
 def test_no_two_files_share_a_log_code():
