@@ -1,6 +1,7 @@
 """The script that writes the headline table and the chart of the performance page."""
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -8,6 +9,8 @@ from xml.etree import ElementTree
 
 from page import ROOT
 
+PERFORMANCE = ROOT / "docs/reference/performance.md"
+BENCHMARKS = ROOT / "docs/internals/benchmarks.md"
 FIELDS = ["group", "title", "unit", "headrace", "against", "peer", "baseline", "ratio"]
 ROWS = [
     ["jobs", "Adds & runs", "per_s", 246_912, "Redis Streams", True, 123_456, 2.0],
@@ -39,7 +42,7 @@ def split_at(page, name):
 
 def test_a_report_replaces_the_table_and_the_chart(tmp_path):
     page = tmp_path / "performance.md"
-    shutil.copy(ROOT / "docs/reference/performance.md", page)
+    shutil.copy(PERFORMANCE, page)
     before = page.read_text()
     assert "not a report" in rewrite(page, "").stderr
     assert page.read_text() == before
@@ -62,7 +65,7 @@ def test_a_report_replaces_the_table_and_the_chart(tmp_path):
 
 def test_a_report_of_small_events_replaces_only_their_table(tmp_path):
     page = tmp_path / "performance.md"
-    shutil.copy(ROOT / "docs/reference/performance.md", page)
+    shutil.copy(PERFORMANCE, page)
     before = page.read_text()
     ranges = {"headrace_range": [70.0, 1234.0], "baseline_range": [39.0, 41.5]}
     rows = [REPORT["rows"][1] | ranges | {"small": True}]
@@ -109,7 +112,7 @@ def test_a_report_of_a_lan_replaces_only_its_table_and_states_the_measured_link(
 
 def test_a_load_report_replaces_only_its_tables_and_names_the_machine(tmp_path):
     page = tmp_path / "performance.md"
-    shutil.copy(ROOT / "docs/reference/performance.md", page)
+    page.write_text(PERFORMANCE.read_text() + BENCHMARKS.read_text())  # Each has two of the tables.
     others = [split_at(page, name)[1] for name in ("headline table", "table of producers")]
     purge = {"store": "redis", "name": "purge", "work_per_s": 1234, "work_unit": "jobs"}
     purge |= {"add_p50_ms": 1, "add_p99_ms": 2, "add_max_ms": 3, "start_p99_ms": 4}
@@ -131,3 +134,13 @@ def test_a_load_report_replaces_only_its_tables_and_names_the_machine(tmp_path):
         generated = split_at(page, f"table of {name}")[1]
         assert words in generated and "--shrink 10`,\non 7 cores." in generated
     assert others == [split_at(page, name)[1] for name in ("headline table", "table of producers")]
+
+
+def test_the_performance_page_quotes_the_generated_tables_of_the_benchmarks_page():
+    page = PERFORMANCE.read_text()
+    section = page.partition("### A small add beside heavy work")[2].partition("\n#")[0]
+    times = re.findall(r"\| [\d.]+ ms", section)
+    neighbours = split_at(BENCHMARKS, "table of neighbours")[1]
+    assert times and [time for time in times if time not in neighbours] == []
+    (ratio,) = re.findall(r"([\d.]+) of the rate without", page)
+    assert f"| {ratio} |" in split_at(BENCHMARKS, "table of tags")[1]
