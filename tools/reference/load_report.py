@@ -1,6 +1,6 @@
 """Runs the benchmarks of the performance page's section "Under load", and prints one report.
 
-python3 tools/reference/load_report.py | python3 tools/reference/performance_page.py
+docs/internals/benchmarks.md#under-load has the commands that turn the report into tables.
 """
 
 import argparse

@@ -2,7 +2,8 @@
 
 headrace bench all --json | python3 tools/reference/performance_page.py
 headrace bench all --lan --json | python3 tools/reference/performance_page.py
-python3 tools/reference/load_report.py | python3 tools/reference/performance_page.py
+
+docs/internals/benchmarks.md#under-load has the commands for the tables of load_report.py.
 
 A table stays as it is if the report has no row for it. With `--only small`, the report therefore
 replaces only the table of small events. With `--lan`, the report replaces only the LAN table.
