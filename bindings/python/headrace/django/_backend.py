@@ -47,7 +47,7 @@ _FIND_ROW = f"""
 class Backend(BaseTaskBackend):
     """Enqueues a task by writing to the outbox table, so that the job commits with your data.
 
-    Enqueueing needs no running node. docs/guides/django.md describes the `OPTIONS`.
+    Enqueueing needs no running node. docs/reference/django.md describes the `OPTIONS`.
     """
 
     task_class = BackendTask
