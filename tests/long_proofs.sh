@@ -203,6 +203,9 @@ prove_wheels() {
 subject package "The Debian package, installed and used in namespaces"
 prove_package() { tools/deb --check --build build/release; }
 
+subject container "The container image and the Compose example under Podman, which needs micromamba"
+prove_container() { tools/image --check; }
+
 subject debian13 "The README's commands in a new Debian 13"
 prove_debian13() {
   setup_groups=long setup_apt
