@@ -21,7 +21,7 @@ RUN bash -c 'source tools/steps.sh; source tools/setup; setup_compiler; \
       /opt/headrace/bin/pip uninstall --yes setuptools'
 # The names of the libraries' packages differ between releases of Debian, so ask dpkg for them.
 RUN objdump -p /opt/headrace/bin/headrace* /opt/headrace/lib/*/site-packages/headrace/*.so \
-    | awk '$1 == "NEEDED" { print "*/" $2 }' | sort -u | xargs dpkg --search | grep -o '^lib[^:]*' | sort -u \
+    | awk '$1 == "NEEDED" { print "*/" $2 }' | sort -u | xargs dpkg --search | grep -v ^diversion | cut -d : -f 1 | sort -u \
     >/opt/headrace/libraries.txt
 
 FROM $BASE

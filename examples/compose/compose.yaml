@@ -44,11 +44,11 @@ services:
   gateway:
     <<: *service
     image: localhost/headrace
-    command: gateway --http *:8420 --insecure --tokens /keys/tokens.toml
+    command: gateway --http *:8420 --insecure --tokens /keys/gateway/tokens.toml
     environment:
       HEADRACE_NODE: tcp://store:7420
       HEALTH_URL: http://127.0.0.1:8420/healthz
-    volumes: [gateway-keys:/keys:ro]
+    volumes: [gateway-keys:/keys/gateway:ro] # tokens.toml has the full path of the credential.
     ports: ["127.0.0.1:8420:8420"]
     depends_on: [store]
 

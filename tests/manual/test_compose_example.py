@@ -18,10 +18,10 @@ def test_the_services_run_the_job_of_the_page(reader):
         reader.follow_block(Block("console", f"$ {line}\n", 0, directives), None)
 
     shutil.copytree(EXAMPLE, reader.folder, dirs_exist_ok=True)
-    type_line(f"mkdir authority {' '.join(COMMANDS)} && TOKEN=$(sh issue-keys.sh)")
+    type_line(f"mkdir authority {' '.join(COMMANDS)} && TOKEN=$(sh issue-keys.sh 2>log)")
     for service, command in COMMANDS.items():
         # The services share one machine here, so each needs its own folder and port for metrics.
-        local = re.sub("/data|/keys", service, command)
+        local = re.sub("/data|/keys/gateway", service, command)
         if service == "worker":
             local = local.replace("9420", "9421")
         type_line(f"HEADRACE_CREDENTIAL={service}/credential headrace {local}", terminal=service)

@@ -25,7 +25,9 @@ IMAGE = "localhost/headrace"
 SERVICES = ("worker", "gateway", "console", "store")
 GATEWAY, CONSOLE = "http://127.0.0.1:8420", "http://127.0.0.1:7480"
 # With this function, the pages' commands run as they are written.
-DOCKER = f'docker() {{ if [ $1 = compose ]; then "{COMPOSE}" "${{@:2}}"; else "{PODMAN}" "$@"; fi }}'
+DOCKER = (
+    f'docker() {{ if [ $1 = compose ]; then "{COMPOSE}" "${{@:2}}"; else "{PODMAN}" "$@"; fi }}'
+)
 
 
 def podman(*arguments, **options):
