@@ -71,7 +71,7 @@ def add_invoices(token, count, seconds):
 
 def wait_until_running(token, job):
     url = f"{GATEWAY}/v1/jobs/{job}"
-    first_that(lambda shown: shown.get("state") == "RUNNING", lambda: request(url, token))
+    first_that(lambda shown: shown.get("state") == "ACTIVE", lambda: request(url, token))
 
 
 def expect_invoices(token, jobs):
