@@ -2,6 +2,7 @@
 #include <poll.h>
 
 #include <array>
+#include <cstdlib>
 #include <map>
 
 #include "core/base/utf8.h"
@@ -28,17 +29,37 @@ std::string numbered(const std::string& sql) {
   return out;
 }
 
+// A wheel brings its own libpq, and names the folder in which distributions have the server's socket.
+#ifndef HEADRACE_POSTGRESQL_SOCKETS
+#define HEADRACE_POSTGRESQL_SOCKETS ""
+#endif
+
+// The host for a URL that has none. It is empty if libpq may learn of a host in another way.
+const char* default_postgresql_host(const std::string& url) {
+  for (const char* name : {"PGHOST", "PGHOSTADDR", "PGSERVICE"}) {
+    if (const char* value = std::getenv(name); value != nullptr && *value != '\0') return "";
+  }
+  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
+      PQconninfoParse(url.c_str(), nullptr), PQconninfoFree);
+  for (auto* option = options.get(); option != nullptr && option->keyword != nullptr; ++option) {
+    const std::string_view key = option->keyword;
+    if (option->val != nullptr && (key == "hostaddr" || key == "service")) return "";
+  }
+  return HEADRACE_POSTGRESQL_SOCKETS;
+}
+
 class Postgresql final : public Database {
  public:
-  // libpq ignores an empty `password`.
+  // libpq ignores an empty `host` or `password`.
   static Result<std::unique_ptr<Database>> open(const std::string& url,
                                                 const std::string& password) {
     // The URL overrides the keys before `dbname`. A vanished server is noticed within 30 s.
     const auto keys = std::to_array<const char*>(
         {"connect_timeout", "keepalives_idle", "tcp_user_timeout", "fallback_application_name",
-         "dbname", "client_encoding", "password", nullptr});
+         "host", "dbname", "client_encoding", "password", nullptr});
     const auto values = std::to_array<const char*>(
-        {"10", "10", "30000", "headrace", url.c_str(), "UTF8", password.c_str(), nullptr});
+        {"10", "10", "30000", "headrace", default_postgresql_host(url), url.c_str(), "UTF8",
+         password.c_str(), nullptr});
     PGconn* handle = PQconnectdbParams(keys.data(), values.data(), 1);
     auto made = std::make_unique<Postgresql>(handle);
     if (PQstatus(handle) != CONNECTION_OK) return made->failure();

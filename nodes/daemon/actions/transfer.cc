@@ -125,10 +125,11 @@ void set_authorities(CURL* curl, const std::string& ca_file) {
     curl_easy_setopt(curl, CURLOPT_CAINFO, system.file);
     curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, system.file);
   }
-  if (system.folders != nullptr) {
-    curl_easy_setopt(curl, CURLOPT_CAPATH, system.folders);
-    curl_easy_setopt(curl, CURLOPT_PROXY_CAPATH, system.folders);
-  }
+  const char* folders = system.folders;
+  if (folders == nullptr) curl_easy_getinfo(curl, CURLINFO_CAPATH, &folders);
+  if (folders == nullptr) folders = "/etc/ssl/certs";  // The libcurl of a wheel has no default.
+  curl_easy_setopt(curl, CURLOPT_CAPATH, folders);
+  curl_easy_setopt(curl, CURLOPT_PROXY_CAPATH, folders);
   if (ca_file.empty()) return;
   curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file.c_str());
   curl_easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));

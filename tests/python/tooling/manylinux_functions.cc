@@ -1,0 +1,35 @@
+// Calls the functions of tools/manylinux/include. The exit code is the number of the failed check.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <condition_variable>
+
+namespace {
+
+bool closes_only_the_range(int (*close_files)(unsigned, unsigned)) {
+  for (int fd = 10; fd < 500; ++fd) ::dup2(STDERR_FILENO, fd);
+  if (close_files(11, 498) != 0) return false;
+  for (int fd = 10; fd < 500; ++fd) {
+    if ((::fcntl(fd, F_GETFD) >= 0) != (fd == 10 || fd == 499)) return false;
+  }
+  return true;
+}
+
+bool waits_until_the_deadline() {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable condition;
+  return condition.wait_for(lock, std::chrono::milliseconds(200)) == std::cv_status::timeout;
+}
+
+}  // namespace
+
+int main() {
+  const auto with_system_call = [](unsigned first, unsigned last) {
+    return ::close_range(first, last, 0);
+  };
+  if (!closes_only_the_range(with_system_call)) return 1;
+  if (!closes_only_the_range(headrace_close_listed)) return 2;
+  return waits_until_the_deadline() ? 0 : 3;
+}
