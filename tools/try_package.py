@@ -1,11 +1,13 @@
 """Tries the package headrace that is installed for this interpreter, as a new user would.
 
 tools/wheel runs this program in each fresh virtual environment. The environment needs pytest.
+Pass --in-sysroot only under tools/manylinux/in-sysroot, where the program writes to /etc.
 """
 
 import json
 import os
 import signal
+import socket
 import ssl
 import subprocess
 import sys
@@ -97,12 +99,15 @@ def try_http() -> None:
             daemon.terminate()
 
 
+def make_certificate() -> None:
+    make = "openssl req -x509 -nodes -subj /CN=shop -addext subjectAltName=IP:127.0.0.1"
+    output_of(*make.split(), "-config", os.devnull, "-keyout", "key.pem", "-out", "cert.pem")
+
+
 def try_gateway() -> None:
     """Checks that the gateway adds a job through the package's OpenSSL."""
     token = json.loads(output_of(PROGRAM, "gateway", "token", "shop", "--json"))
     Path("tokens.toml").write_text(token["entry"])
-    make = "openssl req -x509 -nodes -subj /CN=shop -addext subjectAltName=IP:127.0.0.1"
-    output_of(*make.split(), "-keyout", "key.pem", "-out", "cert.pem")
     command = [str(PROGRAM), "gateway", "--json", "--tokens", "tokens.toml", "--http", "0"]
     command += ["--tls-cert", "cert.pem", "--tls-key", "key.pem"]
     with (
@@ -118,6 +123,54 @@ def try_gateway() -> None:
             expect("the status of an add", connection.getresponse().status, 200)
         finally:
             gateway.terminate()
+
+
+def webhook_arrives(**variables: str) -> bool:
+    """Returns whether a daemon sends a webhook to an HTTPS server that has cert.pem."""
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain("cert.pem", "key.pem")
+    command = [str(PROGRAM), "node", "--json", "--data", tempfile.mkdtemp(dir=".")]
+    command += ["--listen", "tcp://127.0.0.1:*"]
+    with (
+        tls.wrap_socket(socket.create_server(("127.0.0.1", 0)), server_side=True) as server,
+        subprocess.Popen(command, env=os.environ | variables, stdout=subprocess.PIPE) as daemon,
+    ):
+        try:
+            node = json.loads(daemon.stdout.readline() if daemon.stdout else "")["endpoint"]
+            url = f"url=https://127.0.0.1:{server.getsockname()[1]}/paid"
+            output_of(PROGRAM, "register", "add", "paid", "webhook", url, "--node", node)
+            output_of(PROGRAM, "pub", "paid", "--node", node)
+            with server.accept()[0] as connection:
+                return connection.recv().startswith(b"POST /paid ")
+        except (ssl.SSLError, ConnectionError):
+            return False
+        finally:
+            daemon.kill()
+
+
+def try_webhook() -> None:
+    expect("the arrival of a webhook at an untrusted server", webhook_arrives(), False)
+    expect("the arrival of a webhook", webhook_arrives(SSL_CERT_FILE="cert.pem"), True)
+
+
+def try_sysroot() -> None:
+    """Checks that the daemon finds the certificates where Debian and RHEL keep them."""
+    expect("the C library", os.confstr("CS_GNU_LIBC_VERSION"), "glibc 2.28")
+    for path in (
+        Path("/etc/ssl/certs/ca-certificates.crt"),
+        Path("/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"),
+    ):
+        path.parent.mkdir(parents=True)
+        path.symlink_to(Path("cert.pem").resolve())
+        expect(f"the arrival of a webhook with {path}", webhook_arrives(), True)
+        path.unlink()
+
+
+def try_encryption() -> None:
+    """Checks that the package's ZeroMQ has CURVE."""
+    output_of(PROGRAM, "keygen", "shop", XDG_CONFIG_HOME=os.path.abspath("keys"))
+    with headrace.Node(data="secure", credential="shop.cred") as node:
+        output_of(PROGRAM, "job", "add", "shop", "--credential", "shop.cred", "--node", node.endpoint)
 
 
 def try_closed_pipe() -> None:
@@ -152,6 +205,7 @@ def try_licenses() -> None:
 
 
 def main() -> None:
+    socket.setdefaulttimeout(60)
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         for name in list(os.environ):
@@ -165,7 +219,12 @@ def main() -> None:
         expect("the program's version", printed, f"headrace {headrace.__version__}")
         try_worker()
         try_http()
+        make_certificate()
         try_gateway()
+        try_webhook()
+        if sys.argv[1:] == ["--in-sysroot"]:
+            try_sysroot()
+        try_encryption()
         try_closed_pipe()
         try_environment()
         try_licenses()

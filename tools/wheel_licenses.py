@@ -1,6 +1,6 @@
 """Adds the licences of all third-party code to an unpacked wheel.
 
-usage: python tools/wheel_licenses.py WHEEL_FOLDER BUILD_FOLDER
+usage: python tools/wheel_licenses.py WHEEL_FOLDER BUILD_FOLDER [CONDA_PREFIX]
 
 tools/wheel runs this program after auditwheel, with the interpreter that built the wheel. The
 shared libraries are those in the wheel. The headers and static libraries are those that ninja has
@@ -8,6 +8,7 @@ recorded for the build. The program fails if it finds no licence for one of thes
 """
 
 import hashlib
+import json
 import platform
 import re
 import shutil
@@ -16,6 +17,7 @@ import sys
 import sysconfig
 from collections import defaultdict
 from collections.abc import Collection, Iterable
+from functools import cache
 from importlib.metadata import distribution
 from pathlib import Path
 from typing import NamedTuple
@@ -28,16 +30,19 @@ Third-party code in this wheel
 ==============================
 
 The wheel was built on {system}. The folder of each entry below holds the
-entry's copyright notices and licences. Where a notice refers to /usr/share/common-licenses, you
-find the full text in the folder common-licenses. A notice describes a whole source package, and may
-mention files that the wheel does not contain.
+entry's copyright notices and licences. Where a notice refers to the GPL, the LGPL or
+/usr/share/common-licenses, you find the full text in the folder common-licenses. A notice describes
+a whole source package, and may mention files that the wheel does not contain.
 
-To get the source code of a package, run `apt-get source NAME=VERSION` on that system, or use the
-system's archive of older versions.
+To get a source package, run `apt-get source NAME=VERSION` on that system, or use the system's
+archive of older versions. A package of conda-forge has the address of its source code, and its
+patches, in its folder info/recipe.
 
-The shared libraries are separate files in headrace.libs, which you can replace with your own
-builds. They differ from the system's files only in their names, and in the names and search paths
-of the libraries that they load.
+The shared libraries are separate files in headrace.libs. They differ from the packages' files in
+their names, and in the names and search paths of the libraries that they load. Libraries from
+conda-forge are also stripped, and have other default paths and renamed C++ symbols, as
+tools/manylinux/bundle.py in Headrace's sources makes them. You can replace each library with your
+own build. A replacement for a C++ library from conda-forge needs the same renaming.
 """
 
 
@@ -60,6 +65,7 @@ def packages_of(patterns: Iterable[str]) -> dict[Path, str]:
     return {Path(path).resolve(): package for package, path in rows}
 
 
+@cache
 def debian_component(package: str) -> Component:
     fields = "${Package} ${source:Package} ${source:Version}"
     name, source, version = output_of("dpkg-query", "--show", "-f", fields, package).split()
@@ -67,20 +73,43 @@ def debian_component(package: str) -> Component:
     return Component(name, version, f"source package {source}={version}", notices)
 
 
-def bundled_libraries(wheel: Path) -> dict[Component, list[str]]:
+def debian_components(patterns: Iterable[str]) -> dict[Path, Component]:
+    return {path: debian_component(package) for path, package in packages_of(patterns).items()}
+
+
+def conda_components(prefix: Path) -> dict[Path, Component]:
+    """Returns the files of a conda environment, each with its package."""
+    components = {}
+    for record in prefix.glob("conda-meta/*.json"):
+        package = json.loads(record.read_text(encoding="utf-8"))
+        info = Path(package["extracted_package_dir"], "info")
+        notices = sorted(path for path in info.glob("licenses/**/*") if path.is_file())
+        # The packages of GCC and SQLite have no such folder.
+        if "GCC-exception" in package["license"]:
+            notices.append(prefix / "share/licenses/libstdc++/RUNTIME.LIBRARY.EXCEPTION")
+        elif package["license"] == "blessing":
+            notices.append(info / "about.json")  # SQLite is in the public domain.
+        origin = f"conda-forge, build {package['build']}, {package['license']}"
+        component = Component(package["name"], package["version"], origin, tuple(notices))
+        components |= {prefix / file: component for file in package["files"]}
+    return components
+
+
+def bundled_libraries(wheel: Path, conda: dict[Path, Component]) -> dict[Component, list[str]]:
     """auditwheel turns libz.so.1 into libz-HASH.so.1, where HASH begins the original's SHA-256."""
     copies = sorted(path.name for path in wheel.glob("*.libs/*"))
-    originals = packages_of("*/" + re.sub(r"-[0-9a-f]{8}\.", ".", name) for name in copies)
-    packages = {}
-    for path, package in originals.items():
-        stem, _, suffix = path.name.partition(".")
-        packages[f"{stem}-{hashlib.sha256(path.read_bytes()).hexdigest()[:8]}.{suffix}"] = package
+    names = {re.sub(r"-[0-9a-f]{8}\.", ".", name) for name in copies}
+    components = {}
+    for path, component in (conda or debian_components(f"*/{name}" for name in names)).items():
+        if path.name in names:
+            digest = hashlib.sha256(path.read_bytes()).hexdigest()
+            components[path.name.replace(".", f"-{digest[:8]}.", 1)] = component
     libraries = defaultdict(list)
     for name in copies:
-        if name not in packages:
-            sys.exit(f"found no licence for {name}, because no Debian package has this library")
-        libraries[packages[name]].append(name)
-    return {debian_component(package): names for package, names in libraries.items()}
+        if name not in components:
+            sys.exit(f"found no licence for {name}, because no package has this library")
+        libraries[components[name]].append(name)
+    return libraries
 
 
 def compiled_files(build: Path) -> set[Path]:
@@ -108,18 +137,19 @@ def python_components() -> dict[Path, Component]:
     }
 
 
-def compiled_components(files: Collection[Path], build: Path) -> set[Component]:
-    components = set()
+def compiled_components(files: Collection[Path], build: Path, conda: dict[Path, Component]) -> set[Component]:
+    components = {conda[file] for file in files if file in conda}
+    files = set(files) - conda.keys()
     for folder, component in python_components().items():
         if inside := {file for file in files if file.is_relative_to(folder)}:
             components.add(component)
             files = set(files) - inside
     foreign = [file for file in files if not {CHECKOUT, build} & set(file.parents)]
-    packages = packages_of(map(str, foreign))
+    packages = debian_components(map(str, foreign))
     for file in foreign:
         if file not in packages:
             sys.exit(f"found no licence for {file}, because no Debian package has this file")
-    return components | set(map(debian_component, set(packages.values())))
+    return components | set(packages.values())
 
 
 def copy_notices(component: Component, target: Path) -> None:
@@ -133,11 +163,12 @@ def copy_notices(component: Component, target: Path) -> None:
         shutil.copy(notice, target / component.name)
 
 
-def main(wheel: Path, build: Path) -> None:
+def main(wheel: Path, build: Path, prefix: Path | None = None) -> None:
     (metadata,) = wheel.glob("*.dist-info")
     target = metadata / "licenses/third-party"
-    libraries = bundled_libraries(wheel)
-    compiled = compiled_components(compiled_files(build), build)
+    conda = conda_components(prefix) if prefix else {}
+    libraries = bundled_libraries(wheel, conda)
+    compiled = compiled_components(compiled_files(build), build, conda)
     lines = [INTRODUCTION.format(system=platform.freedesktop_os_release()["PRETTY_NAME"])]
     for component in sorted({*libraries, *compiled}):
         copy_notices(component, target)

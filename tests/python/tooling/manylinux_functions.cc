@@ -5,6 +5,10 @@
 #include <chrono>
 #include <condition_variable>
 
+// The test chooses whether the system seems to have pthread_cond_clockwait().
+extern "C" void* __real_dlsym(void* library, const char* name);
+extern "C" void* __wrap_dlsym(void* library, const char*) { return __real_dlsym(library, FOUND); }
+
 namespace {
 
 bool closes_only_the_range(int (*close_files)(unsigned, unsigned)) {

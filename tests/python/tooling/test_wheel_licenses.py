@@ -1,6 +1,7 @@
 """tools/wheel_licenses.py finds the licence of each library of a small build, or fails."""
 
 import hashlib
+import json
 import subprocess
 import sys
 from pathlib import Path
@@ -20,7 +21,7 @@ build python_package: compile main.cc
 """
 
 
-def add_licenses(folder, library, header):
+def add_licenses(folder, library, header, *prefix):
     """Runs the program for a wheel with this library, and a build that has read this header."""
     (folder / "wheel/x-1.dist-info").mkdir(parents=True)
     (folder / "wheel/x.libs").mkdir()
@@ -29,7 +30,8 @@ def add_licenses(folder, library, header):
     (folder / "build/build.ninja").write_text(NINJA_FILE)
     (folder / "build/main.cc").write_text(f"#include <{header}>\n")
     run_command(["ninja", "-C", folder / "build"])
-    return run_command([sys.executable, PROGRAM, folder / "wheel", folder / "build"], code=None)
+    command = [sys.executable, PROGRAM, folder / "wheel", folder / "build", *prefix]
+    return run_command(command, code=None)
 
 
 @pytest.fixture(scope="module")
@@ -58,6 +60,30 @@ def test_a_library_that_differs_from_the_packaged_one_is_refused(tmp_path, libzm
     done = add_licenses(tmp_path, other, "stddef.h")
     assert done.returncode == 1
     assert f"found no licence for {other}" in done.stderr
+
+
+@pytest.mark.parametrize("has_notice", [True, False])
+def test_a_conda_package_needs_a_notice(tmp_path, has_notice):
+    prefix, notices = tmp_path / "prefix", tmp_path / "info/licenses/doc"
+    (prefix / "conda-meta").mkdir(parents=True)
+    notices.mkdir(parents=True)
+    if has_notice:
+        (notices / "COPYING").write_text("the terms")
+    record = {"name": "y", "version": "2", "build": "h0", "license": "MIT"}
+    record |= {"files": ["liby.so.2", "y.h"], "extracted_package_dir": str(tmp_path)}
+    (prefix / "conda-meta/y.json").write_text(json.dumps(record))
+    for name in record["files"]:
+        (prefix / name).touch()
+    library = f"liby-{hashlib.sha256().hexdigest()[:8]}.so.2"
+    done = add_licenses(tmp_path, library, prefix / "y.h", prefix)
+    if has_notice:
+        licenses = tmp_path / "wheel/x-1.dist-info/licenses/third-party"
+        entry = f"y 2 (conda-forge, build h0, MIT)\n    shared library: {library}\n    compiled in"
+        assert entry in (licenses / "README.txt").read_text()
+        assert (licenses / "y/COPYING").read_text() == "the terms"
+    else:
+        assert done.returncode == 1
+        assert "found no licence for y" in done.stderr
 
 
 def test_a_header_from_no_package_is_refused(tmp_path, libzmq):

@@ -30,8 +30,7 @@ inline int headrace_close_listed(unsigned first, unsigned last) {
 }
 
 inline int headrace_close_range(unsigned first, unsigned last, int flags) {
-  constexpr long kCloseRange = 436;
-  if (syscall(kCloseRange, first, last, flags) == 0) return 0;
+  if (syscall(__NR_close_range, first, last, flags) == 0) return 0;
   return first <= last && flags == 0 ? headrace_close_listed(first, last) : -1;
 }
 
