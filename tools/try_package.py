@@ -136,7 +136,7 @@ def webhook_arrives(**variables: str) -> bool:
         subprocess.Popen(command, env=os.environ | variables, stdout=subprocess.PIPE) as daemon,
     ):
         try:
-            node = json.loads(daemon.stdout.readline() if daemon.stdout else "")["endpoint"]
+            node = json.loads(daemon.stdout.readline() if daemon.stdout else "")["listen"]
             url = f"url=https://127.0.0.1:{server.getsockname()[1]}/paid"
             output_of(PROGRAM, "register", "add", "paid", "webhook", url, "--node", node)
             output_of(PROGRAM, "pub", "paid", "--node", node)
@@ -170,7 +170,9 @@ def try_encryption() -> None:
     """Checks that the package's ZeroMQ has CURVE."""
     output_of(PROGRAM, "keygen", "shop", XDG_CONFIG_HOME=os.path.abspath("keys"))
     with headrace.Node(data="secure", credential="shop.cred") as node:
-        output_of(PROGRAM, "job", "add", "shop", "--credential", "shop.cred", "--node", node.endpoint)
+        output_of(
+            PROGRAM, "job", "add", "shop", "--credential", "shop.cred", "--node", node.endpoint
+        )
 
 
 def try_closed_pipe() -> None:

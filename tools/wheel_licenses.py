@@ -79,7 +79,7 @@ def debian_components(patterns: Iterable[str]) -> dict[Path, Component]:
 
 def conda_components(prefix: Path) -> dict[Path, Component]:
     """Returns the files of a conda environment, each with its package."""
-    components = {}
+    components: dict[Path, Component] = {}
     for record in prefix.glob("conda-meta/*.json"):
         package = json.loads(record.read_text(encoding="utf-8"))
         info = Path(package["extracted_package_dir"], "info")
@@ -137,7 +137,9 @@ def python_components() -> dict[Path, Component]:
     }
 
 
-def compiled_components(files: Collection[Path], build: Path, conda: dict[Path, Component]) -> set[Component]:
+def compiled_components(
+    files: Collection[Path], build: Path, conda: dict[Path, Component]
+) -> set[Component]:
     components = {conda[file] for file in files if file in conda}
     files = set(files) - conda.keys()
     for folder, component in python_components().items():
