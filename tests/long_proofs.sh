@@ -194,9 +194,10 @@ prove_fuzz() {
 subject django "The Django backend on Django 6, which needs Python 3.12 or later"
 prove_django() { tools/test-django6; }
 
-subject wheels "A wheel for each Python that is installed, the sdist, and an installation from git"
+subject wheels "A wheel for each Python on glibc 2.28, the sdist, and an installation from git (needs micromamba)"
 prove_wheels() {
-  tools/wheel
+  tools/wheel --portable
+  tools/wheel --native 3.11
   tools/wheel --check-source
 }
 

@@ -1,4 +1,4 @@
-"""tools/release builds only what a commit has. The long subject `release` runs the whole script."""
+"""tools/release builds only what a commit has."""
 
 import shutil
 from pathlib import Path
