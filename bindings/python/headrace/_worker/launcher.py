@@ -52,10 +52,11 @@ class Launcher:
         # A child keeps what the application has added, unless the interpreter itself reads that.
         added = {name: text for name, text in os.environ.items() if not name.startswith("PYTHON")}
         actions = [
-            (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
             *((os.POSIX_SPAWN_CLOSE, other) for other in _inheritable_descriptors()),
-            # Duplicating a descriptor onto itself makes the descriptor inheritable.
-            *((os.POSIX_SPAWN_DUP2, descriptor, descriptor) for descriptor in descriptors),
+            # A copy to 0 and back makes a descriptor inheritable. A copy onto itself would need
+            # glibc 2.29.
+            *((os.POSIX_SPAWN_DUP2, *pair) for one in descriptors for pair in ((one, 0), (0, one))),
+            (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
         ]
         spawn: Callable[..., int] = functools.partial(
             unpatched("os", "posix_spawn"),
