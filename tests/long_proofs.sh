@@ -197,7 +197,7 @@ prove_django() { tools/test-django6; }
 subject wheels "A wheel for each Python on glibc 2.28, the sdist, and an installation from git (needs micromamba)"
 prove_wheels() {
   tools/wheel --portable
-  tools/wheel --native 3.11
+  tools/wheel 3.11
   tools/wheel --check-source
 }
 

@@ -4,10 +4,15 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
+
+#include "tools/manylinux/include/unistd.h"
 
 // The test chooses whether the system seems to have pthread_cond_clockwait().
 extern "C" void* __real_dlsym(void* library, const char* name);
-extern "C" void* __wrap_dlsym(void* library, const char*) { return __real_dlsym(library, FOUND); }
+extern "C" void* __wrap_dlsym(void* library, const char*) {
+  return __real_dlsym(library, std::getenv("FOUND"));
+}
 
 namespace {
 

@@ -30,9 +30,9 @@ def test_a_path_that_does_not_fit_is_refused():
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("name", ["pthread_cond_clockwait", "missing"])
-def test_the_added_functions_work_with_a_new_and_an_old_system(tmp_path, name):
+def test_the_added_functions_work_with_a_new_and_an_old_system(tmp_path):
     source = Path(__file__).with_name("manylinux_functions.cc")
-    options = ["-std=c++20", "-isystem", FOLDER / "include", f'-DFOUND="{name}"']
+    options = ["-std=c++20", "-isystem", FOLDER / "include", "-I", FOLDER.parents[1]]
     run_command(["c++", *options, "-Wl,--wrap=dlsym", source, "-o", tmp_path / "functions"])
-    run_command([tmp_path / "functions"])
+    for name in "pthread_cond_clockwait", "missing":
+        run_command([tmp_path / "functions"], env={"FOUND": name})
