@@ -57,6 +57,20 @@ bool duplicate_into(const Descriptor& slot, int fd) {
   return ::syscall(SYS_dup3, fd, slot.get(), O_CLOEXEC) >= 0;
 }
 
+// A socket that is shut down never reopens its receive window. If libzmq then reads all bytes, its
+// close() sends no reset either, and a blocked sender would wait for the kernel's timeouts.
+void cut_connection(int fd) {
+  const auto has_unread_bytes = [fd] {
+    int bytes = 0;
+    return ::ioctl(fd, FIONREAD, &bytes) == 0 && bytes > 0;
+  };
+  const bool had_unread_bytes = has_unread_bytes();
+  ::shutdown(fd, SHUT_RDWR);
+  constexpr linger kResetAtClose{1, 0};
+  if (had_unread_bytes || has_unread_bytes())
+    ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &kResetAtClose, sizeof kResetAtClose);
+}
+
 }  // namespace
 
 Connections::Connections(bool secure, std::vector<uid_t> admitted_users)
@@ -314,7 +328,7 @@ void Connections::shut(Connection& connection) {
   if (std::exchange(connection.closing, true)) return;
   if (socket_behind(connection.fd) != connection.socket) return;
   if (!duplicate_into(slot_, connection.fd)) return;
-  if (socket_behind(slot_.get()) == connection.socket) ::shutdown(slot_.get(), SHUT_RDWR);
+  if (socket_behind(slot_.get()) == connection.socket) cut_connection(slot_.get());
   duplicate_into(slot_, placeholder_.get());
 }
 

@@ -105,6 +105,23 @@ struct Incoming {
 
 using Positions = std::vector<std::size_t>;
 
+TEST_CASE_METHOD(Incoming, "a sender that a full window blocks learns of the closed connection") {
+  Ends& ends = accept();
+  receive_bytes(ends, std::size_t{8} << 20);
+  Bytes buffer(std::size_t{64} << 10, 'x');
+  const auto send = [&] {
+    return ::send(ends.dialler.get(), buffer.data(), buffer.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  };
+  for (int round = 0; round < 3; ++round) {  // A probe may still fill the rest of the window.
+    while (send() > 0) continue;
+    std::this_thread::sleep_for(Millis{250});
+  }
+  REQUIRE(check_bytes() == 1);
+  while (::recv(ends.accepted.get(), buffer.data(), buffer.size(), MSG_DONTWAIT) > 0) continue;
+  ends.accepted = {};
+  CHECK(turn_all({}, [&] { return send() < 0 && errno != EAGAIN; }));
+}
+
 TEST_CASE_METHOD(Incoming, "beyond the limit of handshakes the oldest unfinished one is closed") {
   // The sizes are those of the greeting, of WELCOME, and of READY or ERROR in ZeroMQ RFC 26.
   send_bytes(accept(), 64 + 170 + 32);
