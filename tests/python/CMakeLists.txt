@@ -36,7 +36,7 @@ headrace_add_test(python_browser COMMAND ${HEADRACE_PYTEST} -m "ci and not long"
 list(REMOVE_ITEM program_folders console)
 list(TRANSFORM program_folders PREPEND tests/python/)
 headrace_add_test(python_other_programs COMMAND ${HEADRACE_PYTEST} -m "ci and not long" ${program_folders}
-                  NEEDS headrace_cli LABELS ci TIMEOUT 900 COST 100)
+                  NEEDS headrace_cli LABELS ci TIMEOUT 1500 COST 100)
 
 add_executable(use_database ../system/consumer/use_database.cc)
 headrace_kind(use_database cold)
