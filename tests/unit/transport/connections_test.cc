@@ -118,7 +118,7 @@ TEST_CASE_METHOD(Incoming, "a sender that a full window blocks learns of the clo
   }
   REQUIRE(check_bytes() == 1);
   while (::recv(ends.accepted.get(), buffer.data(), buffer.size(), MSG_DONTWAIT) > 0) continue;
-  ends.accepted = {};
+  ends.accepted = Descriptor();
   CHECK(turn_all({}, [&] { return send() < 0 && errno != EAGAIN; }));
 }
 
