@@ -3,6 +3,7 @@
 import re
 import sys
 from collections.abc import Iterator
+from pathlib import Path
 
 COMMENTED_LINE = re.compile(r'((?:"(?:\\.|[^"\\])*"|[^"])*?)//(.*)')
 # Doxygen would attach these comments to the wrong declaration.
@@ -17,6 +18,16 @@ def escaped(comment: str) -> str:
     """Keeps Doxygen from reading text as its commands, and links the pages of the manual."""
     comment = re.sub(r"""(`[^`]*`)|[\\@<>&#%"]|--""", lambda m: m[1] or "\\" + m[0], comment)
     return re.sub(r"\bdocs/([\w/-]+)\.md", r'<a href="../\1.html">\g<0></a>', comment)
+
+
+def with_class_comment(header: str, stem: str) -> str:
+    """The class that has the name of its file gets the file's comment, unless it has its own."""
+    comment = re.match(r"(//.*\n)+", header)
+    if not comment:
+        return header
+    name = stem.title().replace("_", "")
+    definition = rf"(?<=\n\n)(?=(template <.*\n)?(class|struct) {name}\b[^;\n]*{{)"
+    return re.sub(definition, lambda _: comment[0], header, count=1)
 
 
 def documented(header: str) -> Iterator[str]:
@@ -47,5 +58,5 @@ def documented(header: str) -> Iterator[str]:
 
 
 if __name__ == "__main__":
-    with open(sys.argv[1], encoding="utf-8") as file:
-        print("\n".join(documented(file.read())))
+    path = Path(sys.argv[1])
+    print("\n".join(documented(with_class_comment(path.read_text(encoding="utf-8"), path.stem))))
