@@ -342,8 +342,12 @@ void Dispatcher::speak(Turn& turn, Window& window) {
       std::exchange(window.passed_over, false) && window.credit() == 0 && window.room() > 0;
   const bool borrows = std::exchange(window.borrows, false) ||
                        (window.sought && window.ready_set != nullptr && window.room() > 0);
-  window.sender.set_want(std::max<std::uint64_t>(
-      (moves ? wanted(window) : 0) + window.recorded.size(), (passed_over || borrows) && moves));
+  // The next job may be waiting for the disk too. A window that loses its credit asks again.
+  const bool hoards_credit = window.free && turn.mono - kLeavesWithin >= window.left &&
+                             stalled_.contains(window.ready_set->number);
+  const auto new_jobs = moves && !hoards_credit ? wanted(window) : 0;
+  window.sender.set_want(std::max<std::uint64_t>(new_jobs + window.recorded.size(),
+                                                 (passed_over || borrows) && moves));
   // Credit that this owner cannot use would be missing for other owners.
   if (window.reach.data_blocked())
     window.sender.set_want(window.ready_set != nullptr && window.reach.needs_probe() ? 1 : 0);
