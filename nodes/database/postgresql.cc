@@ -57,9 +57,9 @@ class Postgresql final : public Database {
     const auto keys = std::to_array<const char*>(
         {"connect_timeout", "keepalives_idle", "tcp_user_timeout", "fallback_application_name",
          "host", "dbname", "client_encoding", "password", nullptr});
-    const auto values = std::to_array<const char*>(
-        {"10", "10", "30000", "headrace", default_postgresql_host(url), url.c_str(), "UTF8",
-         password.c_str(), nullptr});
+    const auto values =
+        std::to_array<const char*>({"10", "10", "30000", "headrace", default_postgresql_host(url),
+                                    url.c_str(), "UTF8", password.c_str(), nullptr});
     PGconn* handle = PQconnectdbParams(keys.data(), values.data(), 1);
     auto made = std::make_unique<Postgresql>(handle);
     if (PQstatus(handle) != CONNECTION_OK) return made->failure();
