@@ -23,7 +23,7 @@ class RequestTasks final {
              std::function<Result<void>()> handler) {
     constexpr std::size_t kBytesOfThread = 256 << 10;
     const auto bytes = std::max(body_bytes, kBytesOfThread);
-    if ((bytes_ += bytes) > 2 * limits::kGatewayBodiesBytes) {
+    if (bytes_.fetch_add(bytes) + bytes > 2 * limits::kGatewayBodiesBytes) {
       bytes_ -= bytes;
       return exchange->respond(cli::error_response(
           {Code::kFull, "the gateway has too many unfinished requests; try again later"}));
