@@ -103,14 +103,19 @@ TopicWait QueueInspector::wait_for_consumers(const LaneSet& topic, const AreIdle
 TopicWait QueueInspector::wait_for_slots(const std::vector<const Window*>& windows,
                                          const AreIdle& are_idle) {
   std::vector<WindowKey> consumers;
+  bool has_worker = false;
   for (const Window* window : windows) {
     if (!window->in_service()) continue;
     const bool is_unused = window->credit() > 0 && window->ready_set->offered > 0 &&
                            window->queue->running == 0 && window->last_outcome < now_.mono - kQuiet;
     if (is_unused) return {WaitCause::kNotStarting};
-    if (consumers.size() < kInspectedConsumers) consumers.push_back(window->key);
+    has_worker = true;
+    // A busy worker of any release answers a request for credit, so silence excuses no wait.
+    const bool is_silent = window->sender.want() > 0 && window->sender.credit() == 0 &&
+                           window->heard < now_.mono - kQuiet;
+    if (!is_silent && consumers.size() < kInspectedConsumers) consumers.push_back(window->key);
   }
-  if (consumers.empty()) return {WaitCause::kNotStarting};
+  if (!has_worker) return {WaitCause::kNotStarting};
   return {are_idle && are_idle(consumers) ? WaitCause::kWorkersStuck : WaitCause::kBusyWorkers};
 }
 
