@@ -26,7 +26,7 @@ function(headrace_add_test name)
     set(TEST_TIMEOUT 3600)  # Other tests may take the processor for minutes.
     list(APPEND TEST_ENVIRONMENT PYTEST_TIMEOUT=${TEST_TIMEOUT})
   elseif(NOT TEST_TIMEOUT)
-    set(TEST_TIMEOUT 300)
+    set(TEST_TIMEOUT 600)
   endif()
   list(GET TEST_COMMAND 0 program)
   if(TARGET ${program})

@@ -285,7 +285,6 @@ class Year:
             self.settle(firing)
 
 
-@pytest.mark.timeout(300)
 def test_each_time_of_a_year_fires_once(site):
     year = Year(site)
     home, other = site.two()

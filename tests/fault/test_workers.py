@@ -149,7 +149,6 @@ def check_successes(cluster, added, jobs):
         assert (job.id, job.result) in ended
 
 
-@pytest.mark.timeout(300)
 def test_a_storm_of_kills_over_owner_and_workers_loses_none_of_50000_jobs(cluster):
     owner = cluster.owner()
     with joined(owner) as node:

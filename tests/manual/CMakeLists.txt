@@ -5,7 +5,7 @@ endif()
 # These need namespaces, and are skipped as a whole without them.
 set(pages tests/manual/test_reader.py tests/manual/test_pages.py tests/manual/test_compose_example.py)
 set(farm tests/manual/test_farm.py)
-headrace_add_test(manual_pages COMMAND ${HEADRACE_PYTEST} ${pages} NEEDS installed_files TIMEOUT 900 COST 250)
+headrace_add_test(manual_pages COMMAND ${HEADRACE_PYTEST} ${pages} NEEDS installed_files TIMEOUT 1800 COST 250)
 headrace_add_test(manual_farm COMMAND ${HEADRACE_PYTEST} ${farm} NEEDS headrace_cli TIMEOUT 900 COST 60)
 
 set(site tests/manual/test_site.py)

@@ -10,7 +10,8 @@ import time
 
 import output
 
-PATIENCE = float(os.environ.get("HEADRACE_MANUAL_PATIENCE", "120"))
+# The seconds for each command. A compiler may have to share two cores with seven other tests.
+PATIENCE = float(os.environ.get("HEADRACE_MANUAL_PATIENCE", "400"))
 PS1 = "\n<<exit $?>>\n"
 PROMPT = re.compile(r"^<<exit (\d+)>>\n", re.MULTILINE)
 PASSPHRASE = "the reader's passphrase"

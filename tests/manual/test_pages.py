@@ -23,6 +23,7 @@ MARKS = {
 CASES = [pytest.param(page, marks=MARKS.get(page.parent.name, ())) for page in PAGES]
 
 
+@pytest.mark.timeout(900)  # Each command has a shorter limit, whose error shows the terminal.
 @pytest.mark.parametrize("page", CASES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_a_page_does_what_it_shows(page, reader, request):
     text = page.read_text()

@@ -63,7 +63,6 @@ def test_a_worker_adds_returns_and_runs_workflows_and_reads_headers(owner, join,
     assert owner.ask("[one.leaf for one in node.members() if one.name == 'other']") == [leaf]
 
 
-@pytest.mark.timeout(240)
 def test_workers_get_jobs_again_after_their_owner_has_forgotten_them(owner, join):
     workers = {"member": join(), "leaf": join(leaf=True)}
     for topic, worker in workers.items():

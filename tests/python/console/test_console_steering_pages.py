@@ -19,7 +19,7 @@ from durable_site import callbacks_raise
 from processes import Daemon, Program
 from waiting import wait_for
 
-pytestmark = [pytest.mark.ci, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.ci
 
 
 def button(page: Any, name: str) -> Any:

@@ -100,7 +100,6 @@ def write(
                 connection.commit()
 
 
-@pytest.mark.timeout(300)  # Each wait has its own limit, which names the step that has stalled.
 @pytest.mark.parametrize("stores", [True, False], ids=["own stores", "one owner"])
 def test_each_committed_row_has_one_effect(
     db: Database, node: headrace.Node, tmp_path: Path, stores: bool

@@ -33,7 +33,6 @@ def test_the_programs_keep_their_line_limits():
     assert len(code_lines("cron-script/enqueue_usage.py")) <= 2
 
 
-@pytest.mark.timeout(300)  # The checker computes, while seven other tests share two cores.
 @pytest.mark.parametrize(
     "checker",
     [

@@ -8,7 +8,6 @@ import subprocess
 import sys
 
 import headrace
-import pytest
 from processes import run_script
 from scikit_build_core.settings.skbuild_read_settings import SettingsReader
 
@@ -69,7 +68,6 @@ headrace\.django\..*
 """
 
 
-@pytest.mark.timeout(300)  # It computes for 20 s, while seven other tests share two cores.
 def test_the_stubs_are_what_the_module_is(tmp_path: pathlib.Path) -> None:
     (tmp_path / "allowed").write_text(ALLOWED)
     (tmp_path / "run_stubtest.py").write_text(STUBTEST)
