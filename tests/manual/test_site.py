@@ -59,6 +59,7 @@ def test_a_class_and_a_command_have_their_own_pages(site):
 
 def test_the_cpp_reference_has_the_comments_and_no_internal_namespace(site):
     assert "uses a running node from outside" in (site / "cpp/annotated.html").read_text()
+    assert '<td class="desc"></td>' not in (site / "cpp/annotated.html").read_text()
     assert "Opens the store" in (site / "cpp/classheadrace_1_1Node.html").read_text()
     assert 'href="../cpp/error_8h.html"' in (site / "reference/cpp.html").read_text()
     namespaces = re.findall(r'"_self">(\w+)<', (site / "cpp/namespaces.html").read_text())

@@ -26,7 +26,8 @@ def with_class_comment(header: str, stem: str) -> str:
     if not comment:
         return header
     name = stem.title().replace("_", "")
-    definition = rf"(?<=\n\n)(?=(template <.*\n)?(class|struct) {name}\b[^;\n]*{{)"
+    start = r"(// NOLINT.*\n)?(template <.*\n)?(class|struct) (\[\[\w+\]\] )?"
+    definition = rf"(?<=\n\n)(?={start}{name}\b[^;\n]*{{)"
     return re.sub(definition, lambda _: comment[0], header, count=1)
 
 

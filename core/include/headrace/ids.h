@@ -21,7 +21,7 @@ std::string to_hex(BytesView bytes);
 Result<Bytes> from_hex(std::string_view hex, std::size_t size);
 
 template <typename Tag>
-struct Id128 {
+struct Id128 {  // An ID of 16 bytes. `Tag` makes each kind of ID a type of its own.
   std::array<unsigned char, 16> bytes{};
 
   static Id128 from_halves(std::uint64_t high, std::uint64_t low) {

@@ -12,9 +12,9 @@
 
 namespace headrace::wire {
 
-struct RegistrationText {
-  std::string topic;   // A topic or a wildcard pattern.
-  std::string action;  // The action's name, for example "log" or "exec".
+struct RegistrationText {  // The texts that define a registration.
+  std::string topic;       // A topic or a wildcard pattern.
+  std::string action;      // The action's name, for example "log" or "exec".
   // The options of the registration and of its action, as keys and values. Each key occurs once.
   std::vector<std::pair<std::string, std::string>> settings;
 

@@ -25,7 +25,7 @@ namespace headrace {
 class Value;
 struct Param;  // { std::string name; Value value; }, defined in value.h
 
-class ParamSet final {
+class ParamSet final {  // The named values of a job or an event.
  public:
   using const_iterator = std::vector<Param>::const_iterator;
 

@@ -83,7 +83,7 @@ struct QueueConsumer {
 
 #pragma pop_macro("slots")
 
-struct QueueInfo {
+struct QueueInfo {  // The settings and the figures of one queue.
   std::string name{};
   std::string type{};  // "unordered", "round_robin", "keyed" or "ordered".
   ParamSet options{};  // Only the options that were set explicitly.
@@ -100,7 +100,7 @@ struct QueueInfo {
   std::vector<QueueConsumer> failing{};
 };
 
-struct QueueReport {
+struct QueueReport {  // A list of queues, with their totals.
   std::vector<QueueInfo> queues{};
   JobFigures figures{};           // The totals over `queues`.
   std::vector<OwnerInfo> away{};  // Offline owners, whose jobs are missing from the statistics.

@@ -103,7 +103,7 @@ struct ScheduleOutcome {
   WallTime added{}, finished{};
 };
 
-struct ScheduleCounts {
+struct ScheduleCounts {         // What a schedule has done so far.
   std::uint64_t fired = 0;      // Jobs added or events published.
   std::uint64_t caught_up = 0;  // Firings that made up for a missed time. Included in `fired`.
   std::uint64_t skipped = 0;    // Times skipped because the previous job had not finished.
@@ -112,7 +112,7 @@ struct ScheduleCounts {
   std::uint64_t refused = 0;  // Times lost because the queue was full, draining or missing.
 };
 
-struct ScheduleInfo {
+struct ScheduleInfo {  // The definition and the state of a schedule.
   std::string name{};
   ScheduleSpec spec{};  // The definition. Here `tz` is never empty.
   ScheduleState state = ScheduleState::kActive;

@@ -57,7 +57,7 @@ inline constexpr std::string_view kDefaultEndpoint = "tcp://127.0.0.1:7420";
 // Pass this endpoint to use the endpoints that `headrace pair` has saved, or else kDefaultEndpoint.
 inline constexpr std::string_view kUnnamedEndpoint = "tcp://127.0.0.1:7420/";
 
-struct ClientOptions {
+struct ClientOptions {  // How a Client finds its node and connects.
   std::string endpoint{kDefaultEndpoint};  // The node's endpoint, or a comma-separated list.
   std::string cluster{};                   // The cluster that the node must be in. Empty: any.
   Millis timeout{5000};                    // How long connect() waits for the node's first answer.

@@ -27,7 +27,7 @@
 namespace headrace {
 
 template <typename Struct, typename T>
-struct StructField {
+struct StructField {  // The name under which a member of a struct is packed.
   std::string_view name{};
   T Struct::*member = nullptr;
   bool is_required = true;

@@ -38,8 +38,8 @@ struct ReplicaInfo {
   std::string trouble{};  // What is wrong with this host, if anything.
 };
 
-struct ReplicaSetInfo {
-  NodeId id{};  // Of the set's node.
+struct ReplicaSetInfo {  // The state of a replica set and of its hosts.
+  NodeId id{};           // Of the set's node.
   std::string name{};
   // "healthy", "degraded" (it works, but a host is missing, behind or in trouble), "unavailable"
   // (it has no primary), "forming" or "dissolving".
@@ -51,7 +51,7 @@ struct ReplicaSetInfo {
   std::vector<std::string> warnings{};  // For example, that two hosts share a machine.
 };
 
-struct CreateSetOptions {
+struct CreateSetOptions {  // The options for creating a replica set.
   // Wait until the hosts have moved their earlier work into the set. The timeout then starts again
   // whenever the move makes progress. `warnings` names what stays on one disk.
   bool wait = true;
@@ -59,8 +59,8 @@ struct CreateSetOptions {
   bool force = false;
 };
 
-struct AddHostOptions {
-  bool wait = true;  // As in CreateSetOptions, for the earlier work of the new host.
+struct AddHostOptions {  // The options for adding a host to a replica set.
+  bool wait = true;      // As in CreateSetOptions, for the earlier work of the new host.
 };
 
 class Replicas {

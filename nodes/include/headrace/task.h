@@ -29,7 +29,7 @@ struct TaskOptions {
   std::optional<Millis> backoff{}, max_backoff{};
 };
 
-struct NoArguments {};
+struct NoArguments {};  // The argument type of a task that takes no arguments.
 constexpr std::tuple<> headrace_fields(const NoArguments* /*type*/) { return {}; }
 
 // The return value of a typed handler: a result, or any other JobOutcome.
