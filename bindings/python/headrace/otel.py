@@ -223,9 +223,6 @@ def instrument(
 ) -> None:
     """Traces the enqueues and the jobs of all tasks in this process. A second call has no effect.
 
-    Upgrade all database relays first, because a relay of release 0.3 or older marks the row of a
-    traced job as `DEAD`.
-
     Args:
         tracer_provider: The provider to use instead of the global one.
         parent: When a job's span is a child of the span that enqueued the job. With `"prompt"`,

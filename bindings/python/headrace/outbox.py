@@ -133,7 +133,7 @@ def add(
 def add_workflow(connection: Any, workflow: WorkflowSpec, *, table: str = TABLE) -> str:
     """Adds a workflow if the connection's transaction commits, and returns the ID of its root.
 
-    The whole workflow is one row. A relay of release 0.3 or older marks that row as `DEAD`.
+    The whole workflow is one row.
     """
     return run(connection, partial(steps.insert, table, make_workflow_row(workflow)))
 

@@ -55,8 +55,7 @@ class HeadraceIntegration(Integration):
     makes no event, and Sentry's logging integration does not report the failure again.
 
     Args:
-        propagate_traces: Whether an enqueue passes the current trace on in the job's headers. A
-            database relay of release 0.3 or older marks the row of such a job as `DEAD`.
+        propagate_traces: Whether an enqueue passes the current trace on in the job's headers.
     """
 
     identifier = "headrace"
