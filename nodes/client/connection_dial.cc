@@ -3,9 +3,12 @@
 #include <thread>
 #include <utility>
 
+#include "core/base/utf8.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/default_node.h"
 #include "nodes/threads/interrupt.h"
+#include "nodes/trust/saved_endpoints.h"
+#include "transport/address.h"
 #include "transport/system/thread.h"
 
 namespace headrace::client {
@@ -13,6 +16,17 @@ namespace {
 
 constexpr unsigned kTriesAfterCutOff = 3;
 constexpr Millis kPauseAfterCutOff{50};  // It doubles with each try.
+
+// Names the file of saved endpoints if the file has `node`, which the user may never have typed.
+Error with_origin_of(const transport::Endpoint& node, const transport::Security& security,
+                     Error error) {
+  if (!security.credential) return error;
+  const auto path = runtime::saved_endpoints_path();
+  const auto saved = runtime::load_endpoints(path, security.credential->certificate.key);
+  if (saved && std::ranges::count(transport::split_addresses(*saved), node.text()) > 0)
+    error.message += "; the cluster's endpoints are saved in " + printable(path.native());
+  return error;
+}
 
 }  // namespace
 
@@ -27,7 +41,8 @@ Result<std::shared_ptr<Connection>> Connection::open(Dialing dialing,
   }
   if (!connection->dialing_.on_demand) {
     const auto greeted = has_fallbacks ? connection->greet_any() : connection->greet();
-    if (!greeted) return fail(greeted.error());
+    if (!greeted)
+      return fail(with_origin_of(connection->node(), connection->security_, greeted.error()));
   }
   auto thread = transport::start_thread("hr-client", [raw = connection.get()] { raw->run(); });
   if (!thread) return fail(thread.error());

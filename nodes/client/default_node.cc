@@ -31,8 +31,8 @@ Result<ClientOptions> with_default_node(ClientOptions options) {
   if (options.insecure || runtime::wants_migration(options.migrate).value_or(false)) {
     return fail(Code::kInvalid,
                 "the saved endpoints (" + *saved +
-                    ") need a secure link; leave out --insecure, --migrate and $HEADRACE_MIGRATE, "
-                    "or name a node with --node or $HEADRACE_NODE");
+                    ") need a secure link; to use --insecure, --migrate or $HEADRACE_MIGRATE, "
+                    "also name the node with --node or $HEADRACE_NODE");
   }
   options.endpoint = *saved;
   if (!runtime::names_credential(options.credential)) options.credential = found->path.string();

@@ -9,7 +9,9 @@
 #include "headrace/limits/security.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
+#include "nodes/trust/saved_endpoints.h"
 #include "nodes/trust/user_names.h"
+#include "transport/address.h"
 
 namespace headrace::runtime {
 namespace {
@@ -115,6 +117,27 @@ void warn_of_mode(Protection& protection, const transport::Endpoint& listen) {
   }
 }
 
+// A paired machine seldom wants a plain store at the default address. Any other address was chosen.
+void warn_of_local_store(Protection& protection, const transport::Endpoint& listen) {
+  if (!listen.is_loopback() || listen.port != transport::kDefaultPort) return;
+  const auto found = find_credential("");
+  if (!found || !found->credential) return;
+  const auto& own = found->credential->certificate;
+  if (own.role == trust::Role::kNode) {
+    protection.warnings.push_back(
+        {LogCode::warning("network.loopback_only"),
+         "this store listens only on loopback, so paired machines cannot connect; start it with "
+         "--lan (Python: lan=True)"});
+  } else if (const auto saved = load_endpoints(saved_endpoints_path(), own.key).value_or("");
+             !saved.empty()) {
+    protection.warnings.push_back(
+        {LogCode::warning("node.separate_store"),
+         "this store is separate from the paired cluster at " + saved +
+             ", which programs on this machine use; to run that cluster's jobs, start a worker "
+             "without --data"});
+  }
+}
+
 }  // namespace
 
 Result<void> check_node_role(const trust::Certificate& certificate) {
@@ -143,6 +166,8 @@ Result<Protection> protect_node(const NodeOptions& options, const transport::End
     if (auto good = check_may_be_node(*protection, false); !good) return fail(good.error());
     if (auto good = choose_cluster(protection->security, options.cluster); !good)
       return fail(good.error());
+  } else if (!options.data.empty()) {
+    warn_of_local_store(*protection, listen);
   }
   auto users = admitted_users(options);
   if (!users) return fail(users.error());

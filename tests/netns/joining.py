@@ -96,7 +96,7 @@ def second_machine(site):
         return node
 
     # The second machine's own node must never stand in for the cluster.
-    start_node(second, "local")
+    local = start_node(second, "local")
     hidden = start_node(first, "hidden")
     offer = first.start("offer", "pair", *rights)
     joined = second.attempt(*offer.stdout.line_with("headrace pair ").split()[1:])
@@ -106,14 +106,23 @@ def second_machine(site):
         assert "--lan" in error and "--data" not in error, error
     assert json.loads(second.run("job", "list", "--json", "--node", "127.0.0.1") or "[]") == []
 
-    end(hidden)
+    # After the pairing, each store explains why the other machine's programs do not use it.
+    for machine, node, advice in (first, hidden, "with --lan"), (second, local, "without --data"):
+        end(node)
+        again = start_node(machine, "again")
+        again.stderr.line_with(advice)
+        end(again)
+
     daemon = first.daemon()
     worker = second.start("worker", *work)
     assert produce(0).stdout == f"{second.name}\n"
     end(worker)
 
-    start_node(first, "other", "--listen", "tcp://*:7430", "--join", first.endpoint)
+    start_node(
+        first, "other", "--name", "other", "--listen", "tcp://*:7430", "--join", first.endpoint
+    )
     wait_for(lambda: len(first.members()) == 2, PATIENCE, "the second store joins", interval=0.1)
+    first.run("replicas", "create", "main", "other")  # The set's own port must not be saved.
     first.pair(second, (*rights, "--name", "again"), ["--replace"])
     saved = second.credential.with_name("endpoints").read_text().split()[1:]
     assert saved == [first.endpoint, f"tcp://{first.address}:7430"], saved

@@ -82,7 +82,9 @@ def test_a_plain_node_at_a_saved_endpoint_is_used_only_if_it_is_named(paired):
     with Daemon("--data", str(paired / "data"), **inside(paired)) as plain:
         save(paired, plain.endpoint)
         for command in ADD, ("job", "run", "shop.mail", "--", "true"):
-            assert "plain text" in run(*command, code=1, **inside(paired)).stderr
+            error = run(*command, code=1, **inside(paired)).stderr
+            assert "plain text" in error
+            assert f"saved in {config_folder(paired) / 'endpoints'}" in error
         for option in "--insecure", "--migrate":
             assert "need a secure link" in run(*ADD, option, code=None, **inside(paired)).stderr
         run(*ADD, "--node", plain.endpoint, **inside(paired))
@@ -99,9 +101,15 @@ def test_a_damaged_file_is_an_error(paired, address):
     ("role", "advice"),
     [("client", "job add TOPIC"), ("viewer", "status --node 127.0.0.1"), ("node", "node --lan")],
 )
-def test_pairing_again_leaves_no_stale_endpoints(paired, role, advice):
+def test_pairing_again_without_a_node_keeps_endpoints_that_the_role_uses(paired, role, advice):
     assert pair(paired, role, "--replace").endswith(f"headrace {advice}\n")
     assert (config_folder(paired) / "endpoints").exists() == (role == "client")
+    assert chosen(paired) == (SAVED if role == "client" else DEFAULT)
+
+
+def test_pairing_with_another_cluster_keeps_no_endpoints(paired, tmp_path):
+    with Invitation(tmp_path / "other", "--name", "moved", "--role", "client") as invitation:
+        invitation.join(paired, "--replace")
     assert chosen(paired) == DEFAULT
 
 

@@ -8,6 +8,7 @@
 
 #include "headrace/limits/security.h"
 #include "nodes/trust/revocation_file.h"
+#include "nodes/trust/saved_endpoints.h"
 #include "tests/unit/nodes/support.h"
 #include "tests/unit/trust/trust_vectors.h"
 
@@ -23,9 +24,9 @@ struct Machine {
   std::string credential(const std::string& name, trust::Role role = trust::Role::kNode) const {
     return trust::credential_text(authority.issue(test::filled_key(2), name, role).value());
   }
-  void pair() const {
+  void pair(trust::Role role = trust::Role::kNode) const {
     fs::create_directories(default_file.parent_path());
-    std::ofstream(default_file) << credential("paired");
+    std::ofstream(default_file) << credential("paired", role);
     fs::permissions(default_file, fs::perms::owner_read | fs::perms::owner_write);
   }
   // The mode, the credential's name and the codes of the warnings, or else the error's message.
@@ -52,6 +53,23 @@ struct Machine {
   trust::Authority authority{test::filled_key(1)};
   std::string named = credential("named");
 };
+
+TEST_CASE_METHOD(Machine, "a paired machine warns of a plain store at the default address") {
+  const NodeOptions store{.data = directory.path() / "data"};
+  const transport::Endpoint usual{"127.0.0.1", 7420};
+  CHECK(outcome(protect_node(store, usual)) == "plain");
+  pair();
+  CHECK(outcome(protect_node(store, usual)) == "plain network.loopback_only");
+  CHECK(outcome(protect_node(store, {"*", 7420})) == "secure paired");
+  CHECK(outcome(protect_node({}, usual)) == "plain");
+  CHECK(on_loopback(store) == "plain");
+  pair(trust::Role::kClient);
+  CHECK(outcome(protect_node(store, usual)) == "plain");
+  const auto key = protect_client({}).value().security.credential->certificate.key;
+  const std::vector<transport::Endpoint> cluster{{"192.0.2.1", 7420}};
+  REQUIRE(save_endpoints(saved_endpoints_path(), key, cluster));
+  CHECK(outcome(protect_node(store, usual)) == "plain node.separate_store");
+}
 
 TEST_CASE_METHOD(Machine, "without a credential a node is plain, on the network only if insecure") {
   CHECK(on_loopback({}) == "plain");

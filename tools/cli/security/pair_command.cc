@@ -9,6 +9,7 @@
 #include "headrace/limits/clients.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/endpoint_list.h"
+#include "nodes/control/replica_survey.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/saved_endpoints.h"
 #include "tools/cli/commands.h"
@@ -76,8 +77,9 @@ std::string endpoints_to_grant(const std::string& cluster) {
   auto node = Client::connect(link);
   if (!node) {
     if (node.error().code != Code::kUnreachable) print_warning(node.error().message);
-    std::cerr << "The new machine will use port 7420 of this machine. Start the daemon or the "
-                 "worker that stores the jobs here with --lan.\n";
+    std::cerr << "The new machine will use port 7420 of this machine, unless it has saved the "
+                 "cluster's endpoints before. Start the daemon or the worker that stores the jobs "
+                 "here with --lan.\n";
     return "";
   }
   const auto listening = node->listening();
@@ -96,6 +98,7 @@ std::string endpoints_to_grant(const std::string& cluster) {
   for (const auto& member : node->members(kOwnNodeTime).value_or(std::vector<Member>())) {
     const auto at = transport::Endpoint::parse(member.endpoint);
     if (!at || at->is_loopback() || at->is_link_local() || member.id == node->node()) continue;
+    if (control::is_set_node(member)) continue;  // Its endpoint changes with each failover.
     if (member.has_store && member.state == "alive" && endpoints.size() < limits::kClientEndpoints)
       endpoints.push_back(member.endpoint);
   }
@@ -158,7 +161,9 @@ Result<trust::Authority> prepare_authority(const Options& options, trust::Certif
   const auto folder = AuthorityFolder::open(authority_folder_of(options));
   if (!folder) return fail(folder.error());
   if (const auto free = folder->check_name_is_free(wanted.name); !free) return fail(free.error());
-  tell_needed_release(wanted, folder->file().previous().has_value());
+  // Before the first pairing, the authority has certified only this machine.
+  if (folder->issued().size() > 1 || !wanted.cluster.empty() || folder->file().previous())
+    tell_needed_release(wanted, folder->file().previous().has_value());
   return signer;
 }
 
@@ -264,6 +269,15 @@ void print_joined(const Options& options, const trust::Certificate& certificate,
   std::cout << step_after_pairing(certificate, host) << '\n';
 }
 
+// Empty unless both credentials are for the same cluster.
+std::string earlier_endpoints(const trust::Credential* replaced, const trust::Credential& granted) {
+  if (replaced == nullptr || !granted.open(replaced->signed_certificate) ||
+      replaced->certificate.cluster != granted.certificate.cluster)
+    return "";
+  return runtime::load_endpoints(runtime::saved_endpoints_path(), replaced->certificate.key)
+      .value_or("");
+}
+
 int join_cluster(const Options& options, const std::vector<std::string>& words,
                  std::uint64_t port) {
   if (words.size() < 2) return options.wrong("give both HOST and CODE, or neither");
@@ -293,14 +307,20 @@ int join_cluster(const Options& options, const std::vector<std::string>& words,
   Bytes earlier = options.has("replace") ? kMissingCertificate : "";
   if (replaces) earlier = replaced->credential->signed_certificate;
   GrantedEndpoints saved;
-  const auto credential = join_by_code(
-      *code, *at, name, earlier, [&](const trust::Credential& granted, const std::string& text) {
-        if (saves_endpoints(granted.certificate)) saved = granted_endpoints(text, at->host);
-        return write_credential(*path, granted, options.has("replace"));
-      });
+  Result<void> written;
+  // Both files are written before the confirmation, so the other machine reports a kill in between.
+  const auto store = [&](const trust::Credential& granted, const std::string& text) {
+    if (saves_endpoints(granted.certificate)) {
+      saved = granted_endpoints(
+          text.empty() ? earlier_endpoints(replaced->credential.get(), granted) : text, at->host);
+    }
+    return write_credential(*path, granted, options.has("replace")).map([&] {
+      written = runtime::save_endpoints(runtime::saved_endpoints_path(), granted.certificate.key,
+                                        saved.nodes);
+    });
+  };
+  const auto credential = join_by_code(*code, *at, name, earlier, store);
   if (!credential) return failure(credential.error());
-  const auto written = runtime::save_endpoints(runtime::saved_endpoints_path(),
-                                               credential->certificate.key, saved.nodes);
   if (!written) {
     return failure({written.error().code,
                     "this machine is paired, but could not save the cluster's endpoints: " +
@@ -320,7 +340,8 @@ int run_pair(const Arguments& arguments) {
       "a machine of the cluster. It shows a code and waits. Then run the command on "
       "the new machine, with the first machine as HOST and with that CODE. A code works "
       "once, for 10 minutes. With the role worker or client, the new machine saves the cluster's "
-      "endpoints, and then needs no --node.\n\n"
+      "endpoints, and then needs no --node. The machine that shows the code asks its default node "
+      "or $HEADRACE_NODE for these endpoints.\n\n"
       "The first use also creates the cluster's authority (its signing key) and this "
       "machine's credential. Jobs can read every file of their user, so pass --protect on a "
       "machine that runs jobs.");
@@ -335,7 +356,8 @@ int run_pair(const Arguments& arguments) {
   add("timeout", text_value("DURATION")->default_value(format_duration(kCodeLifetime)),
       "Let the code expire after this time, at most 10m.");
   add("replace",
-      "On the new machine, replace its credential, which stays valid. The new credential keeps the "
+      "On the new machine, replace its credential, which stays valid. Give a new --name, or first "
+      "revoke the old credential. The new credential keeps the "
       "role, the topics and the cluster, unless the machine that shows the code gives others. "
       "That machine must give --role if it cannot verify the old credential.");
   declare_rights(options);

@@ -43,7 +43,7 @@ def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[No
     except (Unreachable, Timeout) as error:
         if not _LOOPBACK.match(stores.seeds):
             # The advice to pass --data would lead to a second store.
-            raise WorkerError(f"no node answers at {stores.seeds} ({error})") from None
+            raise WorkerError(f"cannot join the cluster: {error}") from None
         raise WorkerError(
             f"no node answers at {stores.seeds}; pass --data DIR to store the jobs in this worker, "
             f"start a daemon with `headrace node`, or name a running node with --node ({error})"
