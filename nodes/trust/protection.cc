@@ -125,7 +125,7 @@ void warn_of_local_store(Protection& protection, const transport::Endpoint& list
   const auto& own = found->credential->certificate;
   if (own.role == trust::Role::kNode) {
     protection.warnings.push_back(
-        {LogCode::warning("network.loopback_only"),
+        {LogCode::warning("node.store_on_loopback"),
          "this store listens only on loopback, so paired machines cannot connect; start it with "
          "--lan (Python: lan=True)"});
   } else if (const auto saved = load_endpoints(saved_endpoints_path(), own.key).value_or("");

@@ -12,6 +12,8 @@ NO_DOCUMENTATION = re.compile(r"// (namespace|NOLINT|clang-format)|^ *(class \w+
 FOREIGN_SPECIALIZATION = re.compile(
     r"^(//.*\n)*template <.*\nstruct (std|tl)::[^{]*\{(\};|(?s:.*?)^\};)", re.MULTILINE
 )
+# Doxygen ignores a comment that follows the opening brace of a class.
+COMMENTED_CLASS = re.compile(r"^((?:template <.*\n)?(?:class|struct) .*\{) +(//.*)", re.MULTILINE)
 
 
 def escaped(comment: str) -> str:
@@ -35,7 +37,8 @@ def documented(header: str) -> Iterator[str]:
     """The first comment describes the file. Indented lines outside a list are example code."""
     trailing_column = None
     in_example = in_list = False
-    for number, line in enumerate(FOREIGN_SPECIALIZATION.sub("", header).splitlines()):
+    header = COMMENTED_CLASS.sub(r"\2\n\1", FOREIGN_SPECIALIZATION.sub("", header))
+    for number, line in enumerate(header.splitlines()):
         match = COMMENTED_LINE.fullmatch(line)
         if not match or NO_DOCUMENTATION.search(line):
             trailing_column, in_example, in_list = None, False, False

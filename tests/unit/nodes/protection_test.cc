@@ -59,7 +59,7 @@ TEST_CASE_METHOD(Machine, "a paired machine warns of a plain store at the defaul
   const transport::Endpoint usual{"127.0.0.1", 7420};
   CHECK(outcome(protect_node(store, usual)) == "plain");
   pair();
-  CHECK(outcome(protect_node(store, usual)) == "plain network.loopback_only");
+  CHECK(outcome(protect_node(store, usual)) == "plain node.store_on_loopback");
   CHECK(outcome(protect_node(store, {"*", 7420})) == "secure paired");
   CHECK(outcome(protect_node({}, usual)) == "plain");
   CHECK(on_loopback(store) == "plain");
