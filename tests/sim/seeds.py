@@ -40,7 +40,8 @@ class Batch:
     def simulate(self, program):
         command = [program, "--scenario", self.scenario, *self.options]
         command += ["--seed", str(self.first), "--seeds", str(self.count)]
-        return subprocess.run(command, capture_output=True, text=True, check=False)
+        # A report may quote binary data.
+        return subprocess.run(command, capture_output=True, errors="backslashreplace", check=False)
 
 
 @dataclass(frozen=True)

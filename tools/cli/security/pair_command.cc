@@ -161,9 +161,7 @@ Result<trust::Authority> prepare_authority(const Options& options, trust::Certif
   const auto folder = AuthorityFolder::open(authority_folder_of(options));
   if (!folder) return fail(folder.error());
   if (const auto free = folder->check_name_is_free(wanted.name); !free) return fail(free.error());
-  // Before the first pairing, the authority has certified only this machine.
-  if (folder->issued().size() > 1 || !wanted.cluster.empty() || folder->file().previous())
-    tell_needed_release(wanted, folder->file().previous().has_value());
+  tell_needed_release(wanted, folder->file().previous().has_value());
   return signer;
 }
 
