@@ -67,10 +67,12 @@ struct ChangeSetting {
   wire::ChangeId change{};  // The same in every repeat of the call.
   std::string name{};
   std::optional<Bytes> value{};  // Encoded. No value removes the setting.
+  bool repeat = false;           // The change may have been made already.
 
   template <typename Fields>
   void fields(Fields& f) {
     f.id(change).text(name, limits::kSettingNameBytes).bin(value, limits::kSettingBytes);
+    f.later(repeat, false);
   }
 };
 

@@ -121,6 +121,15 @@ std::vector<NodeId> PlacementTable::other_owners() const {
     const auto id = NodeId::parse(at->first.substr(kStoreNames.size()));
     if (at->second.value && id && *id != self_ && !is_retired(*id)) owners.push_back(*id);
   }
+  // A new store can own jobs for seconds before its record arrives here.
+  for (const auto& member : members_.members()) {
+    const NodeId id = member.id();
+    if (!member.about().has_store || id == self_ ||
+        all.contains(std::string(kStoreNames) + id.hex()))
+      continue;
+    const auto advert = decode_advert(members_.advert(id));
+    if (advert && supports(advert->level(), Feature::kWorkflows)) owners.push_back(id);
+  }
   return owners;
 }
 

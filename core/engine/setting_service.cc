@@ -1,5 +1,7 @@
 #include "core/engine/setting_service.h"
 
+#include <algorithm>
+
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 
@@ -101,7 +103,10 @@ void SettingService::make_change(Ticket ticket, const call::ChangeSetting& call)
   if (auto good = check_store_record(call, settings_, node_.membership); !good) {
     return router_.close_call(ticket, fail(good.error()));
   }
-  if (call.value && !parts_.room) {
+  const StoredSetting* before = settings_.table().find(call.name);
+  const auto is_this_change = [&](const auto& known) { return known.id == call.change; };
+  const bool was_made = before != nullptr && std::ranges::any_of(before->changes, is_this_change);
+  if (call.value && !parts_.room && !was_made) {
     return router_.close_call(ticket,
                               fail(Code::kFull, "the disk of node " + node_.config.name +
                                                     " is full: free some space and try again"));
@@ -110,6 +115,14 @@ void SettingService::make_change(Ticket ticket, const call::ChangeSetting& call)
   if (call.value) value = *call.value;
   const auto made = settings_.change(call.name, value, call.change);
   const auto after = settings_.stored(turn_);
+  // The ID of a removal is forgotten together with the removed record.
+  if (!made && made.error().code == Code::kNotFound && call.repeat && before == nullptr) {
+    return router_.close_call(
+        ticket,
+        fail(Code::kOutcomeUnknown,
+             made.error().message + "; this call may or may not have removed it"),
+        after);
+  }
   if (!made) return router_.close_call(ticket, fail(made.error()), after);
   router_.close_call(ticket, SettingChanged{made->counter, made->node}, after);
 }

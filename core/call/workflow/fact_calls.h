@@ -122,11 +122,14 @@ struct RetryParents {
   using Answer = ChangedJobs;
   NodeId owner{};
   std::vector<std::uint64_t> numbers{};
-  Millis patience{};  // How long to wait for jobs that are being stopped.
+  Millis patience{};    // How long to wait for jobs that are being stopped.
+  bool repeat = false;  // An earlier copy of this call may have copied some jobs.
 
   NodeId addressee() const { return owner; }
   std::string change_text() const { return "retry " + count_of(numbers.size(), "workflow"); }
-  void fields(auto& f) { f.id(owner).numbers(numbers, kMostParents, UINT64_MAX).millis(patience); }
+  void fields(auto& f) {
+    f.id(owner).numbers(numbers, kMostParents, UINT64_MAX).millis(patience).later(repeat, false);
+  }
 };
 
 // One step of such a retry. Fails with kTimeout while parts of a job are being stopped.

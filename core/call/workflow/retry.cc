@@ -155,8 +155,9 @@ void WorkflowRetry::give_up(const Error& why) {
 }
 
 Error interrupted_retry(const Error& why) {
+  const std::string advice = "the retry was interrupted, so repeat it to copy the rest: ";
   return {Code::kOutcomeUnknown,
-          "the retry was interrupted, so repeat it to copy the rest: " + why.message};
+          why.message.starts_with(advice) ? why.message : advice + why.message};
 }
 
 }  // namespace headrace::call

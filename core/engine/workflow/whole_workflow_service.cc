@@ -79,10 +79,13 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
   const MonoTime until = turn_.mono + std::min(call.patience, kLongestPatience);
   const job::AddedBy by = adder_of(pending_calls_.at(ticket).caller);
   for (const auto number : call.numbers) {
-    const auto done = [this, number, by, all, add](const Result<std::uint64_t>& run) {
+    const auto done = [this, number, by, all, add,
+                       repeat = call.repeat](const Result<std::uint64_t>& run) {
       if (const auto& root = retries_.at(number).root; root && !run)
         all->refused_roots.push_back(*root);
-      if (!run) return add({.refused = 1, .why = run.error()});
+      if (!run)
+        return add(
+            {.refused = 1, .why = repeat ? call::interrupted_retry(run.error()) : run.error()});
       parts_.owner->changer().retry(turn_, {{}, {number}, *run}, by,
                                     [add](ChangedJobs top, const After&) {
                                       if (top.refused > 0)

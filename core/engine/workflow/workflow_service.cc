@@ -32,7 +32,7 @@ void WorkflowService::open() {
 void WorkflowService::on_member(const NodeId& member, bool has_returned) {
   table().facts().conditions.stores_facts =
       !node_.config.is_replica_set || parts_.job_transfer->where().stores_facts(node_.config.id);
-  // A store that has joined during this owner's absence is not in list() until the settings arrive.
+  // A store that has joined during this owner's absence was not in list() when the hold began.
   const bool is_store = parts_.job_transfer->where().is_there(member) && member != node_.config.id;
   spreader_->on_member(member, has_returned && is_store && !table().empty());
 }
