@@ -438,8 +438,11 @@ Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bo
   watch();
   for (std::size_t failed = 0; state_ != State::kConnected; watch()) {
     if (refusal_) return fail(*refusal_);
-    failed += state_ == State::kFailed ? 1 : 0;
+    const bool has_failed = state_ == State::kFailed;
+    const auto tried = at_;
     const auto places = seek(Millis{0});
+    const bool has_moved = tried && !node_.is_numeric() && std::ranges::count(last_hosts_, tried->host) == 0;
+    failed += has_failed && !has_moved ? 1 : 0;
     renew_if_given_up(Lane::kControl);
     if (places == 0u) {
       return fail(Code::kNotFound, "cannot resolve host " + node_.host +

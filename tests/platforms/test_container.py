@@ -157,7 +157,9 @@ def test_the_console_admits_its_token_as_a_viewer(token):
 
 
 def test_three_workers_share_the_jobs(token):
-    shell("docker compose up -d --scale worker=3")
+    store = podman("exec", "shop-store-1", "hostname").stdout
+    shell("docker compose up -d --no-recreate --scale worker=3")
+    assert podman("exec", "shop-store-1", "hostname").stdout == store
     workers = [f"shop-worker-{number}" for number in (1, 2, 3)]
     for worker in workers:
         wait_until_healthy(worker)

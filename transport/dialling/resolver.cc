@@ -49,7 +49,7 @@ struct Resolver::Shared {
     Clock::time_point answered{};
 
     bool due() const {
-      const auto kept = !hosts ? Millis{0} : hosts->empty() ? kMissing : kFresh;
+      const auto kept = hosts ? kFresh : Millis{0};
       return !asking && Clock::now() - answered >= kept;
     }
   };

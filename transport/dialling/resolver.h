@@ -22,8 +22,8 @@ class Resolver final {
  public:
   static constexpr std::size_t kAtATime = 16;
   static constexpr std::size_t kAddresses = 16;  // The most addresses kept for one name.
-  static constexpr Millis kFresh{10'000};        // How long addresses are cached.
-  static constexpr Millis kMissing{1'000};       // How long a failed lookup is cached.
+  // How long an answer is cached. A restarted container has a new address, and waits 5 s for its workers.
+  static constexpr Millis kFresh{1'000};
 
   using Hosts = std::vector<std::string>;  // Numeric addresses, IPv4 first.
   // May block. The default is the system's resolver.

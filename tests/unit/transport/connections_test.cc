@@ -428,6 +428,21 @@ TEST_CASE("a client that resumes dialling follows its node's name, or keeps the 
   CHECK(client.connect(kDeadline));
 }
 
+TEST_CASE("a client tries the new address of a name when a dial to the old address fails") {
+  std::optional<RawListener> old(std::in_place);
+  const auto port = old->at.port;
+  const auto node = Transport::open({.node = node_id(1), .listen = {"127.0.0.2", port}});
+  REQUIRE(node);
+  const auto lookups = std::make_shared<std::atomic<int>>(0);
+  const auto look_up = [lookups](const std::string&) {
+    return Resolver::Hosts{++*lookups == 1 ? "127.0.0.1" : "127.0.0.2"};
+  };
+  auto client = std::move(ClientChannel::open({"some.host", port}, look_up).value());
+  while (*lookups < 2) REQUIRE(client.recv(kDeadline));  // Each answer ends the wait.
+  old.reset();
+  CHECK(client.connect(kDeadline));
+}
+
 TEST_CASE("a flood of idle connections is cut back, and members still get through") {
   const bool secure = GENERATE(false, true);
   Station node(1, secure ? secured(1) : Security{});
