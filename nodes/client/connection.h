@@ -137,6 +137,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Error nobody_there() const;
   Error silent_node() const;
   Error crowded_node() const;
+  Error with_origin(Error error) const;
   bool tries_again();
   void dial_if_in_use();
   void dial_on_demand();

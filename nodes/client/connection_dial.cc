@@ -17,18 +17,17 @@ namespace {
 constexpr unsigned kTriesAfterCutOff = 3;
 constexpr Millis kPauseAfterCutOff{50};  // It doubles with each try.
 
-// Names the file of saved endpoints if the file has `node`, which the user may never have typed.
-Error with_origin_of(const transport::Endpoint& node, const transport::Security& security,
-                     Error error) {
-  if (!security.credential) return error;
+}  // namespace
+
+// Names the file of saved endpoints if the file has node(), which the user may never have typed.
+Error Connection::with_origin(Error error) const {
+  if (!security_.credential) return error;
   const auto path = runtime::saved_endpoints_path();
-  const auto saved = runtime::load_endpoints(path, security.credential->certificate.key);
-  if (saved && std::ranges::count(transport::split_addresses(*saved), node.text()) > 0)
+  const auto saved = runtime::load_endpoints(path, security_.credential->certificate.key);
+  if (saved && std::ranges::count(transport::split_addresses(*saved), node().text()) > 0)
     error.message += "; the cluster's endpoints are saved in " + printable(path.native());
   return error;
 }
-
-}  // namespace
 
 Result<std::shared_ptr<Connection>> Connection::open(Dialing dialing,
                                                      transport::Security security) {
@@ -41,8 +40,7 @@ Result<std::shared_ptr<Connection>> Connection::open(Dialing dialing,
   }
   if (!connection->dialing_.on_demand) {
     const auto greeted = has_fallbacks ? connection->greet_any() : connection->greet();
-    if (!greeted)
-      return fail(with_origin_of(connection->node(), connection->security_, greeted.error()));
+    if (!greeted) return fail(connection->with_origin(greeted.error()));
   }
   auto thread = transport::start_thread("hr-client", [raw = connection.get()] { raw->run(); });
   if (!thread) return fail(thread.error());
@@ -202,7 +200,8 @@ MonoTime Connection::greeting_deadline() {
 // Ends the attempt to connect, and fails the calls up to `last` that have waited for it.
 void Connection::end_unsent(const Error& why, std::uint64_t last) {
   cut_offs_ = 0;
-  step([&](MonoTime) { session_.fail_unsent(why, last, actions_); });
+  const Error error = with_origin(why);
+  step([&](MonoTime) { session_.fail_unsent(error, last, actions_); });
 }
 
 }  // namespace headrace::client

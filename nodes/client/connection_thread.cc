@@ -109,7 +109,8 @@ void Connection::sample_transfers() {
 }
 
 void Connection::choose_node() {
-  const auto found = search_ ? search_->take(found_channel_) : std::nullopt;
+  auto found = search_ ? search_->take(found_channel_) : std::nullopt;
+  if (found && !*found) found->error() = with_origin(found->error());
   bool is_searching = false, is_leaving = false;
   step([&](MonoTime now) {
     if (!closing_) session_.choose_node(now, found, actions_);

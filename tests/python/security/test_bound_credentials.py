@@ -72,7 +72,7 @@ def test_pair_binds_the_credentials_of_both_machines(tmp_path):
     first, second = tmp_path / "first", tmp_path / "second"
     with Invitation(first, "--name", "second", "--cluster", "staging") as invitation:
         assert "give --cluster on" in invitation.join(second, "--cluster=other", code=2).stderr
-        assert "headrace node --lan --cluster staging" in invitation.join(second).stdout
+        assert "headrace node --data DIR --lan --cluster staging" in invitation.join(second).stdout
         assert "release 0.4" in invitation.outcome()[2]
     assert [key["cluster"] for key in listed(first) + listed(second)] == ["staging"] * 3
     assert "CLUSTER" in run("keys", **inside(first)).stdout

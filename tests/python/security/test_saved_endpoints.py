@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import socket
 
 import pytest
 from credentials import config_folder, environment, keygen
@@ -90,6 +91,19 @@ def test_a_plain_node_at_a_saved_endpoint_is_used_only_if_it_is_named(paired):
         run(*ADD, "--node", plain.endpoint, **inside(paired))
 
 
+@pytest.mark.parametrize("count", [1, 2])
+def test_a_producers_error_names_the_file(paired, count):
+    with socket.socket() as first, socket.socket() as second:
+        unused = [first, second][:count]
+        for one in unused:
+            one.bind(("127.0.0.1", 0))
+        save(paired, "\n".join(f"tcp://127.0.0.1:{one.getsockname()[1]}" for one in unused))
+        script = "import headrace; headrace.connect().jobs.add('shop.mail')"
+        error = run_script(script, env=environment(paired)).stderr
+    assert "Unreachable" in error
+    assert f"saved in {config_folder(paired) / 'endpoints'}" in error
+
+
 @pytest.mark.parametrize("address", ["", "tcp://*:7420"])
 def test_a_damaged_file_is_an_error(paired, address):
     save(paired, address)
@@ -99,7 +113,11 @@ def test_a_damaged_file_is_an_error(paired, address):
 
 @pytest.mark.parametrize(
     ("role", "advice"),
-    [("client", "job add TOPIC"), ("viewer", "status --node 127.0.0.1"), ("node", "node --lan")],
+    [
+        ("client", "job add TOPIC"),
+        ("viewer", "status --node 127.0.0.1"),
+        ("node", "node --data DIR --lan"),
+    ],
 )
 def test_pairing_again_without_a_node_keeps_endpoints_that_the_role_uses(paired, role, advice):
     assert pair(paired, role, "--replace").endswith(f"headrace {advice}\n")

@@ -231,7 +231,7 @@ std::string step_after_pairing(const trust::Certificate& certificate, const std:
       " --node " + shell_word(transport::Endpoint{host}.is_ipv6() ? "[" + host + "]" : host);
   if (certificate.role != trust::Role::kNode) return "See the cluster with: headrace status" + node;
   return worker + node +
-         "\nTo store jobs on this machine too, start a node with: headrace node --lan" +
+         "\nTo store jobs on this machine too, start a node with: headrace node --data DIR --lan" +
          (certificate.cluster.empty() ? "" : " --cluster " + shell_word(certificate.cluster));
 }
 
