@@ -1,5 +1,7 @@
 #include "tools/cli/jobs/json_records.h"
 
+#include <algorithm>
+#include <cstring>
 #include <utility>
 
 namespace headrace::cli {
@@ -22,8 +24,15 @@ void JsonRecords::feed(std::string_view chunk) {
     if (undecoded_.starts_with("\xFE\xFF") || undecoded_[0] == 0) encoding_ = Encoding::kUtf16Big;
   }
   std::string_view rest = undecoded_;
-  if (encoding_ == Encoding::kUtf8) {
-    for (const char byte : std::exchange(rest, {})) take_byte(byte);
+  while (encoding_ == Encoding::kUtf8 && !rest.empty()) {
+    take_byte(rest.front());
+    rest.remove_prefix(1);
+    if (refused_ || !in_string_ || escaped_) continue;
+    // The plain text of a string changes no state. `rest` ends at the zero byte of `undecoded_`.
+    const auto plain =
+        std::min(std::strcspn(rest.data(), "\"\\\r\n"), most_bytes_ - open_.text.size());
+    open_.text += rest.substr(0, plain);
+    rest.remove_prefix(plain);
   }
   const std::size_t high = encoding_ == Encoding::kUtf16Little ? 1 : 0;
   for (; rest.size() >= 2; rest.remove_prefix(2)) {
