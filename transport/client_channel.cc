@@ -47,11 +47,7 @@ constexpr Millis kDataIdle{1'000};
 // last answers of a node that stops. With this pause, the DEALER is replaced long before it redials.
 constexpr int kRedialPutOffMs = std::numeric_limits<int>::max();
 
-// What is left until `end`, in whole milliseconds, never too short.
-long left_ms(SteadyClock::time_point end) {
-  const auto left = std::chrono::ceil<Millis>(end - SteadyClock::now()).count();
-  return static_cast<long>(std::max<Millis::rep>(left, 0));
-}
+long left_ms(SteadyClock::time_point end) { return wait_ms(end - SteadyClock::now()); }
 
 SteadyClock::time_point end_of(Millis timeout) {
   constexpr Millis kLongest = std::chrono::hours(24 * 365);  // what the clock can add
