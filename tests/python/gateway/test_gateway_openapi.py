@@ -34,8 +34,13 @@ def test_schemathesis_finds_no_fault(shop, tmp_path, narrowed):
     document = shop.call("/v1/openapi.json")
     if narrowed:
         narrow(document["components"]["schemas"])
+    # Schemathesis reads the jobs that it has added. They never finish, so waits must be short.
+    parameters = document["paths"]["/v1/jobs/{id}"]["get"]["parameters"]
+    next(one for one in parameters if one.get("name") == "wait")["schema"]["maximum"] = 1
     (tmp_path / "openapi.json").write_text(json.dumps(document))
     options = [
+        "--request-timeout=70",  # A request may ask for a wait of 60 s.
+        "--max-response-time=70",
         f"--url={shop.url}",
         f"--mode={'positive' if narrowed else 'all'}",
         f"--header=Authorization: Bearer {shop.secret}",
