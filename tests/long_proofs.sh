@@ -94,8 +94,9 @@ prove_replicas() {
 subject workers "Workers that start and die for a minute"
 prove_workers() { HEADRACE_CHAOS_SECONDS=60 pytest_all tests/fault/test_workers.py; }
 
-subject leaves "The tests of headrace worker and of Django's worker, with --leaf"
+subject leaves "All faults of leaves, and the tests of headrace worker and of Django's worker with --leaf"
 prove_leaves() {
+  pytest_all tests/fault/test_leaves.py
   HEADRACE_TEST_LEAVES=1 pytest_all tests/python/{worker,tracing,django_backend} tests/python/replicas/test_several_endpoints.py
 }
 

@@ -10,7 +10,6 @@ namespace headrace {
 namespace {
 
 constexpr std::uint64_t kTicksUntilLogged = 6;
-constexpr std::uint64_t kTicksPerLostSeed = 5;
 
 }  // namespace
 
@@ -22,12 +21,12 @@ LeafSeeds::LeafSeeds(Shared& shared, const std::vector<std::string>& endpoints) 
   }
 }
 
-// A store that is away is dialled anyway. Its seed matters only if the name leads elsewhere now.
+// The name of a store that is away may lead elsewhere now, as after the restart of a container.
 bool LeafSeeds::is_due(const Seed& seed) const {
   if (seed.id.is_zero()) return true;
   const MemberRecord* store = shared_.table.find(seed.id);
   if (store == nullptr) return shared_.table.live() == 1;
-  return !store->live() && ticks_ % kTicksPerLostSeed == 0;
+  return !store->live();
 }
 
 void LeafSeeds::ping() {

@@ -9,6 +9,7 @@ import headrace
 import pytest
 from actor import TOPIC
 from harness import Actor, Programs, check_outcomes, jobs_at
+from processes import Daemon, reserved_port
 from replica_sets import DEADLINE, Cluster
 from waiting import wait_for
 
@@ -183,3 +184,26 @@ def test_leaves_go_on_after_a_failover(tmp_path, secure, count, rounds):
             primary.start()
             farm.cluster.wait_healthy()
         load.check_outcomes()
+
+
+@pytest.mark.long
+def test_a_leaf_follows_its_stores_name_before_the_store_requeues_jobs(tmp_path):
+    hosts, port = tmp_path / "hosts", reserved_port()
+    with_hosts = (
+        "unshare",
+        "--mount",
+        "sh",
+        "-c",
+        'mount --bind "$0" /etc/hosts && exec "$@"',
+        hosts,
+    )
+    hosts.write_text("127.0.0.2 store\n")
+    options = "--leaf", f"--join=tcp://store:{port}", "--cluster", "moving"
+    with Actor("worker", "work", *options, prefix=with_hosts):
+        for number in range(2, 6):
+            hosts.write_text(f"127.0.0.{number} store\n")
+            listen = f"tcp://127.0.0.{number}:{port}"
+            with Daemon("--data", tmp_path / "data", "--cluster", "moving", listen=listen) as store:
+                store.wait_for_log("met the leaf", timeout=5)
+                time.sleep(2)
+            time.sleep(number)  # The leaf looks up the old address meanwhile.
