@@ -17,6 +17,13 @@ NPM_PACKAGES = [
     "typescript@5.9.3",
     "@types/node@20.19.43",
 ]
+# A read of a job may ask for a wait of 60 s. The other routes keep the default limit of 10 s.
+SCHEMATHESIS_CONFIG = """
+[[operations]]
+include-name = "GET /v1/jobs/{id}"
+request-timeout = 70
+checks.max_response_time = 70
+"""
 
 
 def narrow(schemas):
@@ -38,9 +45,8 @@ def test_schemathesis_finds_no_fault(shop, tmp_path, narrowed):
     parameters = document["paths"]["/v1/jobs/{id}"]["get"]["parameters"]
     next(one for one in parameters if one.get("name") == "wait")["schema"]["maximum"] = 1
     (tmp_path / "openapi.json").write_text(json.dumps(document))
+    (tmp_path / "schemathesis.toml").write_text(SCHEMATHESIS_CONFIG)
     options = [
-        "--request-timeout=70",  # A request may ask for a wait of 60 s.
-        "--max-response-time=70",
         f"--url={shop.url}",
         f"--mode={'positive' if narrowed else 'all'}",
         f"--header=Authorization: Bearer {shop.secret}",
