@@ -155,9 +155,8 @@ void WorkflowRetry::give_up(const Error& why) {
 }
 
 Error interrupted_retry(const Error& why) {
-  const std::string advice = "the retry was interrupted, so repeat it to copy the rest: ";
   return {Code::kOutcomeUnknown,
-          why.message.starts_with(advice) ? why.message : advice + why.message};
+          "the retry was interrupted, so repeat it to copy the rest: " + why.message};
 }
 
 }  // namespace headrace::call

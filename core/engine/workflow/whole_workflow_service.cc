@@ -83,9 +83,12 @@ void WholeWorkflowService::serve(Ticket ticket, call::RetryParents& call) {
                        repeat = call.repeat](const Result<std::uint64_t>& run) {
       if (const auto& root = retries_.at(number).root; root && !run)
         all->refused_roots.push_back(*root);
-      if (!run)
-        return add(
-            {.refused = 1, .why = repeat ? call::interrupted_retry(run.error()) : run.error()});
+      if (!run) {
+        // An earlier copy of the call may have copied jobs, even if this one has changed nothing.
+        const bool hides_copies = repeat && run.error().code != Code::kOutcomeUnknown;
+        return add({.refused = 1,
+                    .why = hides_copies ? call::interrupted_retry(run.error()) : run.error()});
+      }
       parts_.owner->changer().retry(turn_, {{}, {number}, *run}, by,
                                     [add](ChangedJobs top, const After&) {
                                       if (top.refused > 0)
