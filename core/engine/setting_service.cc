@@ -1,7 +1,5 @@
 #include "core/engine/setting_service.h"
 
-#include <algorithm>
-
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 
@@ -104,8 +102,7 @@ void SettingService::make_change(Ticket ticket, const call::ChangeSetting& call)
     return router_.close_call(ticket, fail(good.error()));
   }
   const StoredSetting* before = settings_.table().find(call.name);
-  const auto is_this_change = [&](const auto& known) { return known.id == call.change; };
-  const bool was_made = before != nullptr && std::ranges::any_of(before->changes, is_this_change);
+  const bool was_made = before != nullptr && before->find_change(call.change) != nullptr;
   if (call.value && !parts_.room && !was_made) {
     return router_.close_call(ticket,
                               fail(Code::kFull, "the disk of node " + node_.config.name +

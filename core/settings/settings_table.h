@@ -39,6 +39,13 @@ struct StoredSetting {
   std::optional<Bytes> value;        // one encoded Value; nothing: removed
   std::vector<KnownChange> changes;  // the newest ones, oldest first
 
+  // Null unless that change is among `changes`.
+  const KnownChange* find_change(const wire::ChangeId& id) const {
+    for (const KnownChange& known : changes) {
+      if (known.id == id) return &known;
+    }
+    return nullptr;
+  }
   bool operator==(const StoredSetting&) const = default;
 };
 

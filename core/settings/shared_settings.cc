@@ -62,11 +62,8 @@ Result<wire::SettingStamp> SharedSettings::change(std::string_view name,
                                     std::to_string(limits::kSettingBytes));
   }
   const auto* before = table_.find(name);
-  if (before != nullptr) {
-    for (const auto& known : before->changes) {
-      if (known.id == change) return wire::SettingStamp{known.counter, self_, 0};
-    }
-  }
+  if (const auto* known = before != nullptr ? before->find_change(change) : nullptr)
+    return wire::SettingStamp{known->counter, self_, 0};
   if (!value && (before == nullptr || !before->value)) {
     return fail(Code::kNotFound, "there is no setting " + std::string(name));
   }

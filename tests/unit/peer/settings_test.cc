@@ -149,6 +149,24 @@ TEST_CASE("a full disk takes no new settings, and still removes old ones") {
   CHECK(set(w, one, "x", {}));
 }
 
+TEST_CASE("a repeated change of a setting is never reported as not made") {
+  PeerWorld w;
+  auto& one = w.add(1, true);
+  w.settle();
+  const auto repeat = [&](std::uint64_t id, const std::string& name, std::optional<Bytes> value) {
+    const auto call = w.next_call();
+    const call::ChangeSetting change{wire::ChangeId::from_halves(1, id), name, value, true};
+    one.peer->ask(w.now, call, change, w.now.mono + 30s);
+    return code_of(answer(w, one, call));
+  };
+  REQUIRE(repeat(1, "x", kOne) == Code{});
+  one.peer->set_room(false);
+  CHECK(repeat(1, "x", kOne) == Code{});
+  CHECK(repeat(2, "x", kTwo) == Code::kFull);
+  CHECK(repeat(3, "y", {}) == Code::kOutcomeUnknown);
+  CHECK(code_of(set(w, one, "y", {})) == Code::kNotFound);
+}
+
 TEST_CASE("a client's settings that make no sense are refused with a reason") {
   PeerWorld w;
   auto& one = w.add(1, true);
