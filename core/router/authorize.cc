@@ -261,7 +261,8 @@ class ContentCheck final {
 
   Result<void> check_topic(std::string_view topic) const {
     if (covers(identity_, topic)) return {};
-    return refuse("use the topic " + shown(topic));
+    return refuse("use the topic " + shown(topic) +
+                  "; pair or issue the credential again, with one more --topic");
   }
 
   Result<void> check_schedule_name(std::string_view name) const {
