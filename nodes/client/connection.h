@@ -180,6 +180,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::atomic<std::uint64_t> last_subscription_{0};
   Greeting first_;
   bool marks_timeouts_ = false;
+  // The endpoints that a pairing has saved for the credential, and their file, as open() read them.
+  std::string saved_endpoints_, saved_in_;
   const unsigned forks_ = transport::forks();
   const runtime::SignalMask signals_;  // of who connected: for the program's callbacks
   const std::shared_ptr<CallbackThread> callbacks_ = std::make_shared<CallbackThread>();

@@ -21,17 +21,19 @@ constexpr Millis kPauseAfterCutOff{50};  // It doubles with each try.
 
 // Names the file of saved endpoints if the file has node(), which the user may never have typed.
 Error Connection::with_origin(Error error) const {
-  if (!security_.credential) return error;
-  const auto path = runtime::saved_endpoints_path();
-  const auto saved = runtime::load_endpoints(path, security_.credential->certificate.key);
-  if (saved && std::ranges::count(transport::split_addresses(*saved), node().text()) > 0)
-    error.message += "; the cluster's endpoints are saved in " + printable(path.native());
+  if (std::ranges::count(transport::split_addresses(saved_endpoints_), node().text()) > 0)
+    error.message += "; the cluster's endpoints are saved in " + printable(saved_in_);
   return error;
 }
 
 Result<std::shared_ptr<Connection>> Connection::open(Dialing dialing,
                                                      transport::Security security) {
   std::shared_ptr<Connection> connection(new Connection(std::move(dialing), std::move(security)));
+  if (const auto& credential = connection->security_.credential) {
+    connection->saved_in_ = runtime::saved_endpoints_path();
+    connection->saved_endpoints_ =
+        runtime::load_endpoints(connection->saved_in_, credential->certificate.key).value_or("");
+  }
   const bool has_fallbacks = connection->has_fallbacks();
   if (!has_fallbacks) {
     auto channel = transport::ClientChannel::open(connection->node(), {}, connection->security_);
