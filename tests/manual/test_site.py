@@ -4,13 +4,15 @@ import re
 import shutil
 import subprocess
 import threading
-from functools import partial
+from functools import cache, partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 from page import ROOT
 
 pytestmark = [pytest.mark.ci, pytest.mark.timeout(900)]
+
+LINK = re.compile(r"""href=["']([^"':#]+\.html)?#?((?<=#)[^"']+)?["']""")
 
 
 @pytest.fixture(scope="module")
@@ -66,10 +68,13 @@ def test_the_cpp_reference_has_the_comments_and_no_internal_namespace(site):
     assert set(filter(str.islower, namespaces)) == {"headrace", "asio", "limits", "testing", "wire"}
 
 
-def test_the_links_of_the_cpp_reference_lead_to_pages(site):
-    text = "".join(page.read_text() for page in site.glob("cpp/*.html"))
-    links = set(re.findall(r"""href=["']([^"':#]+\.html)""", text))
-    assert [link for link in links if not (site / "cpp" / link).exists()] == []
+def test_the_links_of_the_cpp_reference_lead_to_pages_and_anchors(site):
+    anchors = cache(lambda page: re.findall(r'\b(?:id|name)="([^"]+)', page.read_text()))
+    for page in site.glob("cpp/*.html"):
+        for file, anchor in LINK.findall(page.read_text()):
+            target = page.parent / file if file else page
+            assert target.exists(), f"{page.name} links to {file}"
+            assert not anchor or anchor in anchors(target), f"{page.name} links to {file}#{anchor}"
 
 
 def test_a_diagram_is_drawn_and_the_search_finds_a_command(tab):

@@ -12,6 +12,9 @@ NO_DOCUMENTATION = re.compile(r"// (namespace|NOLINT|clang-format)|^ *(class \w+
 FOREIGN_SPECIALIZATION = re.compile(
     r"^(//.*\n)*template <.*\nstruct (std|tl)::[^{]*\{(\};|(?s:.*?)^\};)", re.MULTILINE
 )
+# Doxygen would link to the friends and the nested classes of a private section, but not show them.
+PRIVATE_SECTION = re.compile(r"^ private:\n((  .*)?\n)*", re.MULTILINE)
+FRIEND_OR_CLASS = re.compile(r"^  (friend .*;|struct \w+ \{\n(?s:.*?)^  \};)", re.MULTILINE)
 # Doxygen ignores a comment that follows the opening brace of a class.
 COMMENTED_CLASS = re.compile(r"^((?:template <.*\n)?(?:class|struct) .*\{) +(//.*)", re.MULTILINE)
 
@@ -37,6 +40,7 @@ def documented(header: str) -> Iterator[str]:
     """The first comment describes the file. Indented lines outside a list are example code."""
     trailing_column = None
     in_example = in_list = False
+    header = PRIVATE_SECTION.sub(lambda section: FRIEND_OR_CLASS.sub("", section[0]), header)
     header = COMMENTED_CLASS.sub(r"\2\n\1", FOREIGN_SPECIALIZATION.sub("", header))
     for number, line in enumerate(header.splitlines()):
         match = COMMENTED_LINE.fullmatch(line)
