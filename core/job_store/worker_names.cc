@@ -26,17 +26,20 @@ void WorkerNames::open(const Snapshot& snapshot) {
     const auto node = in.id<NodeId>();
     const auto seen = in.u64();
     const auto name = in.bin(limits::kWorkerNameBytes);
+    const bool is_leaf = !in.at_end() && in.boolean();
     if (!in.ok()) continue;
-    entries_[node] = {.name = std::string(name), .seen = seen, .stored = true};
+    entries_[node] = {.name = std::string(name), .seen = seen, .is_leaf = is_leaf, .stored = true};
     serial_ = std::max(serial_, seen);
   }
 }
 
-void WorkerNames::remember(const NodeId& node, std::string_view name, const IsPresent& is_present) {
+void WorkerNames::remember(const NodeId& node, std::string_view name, const IsPresent& is_present,
+                           bool is_leaf) {
   auto fitted = fit_text(name, limits::kWorkerNameBytes);
-  if (fitted.empty() || find(node) == fitted) return;
+  if (fitted.empty() || (find(node) == fitted && this->is_leaf(node) == is_leaf)) return;
   Entry& entry = entries_[node];
   entry.name = std::move(fitted);
+  entry.is_leaf = is_leaf;
   entry.seen = ++serial_;
   entry.changed = changed_ = true;
   while (entries_.size() > limits::kWorkerNames) {
@@ -63,6 +66,15 @@ bool WorkerNames::forget_oldest(const IsPresent& is_present) {
 std::string_view WorkerNames::find(const NodeId& node) const {
   const auto at = entries_.find(node);
   return at == entries_.end() ? std::string_view() : at->second.name;
+}
+
+bool WorkerNames::is_leaf(const NodeId& node) const {
+  const auto at = entries_.find(node);
+  return at != entries_.end() && at->second.is_leaf;
+}
+
+bool WorkerNames::has_leaves() const {
+  return std::ranges::any_of(entries_, [](const auto& entry) { return entry.second.is_leaf; });
 }
 
 std::vector<NodeId> WorkerNames::matching(std::string_view worker) const {
@@ -92,7 +104,7 @@ void WorkerNames::write(Turn& turn) {
     if (!std::exchange(entry.changed, false)) continue;
     entry.stored = true;
     Bytes body;
-    wire::Writer(body).id(node).u64(entry.seen).bin(entry.name);
+    wire::Writer(body).id(node).u64(entry.seen).bin(entry.name).boolean(entry.is_leaf);
     record::put(turn.batch_with_room(Level::kOs, kWorkerRowBytes), worker_key(node), kRecordVersion,
                 body);
   }

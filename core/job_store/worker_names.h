@@ -1,10 +1,12 @@
 // The names of the nodes that have consumed jobs here. A job that succeeds stores only the ID of
-// its worker, and this table keeps the name after the worker has left.
+// its worker, and this table keeps the name after the worker has left. The table also tells an
+// owner that has restarted which workers are leaves.
 //
 // The Journal owns the table, and the node's loop calls it. Only open() blocks. Beyond
 // limits::kWorkerNames, the table forgets the workers that left first.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -18,6 +20,10 @@
 
 namespace headrace::job {
 
+// A store cannot dial its leaves. After the store's restart, each leaf must notice the loss, look
+// up the store's address and wait for its turn.
+inline constexpr std::chrono::seconds kLeavesReturnWithin{15};
+
 class WorkerNames final {
  public:
   using IsPresent = std::function<bool(const NodeId&)>;
@@ -25,9 +31,12 @@ class WorkerNames final {
   // Skips the names that cannot be read, because no job depends on them.
   void open(const Snapshot& snapshot);
   // Forgets another name if the table is full, but never the name of a worker that `is_present`.
-  void remember(const NodeId& node, std::string_view name, const IsPresent& is_present);
+  void remember(const NodeId& node, std::string_view name, const IsPresent& is_present,
+                bool is_leaf = false);
   // Returns an empty name for an unknown node.
   std::string_view find(const NodeId& node) const;
+  bool is_leaf(const NodeId& node) const;
+  bool has_leaves() const;
   // The nodes that JobFilter::worker selects, by HOST/NAME or by either part.
   std::vector<NodeId> matching(std::string_view worker) const;
   // Whether the table names a worker for which `is_present` is false.
@@ -39,7 +48,7 @@ class WorkerNames final {
   struct Entry {
     std::string name{};
     std::uint64_t seen = 0;  // The value of `serial_` when the worker was last known to be present.
-    bool stored = false, changed = false;
+    bool is_leaf = false, stored = false, changed = false;
   };
 
   bool forget_oldest(const IsPresent& is_present);

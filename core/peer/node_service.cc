@@ -12,9 +12,8 @@ using ServiceParts = NodeService::Parts;
 
 // A store that has restarted knows its leaves only once they have dialled it again.
 bool awaits_leaves(const NodeContext& node, const StoreParts& parts) {
-  constexpr std::chrono::seconds kLeavesReturnWithin{15};
   const Membership& membership = node.membership;
-  return node.turn.mono - membership.find(node.config.id)->since < kLeavesReturnWithin &&
+  return node.turn.mono - membership.find(node.config.id)->since < job::kLeavesReturnWithin &&
          parts.owner->queries().worker_names().misses_any(
              [&](const NodeId& worker) { return membership.find(worker) != nullptr; });
 }

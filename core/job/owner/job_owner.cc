@@ -5,8 +5,10 @@
 namespace headrace::job {
 namespace {
 
-// A consumer that lives is met sooner: it is dialled at the start, and dials this node itself.
+// A member that lives is met sooner: it is dialled at the start, and dials this node itself.
 constexpr std::chrono::seconds kMetWithin{5};
+
+Millis time_to_return(bool is_leaf) { return is_leaf ? kLeavesReturnWithin : kMetWithin; }
 
 }  // namespace
 
@@ -45,7 +47,7 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   const StoreId& store = journal.numbers().store();
   // The chance in it is for copies of the files, which begin the same view once more.
   active_.set_token_life((store.high() & ~0ULL << 32) | random_.next() >> 32 | 1);
-  outcomes_.expect_workers_until(turn.mono + kMetWithin);
+  outcomes_.expect_workers_until(turn.mono + time_to_return(journal.worker_names().has_leaves()));
   consumers_.on_restarted(turn, config_.self, config_.incarnation, config_.reopened);
   consumers_.check_leases(turn);
   return {};
@@ -80,7 +82,8 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     ++lane->running;
     whole->drop_bulk();
     const auto place = job.extended->ahead ? place_ahead(job).place : job.number;
-    const auto until = turn.mono + std::min<Millis>(kMetWithin, job.extended->lease);
+    const bool is_at_leaf = storage_.journal().worker_names().is_leaf(job.dispatch->consumer);
+    const auto until = turn.mono + std::min(time_to_return(is_at_leaf), job.extended->lease);
     active_.add_detached(turn, whole, place, until).may_run = !job.extended->alone || job.extended->granted;
   } else if (job.waits()) {
     ++lane->unfinished;

@@ -154,6 +154,24 @@ TEST_CASE_METHOD(LeafWorld, "A leaf with a lower incarnation than its predecesso
   CHECK_FALSE(late.peer->ready());
 }
 
+TEST_CASE_METHOD(LeafWorld, "A store that has restarted waits 15 s for a leaf with a job") {
+  TestPeer& leaf = leaf_worker(2);
+  const auto id = add_jobs(1).at(0);
+  const TestPeer& spare = leaf_worker(3);
+  REQUIRE(leaf.started.size() == 1);
+  leaf.cut = true;
+  REQUIRE(restart(owner));
+  advance(12s);
+  REQUIRE(state(owner, spare) == "alive");
+  const bool returns = GENERATE(true, false);
+  leaf.cut = !returns;
+  advance(4s);
+  CHECK(spare.started.size() == (returns ? 0 : 1));
+  if (!returns) return;
+  finish(leaf, 0);
+  CHECK(until([&] { return info(id).state == JobState::kSucceeded; }));
+}
+
 TEST_CASE_METHOD(LeafWorld, "A leaf's running job survives a restart of its store") {
   TestPeer& leaf = leaf_worker(2);
   const auto id = add_jobs(1).at(0);

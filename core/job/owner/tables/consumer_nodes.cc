@@ -29,7 +29,7 @@ void ConsumerNodes::set(Turn& turn, const NodeId& node, Entry entry) {
   const NodeFacts& facts = nodes_.at(node).facts;
   storage_.journal().worker_names().remember(
       node, display_name(host_of(facts.name, facts.tags), facts.name),
-      [this](const NodeId& other) { return nodes_.contains(other); });
+      [this](const NodeId& other) { return nodes_.contains(other); }, facts.is_leaf);
 }
 
 void ConsumerNodes::set_away(const NodeId& node) {

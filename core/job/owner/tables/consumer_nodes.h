@@ -14,6 +14,7 @@ struct NodeFacts {
   std::map<std::string, std::string> tags{};
   unsigned cores = 0;
   ProtocolLevel level = kUnknownLevel;
+  bool is_leaf = false;
 };
 
 class ConsumerNodes final {
