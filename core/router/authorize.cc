@@ -119,6 +119,9 @@ Result<void> check_role(const CallerIdentity& identity, call::Action action,
                       std::string(rule.deed) + "; use a credential with the role " + role);
 }
 
+constexpr const char* kTopicAdvice =
+    "; make a new credential that has this --topic too, with `headrace pair` or `headrace keygen`";
+
 // `topic` may be a pattern, whose wildcards must then all stand below one of the identity's topics.
 bool covers(const CallerIdentity& identity, std::string_view topic) {
   const auto is_root = [topic](std::string_view root) {
@@ -261,8 +264,7 @@ class ContentCheck final {
 
   Result<void> check_topic(std::string_view topic) const {
     if (covers(identity_, topic)) return {};
-    return refuse("use the topic " + shown(topic) +
-                  "; pair or issue the credential again, with one more --topic");
+    return refuse("use the topic " + shown(topic) + kTopicAdvice);
   }
 
   Result<void> check_schedule_name(std::string_view name) const {
@@ -374,7 +376,7 @@ Result<void> authorize_job(const Caller& caller, const JobInfo& job) {
 
 Result<void> authorize_consumer(const CallerIdentity& identity, std::string_view pattern) {
   if (covers(identity, pattern)) return {};
-  return role_refusal(identity, "consume the jobs at " + shown(pattern));
+  return role_refusal(identity, "consume the jobs at " + shown(pattern) + kTopicAdvice);
 }
 
 Result<std::vector<JobId>> authorize_outputs(const CallerIdentity& identity, BytesView outputs,

@@ -208,7 +208,8 @@ def test_a_task_outside_the_topics_of_the_credential_gets_one_message(site, secu
     assert "Traceback" not in done.stderr and done.stderr.count("pay.out") == 1
     assert done.stderr.endswith(
         "headrace worker: the credential 'farm' has the role worker for 'farm', so it may not "
-        "consume the jobs at 'pay.out'\n"
+        "consume the jobs at 'pay.out'; make a new credential that has this --topic too, with "
+        "`headrace pair` or `headrace keygen`\n"
     )
     assert "farm.feed" not in hub.schedules
 

@@ -200,7 +200,8 @@ TEST_CASE("A refusal names the credential, its role and what was refused") {
         "the role client");
   CHECK(verdict(sensor_client(), call::Publish{"a"}).error().message ==
         "the credential 'hall' has the role client for 'sensor', 'hall.door', so it may not use "
-        "the topic 'a'; pair or issue the credential again, with one more --topic");
+        "the topic 'a'; make a new credential that has this --topic too, with `headrace pair` or "
+        "`headrace keygen`");
   CHECK_THAT(verdict(identity_of_other_user("bob", false), add({"a"})).error().message,
              Contains("the user 'bob'") && Contains("--allow-user bob"));
 }
