@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "core/base/utf8.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/private_file.h"
 #include "nodes/trust/saved_endpoints.h"
@@ -12,6 +13,18 @@
 #include "transport/listening/local_users.h"
 
 namespace headrace::client {
+namespace {
+
+void warn_of_unused_endpoints(const std::filesystem::path& path) {
+  static std::atomic<bool> warned{false};
+  if (warned.exchange(true)) return;
+  const auto line = "headrace: warning: the endpoints in " + printable(path.native()) +
+                    " are for a credential that this program does not have, so it uses " +
+                    std::string(kDefaultEndpoint) + "; pair again, or delete that file\n";
+  std::fputs(line.c_str(), stderr);
+}
+
+}  // namespace
 
 Result<ClientOptions> with_default_node(ClientOptions options) {
   if (options.endpoint != kUnnamedEndpoint) return options;
@@ -20,9 +33,13 @@ Result<ClientOptions> with_default_node(ClientOptions options) {
   if (!runtime::is_visible(path)) return options;
   const auto found = runtime::find_credential(options.credential);
   if (!found) return fail(found.error());
-  if (!found->credential) return options;
-  const auto saved = runtime::load_endpoints(path, found->credential->certificate.key);
-  if (saved && saved->empty()) return options;
+  const auto saved = found->credential
+                         ? runtime::load_endpoints(path, found->credential->certificate.key)
+                         : std::string();
+  if (saved && saved->empty()) {
+    if (!runtime::names_credential(options.credential)) warn_of_unused_endpoints(path);
+    return options;
+  }
   if (const char* named = std::getenv("HEADRACE_NODE"); named != nullptr && *named != '\0') {
     options.endpoint = named;
     return options;

@@ -5,12 +5,25 @@
 #include <sstream>
 
 #include "core/base/utf8.h"
+#include "headrace/limits/clients.h"
 #include "headrace/limits/security.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/private_file.h"
 #include "transport/address.h"
 
 namespace headrace::runtime {
+namespace {
+
+std::string without_commas_and_comments(std::string text) {
+  bool is_comment = false;
+  for (char& letter : text) {
+    is_comment = letter == '#' || (is_comment && letter != '\n' && letter != '\r');
+    if (is_comment || letter == ',') letter = ' ';
+  }
+  return text;
+}
+
+}  // namespace
 
 std::filesystem::path saved_endpoints_path() {
   const auto folder = config_folder();
@@ -37,16 +50,19 @@ Result<std::string> load_endpoints(const std::filesystem::path& path, const trus
     return file.read(limits::kCredentialFileBytes);
   });
   if (!text) return unusable(text.error().message);
-  std::istringstream words(ascii_of(*text));
+  std::istringstream words(without_commas_and_comments(ascii_of(*text)));
   std::string word;
   words >> word;
   const auto owner = trust::key_from(trust::from_base64(word).value_or(""));
   if (!owner) return unusable("the first line is not a public key");
   std::string list;
   if (*owner != key) return list;
-  while (words >> word) {
+  for (std::size_t count = 1; words >> word; ++count) {
+    if (count > limits::kClientEndpoints)
+      return unusable("the limit is " + std::to_string(limits::kClientEndpoints) + " addresses");
     const auto node = transport::parse_address(word);
-    if (!node || !transport::check_dialable(*node)) return unusable(shown(word) + " is no address");
+    if (!node || !transport::check_dialable(*node))
+      return unusable("invalid address " + shown(word));
     list += (list.empty() ? "" : ",") + node->text();
   }
   if (list.empty()) return unusable("the file has no address");

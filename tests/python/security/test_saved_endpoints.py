@@ -79,6 +79,26 @@ def test_the_endpoints_apply_only_to_their_credential(paired, tmp_path):
     assert chosen(paired) == DEFAULT
 
 
+def test_endpoints_without_their_credential_cause_a_warning(paired, tmp_path):
+    def warns(**variables):
+        script = "import headrace; headrace.connect()"
+        errors = run_script(script, env=environment(paired) | variables).stderr
+        return f"warning: the endpoints in {config_folder(paired) / 'endpoints'}" in errors
+
+    own, other = config_folder(paired) / "credential", keygen(tmp_path / "first", "other")
+    assert not warns()
+    assert not warns(HEADRACE_CREDENTIAL=str(other))
+    shutil.copy(other, own)
+    assert warns()
+    own.unlink()
+    assert warns()
+
+
+def test_the_file_may_have_commas_and_comments(paired):
+    save(paired, f"# The stores, by age\r\n{SAVED}, 127.0.0.1:7998 # and no more")
+    assert chosen(paired) == SAVED
+
+
 def test_a_plain_node_at_a_saved_endpoint_is_used_only_if_it_is_named(paired):
     with Daemon("--data", str(paired / "data"), **inside(paired)) as plain:
         save(paired, plain.endpoint)
@@ -104,7 +124,7 @@ def test_a_producers_error_names_the_file(paired, count):
     assert f"saved in {config_folder(paired) / 'endpoints'}" in error
 
 
-@pytest.mark.parametrize("address", ["", "tcp://*:7420"])
+@pytest.mark.parametrize("address", ["", "tcp://*:7420", f"{SAVED}\n" * 17])
 def test_a_damaged_file_is_an_error(paired, address):
     save(paired, address)
     done = run_script("import headrace; headrace.connect()", env=environment(paired))
