@@ -6,6 +6,7 @@ import re
 import time
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -47,10 +48,14 @@ def test_10000_streams_leave_no_memory_threads_or_descriptors(store, tmp_path):
         # A leaf keeps one thread for each stream of its busiest moment.
         for stream in [caller.work("churn") for _ in range(100)]:
             stream.close()
-        before, after = usage_after(range(2000)), usage_after(range(2000, 12_000))
-        print(f"before 10,000 streams of each kind: {before}; after them: {after}")
+        rounds = [usage_after(range(first, first + 10_000)) for first in range(0, 40_000, 10_000)]
+        print(f"after each 10,000 streams of each kind: {rounds}")
+        before, after = rounds[0], rounds[-1]
         assert after["Threads"] <= before["Threads"] and after["files"] <= before["files"]
-        assert after["RssAnon"] - before["RssAnon"] < 2000  # KiB, which is 100 bytes a stream.
+        # A leak shows in each round. A new peak of the load enlarges the heap only once.
+        growth = [late["RssAnon"] - early["RssAnon"] for early, late in pairwise(rounds)]
+        assert min(growth) < 500  # KiB, which is 25 bytes a stream.
+        assert sum(growth) < 6000  # 100 bytes a stream
 
 
 def test_a_run_that_ignores_the_shutdown_keeps_its_job_until_it_must_end(store, shop, tmp_path):
