@@ -10,6 +10,7 @@ Every wait has a deadline, and a failure shows the output of the process.
 
 import atexit
 import contextlib
+import errno
 import json
 import os
 import re
@@ -437,11 +438,21 @@ def reserved_port():
     """A loopback port for a server that sets SO_REUSEADDR, as a node does.
 
     The port stays bound, so the kernel gives it to no other test, even while the server restarts.
+    So do the two ports below, because a node also listens on the two ports above its own.
     """
-    holder = _held_socket(socket.SOCK_STREAM)
-    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    holder.bind(("127.0.0.1", 0))
-    return holder.getsockname()[1]
+    while True:
+        holder = _held_socket(socket.SOCK_STREAM)
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        port = holder.getsockname()[1]
+        try:
+            for below in port - 1, port - 2:
+                _held_socket(socket.SOCK_STREAM).bind(("127.0.0.1", below))
+        except OSError as error:
+            if error.errno != errno.EADDRINUSE:
+                raise
+        else:
+            return port
 
 
 def reserved_endpoint():
