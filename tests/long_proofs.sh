@@ -172,7 +172,11 @@ subject asan "The C++ tests and the program under the address sanitizer, with al
 prove_asan() { sanitize asan-full; }
 
 subject tsan "The C++ tests and the program under the thread sanitizer"
-prove_tsan() { sanitize tsan; }
+prove_tsan() {
+  # This sanitizer makes every test compute, and a test with a quarter of a core misses its deadlines.
+  waiting_tests=${HEADRACE_TEST_JOBS:-$((3 * $(nproc) / 2))}
+  sanitize tsan
+}
 
 subject binding "The Python binding under the address sanitizer"
 prove_binding() { tools/test-python-asan; }
