@@ -96,7 +96,7 @@ def test_endpoints_without_their_credential_cause_a_warning(paired, tmp_path):
 
 def test_the_file_may_have_commas_and_comments(paired):
     save(paired, f"# The stores, by age\r\n{SAVED}, 127.0.0.1:7998 # and no more")
-    assert chosen(paired) == SAVED
+    assert chosen(paired) == f"{SAVED},tcp://127.0.0.1:7998"
 
 
 def test_a_plain_node_at_a_saved_endpoint_is_used_only_if_it_is_named(paired):
