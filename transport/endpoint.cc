@@ -72,6 +72,8 @@ Result<Endpoint> Endpoint::parse(std::string_view text) {
     return invalid(text, "is longer than " + std::to_string(limits::kEndpointBytes) + " bytes");
   }
   if (text.substr(0, kScheme.size()) != kScheme) return invalid(text, "does not begin with tcp://");
+  // inet_pton() would stop there, and accept the rest of the host unread.
+  if (text.find('\0') != std::string_view::npos) return invalid(text, "contains a NUL character");
   const auto rest = text.substr(kScheme.size());
   const auto colon = rest.rfind(':');
   // A colon within brackets belongs to the address.

@@ -15,10 +15,11 @@ namespace headrace::runtime {
 namespace {
 
 std::string without_commas_and_comments(std::string text) {
-  bool is_comment = false;
+  bool is_comment = false, begins_word = true;
   for (char& letter : text) {
-    is_comment = letter == '#' || (is_comment && letter != '\n' && letter != '\r');
+    is_comment = is_comment ? letter != '\n' && letter != '\r' : begins_word && letter == '#';
     if (is_comment || letter == ',') letter = ' ';
+    begins_word = static_cast<unsigned char>(letter) <= ' ';
   }
   return text;
 }

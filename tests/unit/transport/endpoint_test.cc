@@ -47,6 +47,12 @@ TEST_CASE("endpoints are parsed and written as the table says") {
   }
 }
 
+TEST_CASE("an address does not end at a NUL character") {
+  using namespace std::string_view_literals;
+  CHECK_FALSE(Endpoint::parse("tcp://[fd00::\0x]:7420"sv));
+  CHECK_FALSE(Endpoint::parse("tcp://10.0.0.1\0x:7420"sv));
+}
+
 TEST_CASE("what is no endpoint is refused with its text and the way out") {
   const char* bad[] = {
       "",
