@@ -20,7 +20,8 @@ REFUSAL = "the credential 'farm' has the role worker for 'shop', so it may not "
 RETAINED_SHARE = 4096
 
 BUSY_LEAF = """
-import headrace, sys, time
+import headrace, sys, threading, time
+stopped = threading.Event()
 with headrace.Node(join=sys.argv[1]) as node:
     @node.consumer("shop.slow")
     def slow(job):
@@ -28,10 +29,12 @@ with headrace.Node(join=sys.argv[1]) as node:
         while not job.stopping:
             time.sleep(0.01)
         print("stopped", flush=True)
+        stopped.set()
 
     try:
         node.run()
     except headrace.Forbidden as error:
+        stopped.wait()  # The revocation must stop the handler, before close() would.
         print(error, flush=True)
 """
 
