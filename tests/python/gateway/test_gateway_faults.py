@@ -55,7 +55,7 @@ def test_10000_streams_leave_no_memory_threads_or_descriptors(store, tmp_path):
         # A leak shows in each round. A new peak of the load enlarges the heap only once.
         growth = [late["RssAnon"] - early["RssAnon"] for early, late in pairwise(rounds)]
         assert min(growth) < 500  # KiB, which is 25 bytes a stream.
-        assert sum(growth) < 6000  # 100 bytes a stream
+        assert max(growth) < 2000  # 100 bytes a stream
 
 
 def test_a_run_that_ignores_the_shutdown_keeps_its_job_until_it_must_end(store, shop, tmp_path):
