@@ -295,9 +295,14 @@ def test_requests_that_outlast_their_connections_are_bounded(tmp_path):
         caller = gateway.caller(secret)
         caller.add("http.job")
         store.pause()
-        for _ in range(13):  # The tasks may hold 512 MiB.
-            with Link(caller) as link:
-                link.send(link.request("POST /v1/transactions", body=body))
+        # The tasks may hold 512 MiB, but the connections only 256 MiB until they have ended.
+        for _ in range(2):
+            with ExitStack() as stack:
+                links = [stack.enter_context(Link(caller)) for _ in range(6)]
+                for link in links:
+                    link.send(link.request("POST /v1/transactions", body=body))
+                    link.socket.shutdown(socket.SHUT_WR)
+                assert all(link.has_ended() for link in links)
         refusal = caller.call("/v1/transactions", body, status=429)
         assert "unfinished requests" in refusal["error"]["message"]
         store.resume()
