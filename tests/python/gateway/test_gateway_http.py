@@ -295,7 +295,7 @@ def test_requests_that_outlast_their_connections_are_bounded(tmp_path):
         caller = gateway.caller(secret)
         caller.add("http.job")
         store.pause()
-        # The tasks may hold 512 MiB, but the connections only 256 MiB until they have ended.
+        # Twelve bodies fill the 512 MiB of the tasks. Open connections may hold only six bodies.
         for _ in range(2):
             with ExitStack() as stack:
                 links = [stack.enter_context(Link(caller)) for _ in range(6)]
