@@ -172,6 +172,21 @@ TEST_CASE_METHOD(LeafWorld, "A store that has restarted waits 15 s for a leaf wi
   CHECK(until([&] { return info(id).state == JobState::kSucceeded; }));
 }
 
+TEST_CASE_METHOD(LeafWorld, "A store that has restarted waits for a leaf at most one lease") {
+  set({{"lease", 10}});
+  TestPeer& leaf = leaf_worker(2);
+  add_jobs(1);
+  const TestPeer& spare = leaf_worker(3);
+  REQUIRE(leaf.started.size() == 1);
+  leaf.cut = true;
+  REQUIRE(restart(owner));
+  advance(9s);
+  REQUIRE(state(owner, spare) == "alive");
+  CHECK(spare.started.empty());
+  advance(3s);
+  CHECK(spare.started.size() == 1);
+}
+
 TEST_CASE_METHOD(LeafWorld, "A leaf's running job survives a restart of its store") {
   TestPeer& leaf = leaf_worker(2);
   const auto id = add_jobs(1).at(0);
