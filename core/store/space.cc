@@ -1,7 +1,6 @@
 #include "core/store/space.h"
 
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
@@ -19,8 +18,9 @@ constexpr std::uint64_t kReservedInodes = 64;  // Enough for the files of a comp
 constexpr std::uint64_t kFewInodes = 10'000;
 
 bool is_fuse(const std::filesystem::path& path) {
+  constexpr int kFuseType = 0x65735546;  // The headers of Linux 5.14 lack FUSE_SUPER_MAGIC.
   struct statfs about {};
-  return ::statfs(path.c_str(), &about) == 0 && about.f_type == FUSE_SUPER_MAGIC;
+  return ::statfs(path.c_str(), &about) == 0 && about.f_type == kFuseType;
 }
 
 }  // namespace

@@ -3,7 +3,7 @@ set(CMAKE_CXX_STANDARD_INCLUDE_DIRECTORIES ${CMAKE_CURRENT_LIST_DIR}/include)
 
 add_compile_definitions(
   # The sysroot has the headers of Linux 4.18, but a wheel also uses what a newer kernel offers.
-  F_SEAL_FUTURE_WRITE=0x10 FUSE_SUPER_MAGIC=0x65735546 IPV6_MULTICAST_ALL=29 MADV_POPULATE_WRITE=23
+  F_SEAL_FUTURE_WRITE=0x10 IPV6_MULTICAST_ALL=29 MADV_POPULATE_WRITE=23
   STATX_ATTR_MOUNT_ROOT=0x2000 SYS_pidfd_open=434
   # conda-forge's libpq would look in /tmp. Debian and RHEL both have the server's socket here.
   HEADRACE_POSTGRESQL_SOCKETS="/var/run/postgresql"
