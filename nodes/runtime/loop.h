@@ -189,7 +189,7 @@ class Loop final : private transport::TransportEvents {
   void act(AnswerCall& action);
   void act(ServeCall& action);
   void act(MembersChanged&) { members_.on_changed(); }
-  void act(ReadyNow&) { parts_.board.set_ready(); }
+  void act(ReadyNow&) { members_.on_ready(); }
   void act(RevocationsChanged&);
   void act(IncarnationNeeded& action);
   void act(Note& action) { parts_.note(action.code, std::move(action.text)); }

@@ -15,13 +15,17 @@ MonoTime MemberPublisher::next_timer(const Peer& peer) const {
 
 void MemberPublisher::publish(const Peer& peer, const Now& now) {
   constexpr Millis kRoundTripsKeptFor{1000};  // They change without a report.
-  if (now.mono < std::min<MonoTime>(next_timer(peer), published_at_ + kRoundTripsKeptFor)) return;
+  const auto due = std::min<MonoTime>(next_timer(peer), published_at_ + kRoundTripsKeptFor);
+  if (now.mono < due && !becomes_ready_) return;
   changed_ = false;
   published_at_ = now.mono;
   auto members = peer.members(now);
-  for (const auto& event : news_.changes(members)) plane_.publish_system(event.topic, event.params);
-  for (auto& note : news_.take_notes()) note_(note.code, std::move(note.text));
+  const auto events = news_.changes(members);
+  // The list changes first, because a program may read the list as soon as it learns of a change.
   board_.set_members(std::move(members));
+  if (std::exchange(becomes_ready_, false)) board_.set_ready();
+  for (const auto& event : events) plane_.publish_system(event.topic, event.params);
+  for (auto& note : news_.take_notes()) note_(note.code, std::move(note.text));
 }
 
 }  // namespace headrace::runtime

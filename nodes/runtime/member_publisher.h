@@ -18,6 +18,8 @@ class MemberPublisher final {
       : board_(board), plane_(plane), note_(note) {}
 
   void on_changed() { changed_ = true; }
+  // The next publish() shows the members without delay, and then ends the waits of wait_ready().
+  void on_ready() { becomes_ready_ = true; }
   // Call this after each turn of the Peer, and at next_timer() at the latest.
   void publish(const Peer& peer, const Now& now);
   MonoTime next_timer(const Peer& peer) const;
@@ -28,6 +30,7 @@ class MemberPublisher final {
   const Log& note_;
   MemberNews news_;
   bool changed_ = true;
+  bool becomes_ready_ = false;
   MonoTime published_at_ = MonoTime::min();
 };
 

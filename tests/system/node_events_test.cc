@@ -197,6 +197,24 @@ TEST_CASE("a node tells its own program, and nobody else's, what becomes of the 
   CHECK(first.publish("$sys.member.dead").error().code == Code::kForbidden);
 }
 
+TEST_CASE("The list of members has a change before an event or wait_ready() reports the change") {
+  const auto lists = [](const Node& node, const std::string& name) {
+    return std::ranges::count(node.members(), name, &Member::name) > 0;
+  };
+  auto first = must(Node::open({.name = "first"}));
+  auto arrivals = must(first.subscribe("$sys.member.alive"));
+  for (int round = 0; round < 20; ++round) {
+    auto guest = must(Node::open({.name = "guest" + std::to_string(round), .join = {first.endpoint()}}));
+    if (round % 2 == 0) {
+      must(guest.wait_ready(kLong));
+      CHECK(lists(guest, "first"));
+    }
+    const auto arrival = must(arrivals.next(kLong));
+    REQUIRE(arrival);
+    CHECK(lists(first, arrival->params.get<std::string>("name").value_or("?")));
+  }
+}
+
 TEST_CASE("events cross a Unix socket, unless one of the two nodes has turned that off") {
   const auto [publisher_allows, subscriber_allows] =
       GENERATE(std::pair(true, true), std::pair(true, false), std::pair(false, true));
