@@ -10,6 +10,7 @@
 #if BOOST_VERSION >= 107900
 #include <boost/asio/bind_cancellation_slot.hpp>
 #endif
+#include <future>
 
 #include "headrace/testing.h"
 #include "tests/system/node_support.h"
@@ -92,6 +93,15 @@ TEST_CASE("A read that times out, is cancelled or loses its context takes no eve
   auto last = asio::async_next(*events, kLong, boost::asio::use_future);
   events.reset();
   CHECK(last.get().error().code == Code::kClosed);
+}
+
+TEST_CASE("A handler without an executor runs on the system executor") {
+  auto node = must(Node::open());
+  const auto events = must(node.subscribe("door"));
+  const auto code = std::make_shared<std::promise<Code>>();
+  asio::async_next(events, Millis{10},
+                   [code](const auto& event) { code->set_value(event.error().code); });
+  CHECK(code->get_future().get() == Code::kTimeout);
 }
 
 TEST_CASE("An io_context that ends before the node destroys its open handlers") {

@@ -4,7 +4,8 @@
 // - Each function takes any completion token, with the signature void(Result<T>), and copies its
 //   arguments. The node or client must exist until the operation has started.
 // - The handler runs exactly once on its associated executor, so you need no Node::descriptor().
-//   If the execution context is destroyed first, it destroys the handler instead.
+//   If the execution context is destroyed first, it destroys the handler instead. A handler
+//   without an executor runs on Asio's system executor.
 // - A cancelled wait ends with kClosed. Cancel a wait with a stop token or, since Boost 1.77, with
 //   Asio's cancellation. An add, a publish and a close cannot be cancelled.
 // - g++ 12 destroys an aggregate twice if it is built inside a co_await expression. So store a

@@ -12,6 +12,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/asio/system_executor.hpp>
 #include <boost/version.hpp>
 #if BOOST_VERSION >= 107700
 #include <boost/asio/associated_cancellation_slot.hpp>
@@ -66,9 +67,13 @@ class Operations final : public boost::asio::execution_context::service {
 // One open call. Until the handler has run, the executor does not run out of work.
 template <typename Handler>
 class Operation final {
+  // For a handler without an executor. Boost 1.90's default cannot post a handler.
+  using Fallback = boost::asio::system_executor;
+
  public:
   Operation(Handler handler, const std::stop_token& stop)
-      : handler_(std::move(handler)), work_(boost::asio::get_associated_executor(handler_)) {
+      : handler_(std::move(handler)),
+        work_(boost::asio::get_associated_executor(handler_, Fallback())) {
     outer_stop_.emplace(stop, [source = source_] { std::stop_source(source).request_stop(); });
 #if BOOST_VERSION >= 107700
     if (auto slot = boost::asio::get_associated_cancellation_slot(handler_); slot.is_connected())
@@ -90,7 +95,7 @@ class Operation final {
     if constexpr (std::is_convertible_v<decltype(executor()), boost::asio::any_io_executor>) {
       timer_.emplace(boost::asio::any_io_executor(executor()));
     } else {
-      timer_.emplace(boost::asio::system_executor());
+      timer_.emplace(Fallback());
     }
     timer_->expires_after(std::min<Millis>(delay, std::chrono::years{100}));
     timer_->async_wait([action = std::move(action)](const auto& error) {
@@ -111,7 +116,7 @@ class Operation final {
  private:
   Handler handler_;
   bool is_complete_ = false;
-  boost::asio::executor_work_guard<boost::asio::associated_executor_t<Handler>> work_;
+  boost::asio::executor_work_guard<boost::asio::associated_executor_t<Handler, Fallback>> work_;
   std::optional<boost::asio::steady_timer> timer_;
   std::stop_source source_;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_, outer_stop_;
