@@ -92,6 +92,12 @@ void Ledger::run_disowned(const wire::Token& token) {
   if (const auto at = runs_.find(token); at != runs_.end()) at->second.disowned = true;
 }
 
+bool Ledger::has_working_handler() const {
+  return std::ranges::any_of(runs_, [this](const auto& one) {
+    return !one.second.disowned && !one.second.stood_still && !ends_.contains(one.first);
+  });
+}
+
 // No handler can heed anything meanwhile.
 void Ledger::stands_still(MachineNumber machine) {
   out_of_touch(machine);

@@ -29,6 +29,8 @@ std::map<std::string, std::string_view> StallRule::due_topics(const Machine& own
   job::JobOwner& jobs = *owner.peer()->store()->owner;
   const auto& shadows = world_.ledger.shadows();
   has_run |= std::ranges::any_of(shadows, [](auto* one) { return !one->written().active.empty(); });
+  // A handler runs on after an unreachable owner has requeued its job, and its result can count.
+  has_run |= world_.ledger.has_working_handler();
   const auto excuse_of = [&](const job::Queue& queue, bool loops) -> std::string_view {
     if (queue.spec.suspended) return "suspension";
     if (queue.spec.interval != Nanos{}) return "rate";
