@@ -184,8 +184,8 @@ class Ledger final {
   }
   // By topic, the runs that have succeeded.
   const std::map<std::string, std::uint64_t>& useful_runs() const { return useful_runs_; }
-  // Whether a handler runs that has not been paused, told to stop or reported as late.
-  bool has_working_handler() const;
+  // The machines that run a handler which has not been paused, told to stop or reported as late.
+  std::set<MachineNumber> machines_at_work() const;
   std::uint64_t total_runs() const { return total_runs_; }
   std::uint64_t dispatches() const { return dispatches_.size(); }
 

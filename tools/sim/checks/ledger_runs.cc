@@ -92,10 +92,12 @@ void Ledger::run_disowned(const wire::Token& token) {
   if (const auto at = runs_.find(token); at != runs_.end()) at->second.disowned = true;
 }
 
-bool Ledger::has_working_handler() const {
-  return std::ranges::any_of(runs_, [this](const auto& one) {
-    return !one.second.disowned && !one.second.stood_still && !ends_.contains(one.first);
-  });
+std::set<MachineNumber> Ledger::machines_at_work() const {
+  std::set<MachineNumber> machines;
+  for (const auto& [token, run] : runs_) {
+    if (!run.disowned && !run.stood_still && !ends_.contains(token)) machines.insert(run.machine);
+  }
+  return machines;
 }
 
 // No handler can heed anything meanwhile.

@@ -29,8 +29,10 @@ std::map<std::string, std::string_view> StallRule::due_topics(const Machine& own
   job::JobOwner& jobs = *owner.peer()->store()->owner;
   const auto& shadows = world_.ledger.shadows();
   has_run |= std::ranges::any_of(shadows, [](auto* one) { return !one->written().active.empty(); });
-  // A handler runs on after an unreachable owner has requeued its job, and its result can count.
-  has_run |= world_.ledger.has_working_handler();
+  // A worker stays busy with a job that another, unreachable owner has requeued.
+  has_run |= std::ranges::any_of(world_.ledger.machines_at_work(), [&](MachineNumber worker) {
+    return world_.network.reaches(worker, owner.plan().number);
+  });
   const auto excuse_of = [&](const job::Queue& queue, bool loops) -> std::string_view {
     if (queue.spec.suspended) return "suspension";
     if (queue.spec.interval != Nanos{}) return "rate";
