@@ -126,17 +126,18 @@ def test_the_history_of_a_replica_set_outlasts_a_failover(cluster):
 
 @pytest.mark.ci
 def test_the_chart_of_a_week_shades_a_gap(ui, node):
-    # The week ends in the hour after 06:00 on a Friday, and Monday is missing.
+    # The week ends in the hour after 06:00 on a Friday, and Monday is missing. The week must lie
+    # in the past, because the page omits the date of a time on the current day.
     values = [1] * 65 + [None] * 24 + [1] * 79
-    history = {"start": "2027-01-01T07:00:00Z", "step": 3600, "succeeded": values}
+    history = {"start": "2021-01-01T07:00:00Z", "step": 3600, "succeeded": values}
     history |= {"failed": values, "waiting": values, "partial": [], "missing": [], "last_known": []}
     history["gaps"] = [
-        {"name": MARKUP, "from": "2027-01-04T00:00:00Z", "until": "2027-01-05T00:00:00Z"}
+        {"name": MARKUP, "from": "2021-01-04T00:00:00Z", "until": "2021-01-05T00:00:00Z"}
     ]
     page = ui.open(ui.console(node.endpoint), "/nowhere", timezone_id="UTC", viewport=NARROW)
     page.route("**/api/history?range=7d", lambda route: route.fulfill(json=history))
     ui.go(page, "/?range=7d")
-    ui.shows_as_text(page, "144 in total", f"lack the counts of {MARKUP} from 2027-01-04 00:00:00")
+    ui.shows_as_text(page, "144 in total", f"lack the counts of {MARKUP} from 2021-01-04 00:00:00")
     page.wait_for_function("() => globalThis.Chart && Object.keys(Chart.instances).length === 3")
     assert page.evaluate(VALUES)[0] == [2] * 32 + [None] * 12 + [2] * 39 + [1]
     assert page.evaluate(SHADED) == [False] * 32 + [True] * 12 + [False] * 40

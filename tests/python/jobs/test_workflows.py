@@ -195,7 +195,7 @@ def test_a_workflow_may_have_1000_levels(node):
 
 
 def test_an_outbox_row_carries_a_whole_workflow(busy, tmp_path):
-    now = datetime(2030, 1, 1, tzinfo=timezone.utc)
+    now = datetime(2096, 1, 1, tzinfo=timezone.utc)
     busy.consume("echo", lambda running: [running.params, bytes(running.payload)])
     echo = job("echo", params={"$own": b"\0", "at": now}, payload=b"\xff", expires=now, priority=7)
     workflow = job("collect", [squares(2), echo, job("fail")], on_failure="run", id="ab" * 16)
