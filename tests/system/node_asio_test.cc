@@ -95,7 +95,7 @@ TEST_CASE("A read that times out, is cancelled or loses its context takes no eve
   CHECK(last.get().error().code == Code::kClosed);
 }
 
-TEST_CASE("A handler without an executor runs on the system executor") {
+TEST_CASE("A handler without an executor gets its result") {
   auto node = must(Node::open());
   const auto events = must(node.subscribe("door"));
   const auto code = std::make_shared<std::promise<Code>>();
