@@ -12,6 +12,7 @@ using TopicCause = call::WaitingWork::Cause;
 
 constexpr Millis kAskAboutWaitAfter{3'000};  // A shorter wait is worth no call and no read.
 constexpr std::size_t kReportedTopics = 3;   // For each queue and cause.
+constexpr Millis kConfirmsCause{500};        // A worker's answer can cause a second look at once.
 
 }  // namespace
 
@@ -73,7 +74,8 @@ void TopicWatch::look_at(job::QueueInspector& inspector, const job::LaneSet& top
   // A short change, such as the restart of a failing worker, does not rename a stall.
   const bool is_restart =
       wait.cause == TopicCause::kNoWorker && streak.has_just_repeated(turn_.mono);
-  if ((wait.cause == before && !is_restart) || is_excused(before)) clock.cause = wait.cause;
+  const bool has_lasted = wait.cause == before && passed >= kConfirmsCause;
+  if ((has_lasted && !is_restart) || is_excused(before)) clock.cause = wait.cause;
   if (is_excused(before)) return;
   clock.age += passed;
   // The failed runs were taken for an excuse while they lasted.

@@ -354,6 +354,26 @@ TEST_CASE("Runs that wait for each other's full queues are a stall, and a workin
   CHECK(stalls_at(w.owner) == StallCauses(2, StallCause::kDeadlock));
 }
 
+TEST_CASE("A long wait for a worker is no stall in the first second with a worker") {
+  ProgressWorld w;
+  w.set({{"time_limit", 1}, {"max_attempts", 1}});
+  w.worker(1);
+  w.add_jobs(1);
+  w.pass(3s);
+  w.set({{"nodes", "rack = 1"}});
+  w.add_jobs(1);
+  w.pass(15s);
+  REQUIRE(w.longest_wait().cause == StallCause::kNoWorker);
+  w.advance(500ms);  // The owner looks once in a second.
+  w.set({{"nodes", Value()}});
+  for (int step = 0; step < 10; ++step) {
+    w.advance(100ms);
+    REQUIRE(stalls_at(w.owner).empty());
+  }
+  w.pass(2s);
+  CHECK(stalls_at(w.owner) == StallCauses{StallCause::kWorkersStuck});
+}
+
 TEST_CASE("Jobs that cannot reach their queue's home are stranded until the home is back") {
   ProgressWorld w;
   auto& host = w.add(2, true);
