@@ -99,8 +99,10 @@ void ProgressWatch::look() {
     measure({.cause = Work::Cause::kWrittenOff, .count = owner.counts().unfinished});
   for (const auto& [name, spec] : owner.queues().all()) {
     const job::Queue& queue = owner.queue(spec);
-    if (queue.halted.empty() || queue.waiting == 0 || spec.suspended || is_halted_on_request(queue))
-      continue;
+    // No part of a workflow starts until the home has accepted the root, so such a root is due.
+    const bool is_due =
+        queue.waiting > 0 || (queue.parents > 0 && !owner.workflows().unaccepted_roots().empty());
+    if (queue.halted.empty() || !is_due || spec.suspended || is_halted_on_request(queue)) continue;
     measure({Work::Cause::kStranded, name, {}, queue.unfinished, 0, queue.halted}, queue.departed);
   }
   for (Work& worker : owner.reachability().cut_off_workers()) measure(std::move(worker));

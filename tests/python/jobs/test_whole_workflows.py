@@ -67,6 +67,10 @@ def facts(client):
     return client.metrics()["headrace_workflow_facts"].value
 
 
+def stranded_seconds(client):
+    return client.metrics()["headrace_stalled_host_seconds"].value
+
+
 def fail(job):
     raise headrace.Cancel("broken")
 
@@ -320,6 +324,15 @@ def test_parts_wait_for_the_home_of_their_root_and_run_once(site, name):
     other.result(DEADLINE)
     wait_for(lambda: not states(anvil, state=UNFINISHED))
     assert sorted(ran) == [0, 0, 1, 2, 3, 9]
+
+
+def test_a_root_that_cannot_reach_its_home_is_a_stall(site):
+    anvil, _ = site.with_home("w.root")
+    site.daemons["birch"].stop()
+    anvil.jobs.add_workflow(fan_in(unique="may"))
+    wait_for(lambda: stranded_seconds(anvil) >= 10, 10 + DEADLINE)
+    site.start("birch")
+    wait_for(lambda: stranded_seconds(anvil) == 0)
 
 
 def test_the_search_by_tag_finds_all_jobs_after_a_restart(tmp_path):

@@ -22,6 +22,15 @@ bool has_workflow_with_key(const Shadow* shadow) {
   });
 }
 
+// Such a part keeps its place in an order. The owner of the root reports a root that is stranded.
+bool has_part_awaiting_root(const Shadow& shadow) {
+  return std::ranges::any_of(shadow.written().jobs, [](const auto& one) {
+    if (is_terminal(one.second.state)) return false;
+    const job::Standing job = standing_in(one.second.body);
+    return job.extended->awaits_root && !job.waits();
+  });
+}
+
 }  // namespace
 
 std::map<std::string, std::string_view> StallRule::due_topics(const Machine& owner, bool has_run) {
@@ -43,6 +52,7 @@ std::map<std::string, std::string_view> StallRule::due_topics(const Machine& own
     if (is_split ? std::ranges::any_of(shadows, has_workflow_with_key)
                  : has_workflow_with_key(&owner.shadow()))
       return "workflow with a key";
+    if (has_part_awaiting_root(owner.shadow())) return "part that awaits its root";
     // A crash or a partition can keep the other owner from saying that its job fails.
     return is_split && !world_.calm ? "other owner during the faults" : "";
   };
