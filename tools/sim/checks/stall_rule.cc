@@ -103,6 +103,7 @@ void StallRule::check(const Machine& owner, const call::ProgressReport& report) 
       ++excuses_[std::string(wait.last_excuse)];
       continue;
     }
+    if (owner.is_writing()) continue;  // The write may start a run, so a later check decides.
     world_.ledger.broken(Check::kStalls, "m" + std::to_string(owner.plan().number) +
                                              " does not report that topic " + topic +
                                              " stands still");

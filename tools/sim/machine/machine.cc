@@ -389,6 +389,8 @@ void Machine::check_invariants() {
   }
 }
 
+bool Machine::is_writing() const { return up() && !process_->disk.idle(); }
+
 bool Machine::idle() const {
   if (!up()) return true;
   const auto& process = *process_;

@@ -257,6 +257,7 @@ class Machine final {
   const Shadow& shadow() const { return shadow_; }
   const Peer* peer() const;
   Now now() const;  // by this machine's clocks
+  bool is_writing() const;  // Whether a commit waits for the disk.
   bool idle() const;     // no run, no commit, no call, nothing of jobs in the Peer
   MonoTime last_job_mail() const { return last_job_mail_; }
   std::uint64_t last_job_kind() const { return last_job_kind_; }
