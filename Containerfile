@@ -8,12 +8,13 @@ ARG BUILD_BASE=$BASE
 FROM $BUILD_BASE AS build
 WORKDIR /src
 COPY cmake/debian_packages.txt cmake/
-COPY tools/steps.sh tools/packages.sh tools/setup tools/
+COPY tools/scripts/steps.sh tools/scripts/packages.sh tools/scripts/
+COPY tools/setup tools/
 # These optional arguments apply only to this stage. The first limits the number of compilers, and so their memory.
 ARG CMAKE_BUILD_PARALLEL_LEVEL PIP_INDEX_URL PIP_CERT CCACHE_DIR CCACHE_CONFIGPATH LANG WERROR=OFF
-RUN bash -c 'source tools/steps.sh; source tools/setup; setup_apt; setup_venv'
+RUN bash -c 'source tools/scripts/steps.sh; source tools/setup; setup_apt; setup_venv'
 COPY . .
-RUN bash -c 'source tools/steps.sh; source tools/setup; setup_compiler; \
+RUN bash -c 'source tools/scripts/steps.sh; source tools/setup; setup_compiler; \
       build/venv/bin/pip wheel --verbose --no-build-isolation --no-deps --wheel-dir dist \
         --config-settings=cmake.define.HEADRACE_WERROR=$WERROR .; \
       python3 -m venv /opt/headrace; \

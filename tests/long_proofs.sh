@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2034,SC2154  # This file shares its variables with tools/test-long.
+# shellcheck shell=bash disable=SC2034,SC2154  # This file shares its variables with tools/scripts/test-long.
 # The subjects of tools/test --long. `subject NAME DESCRIPTION` declares one, and prove_NAME runs it.
 # The optimized package, the program and the simulator are built before the first subject.
 
@@ -217,7 +217,7 @@ prove_debian13() {
   setup_groups=long setup_apt
   tests/platforms/debian-root new build/debian13
   tests/platforms/debian-root run build/debian13 \
-    'tools/demo && tools/test && tools/setup && build/venv/bin/python -I tools/try_package.py'
+    'tools/demo && tools/test && tools/setup && build/venv/bin/python -I tools/packaging/try_package.py'
 }
 
 subject conda "tools/demo and tools/test with the compiler and the libraries of conda-forge, which needs micromamba"

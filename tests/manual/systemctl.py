@@ -1,6 +1,7 @@
 """A stand-in for systemctl on the farm's machines: systemctl.py VERB [--now] UNIT...
 
-It runs the command lines of the real units in tools/debian, without their users and sandboxes.
+It runs the command lines of the real units in tools/packaging/debian, without their users and
+sandboxes.
 `kill` sends SIGKILL.
 """
 
@@ -35,7 +36,7 @@ def open_process(pid):
 
 def start(unit):
     template, at, instance = unit.partition("@")
-    text = (ROOT / f"tools/debian/{template}{at}.service").read_text()
+    text = (ROOT / f"tools/packaging/debian/{template}{at}.service").read_text()
     service = settings(text.replace("%i", instance).replace("%l", socket.gethostname()))
     variables = dict(os.environ, NOTIFY_SOCKET=f"@{unit}")
     if "EnvironmentFile" in service:

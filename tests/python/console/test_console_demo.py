@@ -16,7 +16,8 @@ from waiting import wait_for
 
 
 def test_the_demo_serves_a_busy_farm_and_cleans_up_at_ctrl_c(tmp_path: Path) -> None:
-    demo = [sys.executable, ROOT / "tools/demo_console.py", "--program", PROGRAM, "--http", "0"]
+    script = ROOT / "tools/demos/demo_console.py"
+    demo = [sys.executable, script, "--program", PROGRAM, "--http", "0"]
     environment = os.environ | {"TMPDIR": str(tmp_path)}
     with Process(demo, env=environment) as process:
         printed = process.stdout.wait_for_match(r"#token=.*\n").string

@@ -16,7 +16,7 @@ from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
 from service_manager import Manager
 from waiting import wait_for
 
-PACKAGING = Path(__file__).parents[3] / "tools/debian"
+PACKAGING = Path(__file__).parents[3] / "tools/packaging/debian"
 CONSUMER = '[[consume]]\ntopic = "work"\naction = "exec"\ncommand = "{}"\n'
 UNTIL_GO = "touch began; until test -e go; do sleep 0.02; done"
 

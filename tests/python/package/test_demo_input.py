@@ -3,7 +3,7 @@
 import runpy
 from pathlib import Path
 
-DEMO = runpy.run_path(str(Path(__file__).parents[3] / "tools/demo_job.py"))
+DEMO = runpy.run_path(str(Path(__file__).parents[3] / "tools/demos/demo_job.py"))
 
 
 def line_for(file, size=None):

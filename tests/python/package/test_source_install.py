@@ -100,6 +100,6 @@ def test_a_missing_compiler_is_in_the_same_message(tmp_path, monkeypatch):
 
 
 def test_the_program_that_tries_each_wheel_accepts_this_installation():
-    command = [sys.executable, "-I", ROOT / "tools/try_package.py"]
+    command = [sys.executable, "-I", ROOT / "tools/packaging/try_package.py"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

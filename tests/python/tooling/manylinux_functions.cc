@@ -1,4 +1,5 @@
-// Calls the functions of tools/manylinux/include. The exit code is the number of the failed check.
+// Calls the functions of tools/packaging/manylinux/include.
+// The exit code is the number of the failed check.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -6,7 +7,7 @@
 #include <condition_variable>
 #include <cstdlib>
 
-#include "tools/manylinux/include/unistd.h"
+#include "tools/packaging/manylinux/include/unistd.h"
 
 // The test chooses whether the system seems to have pthread_cond_clockwait().
 extern "C" void* __real_dlsym(void* library, const char* name);

@@ -28,9 +28,10 @@ headrace_groups(test_unit_small)
 @pytest.fixture
 def edit(tmp_path):
     copied = ["cmake/parts.cmake", "CMakePresets.json"]
-    copied += [f"tools/{name}" for name in ("edit", "setup", "steps.sh", "packages.sh")]
+    copied += [f"tools/{name}" for name in ("edit", "setup")]
     for folder in ("cmake", "core", "tools", "build"):
         (tmp_path / folder).mkdir()
+    shutil.copytree(ROOT / "tools/scripts", tmp_path / "tools/scripts")
     for name in copied:
         shutil.copy(ROOT / name, tmp_path / name)
     for name, text in FILES.items():

@@ -26,7 +26,7 @@ class Checkout:
         script = re.sub(r"(?m)^tidied=.*", f"tidied={tidied}", script)
         script = re.sub(r"(?m)^releases=.*", "releases=()", script)
         self.write("tools/lint", script)
-        self.write("tools/steps.sh", (TOOLS / "steps.sh").read_text())
+        self.write("tools/scripts/steps.sh", (TOOLS / "scripts/steps.sh").read_text())
         for name in (*OTHER_PROGRAMS, "python"):
             self.program(name, "")
         self.program("clang++-16", "cat")

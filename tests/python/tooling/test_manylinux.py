@@ -1,4 +1,4 @@
-"""The parts of tools/manylinux that need no conda-forge. tools/wheel tries the whole."""
+"""The parts of tools/packaging/manylinux that need no conda-forge. tools/wheel tries the whole."""
 
 import runpy
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from processes import run_command
 
-FOLDER = Path(__file__).resolve().parents[3] / "tools/manylinux"
+FOLDER = Path(__file__).resolve().parents[3] / "tools/packaging/manylinux"
 without_prefix = runpy.run_path(FOLDER / "bundle.py")["without_prefix"]
 
 
@@ -32,7 +32,7 @@ def test_a_path_that_does_not_fit_is_refused():
 @pytest.mark.ci
 def test_the_added_functions_work_with_a_new_and_an_old_system(tmp_path):
     source = Path(__file__).with_name("manylinux_functions.cc")
-    options = ["-std=c++20", "-isystem", FOLDER / "include", "-I", FOLDER.parents[1]]
+    options = ["-std=c++20", "-isystem", FOLDER / "include", "-I", FOLDER.parents[2]]
     run_command(["c++", *options, "-Wl,--wrap=dlsym", source, "-o", tmp_path / "functions"])
     for name in "pthread_cond_clockwait", "missing":
         run_command([tmp_path / "functions"], env={"FOUND": name})

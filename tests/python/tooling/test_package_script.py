@@ -1,4 +1,4 @@
-"""tools/packages.sh must install what a group needs, and must name what a system lacks."""
+"""tools/scripts/packages.sh must install what a group needs, and must name what a system lacks."""
 
 import fcntl
 import os
@@ -35,15 +35,15 @@ def provide(tmp_path):
 
     def write(name, text):
         path = tmp_path / name
-        path.parent.mkdir(exist_ok=True)
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
         path.chmod(0o755)
 
     def provide(installed, offered, **environment):
         write("cmake/debian_packages.txt", TABLE)
-        for name in ("steps.sh", "packages.sh"):
+        for name in ("scripts/steps.sh", "scripts/packages.sh"):
             write(f"tools/{name}", (TOOLS / name).read_text())
-        write("tools/setup", 'source tools/steps.sh; source tools/packages.sh; "$@"')
+        write("tools/setup", 'for file in steps packages; do . tools/scripts/$file.sh; done; "$@"')
         for name, text in APT.items():
             write(f"bin/{name}", f"#!/bin/sh\n{text}\n")
         for folder, versions in (("installed", installed), ("offered", offered)):

@@ -11,8 +11,8 @@ TOOLS = Path(__file__).resolve().parents[3] / "tools"
 
 @pytest.mark.parametrize("name", ["README.md", "forgotten.cred"])
 def test_a_changed_or_untracked_file_stops_the_release(tmp_path, name):
-    (tmp_path / "tools").mkdir()
-    for script in "release", "setup", "steps.sh", "packages.sh":
+    shutil.copytree(TOOLS / "scripts", tmp_path / "tools/scripts")
+    for script in "release", "setup":
         shutil.copy(TOOLS / script, tmp_path / "tools")
     (tmp_path / "README.md").touch()
     commit = "git -c user.name=Test -c user.email=test@example.invalid commit --no-gpg-sign -m all"

@@ -1,4 +1,4 @@
-"""tools/wheel_licenses.py finds the licence of each library of a small build, or fails."""
+"""wheel_licenses.py finds the licence of each library of a small build, or fails."""
 
 import hashlib
 import json
@@ -11,7 +11,7 @@ from processes import run_command
 
 pytestmark = pytest.mark.ci  # The licences come from Debian's packages.
 
-PROGRAM = Path(__file__).resolve().parents[3] / "tools/wheel_licenses.py"
+PROGRAM = Path(__file__).resolve().parents[3] / "tools/packaging/wheel_licenses.py"
 NINJA_FILE = """
 rule compile
   command = c++ -MD -MF $out.d -E $in -o $out

@@ -1,7 +1,7 @@
 # tools/site runs MkDocs with this file. site_hooks.py takes the navigation from docs/index.md.
 site_name: Headrace
-docs_dir: ../../docs
-site_dir: ../../build/site
+docs_dir: ../../../docs
+site_dir: ../../../build/site
 use_directory_urls: false
 strict: true
 validation:

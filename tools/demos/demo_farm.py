@@ -1,4 +1,4 @@
-"""The programs of the render farm that tools/demo_console.py starts. They only pretend to work."""
+"""The programs of the render farm that demo_console.py starts. They only pretend to work."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Adds the licences of all third-party code to an unpacked wheel.
 
-usage: python tools/wheel_licenses.py WHEEL_FOLDER BUILD_FOLDER [CONDA_PREFIX]
+usage: python tools/packaging/wheel_licenses.py WHEEL_FOLDER BUILD_FOLDER [CONDA_PREFIX]
 
 tools/wheel runs this program after auditwheel, with the interpreter that built the wheel. The
 shared libraries are those in the wheel. The headers and static libraries are those that ninja has
@@ -22,7 +22,7 @@ from importlib.metadata import distribution
 from pathlib import Path
 from typing import NamedTuple
 
-CHECKOUT = Path(__file__).resolve().parents[1]
+CHECKOUT = Path(__file__).resolve().parents[2]
 DOCS = Path("/usr/share/doc")
 COMMON_LICENSES = Path("/usr/share/common-licenses")
 INTRODUCTION = """\
@@ -41,8 +41,8 @@ patches, in its folder info/recipe.
 The shared libraries are separate files in headrace.libs. They differ from the packages' files in
 their names, and in the names and search paths of the libraries that they load. Libraries from
 conda-forge are also stripped, and have other default paths and renamed C++ symbols, as
-tools/manylinux/bundle.py in Headrace's sources makes them. You can replace each library with your
-own build. A replacement for a C++ library from conda-forge needs the same renaming.
+tools/packaging/manylinux/bundle.py in Headrace's sources makes them. You can replace each library
+with your own build. A replacement for a C++ library from conda-forge needs the same renaming.
 """
 
 

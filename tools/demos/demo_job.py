@@ -24,7 +24,7 @@ from typing import NamedTuple
 
 import headrace
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 INFO = Path("/var/lib/dpkg/info")
 LOG = Path("/var/log/dpkg.log")
 # The default input. It keeps the tour short on a machine with many packages or a slow disk.
@@ -192,7 +192,7 @@ def choose_input(everything: bool) -> dict[str, bytes]:
 def start_worker(number: int, endpoint: str, folder: Path, jobs: int) -> Process:
     command = [
         sys.executable,
-        str(ROOT / "tools" / "demo_worker.py"),
+        str(ROOT / "tools" / "demos" / "demo_worker.py"),
         "--join",
         endpoint,
         "--name",
@@ -371,7 +371,7 @@ def run(args: argparse.Namespace, folder: Path) -> None:
     started: list[Process] = []
     try:
         say(f"1. a node that owns the jobs, and a worker   ({folder})")
-        command = [sys.executable, str(ROOT / "tools" / "demo_owner.py"), str(folder / "owner")]
+        command = [sys.executable, str(ROOT / "tools" / "demos" / "demo_owner.py"), str(folder / "owner")]
         if args.program:
             command = [args.program, "node", "--name", "owner", "--data", str(folder / "owner")]
             command += ["--listen", "tcp://127.0.0.1:0"]

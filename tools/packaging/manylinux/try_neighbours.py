@@ -1,6 +1,6 @@
 """Tries the installed wheel in one process with packages that load the same libraries.
 
-usage: python tools/manylinux/try_neighbours.py SYSTEM_LIBSTDCXX
+usage: python tools/packaging/manylinux/try_neighbours.py SYSTEM_LIBSTDCXX
 """
 
 import subprocess

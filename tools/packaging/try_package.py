@@ -1,7 +1,7 @@
 """Tries the package headrace that is installed for this interpreter, as a new user would.
 
 tools/wheel runs this program in each fresh virtual environment. The environment needs pytest.
-Pass --in-sysroot only under tools/manylinux/in-sysroot, where the program writes to /etc.
+Pass --in-sysroot only under tools/packaging/manylinux/in-sysroot, where the program writes to /etc.
 """
 
 import json

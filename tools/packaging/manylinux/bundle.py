@@ -1,6 +1,6 @@
 """Adds conda-forge's libraries to an unpacked wheel, and makes them independent of their folder.
 
-usage: python tools/manylinux/bundle.py WHEEL_FOLDER CONDA_PREFIX
+usage: python tools/packaging/manylinux/bundle.py WHEEL_FOLDER CONDA_PREFIX
 
 auditwheel cannot do this step, because it never includes libstdc++, and conda-forge's libraries
 need a newer libstdc++ than RHEL 8 has. libgcc_s stays outside, because glibc unwinds a thread's
@@ -45,7 +45,7 @@ def needed_libraries(binaries: Iterable[Path], prefix: Path) -> dict[str, Path]:
             if name not in found and not SYSTEM_LIBRARY.match(name):
                 found[name] = (prefix / "lib" / name).resolve()
                 if not found[name].exists():
-                    sys.exit(f"{name} is not in {prefix}/lib; add its package to tools/conda.sh")
+                    sys.exit(f"{name} is not in {prefix}/lib; add it to tools/packaging/conda.sh")
                 pending.append(found[name])
     return found
 

@@ -9,11 +9,11 @@ from mkdocs.utils import get_relative_url
 from site_markdown import GitHubMarkdown
 from site_pages import PICTURES, Site
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 DOXYGEN = ROOT / "build/doxygen"
 MERMAID = ROOT / "build/site-tools/node_modules/@mermaid-js/tiny"
 ASSETS = {
-    "assets/site.css": ROOT / "tools/website/site.css",
+    "assets/site.css": ROOT / "tools/packaging/website/site.css",
     "assets/mermaid.js": MERMAID / "dist/mermaid.tiny.js",
     "assets/mermaid-license.txt": MERMAID / "LICENSE",
 }

@@ -1,5 +1,5 @@
-# shellcheck shell=bash disable=SC2154  # tools/steps.sh sets $logs.
-# Provides the libraries and tools of cmake/debian_packages.txt. Source this file after tools/steps.sh.
+# shellcheck shell=bash disable=SC2154  # tools/scripts/steps.sh sets $logs.
+# Provides the libraries and tools of cmake/debian_packages.txt. Source this file after tools/scripts/steps.sh.
 # With apt, the scripts install what is missing. Without apt, or with HEADRACE_PACKAGES=own, the user has
 # installed everything, and CMake looks for the libraries in the usual places and under CMAKE_PREFIX_PATH.
 

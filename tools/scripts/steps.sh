@@ -9,9 +9,9 @@
 #   usage               the comment at the top of the running script
 
 set -euo pipefail
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+program=$(realpath --relative-base="$root" -- "$0")
 cd "$root"
-program=tools/$(basename "$0")
 logs=$root/build/log
 steps=()
 mkdir -p "$logs"

@@ -1,5 +1,5 @@
-# shellcheck shell=bash disable=SC2154  # tools/steps.sh sets $root and $logs.
-# Runs CTest entries for tools/test and tools/test-long. Source this file after tools/steps.sh.
+# shellcheck shell=bash disable=SC2154  # tools/scripts/steps.sh sets $root and $logs.
+# Runs CTest entries for tools/test and tools/scripts/test-long. Source this file after tools/scripts/steps.sh.
 #
 # Most tests wait for processes and timers, and they need the processor at once when they wake. So
 # many of these tests run at a time. Compilers, linters and the tests with the label `cpu` run beside
@@ -38,7 +38,7 @@ start_idle() { # [--after name] name, command...
   # Linux shares the processor between sessions before it looks at priorities, and each process of a test has a
   # session of its own. So the command needs a session with a low priority too.
   # shellcheck disable=SC2016  # the variables of the inner shell
-  setsid bash -c 'source tools/steps.sh; source tools/testing.sh; run_idle "$@"' \
+  setsid bash -c 'source tools/scripts/steps.sh; source tools/scripts/testing.sh; run_idle "$@"' \
     "$0" "$earlier" "${@:2}" >"$logs/$1.log" 2>&1 </dev/null &
   idle_pids[$1]=$!
   trap 'kill -- "${idle_pids[@]/#/-}" 2>/dev/null || true' EXIT
