@@ -378,7 +378,7 @@ class App:
         if (client := self._clients.pop(None, None)) is not None:
             client.close()
 
-    def _report_killed(self, info: JobInfo, why: str, is_final: bool) -> None:
+    def _report_killed(self, node: Node, run: Any, info: JobInfo, why: str, is_final: bool) -> None:
         """Receives, in a worker's parent process, an outcome that the job's handler cannot know."""
 
     @contextmanager

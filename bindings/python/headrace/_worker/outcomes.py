@@ -32,6 +32,11 @@ class Run:
     def is_latest(self, info: JobInfo) -> bool:
         return (info.deliveries, info.consumer) == (self.deliveries, self.node)
 
+    def has_successor(self, info: JobInfo) -> bool:
+        """Whether the job has been delivered again. A hand-back does not raise `deliveries`."""
+        is_waiting = info.state in ("QUEUED", "DELAYED")
+        return info.deliveries > self.deliveries or not (is_waiting or self.is_latest(info))
+
     def has_failed_job(self, info: JobInfo) -> bool:
         return info.state in ("GIVEN_UP", "ERROR") and self.is_latest(info)
 
@@ -45,6 +50,7 @@ class _Question:
     node: Node
     run: Run
     on_end: Callable[[JobInfo | None], None]
+    clean_up: Callable[[], None]
     until: float
 
 
@@ -61,9 +67,23 @@ class RunWatcher:
         self._thread: NativeThread | None = None
         self._open: set[_Question] = set()
 
-    def watch(self, node: Node, run: Run, on_end: Callable[[JobInfo | None], None]) -> None:
-        """Calls `on_end` with the job, or with `None` if the owner no longer retains the job."""
-        question = _Question(node, run, on_end, time.monotonic() + self._ask_for)
+    @property
+    def backlog(self) -> int:
+        """The number of runs that have yet to be reported."""
+        return len(self._open)
+
+    def watch(
+        self,
+        node: Node,
+        run: Run,
+        on_end: Callable[[JobInfo | None], None],
+        clean_up: Callable[[], None] = lambda: None,
+    ) -> None:
+        """Calls `on_end` with the job, or with `None` if the owner no longer retains the job.
+
+        `clean_up` runs afterwards, and also if the watcher gives up.
+        """
+        question = _Question(node, run, on_end, clean_up, time.monotonic() + self._ask_for)
         self._open.add(question)
         self._new.put(question)
         with self._lock:
@@ -93,6 +113,7 @@ class RunWatcher:
                 pause, is_closing = _FIRST_PAUSE, is_closing or None in new
             for question in questions:
                 if self._ask(question):
+                    question.clean_up()
                     self._open.remove(question)
             questions = [question for question in questions if question in self._open]
 
@@ -160,4 +181,5 @@ class Outcomes:
         if is_final := run.has_failed_job(info):
             _failure.log_final(run.job, run.topic, info.error + stack, headers=info.headers)
         if killed_by is not None or is_final:
-            self._app._report_killed(info, (killed_by or info.error) + stack, is_final)
+            why = (killed_by or info.error) + stack
+            self._app._report_killed(self._node, run, info, why, is_final)

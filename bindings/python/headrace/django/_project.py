@@ -23,11 +23,13 @@ from .._tasks.app import App
 from .._tasks.queues import create_missing
 from .._threads import threads_are_greenlets
 from .._worker.loading import import_included
-from .._worker.outcomes import RunWatcher
+from .._worker.outcomes import Run, RunWatcher
 from . import _database, _running
 from ._backend import Backend
 from ._declarations import declared_tasks, import_tasks, instances
 from ._framework import backends
+from ._job_lock import sharing_locks
+from ._sender import Sender
 
 _WAIT_FOR_RECEIVERS = 10.0  # At a shutdown, for the receivers of one `task_finished`.
 
@@ -89,11 +91,11 @@ class Project(App):
                 ", ".join(topics),
             )
 
-    def _report_killed(self, info: JobInfo, why: str, is_final: bool) -> None:
+    def _report_killed(self, node: Node, run: Run, info: JobInfo, why: str, is_final: bool) -> None:
         for task in declared_tasks().values():
             if self._backend.topic(task) == info.topic:
                 try:
-                    _running.report_failure(self._backend, task, info, why, is_final)
+                    Sender(self._backend, task, node, run).send_failure(info, why, is_final)
                 finally:
                     db.connections.close_all()  # A receiver may have opened one.
 
@@ -106,6 +108,7 @@ class Project(App):
         with ExitStack() as stack:
             for app in self._apps:
                 stack.enter_context(app.running_on(node))
+            stack.enter_context(sharing_locks(node.id))
             stack.callback(self._watcher.close, _WAIT_FOR_RECEIVERS)
             yield
 

@@ -32,12 +32,14 @@ from ..aio._attempt import Attempt
 from . import _calls, _results
 from ._framework import base, signals
 from ._results import Status
+from ._sender import Sender
 
 _native: Any = _headrace
 
 # The stored form of a result has less than twice the size of its JSON, and may have 16 MiB.
 _SURELY_FITS = 8 * 2**20
 _NOTHING_PASSED = object()
+_MOST_RESERVATIONS = 128  # Each takes a file descriptor until the owner's decision is reported.
 
 
 class _Backend(Protocol):
@@ -73,13 +75,16 @@ class _Attempt:
         self._started = datetime.now(timezone.utc)
         self._result = _calls.new_result(task, backend.alias, job.id, params, job.added)
         _results.apply_attempt(self._result, job, self._worker, self._started)
+        self._node = cast(Node, backend.app.client)
+        self._run = Run(job.id, job.topic, job.deliveries, self._worker)
+        self._sender = Sender(backend, self._result.task, self._node, self._run)
         context = [base.TaskContext(task_result=self._result)] if task.takes_context else []
         first = [] if passed is _NOTHING_PASSED else [passed]
         self.args = [*context, *first, *self._result.args]
         self.kwargs = self._result.kwargs
 
     def start(self) -> None:
-        self._send(signals.task_started)
+        self._sender.send(signals.task_started, self._result, self._is_late)
 
     def to_json(self, returned: object) -> Any:
         """Returns the task's result as JSON values. Raises `Cancel` if no node can store them."""
@@ -107,24 +112,24 @@ class _Attempt:
             self._finish(Status.READY)
         elif job._has_outputs or self._is_large or reason == "lost":
             # The job may still fail.
-            run = Run(job.id, job.topic, job.deliveries, self._worker)
-            node = cast(Node, self._backend.app.client)
-            self._watcher.watch(node, run, partial(self._report_outcome, run, value, reason))
+            if reason != "lost" and self._watcher.backlog < _MOST_RESERVATIONS:
+                self._sender.reserve()
+            report = partial(self._report_outcome, value, reason)
+            self._watcher.watch(self._node, self._run, report, self._sender.release)
         else:
             self._finish(Status.SUCCESSFUL, _return_value=value)
 
-    def _report_outcome(
-        self, run: Run, value: object, stop_reason: str | None, info: JobInfo | None
-    ) -> None:
+    def _report_outcome(self, value: object, stop_reason: str | None, info: JobInfo | None) -> None:
         """Without `info`, the owner no longer has the job, as in a queue with `keep=0`."""
+        run = self._run
         if info is None and stop_reason == "lost":
-            self._finish(Status.READY)
-        elif info is None or (info.state == "SUCCEEDED" and run.is_latest(info)):
-            self._finish(Status.SUCCESSFUL, _return_value=value)
+            return  # The job has finished, so READY could follow another worker's final signal.
+        if info is None or (info.state == "SUCCEEDED" and run.is_latest(info)):
+            self._finish(Status.SUCCESSFUL, is_confirmed=True, _return_value=value)
         # The parent process reports a failed job, unless the owner does not mark last attempts.
         elif not run.has_failed_job(info) or self._job.is_last_attempt is None:
             is_final = info.finished is not None and run.is_latest(info)
-            report_failure(self._backend, self._result.task, info, info.error, is_final)
+            self._sender.send_failure(info, info.error, is_final)
         connections.close_all()  # A receiver may have opened one.
 
     def fail(self, exception: BaseException) -> None:
@@ -134,7 +139,7 @@ class _Attempt:
         """
         reason, cause = self._job.stop_reason, deciding(exception)
         if reason == "time_limit" and not self._is_async:
-            return  # The process is about to be killed, so its parent calls report_failure().
+            return  # The process is about to be killed, so its parent sends the signal.
         if reason == "soft_time_limit" and isinstance(cause, HandBack) and self._is_last():
             return  # The node fails the attempt, and the parent process reports the job's end.
         if reason == "stopped":  # No attempt follows, whatever the exception is.
@@ -169,14 +174,14 @@ class _Attempt:
         most = str(self._backend.task_options(self._result.task)["max_attempts"])
         return most.isdecimal() and self._job.attempt >= int(most)
 
-    def _finish(self, status: Any, **fields: object) -> None:
+    def _finish(self, status: Any, is_confirmed: bool = False, **fields: object) -> None:
         finished = None if status == Status.READY else datetime.now(timezone.utc)
         _results.update(self._result, status=status, finished_at=_calls.local(finished), **fields)
-        self._send(signals.task_finished)
+        is_late = (lambda: False) if is_confirmed else self._is_late
+        self._sender.send(signals.task_finished, self._result, is_late)
 
-    def _send(self, signal: Any) -> None:
-        # A failing receiver is logged, and does not change the outcome of the job.
-        signal.send_robust(type(self._backend), task_result=self._result)
+    def _is_late(self) -> bool:
+        return self._job.stop_reason in ("lost", "time_limit")
 
 
 def _as_fields(value: object) -> object:
@@ -205,18 +210,6 @@ def _is_requeued(cause: BaseException, stop_reason: str | None) -> bool:
         return stop_reason not in ("soft_time_limit", "time_limit")
     is_cancelled = isinstance(cause, CancelledError) and stop_reason in ("closing", "lost")
     return is_cancelled or is_interrupted_wait(cause, stop_reason)
-
-
-def report_failure(backend: _Backend, task: Any, info: JobInfo, why: str, is_final: bool) -> None:
-    """Sends `task_finished` for an attempt that has failed without an exception of its task."""
-    result = _calls.new_result(task, backend.alias, info.id, info.params or {}, info.added)
-    _results.apply_info(result, info)
-    if not is_final and info.state not in ("STOPPED", "DROPPED"):  # The job may have moved on.
-        _results.update(result, status=Status.READY, finished_at=None, _return_value=None)
-    try:
-        raise JobFailed(why)  # Django's receiver logs the exception that is being handled.
-    except JobFailed:
-        signals.task_finished.send_robust(type(backend), task_result=result)
 
 
 def define(backend: _Backend, task: Any, watcher: RunWatcher) -> None:
@@ -263,8 +256,8 @@ def _runner(task: Any, begin: Callable[..., _Attempt]) -> Callable[..., Any]:
 def _async_runner(task: Any, begin: Callable[..., _Attempt]) -> Callable[..., Any]:
     async def run(_passed: Any = _NOTHING_PASSED, /, **params: Any) -> Any:
         attempt = begin(_passed, params)
-        await sync_to_async(attempt.start)()
         try:
+            await sync_to_async(attempt.start)()  # A cancellation does not hold the signal back.
             value = attempt.to_json(await task.func(*attempt.args, **attempt.kwargs))
         except BaseException as exception:
             if (current := Attempt.current()) is not None:
