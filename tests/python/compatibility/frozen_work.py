@@ -10,6 +10,7 @@ from waiting import wait_for
 
 CENTURY = 100 * 365 * 86400
 MOMENT = datetime.datetime(2024, 2, 29, 12, 0, 0, 5, tzinfo=datetime.timezone.utc)
+ALWAYS = datetime.datetime(2000, 1, 1, tzinfo=datetime.timezone.utc)
 HOSTS = ("anvil", "birch", "cedar")
 
 
@@ -157,3 +158,25 @@ WORKFLOW_CHECKS = (
     check_waiting_workflows_finish,
     check_error_handler_and_retry,
 )
+
+
+def check_work_of_0_4(node, owner, **other_counts):
+    """Checks the work of fill_and_die() in 0.4.0/make_data.py."""
+    counts = dict(mail=3, collect=7, echo=7, later=3, drill=4, alarm=2, split=1, sum=1, grind=1)
+    check_jobs(node, **counts, **other_counts)
+    check_definitions(node, owner)
+    check_durable_events(node)
+    for check in WORKFLOW_CHECKS:
+        check(node)
+    node.consume("grind", lambda job: job.params["value"])  # This part ran at the kill.
+    assert node.jobs.handle("a7" * 16).result(DEADLINE) == [7, 8]
+
+    mails, logins = [], []
+    assert [node.jobs.get(two * 16).priority for two in ("b1", "b2", "b3")] == [4, 7, 9]
+    node.consume("mail", lambda job: mails.append((job.id[:2], job.headers)))
+    audit = headrace.Durable("audit", keep_sent=100 * 365 * 86400)
+    node.subscribe("login", lambda event: logins.append(event.params["user"]), durable=audit)
+    assert node.outbox.replay("audit", ALWAYS).events == 3
+    wait_for(lambda: len(mails) >= 3 and len(logins) >= 3, DEADLINE)
+    assert mails == [("b3", {}), ("b2", {}), ("b1", {"locale": "grün"})]
+    assert logins == [0, 1, 2]

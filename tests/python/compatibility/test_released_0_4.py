@@ -1,29 +1,16 @@
 """The data of release 0.4.0 opens whole. tests/golden/released/0.4.0/make_data.py describes it."""
 
-import datetime
 import json
 import os
 import sys
 
 import headrace
 import pytest
-from frozen_work import (
-    HOSTS,
-    WORKFLOW_CHECKS,
-    check_definitions,
-    check_durable_events,
-    check_jobs,
-    connect,
-    credential,
-    open_node,
-    open_replica_set,
-)
+from frozen_work import HOSTS, check_work_of_0_4, connect, credential, open_node, open_replica_set
 from processes import DEADLINE, Daemon, Process, run
 from releases import RELEASES, run_frozen
-from waiting import wait_for
 
 RELEASE = RELEASES["0.4.0"]
-ALWAYS = datetime.datetime(2000, 1, 1, tzinfo=datetime.timezone.utc)
 
 
 @pytest.fixture
@@ -31,37 +18,16 @@ def data(tmp_path):
     return RELEASE.unpack(tmp_path)
 
 
-def check_all_work(node, owner):
-    """Checks the work of fill_and_die() in make_data.py."""
-    check_jobs(node, mail=3, collect=7, echo=7, later=3, drill=4, alarm=2, split=1, sum=1, grind=1)
-    check_definitions(node, owner)
-    check_durable_events(node)
-    for check in WORKFLOW_CHECKS:
-        check(node)
-    node.consume("grind", lambda job: job.params["value"])  # This part ran at the kill.
-    assert node.jobs.handle("a7" * 16).result(DEADLINE) == [7, 8]
-
-    mails, logins = [], []
-    assert [node.jobs.get(two * 16).priority for two in ("b1", "b2", "b3")] == [4, 7, 9]
-    node.consume("mail", lambda job: mails.append((job.id[:2], job.headers)))
-    audit = headrace.Durable("audit", keep_sent=100 * 365 * 86400)
-    node.subscribe("login", lambda event: logins.append(event.params["user"]), durable=audit)
-    assert node.outbox.replay("audit", ALWAYS).events == 3
-    wait_for(lambda: len(mails) >= 3 and len(logins) >= 3, DEADLINE)
-    assert mails == [("b3", {}), ("b2", {}), ("b1", {"locale": "grün"})]
-    assert logins == [0, 1, 2]
-
-
 def test_a_store_opens_whole(data):
     with open_node(data, "store") as node:
-        check_all_work(node, node.id)
+        check_work_of_0_4(node, node.id)
 
 
 @pytest.mark.ci
 @pytest.mark.parametrize("hosts", [HOSTS, ("anvil", "cedar")], ids=["all", "without_the_primary"])
 def test_a_replica_set_elects_a_primary_and_finishes_its_workflows(data, hosts, caplog):
     with open_replica_set(data, hosts, caplog) as (anvil, main):
-        check_all_work(anvil, main.id)
+        check_work_of_0_4(anvil, main.id)
 
 
 def test_a_worker_finishes_the_tasks_in_a_store_and_in_an_outbox(data):
