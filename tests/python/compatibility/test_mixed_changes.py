@@ -9,7 +9,7 @@ from other_build import Elsewhere
 from releases import RELEASES
 from waiting import wait_for
 
-pytestmark = [pytest.mark.long, pytest.mark.released]
+pytestmark = [pytest.mark.long, pytest.mark.released("0.3.0")]
 
 OLD = RELEASES["0.3.0"]
 ALWAYS = datetime(2000, 1, 1, tzinfo=timezone.utc)

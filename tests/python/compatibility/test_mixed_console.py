@@ -63,6 +63,7 @@ def test_a_node_of_a_release_with_a_console_is_shown_in_full(node, tmp_path, rel
                 assert server.get("queues")["older_owners"] == []
 
 
+@pytest.mark.released("0.3.0")
 def test_release_0_3_opens_a_store_with_a_history_and_keeps_it(node, tmp_path):
     with headrace.Node(name="old", data=tmp_path / "old") as first:
         first.consume("work", lambda job: None)
@@ -110,6 +111,7 @@ def test_a_node_of_an_earlier_release_is_named_as_missing(node, tmp_path, releas
         assert set(through_old["succeeded"]) == {None}
 
 
+@pytest.mark.released("0.1")
 def test_no_tail_runs_beside_release_0_1(node: headrace.Node, tmp_path: Path) -> None:
     with released_node("0.1", tmp_path, node):
         wait_for(lambda: any(one.version == "0.1" for one in node.members()), PATIENCE)
@@ -126,6 +128,7 @@ for n in range(3):
 """
 
 
+@pytest.mark.released("0.2")
 def test_the_dead_letters_of_a_node_of_release_0_2_are_reached(node: Any, tmp_path: Path) -> None:
     with released_node("0.2", tmp_path, node, RELEASED_RECEIVER) as endpoint:
         inbox = {"node": "old", "destination": "old/inbox"}
@@ -144,6 +147,7 @@ def test_the_dead_letters_of_a_node_of_release_0_2_are_reached(node: Any, tmp_pa
             assert server.post("durable/discard", **inbox, count=3) == {"discarded": 3}
 
 
+@pytest.mark.released("0.3.0")
 def test_a_store_of_release_0_3_is_a_trouble_only_while_leaves_run(node, tmp_path):
     def unserved(status):
         return [one["subject"] for one in status["troubles"] if one["code"] == "leaf.unserved"]

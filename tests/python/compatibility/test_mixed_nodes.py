@@ -39,6 +39,7 @@ def joined(owner):
     return node
 
 
+@pytest.mark.released("0.2")
 def test_an_owner_of_release_0_2_gives_right_results_for_filters_that_it_ignores(elsewhere):
     old = elsewhere(RELEASES["0.2"])
 
@@ -229,12 +230,14 @@ def test_payloads_of_a_release_are_aligned_and_a_release_skips_padding(elsewhere
             assert numpy.frombuffer(view, numpy.uint8).ctypes.data % 8 == 0
 
 
+@pytest.mark.released("0.4.0")
 def test_a_client_names_no_evaluator_at_a_node_of_release_0_4(elsewhere):
     refusal = pytest.raises(headrace.Unreachable, match="named evaluator")
     with headrace.connect(elsewhere(RELEASES["0.4.0"]).endpoint) as client, refusal:
         client.subscribe("t", evaluate="above")
 
 
+@pytest.mark.released("0.4.0")
 def test_a_process_without_a_share_takes_no_jobs_from_an_owner_of_release_0_4(elsewhere):
     old = elsewhere(RELEASES["0.4.0"])
     with headrace.Node(join=old.endpoint, tags={"headrace.limits": "big=0"}) as node:

@@ -12,7 +12,7 @@ from processes import ANY_PORT, DEADLINE, Daemon, Process, run, run_command
 from releases import RELEASES
 from waiting import wait_for
 
-pytestmark = [pytest.mark.long, pytest.mark.released]
+pytestmark = [pytest.mark.long, pytest.mark.released("0.3.0")]
 
 OLD = RELEASES["0.3.0"]
 NEEDS_NEW_RELEASE = "all nodes and clients need release 0.4 or later"
@@ -221,6 +221,7 @@ def test_revoke_fails_beside_a_node_of_the_release_without_a_credential(site):
     assert "Missing: old has no credential" in done.stdout
 
 
+@pytest.mark.released("0.4.0")
 def test_an_authority_that_release_0_4_has_protected_opens_with_each_spelling(site):
     piped, first = ("--passphrase-file", "/dev/stdin"), "cafe\u0301 au lait \n"
     site.command("keygen", "a", "--protect", *piped, input=first, program=RELEASES["0.4.0"].program)

@@ -8,7 +8,7 @@ from processes import DEADLINE
 from releases import RELEASES
 from waiting import wait_for
 
-pytestmark = [pytest.mark.long, pytest.mark.released]
+pytestmark = [pytest.mark.long, pytest.mark.released("0.4.0")]
 
 OLD = RELEASES["0.4.0"]
 PART = WorkflowSpec({"topic": "part"})
@@ -61,6 +61,7 @@ def test_an_older_owner_holds_back_a_workflow_and_retries_it(guest):
 
 
 @pytest.mark.parametrize("by_id", [True, False])
+@pytest.mark.released("0.3.0", "0.4.0")
 def test_a_repeated_stop_completes_an_interrupted_sweep_at_an_older_owner(old, guest, by_id):
     middle = WorkflowSpec({"topic": "middle"}, [PART, PART])
     root = guest.jobs.add_workflow(WorkflowSpec({"topic": "root"}, [middle]))

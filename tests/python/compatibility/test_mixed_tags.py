@@ -6,7 +6,7 @@ from other_build import Elsewhere
 from releases import RELEASES
 from waiting import wait_for
 
-pytestmark = [pytest.mark.long, pytest.mark.released]
+pytestmark = [pytest.mark.long, pytest.mark.released("0.4.0")]
 
 BATCH = [{"topic": "waits", "tags": [f"t{n % 3}"]} for n in range(300)]
 SPLIT = "headrace.WorkflowSpec({'topic': 'sum'}, [headrace.WorkflowSpec({'topic': 'part'})])"

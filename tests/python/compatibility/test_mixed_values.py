@@ -9,7 +9,7 @@ from credentials import keygen
 from processes import Daemon, Process, run_command
 from releases import RELEASES, TODAY
 
-pytestmark = [pytest.mark.long, pytest.mark.released]
+pytestmark = [pytest.mark.long, pytest.mark.released("0.4.0")]
 
 OLD = RELEASES["0.4.0"]
 APP = """

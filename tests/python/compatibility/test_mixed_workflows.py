@@ -11,7 +11,7 @@ from processes import DEADLINE, run_command
 from releases import RELEASES
 from waiting import wait_for
 
-pytestmark = [pytest.mark.long, pytest.mark.released]
+pytestmark = [pytest.mark.long, pytest.mark.released("0.3.0")]
 
 OLD = RELEASES["0.3.0"]
 PARTS = [WorkflowSpec({"topic": "step.square", "params": {"n": n}}) for n in range(4)]

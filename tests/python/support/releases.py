@@ -1,6 +1,7 @@
 """The table of releases, and their builds, which tools/test-released makes.
 
 A test that needs a build has the markers `long` and `released`, and fails if the build is missing.
+The test names each build that it needs, as compatibility/needed_builds.py describes.
 Run as a program, this file prints the version and the commit of each release.
 """
 

@@ -291,7 +291,7 @@ print(repr(own))
 
 
 @pytest.mark.long
-@pytest.mark.released
+@pytest.mark.released("0.3.0")
 def test_release_0_3_reads_these_forms_and_its_own_forms_are_read():
     forms = {}
     for name, (_, value) in CASES.items():
