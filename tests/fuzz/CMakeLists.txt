@@ -1,22 +1,30 @@
 option(HEADRACE_FUZZ "Build the fuzzers as such (preset fuzz: clang and its libFuzzer)" OFF)
 
-add_library(fuzz_replay OBJECT EXCLUDE_FROM_ALL replay_main.cc)
-target_link_libraries(fuzz_replay PRIVATE headrace_warnings)
+# Without HEADRACE_FUZZ, one program replays the corpora of all fuzzers. The fuzzers share most of their headers and
+# libraries, so one unit and one link take a fraction of the time.
+if(NOT HEADRACE_FUZZ)
+  add_executable(fuzz_replay replay_main.cc)
+  target_link_libraries(fuzz_replay PRIVATE headrace_warnings)
+endif()
 
-# headrace_fuzz(NAME [SOURCES ...] LIBRARIES ...): fuzz_NAME from NAME_fuzz.cc. With HEADRACE_FUZZ a fuzzer; else a test that
-# replays what lies in corpus/NAME.
+# headrace_fuzz(NAME [SOURCES ...] LIBRARIES ...): with HEADRACE_FUZZ, the fuzzer fuzz_NAME from NAME_fuzz.cc.
+# Otherwise, a test of that name, which replays corpus/NAME.
 function(headrace_fuzz name)
   cmake_parse_arguments(FUZZ "" "" "SOURCES;LIBRARIES" ${ARGN})
-  add_executable(fuzz_${name} ${name}_fuzz.cc ${FUZZ_SOURCES})
-  target_link_libraries(fuzz_${name} PRIVATE headrace_warnings ${FUZZ_LIBRARIES})
   if(HEADRACE_FUZZ)
+    add_executable(fuzz_${name} ${name}_fuzz.cc ${FUZZ_SOURCES})
+    target_link_libraries(fuzz_${name} PRIVATE headrace_warnings ${FUZZ_LIBRARIES})
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
-  else()
-    target_link_libraries(fuzz_${name} PRIVATE fuzz_replay)
-    headrace_kind(fuzz_${name} cold)
-    headrace_add_test(fuzz_${name} COMMAND fuzz_${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}
-                      LABELS ci cpu sanitized)
+    return()
   endif()
+  target_sources(fuzz_replay PRIVATE ${FUZZ_SOURCES})
+  target_link_libraries(fuzz_replay PRIVATE ${FUZZ_LIBRARIES})
+  string(APPEND fuzzers "#define LLVMFuzzerTestOneInput fuzz_${name}\n#include \"tests/fuzz/${name}_fuzz.cc\"\n"
+                        "#undef LLVMFuzzerTestOneInput\n")
+  set(fuzzers ${fuzzers} PARENT_SCOPE)
+  set(table "${table}  {\"${name}\", fuzz_${name}}," PARENT_SCOPE)
+  headrace_add_test(fuzz_${name} COMMAND fuzz_replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}
+                    LABELS ci cpu sanitized)
 endfunction()
 
 headrace_fuzz(selector LIBRARIES headrace_core_selector)
@@ -53,3 +61,13 @@ headrace_fuzz(trust
   SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/security/pairing_code.cc ${PROJECT_SOURCE_DIR}/tools/cli/security/pairing_message.cc
           ${PROJECT_SOURCE_DIR}/tools/cli/security/authority_text.cc
   LIBRARIES headrace_node PkgConfig::libsodium)
+
+if(NOT HEADRACE_FUZZ)
+  file(CONFIGURE OUTPUT fuzzers.cc CONTENT [[
+@fuzzers@
+#include "tests/fuzz/fuzzers.h"
+const std::map<std::string, Fuzzer> kFuzzers{@table@};
+]])
+  target_sources(fuzz_replay PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/fuzzers.cc)
+  headrace_groups(fuzz_replay KIND cold APART fuzzers.cc replay_main.cc)
+endif()

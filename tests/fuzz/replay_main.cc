@@ -7,19 +7,20 @@
 #include <iterator>
 #include <string>
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
+#include "tests/fuzz/fuzzers.h"
 
 int main(int count, char** arguments) {
-  if (count != 2) {
-    std::fprintf(stderr, "usage: %s FOLDER\n", arguments[0]);
+  if (count != 3 || !kFuzzers.contains(arguments[1])) {
+    std::fprintf(stderr, "usage: %s FUZZER FOLDER\n", arguments[0]);
     return 2;
   }
+  const Fuzzer fuzzer = kFuzzers.at(arguments[1]);
   int files = 0;
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(arguments[1])) {
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(arguments[2])) {
     if (!entry.is_regular_file()) continue;
     std::ifstream file(entry.path(), std::ios::binary);
     const std::string bytes{std::istreambuf_iterator<char>(file), {}};
-    LLVMFuzzerTestOneInput(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+    fuzzer(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
     ++files;
   }
   std::printf("%d files\n", files);
