@@ -79,13 +79,13 @@ def checkout(tmp_path):
     ("changed", "read"),
     [
         ("README.md", []),
-        ("core/a/new.cc", ["core/a/new.cc", "core/a/other.cc"]),
-        ("core/a/old.cc", ["core/a/new.cc", "core/a/other.cc"]),
-        ("core/b/new.h", ["core/b/new.cc", "core/b/new.h"]),
+        ("core/a/new.cc", ["core/a/new.cc"]),
+        ("core/a/old.cc", []),
+        ("core/b/new.h", ["core/b/new.h"]),
         (".clang-tidy", ["core/a/new.cc", "core/a/other.cc", "core/b/new.cc"]),
     ],
 )
-def test_clang_tidy_reads_the_new_files_of_a_changed_folder(checkout, changed, read):
+def test_clang_tidy_reads_the_new_files_that_have_changed(checkout, changed, read):
     checkout.commit(changed)
     assert checkout.tidied() == read
 
@@ -95,7 +95,7 @@ def test_clang_tidy_reads_a_file_that_is_not_committed(checkout):
     assert checkout.tidied() == ["core/c/draft.cc"]
 
 
-def test_clang_tidy_reads_all_folders_on_request(checkout):
+def test_clang_tidy_reads_all_sources_on_request(checkout):
     assert checkout.tidied("--all") == ["core/a/new.cc", "core/a/other.cc", "core/b/new.cc"]
 
 
