@@ -1,12 +1,11 @@
 """Publishers and subscribers are killed and stopped while large events use shared memory.
 
 A subscriber checks each payload when it arrives, and checks some of them again after it has kept
-them for a while. HEADRACE_KILLS sets the number of kills.
+them for a while. HEADRACE_KILLS sets the number of kills, and HEADRACE_SEED chooses the victims.
 """
 
 import contextlib
 import os
-import random
 import signal
 import sys
 from pathlib import Path
@@ -126,12 +125,12 @@ def cluster(tmp_path):
     assert not damage.exists(), damage.read_text()
 
 
-def test_kills_damage_no_payload_and_leave_nothing_behind(cluster):
+def test_kills_damage_no_payload_and_leave_nothing_behind(cluster, chance):
     files = set(os.listdir("/dev/shm"))
     for _ in range(KILLS):
         cluster.wait_until_all_share()
-        name = random.choice(list(cluster.running))
-        if random.random() < 0.3:
+        name = chance.choice(list(cluster.running))
+        if chance.random() < 0.3:
             # The process dies with references on their way to it, or in the middle of a copy.
             cluster.running[name].pause()
             cluster.wait_for_traffic(min(set(cluster.named("subscriber")) - {name}))

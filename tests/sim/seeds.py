@@ -1,12 +1,10 @@
 """Run many seeds of every scenario of the simulator.
 
 Each scenario runs the seeds from 1 up, the seeds of failed_seeds.txt, and a range of fresh seeds.
-The fresh seeds come from the committed trees of the simulated code. A change to that code tries new
-seeds, and no other change can escape a seed that fails.
+HEADRACE_SEED chooses that range, which is otherwise random.
 """
 
 import argparse
-import hashlib
 import json
 import os
 import random
@@ -17,7 +15,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-SIMULATED_TREES = ("HEAD:core", "HEAD:tools/sim")
 FRESH_FROM = 1_000_000  # No fixed seed is this large.
 FRESH_RANGE = 16**9
 BATCH = 50  # The number of seeds that one process runs.
@@ -68,19 +65,6 @@ def failed_seeds():
     return [(scenario, int(seed)) for scenario, seed, *_ in rows]
 
 
-def seed_of_the_code():
-    """Outside a git checkout, the seed is random."""
-    try:
-        hashes = subprocess.check_output(["git", "rev-parse", *SIMULATED_TREES], cwd=HERE)
-    except (OSError, subprocess.CalledProcessError):
-        return random_seed()
-    return FRESH_FROM + int(hashlib.sha256(hashes).hexdigest(), 16) % FRESH_RANGE
-
-
-def random_seed():
-    return FRESH_FROM + random.randrange(FRESH_RANGE)
-
-
 def plan(scenarios, ranges):
     batches = [
         Batch(scenario, options, start, min(BATCH, first + count - start))
@@ -120,13 +104,12 @@ def main():
     parser.add_argument("program", help="the path of headrace-sim")
     parser.add_argument("--fixed", type=int, default=0, help="how many seeds from 1 up")
     parser.add_argument("--fresh", type=int, default=0, help="how many fresh seeds")
-    parser.add_argument("--random", action="store_true", help="choose the fresh seeds at random")
     arguments = parser.parse_args()
 
     scenarios = scenarios_of(arguments.program)
-    fresh = random_seed() if arguments.random else seed_of_the_code()
+    fresh = FRESH_FROM + int(os.environ.get("HEADRACE_SEED", random.randrange(FRESH_RANGE)))
     print(f"{len(scenarios)} scenarios, each with {arguments.fixed} seeds from 1", end="")
-    print(f" and {arguments.fresh} seeds from {fresh}", flush=True)
+    print(f" and {arguments.fresh} seeds from {fresh}" if arguments.fresh else "", flush=True)
     batches = plan(scenarios, [(1, arguments.fixed), (fresh, arguments.fresh)])
     outcomes = []
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

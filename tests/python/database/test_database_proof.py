@@ -1,7 +1,7 @@
 """Transactions beside each other that commit late or roll back, two relays of which one is killed
 again and again, and a ledger that the same transactions write.
 
-HEADRACE_RELAY_KILLS says how often one is killed, HEADRACE_RELAY_SEED repeats the choices of a run.
+HEADRACE_RELAY_KILLS says how often one is killed, HEADRACE_SEED repeats the choices of a run.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from processes import ANY_PORT, PROGRAM, Process
 from waiting import wait_for
 
 KILLS = int(os.environ.get("HEADRACE_RELAY_KILLS", "3"))
-SEED = int(os.environ.get("HEADRACE_RELAY_SEED", random.randrange(10**9)))
+SEED = int(os.environ.get("HEADRACE_SEED", random.randrange(10**9)))
 BATCH, LEASE, PATIENCE = 20, 0.5, 120
 BACKLOG = 500  # Writers pause at this many unhandled rows, or a loaded machine never catches up.
 PYTHON_RELAY = f"""
@@ -104,7 +104,7 @@ def write(
 def test_each_committed_row_has_one_effect(
     db: Database, node: headrace.Node, tmp_path: Path, stores: bool
 ) -> None:
-    print(f"HEADRACE_RELAY_SEED={SEED}")
+    print(f"HEADRACE_SEED={SEED}")
     chance, writers = random.Random(SEED), 4 if db.driver == "sqlite3" else 100
     db.sql("CREATE TABLE ledger (id text)")
     books = Database("sqlite3", f"sqlite:{tmp_path}/books.db")

@@ -2,8 +2,6 @@
 
 import os
 import re
-import runpy
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -117,36 +115,17 @@ def simulator(tmp_path, body):
     return script(tmp_path / "simulator", head + body)
 
 
-def test_the_seeds_are_fixed_ones_failed_ones_and_fresh_ones(tmp_path):
+def test_the_seeds_are_fixed_ones_failed_ones_and_fresh_ones(tmp_path, monkeypatch):
+    monkeypatch.setenv("HEADRACE_SEED", "77")
     program = simulator(tmp_path, """echo '{"figures": {"idle_seeds": 0}}'""")
     done = run(sys.executable, TESTS / "sim/seeds.py", program, "--fixed", "3", "--fresh", "60")
     assert done.returncode == 0, done.stdout + done.stderr
     calls = [line.split() for line in (tmp_path / "calls").read_text().splitlines()]
     raft = sorted((int(call[-3]), int(call[-1])) for call in calls if call[1] == "raft")
-    fresh = raft[-2][0]
     assert raft[0] == (1, 3)
     assert (4116, 1) in raft
-    assert raft[-2:] == [(fresh, 50), (fresh + 50, 10)]
-    assert fresh >= 1_000_000
+    assert raft[-2:] == [(1_000_077, 50), (1_000_127, 10)]
     assert {"steady", "one-crash"} < {call[1] for call in calls}
-
-
-def test_only_a_change_to_the_simulated_code_changes_the_fresh_seeds(tmp_path):
-    for folder in ("core", "tools/sim", "tests/sim", "docs"):
-        (tmp_path / folder).mkdir(parents=True)
-        (tmp_path / folder / "file").touch()
-    seeds = runpy.run_path(shutil.copy(TESTS / "sim/seeds.py", tmp_path / "tests/sim"))
-    git = ["git", "-C", tmp_path, "-c", "user.name=Test", "-c", "user.email=test@example.org"]
-
-    def seed_after_change(folder):
-        (tmp_path / folder / "file").write_text("changed")
-        for command in ("init", "add .", "commit --no-gpg-sign -m change"):
-            assert run(*git, *command.split()).returncode == 0
-        return seeds["seed_of_the_code"]()
-
-    first = seed_after_change("tools")
-    assert seed_after_change("docs") == first
-    assert len({first, seed_after_change("core"), seed_after_change("tools/sim")}) == 3
 
 
 @pytest.mark.parametrize(

@@ -163,7 +163,12 @@ ModelPtr condition(int depth) {
 }
 
 // As RapidCheck's own variable, with as many cases as this needs unless it says otherwise.
-void more_cases() { setenv("RC_PARAMS", "max_success=1500", 0); }
+void more_cases() {
+  const char* given = std::getenv("RC_PARAMS");
+  const std::string params = given ? given : "";
+  if (params.find("max_success") != std::string::npos) return;
+  setenv("RC_PARAMS", ("max_success=1500 " + params).c_str(), 1);
+}
 
 }  // namespace
 
