@@ -1,19 +1,14 @@
 """What release 0.5.0 added works between the nodes of a release and today's nodes, each way."""
 
 import contextlib
-import sys
-from pathlib import Path
 
 import headrace
 import pytest
+from gateways import Gateway, add_token
 from other_build import Elsewhere
 from processes import DEADLINE
 from releases import RELEASES, TODAY, since
 from waiting import wait_for
-
-sys.path.append(str(Path(__file__).parents[1] / "gateway"))
-
-from gateways import Gateway, add_token  # noqa: E402
 
 pytestmark = [
     pytest.mark.long,

@@ -4,20 +4,16 @@ import datetime
 import json
 import os
 import sys
-from pathlib import Path
 
 import headrace
 import pytest
 from consoles import Server
 from frozen_work import HOSTS, check_work_of_0_4, connect, credential, open_node, open_replica_set
+from gateways import Gateway
 from processes import DEADLINE, Daemon, Process, Program, run
 from releases import RELEASES, run_frozen
 from sandbox import needs_root
 from waiting import wait_for
-
-sys.path.append(str(Path(__file__).parents[1] / "gateway"))
-
-from gateways import Gateway  # noqa: E402
 
 RELEASE = RELEASES["0.5.0"]
 LATER = datetime.datetime(2999, 1, 1, tzinfo=datetime.timezone.utc)
