@@ -1,21 +1,29 @@
 # Functions that register tests with CTest. Labels decide where tools/test runs a test:
 #   ci         Only CI runs the test. The labels fault, netns, seeds and soak mean this too.
+#   regular    Only tools/test --long regular runs the test.
+#   seeded     The test makes random choices. CI gives it a fixed seed, and the regular search repeats it with a fresh one.
 #   cpu        The test computes and never waits, so it runs at idle priority beside the others.
-#   sanitized  CI runs the test in the sanitizer build, and does not compile it a second time.
+#   sanitized  The test runs in the sanitizer builds, and CI does not compile it a second time.
 #   online     The test installs packages. The other Python and fault tests each get a network of their own.
 #   compiled   The test needs a test program, and not only the product. headrace_add_test sets this label.
 
 add_custom_target(default_tier_tests)  # What tools/test builds.
 add_custom_target(optimized_tests)     # What CI builds without a sanitizer.
 add_custom_target(sanitized_tests)     # What CI builds with the sanitizers.
+add_custom_target(regular_tests)       # What the regular search builds.
 
 find_program(HEADRACE_PYTHON3 python3 REQUIRED)
 set(HEADRACE_SCRIPT ${HEADRACE_PYTHON3} -B)
 set(HEADRACE_PYTEST ${PROJECT_SOURCE_DIR}/tests/python/run)
 # The cases with the marker `ci` spend their time in other programs, such as a browser, and run in the optimized build.
-if(HEADRACE_QUICK OR HEADRACE_SANITIZE)
-  list(APPEND HEADRACE_PYTEST -m "not ci and not long")
+set(HEADRACE_MARKERS_LEFT_OUT long)
+if(HEADRACE_QUICK)
+  list(APPEND HEADRACE_MARKERS_LEFT_OUT ci slow)
+elseif(HEADRACE_SANITIZE)
+  list(APPEND HEADRACE_MARKERS_LEFT_OUT ci)
 endif()
+list(JOIN HEADRACE_MARKERS_LEFT_OUT " and not " expression)
+list(APPEND HEADRACE_PYTEST -m "not ${expression}")
 
 # headrace_add_test(NAME COMMAND ... [NEEDS targets...] [LABELS ...] [ENVIRONMENT ...] [TIMEOUT seconds]
 #                   [COST seconds] [PRINTS regex]): one CTest entry, which runs in the root of the source tree.
@@ -35,7 +43,7 @@ function(headrace_add_test name)
   if(TEST_NEEDS AND NOT TEST_NEEDS MATCHES "^(headrace_cli|headrace-sim|installed_files)$")
     list(APPEND TEST_LABELS compiled)
   endif()
-  if(TEST_LABELS MATCHES "fault|netns|seeds|soak")
+  if(TEST_LABELS MATCHES "fault|netns|regular|seeds|soak")
     list(APPEND TEST_LABELS ci)
   endif()
   if(name MATCHES "^(fault|python)_" AND NOT "online" IN_LIST TEST_LABELS)
@@ -55,12 +63,35 @@ function(headrace_add_test name)
     if(NOT "ci" IN_LIST TEST_LABELS)
       add_dependencies(default_tier_tests ${TEST_NEEDS})
     endif()
-    if("sanitized" IN_LIST TEST_LABELS)
+    # The search runs a sanitized test only in a sanitizer build.
+    if(TEST_LABELS MATCHES "regular|seeded" AND (HEADRACE_SANITIZE OR NOT "sanitized" IN_LIST TEST_LABELS))
+      add_dependencies(regular_tests ${TEST_NEEDS})
+    endif()
+    if("regular" IN_LIST TEST_LABELS)
+      return()
+    elseif("sanitized" IN_LIST TEST_LABELS)
       add_dependencies(sanitized_tests ${TEST_NEEDS})
     else()
       add_dependencies(optimized_tests ${TEST_NEEDS})
     endif()
   endif()
+endfunction()
+
+# headrace_pytest_file(NAME FILE [options of headrace_add_test]): one file of pytest's cases. The file gets no entry if
+# its `pytestmark` has a marker that this build leaves out. Otherwise the entry fails unless some case runs.
+function(headrace_pytest_file name file)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(READ ${file} text)
+  string(REGEX MATCH "\npytestmark = (\\[[^]]*\\]|[^\n]*\n)" marks "${text}")
+  list(JOIN HEADRACE_MARKERS_LEFT_OUT "|" left_out)
+  if(marks MATCHES "mark\\.(${left_out})[^a-z_]")
+    return()
+  endif()
+  set(command ${HEADRACE_PYTEST} ${CMAKE_CURRENT_SOURCE_DIR}/${file})
+  if(HEADRACE_SANITIZE)
+    list(PREPEND command ${PROJECT_SOURCE_DIR}/tests/sanitized)
+  endif()
+  headrace_add_test(${name} COMMAND ${command} ${ARGN})
 endfunction()
 
 # headrace_test(NAME [OPTIMIZED] SOURCES ... [APART ...] [ALONE ...] LIBRARIES ... [options of headrace_add_test]):

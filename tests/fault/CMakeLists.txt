@@ -15,8 +15,8 @@ add_library(fault_shim MODULE shim.c)
 file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS test_*.py)
 foreach(file IN LISTS files)
   string(REGEX REPLACE "^test_(.*)\\.py$" "fault_\\1" name ${file})
-  headrace_add_test(${name} COMMAND ${HEADRACE_PYTEST} tests/fault/${file} NEEDS headrace_cli fault_shim
-                    LABELS fault TIMEOUT 600 COST 90 ENVIRONMENT HEADRACE_SHIM=$<TARGET_FILE:fault_shim>)
+  headrace_pytest_file(${name} ${file} NEEDS headrace_cli fault_shim
+                       LABELS fault seeded TIMEOUT 600 COST 90 ENVIRONMENT HEADRACE_SHIM=$<TARGET_FILE:fault_shim>)
 endforeach()
 
 # The fault case of the default tier. It needs no root, and compiles the shim itself.

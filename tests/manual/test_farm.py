@@ -12,6 +12,8 @@ from guide import Guide
 from terminal import PATIENCE
 from waiting import wait_for
 
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+
 SLOTS = 6  # Three workers run two frames each.
 
 
@@ -221,7 +223,6 @@ DAYS = [
 ]
 
 
-@pytest.mark.timeout(600)
 def test_the_guide_gets_a_farm_through_its_bad_days(farm_reader):
     guide = Guide(farm_reader)
     farm = Farm(farm_reader)

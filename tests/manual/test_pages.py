@@ -20,6 +20,8 @@ MARKS = {
     "protobuf-events": pytest.mark.long,
     "qt-worker": pytest.mark.long,
 }
+# Most examples take several seconds, and the guides show the same features.
+MARKS = {folder.name: pytest.mark.slow for folder in EXAMPLES} | MARKS
 CASES = [pytest.param(page, marks=MARKS.get(page.parent.name, ())) for page in PAGES]
 
 

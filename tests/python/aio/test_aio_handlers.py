@@ -177,6 +177,7 @@ async def test_a_soft_time_limit_only_sets_stopping(tmp_path):
         assert await (await node.jobs.add("work", soft_time_limit=0.01)) == "soft_time_limit"
 
 
+@pytest.mark.slow
 @on_loop
 async def test_an_ordered_job_is_cancelled_when_its_owner_stays_away(tmp_path):
     handler = Hanging()

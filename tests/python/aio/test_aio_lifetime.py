@@ -211,6 +211,7 @@ async def test_a_handler_task_that_the_program_cancels_fails_the_attempt(tmp_pat
             await (await node.jobs.add("work", max_attempts=1))
 
 
+@pytest.mark.slow
 def test_a_program_exits_with_a_stopped_loop_and_loses_no_job(node):
     job = node.jobs.add("hang", max_attempts=1)
     ended = run_script(

@@ -67,6 +67,7 @@ async def test_gathered_events_arrive_in_the_order_of_the_calls(tmp_path, kind, 
     assert seen == list(range(calls))
 
 
+@pytest.mark.slow
 @on_loop
 async def test_gathered_tasks_wait_behind_earlier_calls(tmp_path):
     ran = []
@@ -85,6 +86,7 @@ async def test_gathered_tasks_wait_behind_earlier_calls(tmp_path):
     assert ran == list(calls)
 
 
+@pytest.mark.slow
 @on_loop
 async def test_a_call_that_waits_for_room_can_be_cancelled_be_refused_and_time_out(
     tmp_path, monkeypatch
@@ -114,6 +116,7 @@ async def test_a_call_that_waits_for_room_can_be_cancelled_be_refused_and_time_o
             assert {job.topic for job in await client.jobs.find()} == {"connect", "large", "last"}
 
 
+@pytest.mark.slow
 @on_loop
 async def test_a_batch_that_waits_for_room_leaves_most_of_the_time_to_the_loop(tmp_path):
     calls_at = []  # Each try makes two calls.

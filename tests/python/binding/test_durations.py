@@ -248,6 +248,7 @@ def test_every_duration_refuses_other_values_and_names_the_cause(tmp_path):
     ] == []
 
 
+@pytest.mark.slow
 def test_every_duration_takes_seconds_a_timedelta_and_a_unit(tmp_path):
     def forms(argument):
         millis = 1 if argument in ("timeout", "drain") else 60_000

@@ -77,6 +77,7 @@ print(time.monotonic() - begun < 4, flush=True)  # an exit's own drain takes 5 s
     assert "still running: job" in done.stderr and "exiting without it" not in done.stderr
 
 
+@pytest.mark.slow
 def test_a_handler_that_never_ends_is_left_behind_and_said(tmp_path: Path) -> None:
     bodies = ["time.sleep(0.001)", "pass", "threading.Event().wait()"]
     with ThreadPoolExecutor(len(bodies)) as pool:  # Each program waits 5 s for its handler.

@@ -78,6 +78,7 @@ def test_a_future_can_be_awaited(tmp_path):
     run_program(tmp_path, body)
 
 
+@pytest.mark.slow
 def test_a_timeout_of_gevent_ends_the_wait_and_its_thread(tmp_path):
     body = """
     import sys
@@ -147,6 +148,7 @@ def test_every_method_with_a_timeout_lets_other_greenlets_run(tmp_path):
     run_program(tmp_path, body)
 
 
+@pytest.mark.slow
 def test_other_greenlets_run_during_a_loop_over_the_results_of_tasks(tmp_path):
     body = """
     app = headrace.App("shop", node=node.endpoint)

@@ -38,6 +38,7 @@ def test_a_task_gets_a_time_without_an_offset_as_a_naive_time():
     assert Time().decode("09:00") == time(9)
 
 
+@pytest.mark.slow
 def test_jobs_schedules_and_the_command_line_read_the_times(node):
     for text, meant in (TIMES | SHORT_TIMES).items():
         assert node.jobs.add("t", not_before=text).info().not_before == meant

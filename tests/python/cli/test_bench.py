@@ -14,13 +14,14 @@ import headrace
 import pytest
 from processes import run
 
+pytestmark = pytest.mark.ci
+
 
 def bench(*arguments: str, what: str = "events", **environment: str) -> subprocess.CompletedProcess[str]:
     return run("bench", what, *arguments, code=None, env=os.environ | environment)
 
 
 @pytest.mark.parametrize("style", [[], ["--asyncio"]])
-@pytest.mark.ci
 def test_events_cross_between_two_python_programs(style: list[str]) -> None:
     done = bench(f"--python={sys.executable}", "--size", "50", "--count", "2000", "--pin", "--json", *style)
     assert (done.returncode, done.stderr) == (0, "")
@@ -35,7 +36,6 @@ def test_events_cross_between_two_python_programs(style: list[str]) -> None:
 
 @pytest.mark.skipif(not hasattr(headrace.Event, "view"), reason="the package has no Event.view")
 @pytest.mark.parametrize("style", [[], ["--asyncio"]])
-@pytest.mark.ci
 def test_the_subscriber_reads_a_view(style: list[str]) -> None:
     done = bench(f"--python={sys.executable}", "--view", "--size", "1048576", "--count", "20", "--json", *style)
     assert done.returncode == 0, done.stderr
@@ -43,7 +43,6 @@ def test_the_subscriber_reads_a_view(style: list[str]) -> None:
     assert report["view"] and report["lost"] == 0 and report["delivered_per_s"] > 0
 
 
-@pytest.mark.ci
 def test_an_interpreter_without_headrace_is_named(tmp_path: Path) -> None:
     (tmp_path / "headrace.py").write_text("raise ImportError('not here')")
     done = bench(f"--python={sys.executable}", "--json", PYTHONPATH=str(tmp_path))
@@ -52,7 +51,6 @@ def test_an_interpreter_without_headrace_is_named(tmp_path: Path) -> None:
     assert done.stderr.count("\n") == 1
 
 
-@pytest.mark.ci
 def test_an_interpreter_that_is_none_is_named() -> None:
     done = bench("--python=/nowhere/python", "--json")
     assert done.returncode == 1 and "cannot start /nowhere/python" in done.stderr
@@ -60,14 +58,12 @@ def test_an_interpreter_that_is_none_is_named() -> None:
     assert done.returncode == 1 and "is it a Python?" in done.stderr
 
 
-@pytest.mark.ci
 def test_options_that_mean_nothing_there_are_refused() -> None:
     done = bench("--python", "--topics", "2")
     assert done.returncode == 2 and "--size, --count and --pin only" in done.stderr
     assert "--asyncio needs --python" in bench("--asyncio").stderr
 
 
-@pytest.mark.ci
 def test_a_python_worker_runs_jobs() -> None:
     done = bench(f"--python={sys.executable}", "--count", "1500", "--json", what="jobs")
     assert done.returncode == 0, done.stderr
@@ -76,7 +72,6 @@ def test_a_python_worker_runs_jobs() -> None:
     assert "does not go with" in bench("--python", "--client", what="jobs").stderr
 
 
-@pytest.mark.ci
 def test_tasks_are_enqueued_and_run_by_a_worker() -> None:
     done = bench(f"--python={sys.executable}", "--count", "100", "--json", what="tasks")
     assert done.returncode == 0, done.stderr
@@ -91,7 +86,6 @@ def test_tasks_are_enqueued_and_run_by_a_worker() -> None:
     assert "processes 0" in bench("--processes", "0", what="tasks").stderr
 
 
-@pytest.mark.ci
 def test_the_cost_of_tracing_is_measured() -> None:
     done = bench("--traceparent", "--count", "100", "--json", what="jobs")
     assert (json.loads(done.stdout)["traceparent"], json.loads(done.stdout)["ran"]) == (True, 100)
@@ -101,7 +95,6 @@ def test_the_cost_of_tracing_is_measured() -> None:
     assert min(figures[f"{name}_runs_per_s"] for name in ("task", "sdk", "traced")) > 0
 
 
-@pytest.mark.ci
 def test_changes_of_many_jobs_are_measured() -> None:
     done = bench("--count", "1500", "--keys", "7", "--json", what="changes")
     assert done.returncode == 0, done.stderr
@@ -114,7 +107,6 @@ def test_changes_of_many_jobs_are_measured() -> None:
 SMALL_WORKFLOW = ["--count", "50", "--rounds", "1", "--json"]
 
 
-@pytest.mark.ci
 def test_a_workflow_is_measured_beside_plain_jobs() -> None:
     done = bench(*SMALL_WORKFLOW, what="workflows")
     assert done.returncode == 0, done.stderr
@@ -128,7 +120,6 @@ def test_a_workflow_is_measured_beside_plain_jobs() -> None:
     assert "--celery needs --python" in bench("--celery", what="workflows").stderr
 
 
-@pytest.mark.ci
 def test_a_workflow_of_tasks_is_measured() -> None:
     done = bench(f"--python={sys.executable}", *SMALL_WORKFLOW, what="workflows")
     assert done.returncode == 0, done.stderr
@@ -164,7 +155,6 @@ def test_tasks_are_measured_beside_celery() -> None:
 SMALL_HEADLINE = [f"--python={sys.executable}", "--shrink", "500", "--rounds", "1", "--json"]
 
 
-@pytest.mark.ci
 def test_a_peer_that_fails_costs_only_its_own_figures(tmp_path: Path) -> None:
     (tmp_path / "zenoh.py").write_text("def Config(): raise SystemExit('this Zenoh is broken')")
     (tmp_path / "eclipse_zenoh-1.2.dist-info").mkdir()
@@ -223,7 +213,6 @@ def test_core_nats_is_measured_in_turns_with_tcp_and_unix_sockets() -> None:
             assert row[side] == pytest.approx((lowest + highest) / 2)
 
 
-@pytest.mark.ci
 def test_a_worker_starts_with_leaves_and_with_members() -> None:
     done = bench("--only=ready", "--processes=2", f"--python={sys.executable}", "--json", what="leaves")
     assert (done.returncode, done.stderr) == (0, "")

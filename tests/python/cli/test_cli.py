@@ -116,6 +116,7 @@ def test_where_no_node_runs_the_error_says_how_to_start_one(command: List[str]) 
     assert endpoint in complaint(*command, code=1, env=env)
 
 
+@pytest.mark.slow
 def test_a_payload_that_cannot_be_taken_is_refused_before_connecting(
     tmp_path: pathlib.Path,
 ) -> None:

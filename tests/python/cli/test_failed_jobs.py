@@ -112,6 +112,7 @@ def test_the_worker_of_a_succeeded_job_is_named_and_found_after_a_restart(tmp_pa
         assert listed(owner, "--worker ceda") == []
 
 
+@pytest.mark.slow
 def test_the_jobs_of_a_cluster_queue_are_found_from_any_node(tmp_path):
     with (
         headrace.Node(data=tmp_path / "a", name="anvil") as home,

@@ -47,6 +47,7 @@ def calls_in(example: str) -> Iterator[list[str]]:
         words = []
 
 
+@pytest.mark.slow
 def test_every_page_fits_80_columns_and_ends_with_an_example(pages: dict[Command, str]) -> None:
     faults = []
     for command, text in pages.items():
@@ -61,6 +62,7 @@ def test_every_page_fits_80_columns_and_ends_with_an_example(pages: dict[Command
     assert faults == []
 
 
+@pytest.mark.slow
 def test_every_example_parses(pages: dict[Command, str]) -> None:
     installed = [text for text in pages.values() if "\nNot installed: " not in text]
     examples = {example for text in installed for example in examples_of(text)}

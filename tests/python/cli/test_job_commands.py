@@ -40,6 +40,7 @@ def test_a_job_is_shown_with_the_options_of_its_add(node):
     assert say(node, "job show --payload", info.id).stdout == "load"
 
 
+@pytest.mark.slow
 def test_wrong_words_are_named_in_one_line_and_change_nothing(node):
     job = node.jobs.add("a")
     for words, named, code in [
@@ -73,6 +74,7 @@ def test_a_beginning_or_an_end_of_an_id_will_do_if_no_other_has_it(node):
     assert ids(node.jobs.find("STOPPED")) == [two]
 
 
+@pytest.mark.slow
 def test_whoever_waits_for_a_job_is_told_that_nobody_consumes_it(node):
     with Program("job", "add", "report.v2", "--wait", *at(node)) as waiting:
         wait_for(node.jobs.count)
@@ -175,6 +177,7 @@ def test_the_exit_code_decides_though_the_payload_is_not_read(node):
             assert error in job.info().error
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("trap", ["", "trap '' TERM;"])
 def test_a_stop_ends_a_command_and_what_it_started(node, trap):
     with worker(node, f"{trap} sleep 100 & echo $$ $! >&2; wait"):

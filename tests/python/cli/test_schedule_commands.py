@@ -8,6 +8,7 @@ import signal
 import time
 
 import headrace
+import pytest
 from commands import ID, TIME, ask, at, complaint, consume, say, with_file
 from processes import ANY_PORT, Daemon
 from schedule_support import NEVER_SOON, names, rows, table
@@ -79,6 +80,7 @@ def test_an_operator_suspends_runs_resumes_and_removes(node):
     assert [job["id"] for job in ask(node, "job list --tag schedule:a")] == [made["id"]]
 
 
+@pytest.mark.slow
 def test_the_list_tells_what_became_of_each_and_whose_orphan_it_is(node):
     node.consume("work", lambda job: None)
     with headrace.Node(name="gone", join=[node.endpoint]) as gone:
@@ -153,6 +155,7 @@ def test_a_command_is_told_its_schedule_and_the_time_that_it_is_for(tmp_path):
         assert json.loads(params) == {"$schedule": "a", "$due": due}
 
 
+@pytest.mark.slow
 def test_a_schedule_that_is_dropped_from_the_file_is_ended(tmp_path):
     with Daemon(*with_file(tmp_path, table("a") + table("b") + table("c"))) as node:
         say(node, "schedule set own", NEVER_SOON, "--job", "work")
@@ -172,6 +175,7 @@ def test_a_schedule_that_is_dropped_from_the_file_is_ended(tmp_path):
         assert names(node) == ["own"]
 
 
+@pytest.mark.slow
 def test_a_schedule_of_two_files_is_ended_by_the_last_that_drops_it(tmp_path):
     folders = tmp_path / "a", tmp_path / "b"
     for folder in folders:
@@ -191,6 +195,7 @@ def test_a_schedule_of_two_files_is_ended_by_the_last_that_drops_it(tmp_path):
             wait_for(lambda: names(a) == ["b"])
 
 
+@pytest.mark.slow
 def test_the_schedule_of_an_offline_daemon_is_no_orphan_until_the_daemon_is_forgotten(
     node, tmp_path
 ):
@@ -208,6 +213,7 @@ def test_the_schedule_of_an_offline_daemon_is_no_orphan_until_the_daemon_is_forg
     wait_for(lambda: node.schedules["of-file"].info().orphan)
 
 
+@pytest.mark.slow
 def test_a_schedule_that_was_removed_does_not_come_back_from_the_same_file(tmp_path):
     options = with_file(tmp_path, table("nightly") + table("weekly"))
     with Daemon(*options) as node:
@@ -224,6 +230,7 @@ def test_a_schedule_that_was_removed_does_not_come_back_from_the_same_file(tmp_p
         assert names(node) == ["nightly"]
 
 
+@pytest.mark.slow
 def test_a_wrong_line_of_a_schedule_is_named_before_anything_starts(tmp_path):
     good = table("a")
     for text, line, named in [

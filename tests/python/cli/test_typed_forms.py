@@ -93,6 +93,7 @@ def test_a_frozen_node_is_not_taken_for_a_stopped_one() -> None:
             client.members(timeout=DEADLINE)
 
 
+@pytest.mark.slow
 def test_a_node_that_outlasts_the_handshake_is_reported_as_frozen() -> None:
     with socket.create_server(("127.0.0.1", 0)) as frozen:
         port = str(frozen.getsockname()[1])

@@ -59,6 +59,7 @@ def test_a_shell_worker_reads_the_results_of_its_parts_in_order(node):
     assert empty.stdout.endswith(' SUCCEEDED ""\n') and "has no jobs" in empty.stderr
 
 
+@pytest.mark.slow
 def test_the_parts_are_printed_across_pages(node):
     count = 4_100  # A page has 4,096 outcomes.
     root = add(node, "render --lines - --then encode", frames(count))
@@ -150,6 +151,7 @@ def test_a_failed_part_or_a_deadline_stops_the_workflow(node):
     assert jobs_by_topic(node)["alert"]["deadline"] is None
 
 
+@pytest.mark.slow
 def test_a_bad_input_names_its_line_and_adds_nothing(node):
     tree, lines = "job add a --workflow -", "job add a --lines - --then b"
     for words, text, expected in [
@@ -283,6 +285,7 @@ def test_the_parts_of_an_expired_root_can_be_stopped(node):
     assert jobs_by_topic(node)["render"]["state"] == "STOPPED"
 
 
+@pytest.mark.slow
 def test_a_terminal_shows_the_progress_and_the_reason_for_the_wait(node, tmp_path):
     (tmp_path / "frames").write_text(frames(3))
     say(node, "queue set default keep_count=1")  # The bar also counts jobs that have left.

@@ -166,6 +166,7 @@ def test_it_is_found_stopped_retried_and_removed_from_any_node(owners):
                     asked.jobs.get(job.id)
 
 
+@pytest.mark.slow
 def test_a_stop_right_after_the_add_meets_the_job_wherever_it_is(owners):
     owners.queue()
     for _ in range(20):
@@ -304,6 +305,7 @@ def test_while_the_home_is_away_adds_are_taken_and_wait_and_say_why(owners):
     ran.expect([sent, *jobs])
 
 
+@pytest.mark.slow
 def test_close_brings_jobs_home_and_what_it_cannot_follows_after_the_next_start(owners):
     a, b, c = owners.all
     owners.queue(type="ordered")
@@ -333,6 +335,7 @@ def whole(job):
     return {name: getattr(info, name) for name in KEPT}
 
 
+@pytest.mark.slow
 def test_a_job_is_the_same_after_a_move_and_after_the_move_back(owners):
     a, b, c = owners.all
     queue = owners.queue()
@@ -361,6 +364,7 @@ def test_a_job_is_the_same_after_a_move_and_after_the_move_back(owners):
         assert home.jobs.count(everywhere=True) == 3
 
 
+@pytest.mark.slow
 def test_large_payloads_go_home_and_through_a_move(owners):
     _, b, c = owners.all
     queue = owners.queue(type="ordered")
@@ -500,6 +504,7 @@ def test_order_holds_while_all_add_and_the_queue_moves_round(owners):
         assert [job for job in ran if job in own] == ids(jobs)
 
 
+@pytest.mark.slow
 def test_a_backlog_of_several_parcels_moves_in_order_and_the_old_home_is_needed_no_more(owners):
     a, b, c = owners.all
     queue = owners.queue(type="ordered")
@@ -513,6 +518,7 @@ def test_a_backlog_of_several_parcels_moves_in_order_and_the_old_home_is_needed_
 # --- By force.
 
 
+@pytest.mark.slow
 def test_by_force_a_queue_goes_on_and_the_old_home_brings_its_jobs_when_it_returns(owners):
     a, b, c = owners.all
     owners.queue(type="ordered", lease="1s")

@@ -35,6 +35,7 @@ node.close(hand_over=True)
 """
 
 
+@pytest.mark.slow
 def test_a_script_hands_over_1000_jobs_twice_and_finds_their_results_when_it_is_back(owners):
     a, b, _ = owners.all
     queue_of(a, type="ordered")
@@ -177,6 +178,7 @@ def test_a_job_of_an_order_stays_while_its_handler_will_not_let_go(owners):
     assert gate.most == 1
 
 
+@pytest.mark.slow
 def test_the_heir_becomes_the_home_and_other_homes_get_their_jobs(owners):
     a, b, c = owners.all
     owners.queue(type="ordered")
@@ -190,6 +192,7 @@ def test_the_heir_becomes_the_home_and_other_homes_get_their_jobs(owners):
     consume(c, "other.>").expect(others)
 
 
+@pytest.mark.slow
 def test_jobs_whose_home_is_away_wait_for_it_at_the_heir(owners):
     a, b, c = owners.all
     owners.queue(type="ordered")
@@ -212,6 +215,7 @@ def test_two_that_leave_at_once_leave_all_with_the_one_that_stays(owners):
     assert sorted(ids(c.jobs.find(limit=2000))) == sorted(ids(jobs))
 
 
+@pytest.mark.slow
 def test_a_node_that_is_back_can_be_the_heir_of_its_heir(owners):
     a, b, c = owners.all
     jobs = add(c, 5)
@@ -226,6 +230,7 @@ def test_a_node_that_is_back_can_be_the_heir_of_its_heir(owners):
 # --- For good.
 
 
+@pytest.mark.slow
 def test_a_retired_node_is_missed_by_nobody_and_its_jobs_are_found_at_its_last_heir(owners):
     a, b, c = owners.all
     owners.queue(type="ordered")
@@ -277,6 +282,7 @@ def test_after_it_has_retired_a_node_takes_nothing_that_would_be_lost(owners):
             call()
 
 
+@pytest.mark.slow
 def test_a_copy_from_before_it_retired_runs_no_job_again(owners):
     a, b, c = owners.all
     jobs = add(c, 3)
@@ -294,6 +300,7 @@ def test_a_copy_from_before_it_retired_runs_no_job_again(owners):
         assert ran == ids(jobs)
 
 
+@pytest.mark.slow
 def test_retiring_waits_for_durable_events_to_reach_their_destination(owners):
     a, b, c = owners.all
     listen(b, c)

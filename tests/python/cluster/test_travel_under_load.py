@@ -18,6 +18,7 @@ from waiting import wait_for
 owners, ahead = travel_site.owners, travel_site.ahead
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["home", "heir"])
 def test_an_add_repeated_after_a_restart_is_the_job_that_left_even_if_its_owner_is_away(
     owners, way
@@ -58,6 +59,7 @@ node.close()
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("retire", [False, True])
 def test_a_hand_over_ends_while_a_node_without_a_store_keeps_adding(owners, retire):
     a, b, _ = owners.all
@@ -74,6 +76,7 @@ def test_a_hand_over_ends_while_a_node_without_a_store_keeps_adding(owners, reti
     assert {a.jobs.get(job).owner for job in added[-200:]} == {a.id}
 
 
+@pytest.mark.slow
 def test_a_node_that_closes_with_a_hand_over_strands_no_job_of_a_steady_producer(owners):
     a, b, _ = owners.all
     command = [sys.executable, "-c", PRODUCER, b.endpoint]
@@ -83,6 +86,7 @@ def test_a_node_that_closes_with_a_hand_over_strands_no_job_of_a_steady_producer
     assert owners.open("b", a).jobs.count() == 0
 
 
+@pytest.mark.slow
 def test_a_move_that_timed_out_says_how_to_cancel_it_and_its_other_caller_is_told(owners):
     a, b, c = owners.all
     queue = owners.queue(type="ordered")
@@ -104,6 +108,7 @@ def test_a_move_that_timed_out_says_how_to_cancel_it_and_its_other_caller_is_tol
     assert (queue.info().home, c.jobs.count()) == ("a", 0)
 
 
+@pytest.mark.slow
 def test_a_hand_over_names_the_join_address_that_does_not_answer(tmp_path):
     endpoint = f"tcp://127.0.0.1:{closed_port()}"
     with headrace.Node(data=tmp_path / "first", join=endpoint) as first:

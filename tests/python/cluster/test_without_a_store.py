@@ -38,6 +38,7 @@ def test_the_first_add_waits_for_a_store_that_answers_the_beacon(site, cluster):
     assert owner.jobs.count() == 5
 
 
+@pytest.mark.slow
 def test_no_store_is_reported_when_nobody_answers_the_beacon(cluster):
     with headrace.Node(cluster=cluster) as script:
         for timeout in (1, 3600):  # The first ends before discovery does, the second long after.

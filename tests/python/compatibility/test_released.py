@@ -23,6 +23,7 @@ def test_a_python_program_of_the_release_runs(release):
     run_frozen(RELEASES[release].files / "program.py")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", PROGRAMS)
 def test_a_script_of_the_release_runs(release):
     run_frozen(RELEASES[release].files / "program.sh", PROGRAM)
@@ -85,6 +86,7 @@ def format_2(tmp_path):
         yield node
 
 
+@pytest.mark.slow
 def test_the_queues_and_jobs_of_a_format_2_store_open_whole(format_2):
     node = format_2
     assert node.settings["colours"] == {"names": ["red", "grün"], "raw": b"\x00\xff"}
@@ -130,6 +132,7 @@ def test_the_schedules_of_a_format_2_store_open_whole(format_2):
     wait_for(lambda: format_2.jobs.count(tag="schedule:beat") > beat.counts.fired)
 
 
+@pytest.mark.slow
 def test_the_durable_events_of_a_format_2_store_open_whole(format_2, tmp_path):
     node, billed, archived, prices = format_2, [], [], []
     (dead,) = node.outbox.rows("billing")

@@ -49,6 +49,7 @@ def test_a_daemon_keeps_a_durable_action(data):
         assert job.params["floor"] == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hosts", [HOSTS, ("anvil", "cedar")], ids=["all", "without_the_primary"])
 def test_a_replica_set_elects_a_primary_and_runs_its_jobs(data, hosts, caplog):
     with open_replica_set(data, hosts, caplog) as (anvil, main):
@@ -57,6 +58,7 @@ def test_a_replica_set_elects_a_primary_and_runs_its_jobs(data, hosts, caplog):
         check_durable_events(anvil)
 
 
+@pytest.mark.slow
 def test_a_worker_runs_the_waiting_tasks_and_the_tasks_in_an_outbox(data):
     endpoint = reserved_endpoint()
     environment = os.environ | {"HEADRACE_NODE": endpoint, "PYTHONDONTWRITEBYTECODE": "1"}

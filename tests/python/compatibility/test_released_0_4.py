@@ -30,6 +30,7 @@ def test_a_replica_set_elects_a_primary_and_finishes_its_workflows(data, hosts, 
         check_work_of_0_4(anvil, main.id)
 
 
+@pytest.mark.slow
 def test_a_worker_finishes_the_tasks_in_a_store_and_in_an_outbox(data):
     with open_node(data, "tasks") as node:
         # No worker has started, so these options come from the store.

@@ -183,6 +183,7 @@ def reasons(answer):
     return {node["name"]: node["reason"] for node in answer["missing"]}
 
 
+@pytest.mark.slow
 def test_a_frozen_or_dead_owner_is_named_as_missing(machine, node):
     anvil = machine.daemon("anvil", *LOOPBACK, "--join", node.endpoint)
     routes = console(machine, node.endpoint, timeout="500ms")

@@ -131,6 +131,7 @@ def test_a_tail_counts_what_a_slow_reader_missed(anvil: headrace.Node, server: S
     assert [entry["event"]["params"]["n"] for entry in events] == list(range(3, 203))
 
 
+@pytest.mark.slow
 def test_a_tail_takes_a_break_from_a_flood(anvil: headrace.Node, server: Server) -> None:
     def registrations() -> set[int]:
         return {one.id for one in anvil.registrations() if one.topic == "flood"}

@@ -90,6 +90,7 @@ def test_a_change_leaves_out_failures_before_the_first(
     assert [job["id"] for job in server.get("jobs", tag="first")["jobs"]] == [older]
 
 
+@pytest.mark.slow
 def test_one_slow_scan_does_not_delay_the_next(tmp_path: Path) -> None:
     path = "/api/jobs/count"
     with (

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from commands import complaint
 from consoles import Server
 from processes import Daemon, run
 from scraping import needs_promtool, promtool, samples
 from waiting import first_that, wait_for
+
+pytestmark = pytest.mark.ci
 
 SERIES = 'headrace_trouble{code="jobs.failed",severity="warning",subject="default"}'
 

@@ -205,6 +205,7 @@ def test_a_slow_scan_blocks_neither_other_routes_nor_the_shutdown(tmp_path: Path
         assert server.process.stop() == 0
 
 
+@pytest.mark.slow
 def test_the_console_says_that_it_has_lost_its_node_and_reconnects(tmp_path: Path) -> None:
     endpoint = reserved_endpoint()
     with (

@@ -171,6 +171,7 @@ def test_a_daemon_that_inherited_ignored_signals_sees_its_commands_end(
         wait_for(lambda: row(node, number)["error"] == "the command returned 3")
 
 
+@pytest.mark.slow
 def test_a_daemon_ends_though_an_action_does_not_stop(tmp_path: pathlib.Path) -> None:
     pipe, config = tmp_path / "pipe", tmp_path / "node.toml"
     os.mkfifo(pipe)

@@ -187,6 +187,7 @@ def test_a_mail_server_may_speak_tls_from_the_first_word(
     assert taking.mails == [(["you@example.org"], False)] * mails
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("as_date", [False, True])
 def test_a_webhook_comes_again_when_the_server_says(daemon: Daemon, as_date: bool) -> None:
     times: list[float] = []

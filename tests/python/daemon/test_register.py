@@ -330,6 +330,7 @@ def test_an_event_becomes_a_job(daemon: Daemon) -> None:
     assert (job["state"], job["priority"]) == ("QUEUED", 7)
 
 
+@pytest.mark.slow
 def test_an_action_that_hangs_or_fails_holds_up_no_other(daemon: Daemon) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:  # takes connections, never answers
         url = f"url=http://127.0.0.1:{silent.getsockname()[1]}/"

@@ -136,6 +136,7 @@ def test_a_relay_makes_its_tables_whatever_their_name(db: Database, node: headra
 # --- What cannot be handed on.
 
 
+@pytest.mark.slow
 def test_a_bad_row_is_dead_and_holds_up_nothing(db: Database, node: headrace.Node) -> None:
     sqlite = db.driver == "sqlite3"
     large = "zeroblob(20000000)" if sqlite else "convert_to(repeat('x', 20000000), 'UTF8')"

@@ -12,6 +12,8 @@ from headrace import Ext, WorkflowSpec, outbox
 from processes import PROGRAM, run
 from relay_site import each, quiet_server  # noqa: F401 - two fixtures
 
+pytestmark = pytest.mark.ci
+
 WRITER = Path(PROGRAM).with_name("use_database")  # tests/system/consumer/use_database.cc
 
 
@@ -45,7 +47,6 @@ def rows_in(shop, state):
         yield kind, topic, canonical(params), canonical(options), body
 
 
-@pytest.mark.ci
 @pytest.mark.skipif(not WRITER.exists(), reason="build the target use_database")
 def test_cpp_writes_the_rows_of_python_in_the_open_transaction(each):
     @each(["psycopg", "sqlite3"])

@@ -68,6 +68,7 @@ def test_the_objects_own_commit_and_rollback_cover_every_function(db, driver, ki
     asyncio.run(main())
 
 
+@pytest.mark.slow
 def test_djangos_atomic_covers_every_function_and_first_time_warns_outside_it(db, tmp_path):
     code = """
         link = frameworks.Link(connection, False, transaction.atomic)
@@ -335,6 +336,7 @@ def test_the_printed_schema_is_a_script_that_makes_working_tables(db, node):
     tables_work(db, node, "printed")
 
 
+@pytest.mark.slow
 def test_the_schema_works_in_migrations_of_sqlalchemy_and_django(db, node):
     text, notify = need("sqlalchemy").text, db.driver != "sqlite3"
     engine = engine_of(db, "psycopg2" if notify else "pysqlite")
@@ -408,6 +410,7 @@ def test_the_manuals_recipe_makes_sqlalchemy_begin_immediate(db, node):
     assert jobs_at(node) == list(range(20))
 
 
+@pytest.mark.slow
 @only("sqlite3")
 def test_the_manuals_recipe_makes_django_begin_immediate(db):
     code = """
@@ -421,6 +424,7 @@ def test_the_manuals_recipe_makes_django_begin_immediate(db):
     in_django(db, code, options=re.search(r'`"OPTIONS": (\{.*?\})`', MANUAL)[1])
 
 
+@pytest.mark.slow
 @only("sqlite3")
 def test_a_sqlite_relay_commits_about_once_a_second_while_rows_trickle(db, node):
     """Only a commit of the relay can fail a transaction that reads and then writes."""

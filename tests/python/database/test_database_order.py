@@ -84,6 +84,7 @@ def test_status_names_the_delayed_destination_while_other_rows_flow(each):
         wait_for(lambda: not stalls(), interval=0.5)
 
 
+@pytest.mark.slow
 def test_retried_rows_and_rerouted_topics_pass_a_full_queue(each):
     @each(SQLITE)
     def _(shop):

@@ -75,6 +75,7 @@ def handlers_get_the_same(db, node, all_params):
 # --- Values.
 
 
+@pytest.mark.slow
 def test_a_handler_gets_the_same_random_parameters_as_from_jobs_add(db, node):
     dice = random.Random(1)
     assert all(handlers_get_the_same(db, node, [some_params(dice, 3) for _ in range(400)]))
@@ -102,6 +103,7 @@ def test_unusual_values_are_taken_or_refused_as_by_jobs_add(db, node):
     handlers_get_the_same(db, node, [*all_params, types.MappingProxyType({"a": 1}), [], [1], ""])
 
 
+@pytest.mark.slow
 def test_depth_and_size_have_the_limits_of_jobs_add(db, node):
     def nested(leaf, depth):
         return leaf if depth == 0 else {"$a": nested(leaf, depth - 1)}
@@ -121,6 +123,7 @@ def limits_agree(db, node, all_params):
     return pairs
 
 
+@pytest.mark.slow
 def test_the_largest_payload_arrives_whole(db, node):
     payload = random.Random(1).randbytes(16 << 20)
     id = outbox.add(db.own, "work", {"v": b"x" * 1_000_000}, memoryview(payload))
@@ -276,6 +279,7 @@ def test_lookup_follows_a_job_through_its_states(db, pair, keep_sent):
     assert lookup(dead).state == "PENDING"
 
 
+@pytest.mark.slow
 @only("sqlite3")
 def test_lookup_finds_a_job_that_was_added_again_after_its_row_died(db, node):
     id = outbox.add(db.own, "work", queue="late")
@@ -288,6 +292,7 @@ def test_lookup_finds_a_job_that_was_added_again_after_its_row_died(db, node):
     assert outbox.lookup(db.own, node, id).state == node.jobs.get(id).state
 
 
+@pytest.mark.slow
 def test_no_fresh_id_is_unknown_beside_a_running_relay(db, pair):
     owner, web = pair
 
@@ -339,6 +344,7 @@ def test_an_event_without_a_subscriber_is_dropped_with_a_warning_and_counted(db,
     wait_for(lambda: "'order.paid' was not kept" in caplog.text)
 
 
+@pytest.mark.slow
 def test_rows_can_wait_in_order_for_their_subscriber(db, node, caplog):
     events = []
     outbox.add(db.own, "before")
@@ -354,6 +360,7 @@ def test_rows_can_wait_in_order_for_their_subscriber(db, node, caplog):
     assert (events, node.outbox.info().no_destination) == (ids, 0)
 
 
+@pytest.mark.slow
 def test_an_unwanted_event_can_become_dead_and_be_sent_later(db, node):
     events = []
     node.register("order", events.append, durable="large", where="total > 100")
@@ -370,6 +377,7 @@ def test_an_unwanted_event_can_become_dead_and_be_sent_later(db, node):
         node.relay(db.url, no_destination="keep")
 
 
+@pytest.mark.slow
 def test_the_daemons_file_says_what_becomes_of_unwanted_events(db, tmp_path):
     def states(table):
         return db.sql(f"SELECT state FROM to_{table}")
@@ -466,6 +474,7 @@ def test_a_relay_counts_the_events_that_it_erases_without_storing_them(db, node,
     assert "3 events (the first at 'unwanted') had no durable registration" in caplog.text
 
 
+@pytest.mark.slow
 def test_a_different_event_that_is_published_under_a_used_id_gets_a_warning(node, caplog):
     node.register("order", lambda event: None, durable="billing")
     id = uuid.uuid4().hex

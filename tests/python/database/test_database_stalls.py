@@ -121,10 +121,12 @@ def restore(shop, journal, how, logs):
     assert shop.sql("SELECT note, count(*) FROM orders GROUP BY note") == [("backed up", 300)]
 
 
+@pytest.mark.slow
 def test_a_relay_follows_a_restore_of_a_file_with_a_rollback_journal(each):
     each(SQLITE, ["DELETE"], COPY, ["kept"])(restore)
 
 
+@pytest.mark.slow
 def test_a_relay_follows_a_restore_that_first_removes_all_three_files(each):
     each(SQLITE, ["WAL"], COPY, ["removed with the file"])(restore)
 
@@ -471,6 +473,7 @@ def test_a_relay_creates_no_table_while_a_restore_is_running(each):
         relay.has(0, 1)
 
 
+@pytest.mark.slow
 def test_the_checkpoint_of_another_relay_is_not_taken_for_a_restore(each):
     @each(SQLITE)
     def _(shop):

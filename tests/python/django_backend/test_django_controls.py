@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from django_site import Site
 from waiting import wait_for
 
@@ -49,6 +50,7 @@ def test_the_options_and_the_hook_apply_to_django_tasks(tmp_path):
     ]
 
 
+@pytest.mark.slow
 def test_a_stopped_task_sends_one_final_signal_whether_it_is_killed_or_not(tmp_path):
     site = Site(tmp_path)
     site.options["IMPORTS"] = ["shop.kills"]

@@ -59,6 +59,7 @@ def test_a_job_commits_with_the_transaction_and_the_migration_is_reversible(site
     assert "headrace_outbox_lease" in sql
 
 
+@pytest.mark.slow
 def test_the_options_of_a_job_follow_the_task_and_the_settings(tmp_path):
     site = Site(tmp_path)
     site.settings["DATABASES"]["orders"] = sqlite(tmp_path / "orders.db")
@@ -112,6 +113,7 @@ def test_the_options_of_a_job_follow_the_task_and_the_settings(tmp_path):
     """)
 
 
+@pytest.mark.slow
 def test_the_system_checks_name_each_mistake(tmp_path):
     site = Site(tmp_path)
     assert "no issues" in site.manage("check").stdout
@@ -134,6 +136,7 @@ def test_the_system_checks_name_each_mistake(tmp_path):
     assert "headrace.E001" in site.run("print([*task_backends['default'].check()])")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["CREDENTIAL", "SECRET_CREDENTIAL"])
 def test_the_text_of_a_credential_is_hidden_from_error_mails_or_gets_a_warning(tmp_path, option):
     text = keygen(tmp_path, "shop", role="client").read_text().split()[-1]
@@ -154,6 +157,7 @@ def test_the_text_of_a_credential_is_hidden_from_error_mails_or_gets_a_warning(t
     assert "but not both" in site.manage("check").stderr
 
 
+@pytest.mark.slow
 def test_the_worker_explains_why_it_cannot_start(tmp_path):
     site = Site(tmp_path, sqlite(":memory:"))
     assert "is no Headrace backend" in site.manage("headrace_worker", "--backend", "other").stderr
@@ -165,6 +169,7 @@ def test_the_worker_explains_why_it_cannot_start(tmp_path):
     assert "shop.bad_schedule.report has a schedule" in done.stderr
 
 
+@pytest.mark.slow
 def test_the_django_backend_takes_a_list_of_endpoints(tmp_path, node):
     project = Site(tmp_path)
     backend = project.settings["TASKS"]["default"]

@@ -77,6 +77,7 @@ def test_a_failure_has_the_class_and_the_traceback_of_its_exception(site):
     """)
 
 
+@pytest.mark.slow
 def test_a_task_with_retries_keeps_the_error_of_each_attempt(site):
     site.run("""
         app.client.queues["default"].set(backoff="1ms")
@@ -90,6 +91,7 @@ def test_a_task_with_retries_keeps_the_error_of_each_attempt(site):
     """)
 
 
+@pytest.mark.slow
 def test_the_status_follows_the_job(site):
     site.run("""
         tomorrow = datetime.now(timezone.utc) + timedelta(days=1)
@@ -109,6 +111,7 @@ def test_the_status_follows_the_job(site):
     """)
 
 
+@pytest.mark.slow
 def test_schedules_and_the_tasks_of_an_app_run_in_the_same_worker(site):
     site.run("""
         schedule = app.client.schedules["django.shop.tasks.yearly"]
@@ -138,6 +141,7 @@ def test_only_declared_tasks_run_and_a_job_survives_a_missing_queue(site):
     """)
 
 
+@pytest.mark.slow
 def test_each_line_of_the_log_appears_once(site):
     id = site.run("print(finished(log.enqueue()).id)")
     site.process.wait_for_log(f"job {id} at django.shop.tasks.log returned")
@@ -155,6 +159,7 @@ def test_a_copy_of_a_task_runs_with_its_own_attempts(site):
     """)
 
 
+@pytest.mark.slow
 def test_with_empty_queues_a_job_can_name_any_queue(tmp_path):
     site = Site(tmp_path)
     site.settings["TASKS"]["default"]["QUEUES"] = []
@@ -297,6 +302,7 @@ def test_task_finished_says_failed_if_the_result_cannot_be_stored(site, kind):
     """)
 
 
+@pytest.mark.slow
 def test_task_finished_is_sent_for_jobs_that_are_not_retained(tmp_path):
     site = Site(tmp_path)
     site.run("call_command('migrate', verbosity=0)")
@@ -315,6 +321,7 @@ def test_task_finished_is_sent_for_jobs_that_are_not_retained(tmp_path):
         """)
 
 
+@pytest.mark.slow
 def test_the_check_of_the_database_survives_errors_of_the_driver(site):
     site.run("""
         import threading
@@ -340,6 +347,7 @@ def test_the_check_of_the_database_survives_errors_of_the_driver(site):
     """)
 
 
+@pytest.mark.slow
 def test_a_job_gets_the_declared_options_unless_its_copy_has_the_defaults(site):
     site.run("""
         def options(id):
@@ -379,6 +387,7 @@ def test_a_job_with_a_new_parameter_goes_to_a_worker_that_accepts_it(site):
     """)
 
 
+@pytest.mark.slow
 def test_a_worker_warns_of_its_async_tasks_only_under_gevent(site, tmp_path, monkeypatch):
     assert "gevent has patched" not in site.process.log()
 

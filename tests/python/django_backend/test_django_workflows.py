@@ -18,6 +18,7 @@ PARTS, HANGS, CRASHES = 8, (1, 3), (2, 5)  # As in project/shop/workflows.py.
 MEASURE = "django.shop.workflows.measure"
 
 
+@pytest.mark.slow
 def test_a_workflow_commits_with_the_transaction_and_has_a_result(tmp_path):
     site = Site(tmp_path)
     site.options["IMPORTS"] = ["shop.workflows"]

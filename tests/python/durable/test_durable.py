@@ -129,6 +129,7 @@ def test_a_repeated_id_is_told_so_and_goes_to_no_newer_destination(site):
     assert (first.repeated, again.repeated, len(heard)) == (False, True, 0)
 
 
+@pytest.mark.slow
 def test_events_stay_unrouted_until_a_node_to_join_has_answered(empty):
     bank = empty.open("bank")
     heard = listen(bank)
@@ -145,6 +146,7 @@ def test_events_stay_unrouted_until_a_node_to_join_has_answered(empty):
     heard.expect(1, 2, 3, 4)
 
 
+@pytest.mark.slow
 def test_the_largest_payload_keeps_its_place(site):
     shop, _, heard = site.billing()
     till, large = site.open("till", shop, data=None), bytes(range(256)) * (1 << 16)
@@ -170,6 +172,7 @@ def test_large_events_that_wait_outside_of_memory_have_an_age_and_can_be_dropped
     heard.expect(3)
 
 
+@pytest.mark.slow
 def test_a_callback_that_ends_its_program_makes_no_other_event_dead(tmp_path):
     script = """
         import os, sys, time, headrace

@@ -123,6 +123,7 @@ def test_sent_rows_are_kept_as_long_as_was_asked(site, keep, left):
     assert len(shop.outbox.rows(state="SENT")) == left
 
 
+@pytest.mark.slow
 def test_rows_expire_while_their_node_is_away_and_the_stream_goes_on(site):
     shop, bank, _ = site.billing(expires=0.1)
     listen(bank, shop, durable=headrace.Durable("ever", expires=None, max_attempts=1))
@@ -296,6 +297,7 @@ def test_a_shell_retries_and_discards_dead_rows(site):
     heard.expect(1, 2, 1)
 
 
+@pytest.mark.slow
 def test_a_shell_is_told_its_mistakes_and_erases_nothing_unasked(site):
     shop, _, _ = site.billing()
     for words in (

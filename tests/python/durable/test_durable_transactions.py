@@ -144,6 +144,7 @@ def test_tasks_of_one_thread_have_their_own_and_a_cancelled_one_stores_nothing(s
     heard.expect(1, 3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("most", "size"), [(100_000, 0), (3, 10 << 20)])
 def test_it_takes_up_to_its_limits(site, most, size):
     shop, _ = site.two()

@@ -37,6 +37,7 @@ def test_new_publishers_lose_none_of_their_first_events(site):
     assert sorted(heard.numbers) == list(range(8))
 
 
+@pytest.mark.slow
 def test_an_event_after_wait_listener_reaches_the_new_registration(site):
     hub = site.open("hub")
     shop = site.open("shop", hub)
@@ -81,6 +82,7 @@ def test_a_shell_is_warned_of_an_event_that_was_not_kept(node):
     assert ask(node, "outbox list")["no_destination"] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_store", [True, False])
 def test_a_schedule_that_times_out_names_the_seeds_that_are_down(site, nobody, has_store):
     first = site.open("first", join=nobody)

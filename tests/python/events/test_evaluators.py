@@ -293,6 +293,7 @@ def test_when_it_raises_at_both_no_callback_runs_and_each_logs_once(two, caplog,
     assert counters(depot).failed == 2
 
 
+@pytest.mark.slow
 def test_where_nobody_offers_it_events_are_passed_over_counted_and_logged(two, caplog):
     truck, depot = two
     heard = [plain(depot, "t", evaluate="typo", phase=phase) for phase in (True, False)]

@@ -32,6 +32,7 @@ def test_an_event_crosses_between_nodes_whole(pair: Pair) -> None:
     assert event.seq >= 1
 
 
+@pytest.mark.slow
 def test_small_events_that_wait_keep_no_large_buffers() -> None:
     done = run_script(
         """
@@ -359,6 +360,7 @@ def test_waiting_for_a_listener_ends_when_there_is_one(pair: Pair) -> None:
     assert heard.get(timeout=20).params == {"celsius": 21.5}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("far", [False, True])
 def test_who_never_drops_waits_for_a_function_that_stands_still(pair: Pair, far: bool) -> None:
     publisher, other = pair

@@ -244,6 +244,7 @@ def test_payloads_take_the_sockets_where_memory_cannot_be_shared(
         assert (shared(node) > 0) == replies_shared
 
 
+@pytest.mark.slow
 def test_a_full_pool_loses_no_event(nodes):
     publisher, _, events = nodes
     loans = []

@@ -45,6 +45,7 @@ def post_through_kills(example, worker_command, post):
     return ids
 
 
+@pytest.mark.slow
 def test_fastapi_under_uvicorn_makes_an_invoice_for_each_order(example):
     example.copy("fastapi-orders")
     server = example.start("-m", "uvicorn", "orders:api", "--workers=2", "--port=0")
@@ -69,6 +70,7 @@ def test_fastapi_under_uvicorn_makes_an_invoice_for_each_order(example):
     assert "Traceback" not in server.stdout.text()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--preload",)], ids=["plain", "preload"])
 def test_django_under_gunicorn_welcomes_each_user(example, options):
     example.copy("django-signups")
@@ -107,6 +109,7 @@ def test_the_batch_counts_each_job_once(example):
     assert batch.stdout.text().endswith("#] 2000 jobs\n40000000 rolls, of which 16.7% are sevens\n")
 
 
+@pytest.mark.slow
 def test_the_script_enqueues_its_job_or_fails_with_the_endpoint(example):
     example.copy("cron-script")
     code, output = example.run("enqueue_usage.py")
@@ -121,6 +124,7 @@ def test_the_script_enqueues_its_job_or_fails_with_the_endpoint(example):
     assert example.client.jobs.handle(job.id).result(DEADLINE) == size
 
 
+@pytest.mark.slow
 def test_the_sweep_resumes_after_a_kill_of_the_script_and_the_store(example):
     example.copy("resumable-sweep")
     first = example.start_worker(*WORKER, "sweep:app", "--processes=2")

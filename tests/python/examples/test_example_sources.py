@@ -33,6 +33,7 @@ def test_the_programs_keep_their_line_limits():
     assert len(code_lines("cron-script/enqueue_usage.py")) <= 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "checker",
     [

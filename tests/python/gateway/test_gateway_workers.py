@@ -162,6 +162,7 @@ def test_an_invalid_report_voids_its_whole_request(shop, client, invalid):
     assert client.jobs.count(topic="invalid.more") == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("held", ["slot", "key"])
 @pytest.mark.parametrize("reason", ["stopped", "time_limit", "soft_time_limit"])
 def test_a_stopping_job_holds_its_place_until_it_is_reported(shop, client, reason, held):
@@ -184,6 +185,7 @@ def test_a_stopping_job_holds_its_place_until_it_is_reported(shop, client, reaso
     assert shop.job(job, wait=60)["state"] == ("STOPPED" if reason == "stopped" else "GIVEN_UP")
 
 
+@pytest.mark.slow
 def test_a_late_job_holds_its_key_for_longer_than_at_a_native_worker(shop, store):
     run("queue", "set", "late", "topics=late", "lease=10s", "--node", store.endpoint)
     job = shop.add("late", key="k", max_attempts=1, time_limit=0.2)
@@ -234,6 +236,7 @@ def test_a_killed_idle_worker_takes_no_job_with_it(shop):
     assert not shop.job(line["id"], wait=60)["log"]  # The log would record a loss.
 
 
+@pytest.mark.slow
 def test_a_silent_worker_loses_its_job_and_its_stream(shop):
     began = time.monotonic()
     job = shop.add("silent", key="silent")

@@ -14,6 +14,7 @@ def add_keyed_jobs(node: headrace.Node) -> None:
     node.jobs.add_many({"topic": "work", "key": f"k{n % 200}"} for n in range(JOBS))
 
 
+@pytest.mark.slow
 def test_a_consumer_stops_at_any_moment_without_an_abort(node: headrace.Node) -> None:
     add_keyed_jobs(node)
     worker = run_script(

@@ -105,6 +105,7 @@ def test_a_result_that_is_no_value_ends_the_job_with_its_path(node: headrace.Nod
     assert job.info().state == "ERROR"
 
 
+@pytest.mark.slow
 def test_a_result_may_be_as_large_as_a_payload(node: headrace.Node) -> None:
     node.consume("work", lambda job: b"x" * job.params["size"])
     job = node.jobs.add("work", {"size": 16 << 20})

@@ -374,6 +374,7 @@ def test_thousands_that_a_filter_finds_are_changed_and_stay_so_after_a_restart(t
         assert counts() == [1000, 700, 1500]
 
 
+@pytest.mark.slow
 def test_a_retry_by_filter_does_not_chase_the_jobs_that_it_makes(node):
     node.consume("work.a", give_up)
     ending(add(node, 1100)[-1])

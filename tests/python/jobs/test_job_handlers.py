@@ -189,6 +189,7 @@ def test_a_handler_adds_100_000_jobs_and_no_more(worker):
     assert (info.result, worker.jobs.count(topic="child")) == ([100_000], 100_000)
 
 
+@pytest.mark.slow
 def test_a_handler_adds_32_mib_and_no_more(pair):
     sizes = [16 << 20, 16 << 20, (16 << 20) - 1024]
     info = ran(pair[1], lambda job: [refused(job.add, "child", payload=bytes(n)) for n in sizes])

@@ -204,6 +204,7 @@ def test_the_largest_payload_comes_through_uncut(pair: Pair) -> None:
     assert same == [True]
 
 
+@pytest.mark.slow
 def test_a_large_result_comes_from_another_node(pair: Pair) -> None:
     owner, joined = pair
     rows = [{"name": f"row {number}", "at": number / 3} for number in range(100_000)]  # some 3 MB
@@ -327,6 +328,7 @@ with headrace.Node(name="owner", data=sys.argv[1]) as node:
 """
 
 
+@pytest.mark.slow
 def test_an_add_whose_answer_is_lost_is_repeated_with_the_id_of_the_error(tmp_path: Path) -> None:
     with Process([sys.executable, "-c", OWNER, tmp_path]) as owner:
         with headrace.Node(join=owner.line()) as joined:

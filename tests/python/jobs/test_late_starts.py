@@ -35,6 +35,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", [PLAIN, ASYNC], ids=["plain", "async"])
 def test_after_a_pause_no_handler_begins_a_job_that_has_run_elsewhere(node, source):
     node.queues["default"].set(lease=1)
@@ -73,6 +74,7 @@ with headrace.Node(join=[sys.argv[1]]) as node:
 """
 
 
+@pytest.mark.slow
 def test_after_a_pause_no_handler_begins_a_prefetched_job_that_has_run_elsewhere(node):
     node.queues["default"].set(lease=1)
     # After quick jobs, the node passes many jobs to a slot at once.

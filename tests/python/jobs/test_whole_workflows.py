@@ -75,6 +75,7 @@ def fail(job):
     raise headrace.Cancel("broken")
 
 
+@pytest.mark.slow
 def test_a_returning_owner_hears_of_the_stop_from_any_peer(site):
     anvil, birch = site.with_home("w.part")
     root = anvil.jobs.add_workflow(fan_in())
@@ -203,6 +204,7 @@ def test_a_retry_fails_if_the_copy_has_left_the_history(node):
         root.retry()
 
 
+@pytest.mark.slow
 def test_a_retry_may_take_longer_than_its_timeout(site):
     anvil, birch = site.with_home("w.part")
     root = anvil.jobs.add_workflow(fan_in())
@@ -271,6 +273,7 @@ def test_neither_a_stop_nor_a_retry_lets_the_workflows_of_one_key_overlap(node, 
     assert copy.result(DEADLINE) == "done"
 
 
+@pytest.mark.slow
 def test_a_retry_asks_the_new_home_and_a_stop_needs_no_reachable_root(site):
     anvil, birch = site.with_home("w.root")
     root = anvil.jobs.add_workflow(fan_in(unique="may"))
@@ -326,6 +329,7 @@ def test_parts_wait_for_the_home_of_their_root_and_run_once(site, name):
     assert sorted(ran) == [0, 0, 1, 2, 3, 9]
 
 
+@pytest.mark.slow
 def test_a_root_that_cannot_reach_its_home_is_a_stall(site):
     anvil, _ = site.with_home("w.root")
     site.daemons["birch"].stop()

@@ -39,6 +39,7 @@ def check_all_or_none_and_add_again(data):
         assert count_jobs(owner.endpoint) == PARTS + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("written", [100_000, pytest.param(2_000_000, marks=pytest.mark.ci)])
 def test_the_owner_is_killed_while_it_writes_the_jobs(tmp_path, written):
     with (

@@ -132,6 +132,7 @@ def test_the_failure_of_an_event_callback_is_told_once(
     assert [one for one in caplog.records if one.name == "headrace"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("handler", ["logging.StreamHandler()", "Slow()", "Publishing()"])
 def test_a_program_may_end_while_notes_come(handler: str) -> None:
     ran = run_script(
@@ -164,6 +165,7 @@ def test_a_program_may_end_while_notes_come(handler: str) -> None:
     assert "Traceback" not in ran.stderr
 
 
+@pytest.mark.slow
 def test_a_program_that_restarts_after_a_kill_does_not_warn_of_its_own_name(node) -> None:
     code = """
         import os, signal, sys

@@ -51,6 +51,7 @@ def test_a_broken_worker_ruins_no_job_and_is_named(node, tmp_path, pauses):
         assert not failing(queue)
 
 
+@pytest.mark.slow
 def test_a_worker_that_fails_at_once_is_slowed_beside_a_long_job(node, tmp_path):
     queue = queue_of(node, max_attempts=1)
     with worker(node, until_exists(tmp_path / "go"), "--name", "well"):

@@ -46,6 +46,7 @@ def test_a_member_that_leaves_returns_and_dies_is_logged(tmp_path):
         assert (row["level"], row["node"]) == ("warning", "head")
 
 
+@pytest.mark.slow
 def test_a_failed_join_says_why_once_and_its_end_is_logged(tmp_path):
     """The cases share one test, because a join counts as failed only after six seconds."""
     nobody = f"tcp://127.0.0.1:{closed_port()}"

@@ -325,6 +325,7 @@ def each_of(rows: list[Row]) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("row", cases)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bench", WITHOUT_AND_WITH_BENCH)
 def test_every_command_of_the_help_has_a_row(pages: dict[str, str], bench: bool) -> None:
     rows = [row.command for row in ALL_ROWS if is_bench(row.command) == bench]

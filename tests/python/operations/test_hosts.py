@@ -98,6 +98,7 @@ def test_the_processes_of_a_task_worker_belong_to_the_host(farm, tmp_path):
     assert all(one.name.startswith("birch/") for one in nodes)
 
 
+@pytest.mark.slow
 def test_a_viewer_cannot_drain_or_retire_a_host_of_a_secure_cluster(machine):  # noqa: F811
     node, viewer = (
         ("--credential", machine.keygen(role, role=role)) for role in ("node", "viewer")

@@ -61,6 +61,7 @@ def farm(tmp_path):
         yield one
 
 
+@pytest.mark.slow
 def test_a_member_without_a_store_shows_and_reaches_the_leaves(farm):
     first, _ = farm.leaf("one"), farm.leaf("two")
     farm.start_a_job()
@@ -105,6 +106,7 @@ def test_a_leaf_reads_the_metrics_and_the_load_of_other_nodes(farm):
     )
 
 
+@pytest.mark.slow
 def test_a_frozen_store_hides_no_leaf(farm):
     birch = farm.store("birch", "--join", farm.anvil.endpoint)
     farm.leaf("one")
@@ -124,6 +126,7 @@ def test_a_frozen_store_hides_no_leaf(farm):
         farm.anvil.resume()
 
 
+@pytest.mark.slow
 def test_a_drain_waits_for_a_leaf_while_its_only_store_is_gone(farm):
     farm.leaf("one")
     farm.start_a_job()
@@ -169,6 +172,7 @@ def test_many_leaves_are_summed_up(farm):
     assert len(in_terminal("members", "--all", *at(farm.gate), columns=100)) == 44
 
 
+@pytest.mark.slow
 @needs_root
 def test_a_leaf_that_reaches_only_one_store_is_found_and_is_a_trouble(machine):  # noqa: F811
     user = 4321

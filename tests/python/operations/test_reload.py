@@ -76,6 +76,7 @@ def effects(report):
     return {(one["effect"], one["part"], one["name"]) for one in report["changes"]}
 
 
+@pytest.mark.slow
 def test_a_check_predicts_what_a_reload_does(machine):
     site = Site(machine, FIRST)
     assert "would change nothing" in site.check().stdout

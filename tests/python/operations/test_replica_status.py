@@ -4,10 +4,13 @@ import json
 import re
 import shlex
 
+import pytest
 from replica_sets import DEADLINE, Cluster
 from scraping import ROOT, needs_promtool, promtool, samples
 from status_output import hosts, row, troubles
 from waiting import first_that, wait_for
+
+pytestmark = pytest.mark.ci
 
 
 def expect(cluster, *codes):

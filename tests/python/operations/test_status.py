@@ -163,6 +163,7 @@ def test_a_frozen_owner_is_critical_and_does_not_block_the_answer(site):
     assert hosts(status)["anvil"]["disk_free"] is None
 
 
+@pytest.mark.slow
 def test_a_dead_owner_is_shown_with_its_last_known_jobs_and_backup(site):
     anvil = site.join("anvil")
     site.run("queue set render topics=frame scope=cluster", anvil)
@@ -229,6 +230,7 @@ def test_a_queue_whose_home_was_forgotten_is_critical_despite_a_namesake(site):
         site.expect()
 
 
+@pytest.mark.slow
 def test_an_owner_reports_a_job_that_has_replaced_another(site):
     site.join("cedar")
     with headrace.connect(site.birch.endpoint) as client:
@@ -327,6 +329,7 @@ def test_jobs_whose_workers_are_down_get_the_advice_to_start_a_worker(site):
     assert "systemctl" not in str(site.expect("jobs.unconsumed"))
 
 
+@pytest.mark.slow
 def test_an_excluded_worker_is_named_and_no_stop_is_advised(site):
     site.run("queue set gpu topics=frame nodes=gpu=1")
     site.worker("render", "frame", "true")
@@ -348,6 +351,7 @@ def test_a_backlog_is_a_warning_only_past_the_target_of_its_queue(site):
     worker.stop()
 
 
+@pytest.mark.slow
 def test_the_time_without_a_worker_counts_and_not_the_age_of_the_jobs(site):
     site.run("queue suspend default")
     site.add("frame")

@@ -37,6 +37,7 @@ def report_of(client, owner):
     return None, None
 
 
+@pytest.mark.slow
 def test_a_paused_owner_may_have_the_job_the_leaf_or_the_set(pair):
     anvil, birch, job = pair
     with headrace.connect(anvil.endpoint) as client, ThreadPoolExecutor(5) as pool:
@@ -50,6 +51,7 @@ def test_a_paused_owner_may_have_the_job_the_leaf_or_the_set(pair):
         birch.resume()
 
 
+@pytest.mark.slow
 def test_an_offline_owner_counts_until_it_is_forgotten(pair, tmp_path):
     anvil, birch, job = pair
     birch.stop()
@@ -93,6 +95,7 @@ def test_the_stop_of_a_workflow_stays_unconfirmed_while_an_owner_is_offline(pair
             node.jobs.get(uuid.uuid4().hex, DEADLINE)
 
 
+@pytest.mark.slow
 def test_an_offline_home_may_have_got_parts_after_it_reported_no_jobs(pair):
     anvil, birch, _ = pair
     with headrace.connect(anvil.endpoint) as client:

@@ -3,6 +3,8 @@
 import runpy
 from pathlib import Path
 
+import pytest
+
 DEMO = runpy.run_path(str(Path(__file__).parents[3] / "tools/demos/demo_job.py"))
 
 
@@ -13,6 +15,7 @@ def line_for(file, size=None):
     return b"0" * 32 + b"  " + bytes(file).lstrip(b"/") + b"\n"
 
 
+@pytest.mark.slow
 def test_each_package_gets_a_share_of_the_files_and_bytes(tmp_path):
     share = DEMO["MOST_BYTES"] // 2
     large = line_for(tmp_path / "large", share - 1)

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 import headrace
+import pytest
 from processes import run_script
 from scikit_build_core.settings.skbuild_read_settings import SettingsReader
 
@@ -68,12 +69,14 @@ headrace\.django\..*
 """
 
 
+@pytest.mark.slow
 def test_the_stubs_are_what_the_module_is(tmp_path: pathlib.Path) -> None:
     (tmp_path / "allowed").write_text(ALLOWED)
     (tmp_path / "run_stubtest.py").write_text(STUBTEST)
     run_tool("run_stubtest", "headrace", "--concise", "--allowlist", "allowed", cwd=tmp_path)
 
 
+@pytest.mark.slow
 def test_the_package_passes_a_strict_type_check(tmp_path: pathlib.Path) -> None:
     run_tool("mypy", "--strict", "--cache-dir", str(tmp_path), "-p", "headrace", cwd=tmp_path)
 

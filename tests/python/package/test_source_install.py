@@ -19,6 +19,7 @@ def files_in(folder):
     return {str(path.relative_to(folder)) for path in files}
 
 
+@pytest.mark.slow
 def test_the_sdist_has_the_sources_and_nothing_else_from_the_checkout(tmp_path):
     checkout = tmp_path / "checkout"
     built = shutil.ignore_patterns("__pycache__", "*.so")
@@ -99,6 +100,7 @@ def test_a_missing_compiler_is_in_the_same_message(tmp_path, monkeypatch):
     assert asked == ["g++", "pkg-config", "libsodium-dev"]
 
 
+@pytest.mark.slow
 def test_the_program_that_tries_each_wheel_accepts_this_installation():
     command = [sys.executable, "-I", ROOT / "tools/packaging/try_package.py"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -45,6 +45,7 @@ def test_an_urgent_job_passes_the_jobs_in_a_fixed_window(pair):
     assert begun.index("work.urgent") <= 2
 
 
+@pytest.mark.slow
 def test_a_rate_holds_when_busy_slots_come_free_together(pair):
     owner, worker = pair
     owner.queues["rated"].set(topics="work.rated", rate="5/s")

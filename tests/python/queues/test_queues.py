@@ -34,6 +34,7 @@ def over_topics(node, count, topics):
     )
 
 
+@pytest.mark.slow
 def test_an_ordered_queue_keeps_a_backlog_in_order_through_failures_and_priorities(pair):
     queue = queue_of(pair[0], type="ordered", backoff="5ms")
     jobs = pair[0].jobs.add_many(

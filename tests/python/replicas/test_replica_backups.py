@@ -5,8 +5,9 @@ import json
 import pytest
 from replica_sets import cluster  # noqa: F401
 
+pytestmark = pytest.mark.ci
 
-@pytest.mark.ci
+
 def test_a_backup_waits_for_its_host_to_catch_up_or_says_that_it_is_stale(cluster):  # noqa: F811
     def back_up(target, *options, code=0):
         return cluster.run("store", "backup", target, "--data", "c", "--json", *options, code=code)

@@ -11,6 +11,8 @@ from replica_sets import DEADLINE, cluster  # noqa: F401
 from travel_site import consume
 from waiting import wait_for
 
+pytestmark = pytest.mark.ci
+
 
 def publish_if_registered(client, n):
     """`register()` returns before the other stores have heard of the registration."""
@@ -20,7 +22,6 @@ def publish_if_registered(client, n):
     return False
 
 
-@pytest.mark.ci
 def test_changed_jobs_and_a_replay_outlast_a_failover(cluster, tmp_path):
     cluster.create("a", "b", "c")
     primary = cluster.primary()

@@ -75,6 +75,7 @@ def test_a_set_is_created_changed_and_dissolved(cluster):  # noqa: F811
     assert cluster.json("replicas", "create", "main", "a")["id"] != created["id"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "verb",
     [
@@ -200,6 +201,7 @@ def test_python_manages_a_set_of_programs(tmp_path):
         assert a.jobs.get(job.id).owner == a.id
 
 
+@pytest.mark.slow
 def test_only_the_role_node_changes_a_set_and_no_key_is_replicated(tmp_path):
     with Cluster(tmp_path, secure=True) as site:
         site.start("a", "b")

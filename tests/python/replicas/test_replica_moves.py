@@ -10,6 +10,7 @@ from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
 from waiting import wait_for
 
 
+@pytest.mark.slow
 def test_create_waits_for_everything_but_a_running_job_and_names_that_job(tmp_path):
     released = threading.Event()
 
@@ -39,6 +40,7 @@ def test_create_waits_for_everything_but_a_running_job_and_names_that_job(tmp_pa
         behind.result(timeout=DEADLINE)
 
 
+@pytest.mark.slow
 def test_add_waits_for_the_move_unless_told_not_to(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a", "b")
@@ -93,6 +95,7 @@ def test_an_unrelated_offline_store_does_not_excuse_a_silent_seed(tmp_path):
         assert "pass --force" in refused
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hosts", ["a", pytest.param("abc", marks=pytest.mark.ci)])
 def test_a_silent_seed_is_only_a_warning_for_a_first_node_and_for_three_hosts(tmp_path, hosts):
     with Cluster(tmp_path) as site:

@@ -14,6 +14,7 @@ def join(site, **options):
     return headrace.Node(cluster=site.name, join=site.endpoints, **options)
 
 
+@pytest.mark.slow
 def test_producers_and_a_worker_carry_on_through_a_failover(cluster, tmp_path):  # noqa: F811
     runs, released = [], threading.Event()
 
@@ -45,6 +46,7 @@ def test_producers_and_a_worker_carry_on_through_a_failover(cluster, tmp_path): 
         assert {str(job.info().owner) for job in jobs} == {set_id}
 
 
+@pytest.mark.slow
 def test_calls_without_a_quorum_name_the_missing_hosts(cluster):  # noqa: F811
     cluster.create()
     cluster["b"].kill()
@@ -73,6 +75,7 @@ def test_an_owner_is_found_by_its_name_at_a_new_address(tmp_path):
                     assert user.jobs.add("work", timeout=DEADLINE).info().owner == keeper.id
 
 
+@pytest.mark.slow
 def test_a_cluster_queue_outside_the_set_is_named_until_its_remedy_has_run(cluster):  # noqa: F811
     cluster.run("queue", "set", "payments", "topics=pay.>", "scope=cluster", at=cluster["c"])
     assert "cluster queue payments" in cluster.run("replicas", "create", "main", "a", "b").stderr
@@ -91,6 +94,7 @@ def test_a_cluster_queue_outside_the_set_is_named_until_its_remedy_has_run(clust
     assert note["message"].startswith("c has 1 unfinished job on one disk")
 
 
+@pytest.mark.slow
 def test_status_names_the_commands_that_move_a_schedule_and_stranded_events(tmp_path):
     def run_remedy(verb):
         status = json.loads(site.run("status", "--json", "--max-wait=1ms", code=None).stdout)

@@ -90,6 +90,7 @@ def test_the_jobs_of_a_superseded_majority_are_reported_and_added_again(cluster)
     assert not list(b.data.glob("*.salvaging"))
 
 
+@pytest.mark.slow
 def test_a_parent_is_listed_and_never_added_without_its_parts(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a")
@@ -164,6 +165,7 @@ def add_with_generated_id(site, topic):
     return site.json("job", "show", stopped)["retried_as"]
 
 
+@pytest.mark.slow
 def test_a_job_whose_id_the_set_has_given_out_again_is_added_under_a_new_id(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a")
@@ -194,6 +196,7 @@ def test_a_job_whose_id_the_set_has_given_out_again_is_added_under_a_new_id(tmp_
         assert ids == [shared, denied, renamed["reason"].split()[-1]]
 
 
+@pytest.mark.slow
 def test_salvage_fails_for_unreadable_jobs_and_for_the_files_of_another_user(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a")

@@ -7,8 +7,9 @@ import pytest
 from replica_sets import DEADLINE, cluster  # noqa: F401
 from waiting import wait_for
 
+pytestmark = pytest.mark.ci
 
-@pytest.mark.ci
+
 def test_a_tag_does_not_wait_for_an_offline_host_of_a_working_set(cluster):
     cluster.start("single")
     cluster.create("a", "b", "c")

@@ -69,6 +69,7 @@ def test_an_error_names_all_endpoints_and_the_client_tries_again(tmp_path, silen
             assert client.jobs.add("t").info().state == "QUEUED"
 
 
+@pytest.mark.slow
 def test_a_client_that_has_had_a_node_waits_for_its_return(tmp_path):
     endpoints = [reserved_endpoint(), reserved_endpoint()]
     with headrace.connect(endpoints) as client:
@@ -117,6 +118,7 @@ def test_a_client_never_moves_to_another_cluster(tmp_path):
             wait_for(is_refused)
 
 
+@pytest.mark.slow
 def test_an_open_add_is_not_repeated_at_another_owner(pair):
     a, b = pair["a"], pair["b"]
     with headrace.connect([a.endpoint, later := reserved_endpoint()]) as client:
@@ -134,6 +136,7 @@ def test_an_open_add_is_not_repeated_at_another_owner(pair):
             assert client.jobs.count(topic="t") == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("secure", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_adds_keep_their_order_and_happen_once_while_hosts_fail(tmp_path, secure):
     with Cluster(tmp_path, secure=secure) as cluster:
@@ -180,6 +183,7 @@ def test_adds_keep_their_order_and_happen_once_while_hosts_fail(tmp_path, secure
             assert first.info().state == "STOPPED"
 
 
+@pytest.mark.slow
 def test_workers_and_the_console_outlive_the_node_that_they_followed(pair, site):  # noqa: F811
     a, b = pair["a"], pair["b"]
     nodes = node_options(reserved_endpoint(), a.endpoint, b.endpoint)

@@ -26,6 +26,7 @@ with headrace.Node(name=sys.argv[2], join=[sys.argv[1]]) as node:
 """
 
 
+@pytest.mark.slow
 def test_a_running_instance_restores_its_times_when_an_old_one_has_ended(pair, caplog):
     owner, new = pair
     new.schedules.set("report", "daily 05:00", job="report")
@@ -68,6 +69,7 @@ def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path,
     assert [log(name).count(warning) for name in ("shop1", "shop2", "mail")] == [1, 1, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", ["join=[sys.argv[1]]", "data=sys.argv[3]"])
 def test_a_program_that_takes_over_the_schedule_of_a_stopped_one_is_warned(node, tmp_path, place):
     def is_warned(script):
@@ -100,6 +102,7 @@ def test_an_interval_that_begins_now_fires_at_once(node):
     assert runs.get(timeout=20) == now
 
 
+@pytest.mark.slow
 def test_an_orphan_without_catch_up_leaves_no_job_for_the_return_of_its_program(node):
     with headrace.Node(join=[node.endpoint]) as program:
         program.schedule("every 1s", name="tick", catch_up="none", overlap="allow")(lambda job: 0)

@@ -63,6 +63,7 @@ def test_a_protected_authority_signs_nothing_without_its_passphrase(protected):
         run("revoke", "--resend", "--node", node.endpoint, **options)
 
 
+@pytest.mark.slow
 def test_a_passphrase_may_have_decomposed_accents_and_a_space_at_its_end(protected):
     file = secret_file(protected, unicodedata.normalize("NFD", PASSPHRASE) + " \n")
     run("keygen", "b", "--passphrase-file", file, **inside(protected))

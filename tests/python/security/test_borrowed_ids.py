@@ -108,6 +108,7 @@ def test_a_tenant_neither_joins_nor_stops_a_workflow_by_its_id(site):
     assert sorted(job.state for job in site.anvil.jobs.find(tag=tag)) == ["DELAYED", "QUEUED"]
 
 
+@pytest.mark.slow
 def test_work_keeps_its_origin(site):
     def origin(topic):
         job, *_ = wait_for(lambda: site.anvil.jobs.find(topic=topic, everywhere=True))

@@ -48,6 +48,7 @@ def held():
         yield stack
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("secure", "port", "begin"),
     [

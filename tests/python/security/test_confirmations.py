@@ -174,6 +174,7 @@ def test_a_node_that_reaches_no_store_cannot_vouch_for_the_stores(machines):
     assert states(answer) == {"a": "offline", "a/worker": "no_stores"}
 
 
+@pytest.mark.slow
 def test_a_revoked_host_is_called_revoked_even_after_a_restart(machines, two):
     a, b = two
     # After a restart, `a` knows the name and the key of `b` only from this shared record.

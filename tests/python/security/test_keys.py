@@ -118,6 +118,7 @@ def test_a_readable_or_damaged_file_of_the_authority_is_refused(tmp_path, name):
     assert f"{file} is damaged" in complaint("keygen", "b", code=1, **inside(tmp_path))
 
 
+@pytest.mark.slow
 def test_the_list_of_issued_credentials_has_a_limit(tmp_path):
     limit = 16 << 20  # kIssuedFileBytes
     keygen(tmp_path, "a")

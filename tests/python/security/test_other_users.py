@@ -111,6 +111,7 @@ def test_another_user_never_gets_what_allow_exec_grants(machine):
     assert "own" in listed and "theirs" not in listed
 
 
+@pytest.mark.slow
 def test_the_node_of_another_user_cannot_join_a_private_daemon(machine):
     daemon, node = start(machine, f"--allow-user={GUEST}")
     joining = *LOOPBACK, "--join", daemon.endpoint
@@ -121,6 +122,7 @@ def test_the_node_of_another_user_cannot_join_a_private_daemon(machine):
     assert list(machine.members("--node", stranger.endpoint)) == ["stranger"]
 
 
+@pytest.mark.slow
 def test_a_command_warns_if_the_default_node_belongs_to_another_user(lan):
     here, _ = lan
     endpoint = here.daemon("a", user=OWNER).endpoint
@@ -140,6 +142,7 @@ headrace.App("shop", node={0}).client.members()
 WORKER = "-m", "headrace", "worker", "shop:app", "--cluster", "other"
 
 
+@pytest.mark.slow
 def test_python_warns_once_if_the_default_node_belongs_to_another_user(lan):
     here, _ = lan
     endpoint = here.daemon("a", user=OWNER).endpoint

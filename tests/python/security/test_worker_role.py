@@ -14,6 +14,8 @@ from processes import DEADLINE, Process, run
 from secure_machines import machines  # noqa: F401 - a fixture
 from waiting import wait_for
 
+pytestmark = pytest.mark.ci
+
 # ruff: noqa: F811 - the tests take the imported fixture as an argument
 
 REFUSAL = "the credential 'farm' has the role worker for 'shop', so it may not "
@@ -56,7 +58,6 @@ def show(machines, daemon, job):
     return json.loads(machines.command(daemon, "job", "show", job, "--json"))
 
 
-@pytest.mark.ci
 def test_a_worker_runs_the_jobs_of_its_topics_and_is_refused_elsewhere(machines, daemon, farm):
     foreign = machines.command(daemon, "job", "add", "pay.out").strip()
     with headrace.Node(join=daemon.endpoint, credential=farm, name="picker") as node:
@@ -88,7 +89,6 @@ def test_a_worker_runs_the_jobs_of_its_topics_and_is_refused_elsewhere(machines,
     assert machines.command(daemon, "job", "count", "--topic", "pay.out").strip() == "1"
 
 
-@pytest.mark.ci
 def test_a_worker_cannot_name_a_schedule_so_that_its_runs_get_the_ids_of_another(
     machines, daemon, farm
 ):
@@ -103,7 +103,6 @@ def test_a_worker_cannot_name_a_schedule_so_that_its_runs_get_the_ids_of_another
         node.schedules.set(colliding + "e", "@yearly", job="shop.order")
 
 
-@pytest.mark.ci
 def test_the_retained_events_of_a_handler_count_for_the_share_of_the_worker(machines, daemon, farm):
     def retain(job):
         for number in range(*job.params["numbers"]):
@@ -122,7 +121,6 @@ def test_the_retained_events_of_a_handler_count_for_the_share_of_the_worker(mach
         run_job(1)  # A topic that the credential already holds needs no further share.
 
 
-@pytest.mark.ci
 def test_the_role_runs_no_member_and_no_console(machines, daemon, farm, tmp_path):
     for option in ({"data": tmp_path}, {"listen": "127.0.0.1:*"}, {"lan": True}):
         with pytest.raises(headrace.Invalid, match="the role worker runs only a leaf"):
@@ -131,7 +129,6 @@ def test_the_role_runs_no_member_and_no_console(machines, daemon, farm, tmp_path
     assert "has the role worker, which may not list" in console.stderr
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("command", ["status", "replicas list"])
 def test_a_survey_is_refused_although_it_can_list_the_stores(machines, daemon, command):
     done = run(*command.split(), "--node", daemon.endpoint, env=machines.env("farm"), code=None)
@@ -140,7 +137,6 @@ def test_a_survey_is_refused_although_it_can_list_the_stores(machines, daemon, c
     assert REFUSAL in done.stderr
 
 
-@pytest.mark.ci
 def test_a_revocation_requeues_the_running_job_and_stops_the_leaf(machines, daemon):
     command = [sys.executable, "-c", textwrap.dedent(BUSY_LEAF), daemon.endpoint]
     leaf = machines.enter_context(Process(command, env=machines.env("farm")))
@@ -160,7 +156,6 @@ def test_a_revocation_requeues_the_running_job_and_stops_the_leaf(machines, daem
     ]
 
 
-@pytest.mark.ci
 def test_the_relay_of_a_worker_leaves_a_record_under_its_topic(machines, daemon, farm, tmp_path):
     (tmp_path / "shop.db").touch()
     with headrace.Node(join=daemon.endpoint, credential=farm) as node:
@@ -173,7 +168,6 @@ def test_the_relay_of_a_worker_leaves_a_record_under_its_topic(machines, daemon,
                 node.settings.set(foreign, value)
 
 
-@pytest.mark.ci
 def test_the_relay_of_a_worker_lets_events_pass_a_full_queue(machines, daemon, farm, tmp_path):
     machines.command(daemon, "queue", "set", "default", "--max-length", "1")
     with (

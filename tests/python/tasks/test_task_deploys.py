@@ -120,6 +120,7 @@ def shop(node):
     return app, headrace.App("shop").task(old_mail, name="shop.mail")
 
 
+@pytest.mark.slow
 def test_a_task_enqueues_a_mail_for_each_of_30_000_customers(node, shop):
     app, mail = shop
 

@@ -84,6 +84,7 @@ def test_a_mock_of_a_session_never_rolls_back(app, headrace_app, session):
     assert session.method_calls == []
 
 
+@pytest.mark.slow
 @only("sqlite3")
 def test_a_rollback_in_django_removes_the_job(db):
     done = run_script(

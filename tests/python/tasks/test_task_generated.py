@@ -234,6 +234,7 @@ def test_a_value_of_its_annotation_arrives_with_the_same_types(number, count):
     check_all(KINDS, number, count, check)
 
 
+@pytest.mark.slow
 @rounds(100)
 def test_a_model_arrives_equal_and_with_the_same_fields_set(number, count):
     outcomes = collections.Counter()

@@ -111,6 +111,7 @@ def test_a_stored_form_of_another_type_is_read_or_refused_but_raises_nothing_els
     assert refused > len(forms) ** 2 / 2
 
 
+@pytest.mark.slow
 def test_random_values_arrive_alike_through_a_node_and_through_the_outbox(node, db):
     dice, app, cases = random.Random(5), headrace.App("random"), []
     for number in range(60):

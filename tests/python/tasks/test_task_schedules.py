@@ -55,6 +55,7 @@ def test_an_invalid_schedule_names_its_task(node):
         app.declare_schedules(node)
 
 
+@pytest.mark.slow
 def test_a_schedule_ends_when_it_leaves_the_code_and_returns_after_a_rollback(tmp_path):
     for names in ("a", "b"), ("a",), (), ("a", "b"):
         with headrace.Node(data=tmp_path) as node:
@@ -74,6 +75,7 @@ def test_the_schedules_of_others_and_a_suspension_stay(tmp_path):
         assert node.schedules["shop.a"].info().state == "suspended"
 
 
+@pytest.mark.slow
 def test_in_a_rolling_deploy_a_schedule_ends_with_the_last_old_worker(node, monkeypatch):
     monkeypatch.setattr(task_schedules, "_CHECK_EVERY", 0.05)
     with joined(node) as old, joined(node) as new:
@@ -85,6 +87,7 @@ def test_in_a_rolling_deploy_a_schedule_ends_with_the_last_old_worker(node, monk
         wait_for(lambda: active(node) == ["shop.a"])
 
 
+@pytest.mark.slow
 def test_a_schedule_ends_with_an_old_worker_that_started_after_the_new_one(node, monkeypatch):
     monkeypatch.setattr(task_schedules, "_CHECK_EVERY", 0.02)
     with joined(node) as new:

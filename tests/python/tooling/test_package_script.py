@@ -86,6 +86,7 @@ def test_an_older_system_is_told_all_that_it_lacks_and_nothing_is_installed(prov
     assert "HEADRACE_PACKAGES=own" in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "lock"), [("update", "lists/lock"), ("install", "lock-frontend")]
 )

@@ -10,6 +10,8 @@ sys.path.append(str(Path(__file__).parents[1] / "django_backend"))
 
 from django_site import Site  # noqa: E402
 
+pytestmark = pytest.mark.ci
+
 SETUP = """
 import logging, sentry_sdk, traced_app
 from headrace import otel
@@ -24,7 +26,6 @@ sentry_sdk.init(integrations=[*others, HeadraceIntegration()], auto_enabling_int
 """
 
 
-@pytest.mark.ci
 def test_a_django_task_is_traced_and_its_failure_is_reported_once(tmp_path, monkeypatch):
     (tmp_path / "observed.py").write_text(SETUP)
     monkeypatch.setenv("PYTHONPATH", f"{tmp_path}:{Path(__file__).parent}")

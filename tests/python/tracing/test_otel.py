@@ -106,6 +106,7 @@ def test_the_attributes_have_the_names_of_the_conventions(traces):
     }
 
 
+@pytest.mark.slow
 @with_worker
 def test_a_late_job_and_a_retry_begin_new_traces_with_links(traces):
     token = context.attach(baggage.set_baggage("tenant", "oak"))

@@ -100,6 +100,7 @@ def test_a_failure_belongs_to_its_attempt_in_the_trace_of_the_request(tmp_path, 
             assert [context["span_id"] for context in contexts] == last
 
 
+@pytest.mark.slow
 def test_under_all_default_instrumentations_a_failure_is_printed_and_in_its_span(tmp_path):
     assert all(version(re.split("[ =<>~]", name)[0]) for name in default_instrumentations)
     with Errors() as errors, Traces() as traces:

@@ -50,6 +50,7 @@ def test_the_file_of_a_daemon_takes_ports(node, tmp_path):
         wait_for(lambda: daemon.endpoint in [one.endpoint for one in node.members()])
 
 
+@pytest.mark.slow
 def test_a_worker_takes_ports(site):
     port = str(reserved_port())
     store = site.start("--data=data", env={"HEADRACE_NODE": port})

@@ -55,6 +55,7 @@ def test_a_burst_runs_all_that_follows_and_leaves_what_is_not_ready(site, owner,
     assert "a retry or their parts: 2; jobs at other workers: 0" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_suspended_queue_fails_the_burst_without_a_wait(site, owner):
     owner.queues["mail"].set(suspended=True)
     owner.jobs.add("site.pid", queue="mail")
@@ -64,6 +65,7 @@ def test_a_suspended_queue_fails_the_burst_without_a_wait(site, owner):
     assert "jobs at site.pid wait (1): queue mail is suspended" in done.stderr
 
 
+@pytest.mark.slow
 def test_blocked_jobs_and_offline_owners_are_named_after_max_wait(site, owner):
     owner.queues["gpu"].set(nodes="gpu = true")
     owner.jobs.add("site.pid", queue="gpu")
@@ -120,6 +122,7 @@ def test_a_job_of_another_worker_counts_only_if_that_worker_is_lost(site, owner)
     assert job.info().state == "SUCCEEDED"
 
 
+@pytest.mark.slow
 def test_a_burst_with_a_store_continues_after_a_signal_and_relays_the_outbox(site):
     store = "--data=data", *LOOPBACK, "--database=sqlite:shop.db"
     with contextlib.closing(sqlite3.connect(site.folder / "shop.db")) as database:

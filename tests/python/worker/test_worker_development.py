@@ -142,6 +142,7 @@ def test_a_job_in_the_debugger_keeps_its_lease(site, owner):
         assert terminal.wait() == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", [(), pytest.param(("--reload",), marks=pytest.mark.long)])
 def test_ctrl_c_at_the_prompt_requeues_the_job_and_restores_the_terminal(site, owner, mode):
     job = owner.jobs.add("shop.inspect", {"order": 1})

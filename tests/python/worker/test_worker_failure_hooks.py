@@ -42,6 +42,7 @@ def test_the_hook_runs_after_an_exception_a_time_limit_and_a_crash(site):
         assert words in error
 
 
+@pytest.mark.slow
 def test_the_hook_runs_for_jobs_that_expire_while_no_worker_is_up(site):
     endpoint = reserved_endpoint()
 

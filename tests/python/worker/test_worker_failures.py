@@ -65,6 +65,7 @@ def test_a_time_limit_that_passes_while_the_loop_is_blocked_is_an_error(site):
     assert "time limit" in only_error(site, job)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options", [{}, pytest.param({"key": "k"}, marks=pytest.mark.long)], ids=["plain", "ordered"]
 )
@@ -77,6 +78,7 @@ def test_a_time_limit_is_an_error_with_the_stack_of_the_task(site, options):
     assert " in _serve\n" not in text
 
 
+@pytest.mark.slow
 def test_a_crash_is_an_error_with_the_stack_of_the_task(site):
     _, client = site.back_end(**APP)
     client.queues["default"].set(max_crashes=2)

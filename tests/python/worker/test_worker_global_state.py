@@ -148,6 +148,7 @@ gevent.spawn(pathlib.Path(f"greenlet-{{os.getpid()}}").touch)
     assert "Traceback" not in worker.log()
 
 
+@pytest.mark.slow
 def test_a_thread_under_gevent_has_begun_before_its_process_can_exit():
     program = f"""{GEVENT}
 from headrace._threads import NativeThread

@@ -9,6 +9,8 @@ import pytest
 from waiting import wait_for
 from worker_site import DEADLINE, site  # noqa: F401 - fixture
 
+pytestmark = pytest.mark.ci
+
 # ruff: noqa: F811 - the fixture `site` is an argument
 
 PREFIX = r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) INFO \[(\d+)\] "
@@ -41,7 +43,6 @@ def log_with(worker, text):
     return worker.log()
 
 
-@pytest.mark.ci
 def test_the_lines_have_the_local_time_the_process_and_the_duration(site):
     worker, client = start(site, env={"TZ": "XYZ-05:30"})
     before = datetime.now(timezone.utc) - timedelta(milliseconds=1)
@@ -58,7 +59,6 @@ def test_the_lines_have_the_local_time_the_process_and_the_duration(site):
     assert 0.05 <= float(ended[3]) <= (after - before).total_seconds()
 
 
-@pytest.mark.ci
 def test_short_jobs_keep_their_lines_in_order_with_their_own_output(site):
     worker, client = start(site)
     texts = [f"<{number}>" for number in range(200)]
@@ -73,7 +73,6 @@ def test_short_jobs_keep_their_lines_in_order_with_their_own_output(site):
     }
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("threads", [1, 3])
 def test_the_lines_of_several_processes_stay_whole(site, threads):
     worker, client = start(site, "--processes=2", f"--threads={threads}")
@@ -84,7 +83,6 @@ def test_the_lines_of_several_processes_stay_whole(site, threads):
     assert sum(bool(re.fullmatch(whole, line)) for line in lines) == 2 * len(jobs)
 
 
-@pytest.mark.ci
 def test_a_process_that_is_killed_has_written_all_its_lines(site):
     code = """
         class Fatal:
@@ -108,7 +106,6 @@ def test_a_process_that_is_killed_has_written_all_its_lines(site):
         assert lines[-1][0] != lines[0][0]
 
 
-@pytest.mark.ci
 def test_a_log_that_cannot_be_written_fails_no_job(site):
     code = """
         @app.task
@@ -120,7 +117,6 @@ def test_a_log_that_cannot_be_written_fails_no_job(site):
         assert client.jobs.add(topic, max_attempts=1).result(DEADLINE) is None
 
 
-@pytest.mark.ci
 def test_the_name_of_an_exception_is_encoded_and_escaped(site):
     code = """
         @app.task(max_attempts=1)
@@ -141,7 +137,6 @@ WATCHERS = {
 }
 
 
-@pytest.mark.ci
 @pytest.mark.parametrize("watcher", WATCHERS)
 def test_whatever_watches_the_log_gets_the_records(site, watcher):
     code = f"""

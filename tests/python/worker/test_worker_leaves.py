@@ -75,6 +75,7 @@ CALLING_SCRIPT = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["--threads=1", "--foreground", "shell"])
 def test_a_worker_passes_its_stores_on_and_remembers_them(site, kind, monkeypatch):
     monkeypatch.setenv("STATE_DIRECTORY", str(site.folder))
@@ -253,6 +254,7 @@ def test_a_leaf_relays_an_outbox_defines_schedules_and_follows_a_drain(site, nod
     job.result(DEADLINE)
 
 
+@pytest.mark.slow
 def test_a_worker_with_the_role_worker_restarts_without_its_seed(site, tmp_path):
     admin = credentials.keygen(tmp_path / "home", "admin")
     limited = credentials.keygen(tmp_path / "home", "farm", "worker", ["farm"])
