@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2034,SC2154  # This file shares its variables with tools/scripts/test-long.
+# shellcheck shell=bash disable=SC2034,SC2154  # This file shares its variables with the scripts in tools/scripts.
 # The subjects of tools/test --long. `subject NAME DESCRIPTION` declares one, and prove_NAME runs it.
 # The optimized package, the program and the simulator are built before the first subject.
 
@@ -9,6 +9,11 @@ subject() {
   descriptions[$1]=$2
 }
 
+# The subjects of tools/test --long regular. Those of the second list only compute, and run beside the others at idle priority.
+regular=(optimized previous-release sanitized tsan)
+regular_at_idle_priority=(fresh-seeds lint)
+
+passed=build/long # A file for each subject that has passed, with the commit and the checksum of the tree.
 bin=$root/build/release/bin
 
 build() { # preset, targets...
@@ -27,9 +32,32 @@ pytest_all() { # arguments of pytest...
 
 network_check() { HEADRACE_BIN=$bin tests/fault/run "tests/netns/$1.py" "$2"; } # script, check
 
-subject lint "The linters, with clang-tidy on all folders, and actionlint from conda-forge (needs micromamba)"
-prove_lint() {
-  tools/lint --all
+subject optimized "The checks of benchmarks that CI leaves out, the site, and the fault tests with a fresh seed"
+prove_optimized() {
+  build release regular_tests
+  run_tests waiting release 'regular|seeded' sanitized
+  report --strict
+}
+
+subject previous-release "The programs and the nodes of the previous release, beside today's"
+prove_previous_release() { tools/test-released --previous; }
+
+subject sanitized "The program and the simulator under the address sanitizer, and the property tests with a fresh seed"
+prove_sanitized() {
+  build asan regular_tests
+  run_tests cpu asan 'regular|seeded'
+  run_tests waiting asan 'regular|seeded'
+  report --strict
+}
+
+subject fresh-seeds "The seeds 1 to 50 and 50 fresh seeds of each scenario"
+prove_fresh_seeds() { build/venv/bin/python -B tests/sim/seeds.py "$bin/headrace-sim" --fixed 50 --fresh 50; }
+
+subject lint "The linters, with clang-tidy on all sources"
+prove_lint() { tools/lint --all; }
+
+subject actionlint "The workflows for GitHub, with actionlint from conda-forge (needs micromamba)"
+prove_actionlint() {
   micromamba create --yes --quiet --prefix "$root/build/actionlint" --override-channels --channel conda-forge actionlint=1.7.12
   build/actionlint/bin/actionlint
 }
@@ -41,7 +69,7 @@ prove_alone() {
 }
 
 subject seeds "1,000 random seeds of each scenario, and the seeds that have failed"
-prove_seeds() { build/venv/bin/python -B tests/sim/seeds.py "$bin/headrace-sim" --fresh 1000 --random; }
+prove_seeds() { build/venv/bin/python -B tests/sim/seeds.py "$bin/headrace-sim" --fresh 1000; }
 
 subject raft "10,000 seeds of the replicas alone, and planted mistakes that these seeds must find"
 prove_raft() {
@@ -162,7 +190,7 @@ subject released "The programs and the nodes of each release, beside today's"
 prove_released() { tools/test-released; }
 
 sanitize() { # preset
-  build "$1" sanitized_tests
+  build "$1" sanitized_tests regular_tests
   [[ $1 == tsan ]] || run_tests cpu "$1" sanitized
   run_tests waiting "$1" sanitized
   report --strict
@@ -217,7 +245,7 @@ prove_debian13() {
   setup_groups=long setup_apt
   tests/platforms/debian-root new build/debian13
   tests/platforms/debian-root run build/debian13 \
-    'tools/demo && tools/test && tools/setup && build/venv/bin/python -I tools/packaging/try_package.py'
+    'tools/demo && tools/test && tests/platforms/slow-cases && tools/setup && build/venv/bin/python -I tools/packaging/try_package.py'
 }
 
 subject conda "tools/demo and tools/test with the compiler and the libraries of conda-forge, which needs micromamba"

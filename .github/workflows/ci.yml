@@ -7,15 +7,6 @@ permissions:
   contents: read
 jobs:
   test:
-    name: ${{ matrix.name }}
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - name: Tests, linters and site
-            command: .ci/run
-          - name: Thread sanitizer
-            command: tools/test --long tsan
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
@@ -30,4 +21,4 @@ jobs:
           persist-credentials: false
       # The checkout belongs to another user than the container's root.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: ${{ matrix.command }}
+      - run: .ci/run

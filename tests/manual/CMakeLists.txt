@@ -6,10 +6,10 @@ endif()
 set(pages tests/manual/test_reader.py tests/manual/test_pages.py tests/manual/test_compose_example.py)
 set(farm tests/manual/test_farm.py)
 headrace_add_test(manual_pages COMMAND ${HEADRACE_PYTEST} ${pages} NEEDS installed_files TIMEOUT 1800 COST 250)
-headrace_add_test(manual_farm COMMAND ${HEADRACE_PYTEST} ${farm} NEEDS headrace_cli TIMEOUT 900 COST 60)
+headrace_pytest_file(manual_farm test_farm.py NEEDS headrace_cli TIMEOUT 900 COST 60)
 
 set(site tests/manual/test_site.py)
-headrace_add_test(manual_site COMMAND ${HEADRACE_PYTEST} ${site} LABELS ci online TIMEOUT 1200 COST 100)
+headrace_add_test(manual_site COMMAND ${HEADRACE_PYTEST} ${site} LABELS regular online TIMEOUT 1200 COST 100)
 
 set(others ${pages} ${farm} ${site})
 list(TRANSFORM others PREPEND --ignore=)

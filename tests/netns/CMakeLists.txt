@@ -5,7 +5,7 @@ if(NOT TARGET headrace_cli OR HEADRACE_SANITIZE)
 endif()
 function(headrace_network_checks script)
   foreach(check ${ARGN})
-    headrace_add_test(netns_${check} NEEDS headrace_cli LABELS netns COST 40
+    headrace_add_test(netns_${check} NEEDS headrace_cli LABELS netns ${labels_${check}} COST 40
                       COMMAND ${PROJECT_SOURCE_DIR}/tests/fault/run ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${check})
   endforeach()
 endfunction()
@@ -13,6 +13,7 @@ endfunction()
 headrace_network_checks(netns.py partition one_way loss delay slow interface killed seed stopped_4_s stopped_60_s)
 
 # Secure clusters.
+set(labels_altered seeded)
 headrace_network_checks(joining.py pairing second_machine outsiders plain_listeners)
 headrace_network_checks(under_load.py revocation upgrade)
 headrace_network_checks(authority.py lost_authority)

@@ -7,11 +7,13 @@ function(headrace_seeds name)
   headrace_add_test(${name} COMMAND ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/seeds.py $<TARGET_FILE:headrace-sim>
                     ${ARGN} NEEDS headrace-sim)
 endfunction()
-headrace_seeds(sim_few_seeds --fixed 2 LABELS cpu sanitized COST 60)
 if(HEADRACE_SANITIZE)  # A seed takes twenty times as long here.
+  headrace_seeds(sim_few_seeds --fixed 2 LABELS cpu sanitized regular COST 60)
   return()
+elseif(HEADRACE_QUICK)
+  headrace_seeds(sim_few_seeds --fixed 1 LABELS cpu COST 60)
 endif()
-headrace_seeds(sim_seeds --fixed 50 --fresh 50 LABELS cpu seeds COST 500)
+headrace_seeds(sim_seeds --fixed 20 LABELS cpu seeds COST 500)
 
 headrace_test(sim OPTIMIZED LABELS cpu ci COST 100
   SOURCES client_ledger_test.cc clients_test.cc durable_test.cc durable_start_test.cc leaves_test.cc ledger_test.cc

@@ -1,5 +1,5 @@
-# shellcheck shell=bash disable=SC2154  # tools/scripts/steps.sh sets $root and $logs.
-# Runs CTest entries for tools/test and tools/scripts/test-long. Source this file after tools/scripts/steps.sh.
+# shellcheck shell=bash disable=SC2154  # steps.sh sets $root.
+# Runs CTest entries for the tiers of tools/test. Source this file after steps.sh.
 #
 # Most tests wait for processes and timers, and they need the processor at once when they wake. So
 # many of these tests run at a time. Compilers, linters and the tests with the label `cpu` run beside
@@ -7,6 +7,11 @@
 
 results=$root/build/results
 waiting_tests=${HEADRACE_TEST_JOBS:-$((4 * $(nproc)))}
+# The tests start thousands of interpreters, which would otherwise compile the same modules again and again.
+unset PYTHONDONTWRITEBYTECODE
+
+# Sets the seed of all tests that make random choices. RapidCheck has a variable of its own.
+use_seed() { export HEADRACE_SEED=$1 RC_PARAMS="seed=$1"; } # seed
 
 clear_results() {
   rm -rf "$results"
@@ -30,33 +35,36 @@ run_tests() { # waiting|cpu, build, labels, excluded labels
     grep -q '<testcase ' "$file"
 }
 
-# Starts a command at idle priority. With --after, the command waits until that earlier one has ended.
+# Starts a step at idle priority. With --after, the command waits until that earlier one has ended.
 declare -A idle_pids=()
-start_idle() { # [--after name] name, command...
+start_idle() { # [--after title] title, command...
   local earlier=
   if [[ $1 == --after ]]; then earlier=${idle_pids[$2]} && shift 2; fi
   # Linux shares the processor between sessions before it looks at priorities, and each process of a test has a
   # session of its own. So the command needs a session with a low priority too.
   # shellcheck disable=SC2016  # the variables of the inner shell
   setsid bash -c 'source tools/scripts/steps.sh; source tools/scripts/testing.sh; run_idle "$@"' \
-    "$0" "$earlier" "${@:2}" >"$logs/$1.log" 2>&1 </dev/null &
+    "$0" "$earlier" "$@" >"$(log_of "$1")" 2>&1 </dev/null &
   idle_pids[$1]=$!
   trap 'kill -- "${idle_pids[@]/#/-}" 2>/dev/null || true' EXIT
 }
 
-run_idle() { # the process to wait for or nothing, command...
+run_idle() { # the process to wait for or nothing, title, command...
   { echo 19 >/proc/self/autogroup; } 2>/dev/null || true
   chrt --idle --pid 0 $$ 2>/dev/null || renice -n 19 -p $$ >/dev/null
   while [[ -n $1 ]] && kill -0 "$1" 2>/dev/null; do sleep 0.2; done
-  "${@:2}"
+  _measured "${@:2}"
 }
 
-# Waits for a command of start_idle. Prints its output if it has failed, or always with --show.
-await_idle() { # name [--show]
-  local status=0
+# Waits for a step of start_idle, and returns its exit code. Prints its output if it has failed, or always with
+# --show. The table of steps gets the time of this wait, and the CPU time of the whole step.
+await_idle() { # title [--show]
+  local status=0 began=$SECONDS
+  say "==> $1: wait for the rest"
   wait "${idle_pids[$1]}" || status=$?
   unset "idle_pids[$1]"
-  ((status == 0 && $# == 1)) || cat "$logs/$1.log"
+  ((status == 0 && $# == 1)) || cat "$(log_of "$1")"
+  _done "$1" "$began" "$status" " (at idle priority, beside earlier steps)"
   return "$status"
 }
 

@@ -2,9 +2,15 @@
 if(NOT TARGET headrace-bench)
   return()
 endif()
-foreach(check limits events stall stall_in_the_background killed latency jobs jobs_by_client jobs_standing jobs_in_queues
-        backlog turns outbox relay travel schedules idle mesh mesh_restart compare table bad_input
-        join secure compare_secure user_credentials console replicas leaves headline lan neighbours backlog_kinds gateway)
-  headrace_add_test(bench_${check} NEEDS headrace_cli LABELS system ci TIMEOUT 120
-                    COMMAND ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/bench.py $<TARGET_FILE:headrace_cli> ${check})
-endforeach()
+function(headrace_bench_checks tier)
+  foreach(check ${ARGN})
+    headrace_add_test(bench_${check} NEEDS headrace_cli LABELS system ${tier} TIMEOUT 120
+                      COMMAND ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/bench.py $<TARGET_FILE:headrace_cli> ${check})
+  endforeach()
+endfunction()
+
+# CI has one check for each folder of tools/bench.
+headrace_bench_checks(ci limits events jobs mesh gateway lan neighbours headline bad_input)
+headrace_bench_checks(regular stall stall_in_the_background killed latency jobs_by_client jobs_standing jobs_in_queues
+                      backlog backlog_kinds turns outbox relay travel schedules idle mesh_restart compare table join secure
+                      compare_secure user_credentials console replicas leaves)
