@@ -102,6 +102,33 @@ def test_an_async_job_that_is_stopped_during_task_started_ends_as_failed(site: S
         """)
 
 
+def test_a_job_that_is_stopped_during_task_finished_ends_as_failed(site: Site) -> None:
+    with site.worker():
+        site.run("""
+            from shop.ordering import *
+
+            for one in end_at_once, aend_at_once:
+                for status in "SUCCESSFUL", "READY":
+                    result = one.enqueue(status == "READY", outlast=status)
+                    assert wait(lambda: is_slow(result))
+                    app.client.jobs.stop(result.id)
+                    wait(lambda: len(stored(result)) >= 3, 20)
+                    assert stored(result) == ["RUNNING", status, "FAILED"], stored(result)
+        """)
+
+
+def test_an_async_job_whose_time_ends_during_task_finished_ends_as_failed(site: Site) -> None:
+    with site.worker():
+        site.run("""
+            from shop.ordering import *
+
+            result = finished(return_in_time.enqueue(outlast="SUCCESSFUL"))
+            assert result.status == "FAILED"
+            wait(lambda: len(stored(result)) >= 3, 20)
+            assert stored(result)[:3] == ["RUNNING", "SUCCESSFUL", "FAILED"], stored(result)
+        """)
+
+
 def test_a_forked_process_does_not_keep_the_lock_of_a_job(site: Site) -> None:
     site.run("""
         import multiprocessing, uuid

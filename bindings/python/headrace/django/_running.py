@@ -102,10 +102,7 @@ class _Attempt:
     def succeed(self, value: object) -> None:
         job = self._job
         if (reason := job.stop_reason) == "time_limit":
-            try:
-                raise JobFailed("it ran longer than its time limit")
-            except JobFailed as error:
-                self.fail(error)
+            self._finish_overdue()
         elif reason == "stopped":  # The owner discards the result.
             self._finish_stopped()
         elif isinstance(value, Workflow):  # The job now waits, and no worker sees it finish.
@@ -160,6 +157,12 @@ class _Attempt:
             raise CannotRun(f"TypeError: {exception}") from exception
         self._finish(Status.FAILED if is_final else Status.READY)
 
+    def _finish_overdue(self) -> None:
+        try:
+            raise JobFailed("it ran longer than its time limit")
+        except JobFailed as error:
+            self.fail(error)
+
     def _finish_stopped(self) -> None:
         try:
             raise JobFailed("the job was stopped before its task returned")
@@ -178,7 +181,19 @@ class _Attempt:
         finished = None if status == Status.READY else datetime.now(timezone.utc)
         _results.update(self._result, status=status, finished_at=_calls.local(finished), **fields)
         is_late = (lambda: False) if is_confirmed else self._is_late
+        reason = self._job.stop_reason
         self._sender.send(signals.task_finished, self._result, is_late)
+        if not is_confirmed and self._job.stop_reason != reason:
+            self._revise(status)
+
+    def _revise(self, sent: Any) -> None:
+        """Sends a new signal if a stop or the time limit has outdated `sent` in its receivers."""
+        reason = self._job.stop_reason
+        after_failure = Status.FAILED if self._is_last() else Status.READY
+        if reason == "stopped" and sent != Status.FAILED:
+            self._finish_stopped()
+        elif reason == "time_limit" and sent != after_failure:
+            self._finish_overdue()
 
     def _is_late(self) -> bool:
         return self._job.stop_reason in ("lost", "time_limit")

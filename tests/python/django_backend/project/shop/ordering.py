@@ -49,6 +49,9 @@ def store(task_result: Any, **kwargs: Any) -> None:
         (FOLDER / f"{task_result.id}.slow").touch()
         wait(lambda: headrace.current_job().stopping)
         wait(lambda: stored(task_result), given["until_stopped"])
+    if status == given.get("outlast") and not is_slow(task_result):
+        (FOLDER / f"{task_result.id}.slow").touch()
+        wait(lambda: headrace.current_job().stopping)
     with (FOLDER / f"{task_result.id}.statuses").open("a") as file:
         print(status, file=file)
 
@@ -63,6 +66,24 @@ def follow_up(queue: str, **for_receiver: object) -> None:
 @task
 async def afollow_up(queue: str, **for_receiver: object) -> None:
     headrace.current_job().add("unconsumed", queue=queue)
+
+
+@task_options(max_attempts=2, backoff=0)
+@task
+def end_at_once(fails: bool, **for_receiver: object) -> None:
+    assert not fails
+
+
+@task_options(max_attempts=2, backoff=0)
+@task
+async def aend_at_once(fails: bool, **for_receiver: object) -> None:
+    assert not fails
+
+
+@task_options(max_attempts=1, time_limit=2)
+@task
+async def return_in_time(**for_receiver: object) -> None:
+    pass
 
 
 @task
