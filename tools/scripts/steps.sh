@@ -10,7 +10,7 @@
 
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-program=$(realpath --relative-base="$root" -- "$0")
+program=$(realpath -m --relative-base="$root" -- "$0")
 cd "$root"
 logs=$root/build/log
 steps=()

@@ -44,7 +44,7 @@ start_idle() { # [--after title] title, command...
   # session of its own. So the command needs a session with a low priority too.
   # shellcheck disable=SC2016  # the variables of the inner shell
   setsid bash -c 'source tools/scripts/steps.sh; source tools/scripts/testing.sh; run_idle "$@"' \
-    "$0" "$earlier" "$@" >"$(log_of "$1")" 2>&1 </dev/null &
+    "$program" "$earlier" "$@" >"$(log_of "$1")" 2>&1 </dev/null &
   idle_pids[$1]=$!
   trap 'kill -- "${idle_pids[@]/#/-}" 2>/dev/null || true' EXIT
 }
