@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -118,7 +119,7 @@ def test_a_job_that_is_stopped_during_task_finished_ends_as_failed(site: Site) -
 
 
 def test_an_async_job_whose_time_ends_during_task_finished_ends_as_failed(site: Site) -> None:
-    with site.worker():
+    with site.worker() as worker:
         site.run("""
             from shop.ordering import *
 
@@ -127,6 +128,21 @@ def test_an_async_job_whose_time_ends_during_task_finished_ends_as_failed(site: 
             wait(lambda: len(stored(result)) >= 3, 20)
             assert stored(result)[:3] == ["RUNNING", "SUCCESSFUL", "FAILED"], stored(result)
         """)
+    assert "time limit in a receiver of task_finished (" in worker.log()
+    assert "shop.ordering.store" in worker.log()
+    assert "log_task_finished," not in worker.log()
+
+
+@pytest.mark.parametrize("task", ["return_at_once", "return_in_time"])
+def test_the_log_of_a_kill_names_the_receiver_that_hangs(site: Site, task: str) -> None:
+    with site.worker() as worker:
+        site.run(f"""
+            from shop.ordering import *
+
+            assert finished({task}.enqueue(hang="SUCCESSFUL")).status == "FAILED"
+        """)
+        worker.wait_for_log("a receiver of task_started or task_finished is running")
+    assert re.search(r'ordering.py", line \d+ in store', worker.log())
 
 
 def test_a_forked_process_does_not_keep_the_lock_of_a_job(site: Site) -> None:

@@ -289,10 +289,11 @@ def test_task_finished_has_the_outcome_that_the_owner_has_stored(site):
         until(stopped, lambda result: "task_started Backend RUNNING" in sent(result))
         app.client.jobs.stop(stopped.id)
         assert statuses(stopped, 1) == ["FAILED"]
+        assert finished(stopped).attempts == 1
     """)
 
 
-@pytest.mark.parametrize("kind", ["large", "int", "text"])
+@pytest.mark.parametrize("kind", ["large", "int", "text", "object", "bytes"])
 def test_task_finished_says_failed_if_the_result_cannot_be_stored(site, kind):
     site.run(f"""
         result = unstorable.enqueue("{kind}")

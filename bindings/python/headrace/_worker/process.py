@@ -17,7 +17,7 @@ from . import channel
 from .channel import Assignment, Channel
 from .launcher import Launcher
 from .outcomes import Outcomes, Run
-from .stacks import StackFile
+from .stacks import StackFile, is_in_signal
 
 # After the interruption: the time for jobs to return, for hooks to run and for the node to close.
 _EXIT_WITHIN = 15.0
@@ -206,6 +206,11 @@ class Process:
         stack = self._expect_kill(run)
         message = "job %s at %s has exceeded its time limit; %s"
         plan = self._kill_plan(self._drain)
+        if is_in_signal(stack):
+            plan += (
+                "; a receiver of task_started or task_finished is running, and its time counts "
+                "towards the limit even if the task has succeeded"
+            )
         _log.warning("worker.time_limit", message, run.job, run.topic, plan + stack)
         self._outcomes.follow(run, "it ran longer than its time limit", stack)
 

@@ -12,6 +12,7 @@ from .._headrace import _memory_file
 SIGNAL = signal.SIGRTMAX  # The child's node raises this signal before it kills a job that hangs.
 
 _IN_A_JOB = os.path.join(os.sep, "headrace", "_tasks", "runner.py") + '"'
+_IN_A_SIGNAL = re.compile(r'/headrace/django/_running\.py", line \d+ in _send$', re.MULTILINE)
 _THREAD = re.compile(r"^(?:Current thread|Thread) (0x\w+).*(?:\n  File .*)+", re.MULTILINE)
 _MOST_BYTES = 1024 * 1024
 _MOST_THREADS = 4
@@ -22,6 +23,11 @@ def write_to(descriptor: int) -> None:
     os.set_inheritable(descriptor, False)
     faulthandler.enable(descriptor)
     faulthandler.register(SIGNAL, descriptor)
+
+
+def is_in_signal(stack: str) -> bool:
+    """Whether a Django task is sending `task_started` or `task_finished` in this stack."""
+    return _IN_A_SIGNAL.search(stack) is not None
 
 
 class StackFile:
@@ -41,9 +47,12 @@ class StackFile:
         return _joined(crashed) or self.of_jobs(None)
 
     def of_jobs(self, function: str | None) -> str:
-        """Returns the stacks of the threads inside `function`, or else the stacks of all jobs."""
-        jobs = [thread for thread in self._newest_threads() if _IN_A_JOB in thread]
-        return _joined([thread for thread in jobs if f" in {function}\n" in thread] or jobs)
+        """Returns the stacks inside `function` or a Django signal, or else those of all jobs."""
+        threads = self._newest_threads()
+        jobs = [thread for thread in threads if _IN_A_JOB in thread]
+        named = [thread for thread in jobs if f" in {function}\n" in thread]
+        signals = [thread for thread in threads if is_in_signal(thread) and thread not in named]
+        return _joined(named + signals or jobs)
 
     def close(self) -> None:
         os.close(self.descriptor)

@@ -12,7 +12,7 @@ from datetime import datetime
 from typing import Any
 
 from .._headrace import JobInfo, RunningJob
-from .._outcome import deciding
+from .._outcome import Cancel, deciding
 from ._calls import local
 from ._framework import base
 
@@ -29,6 +29,10 @@ _STATUS_OF_STATE = {
 }
 
 
+class NotJson(Cancel):
+    """The task has returned a value that is not JSON. Django expects the class of the cause."""
+
+
 def update(result: Any, **fields: object) -> None:
     """Changes fields of a TaskResult, which is frozen."""
     for name, value in fields.items():
@@ -36,7 +40,7 @@ def update(result: Any, **fields: object) -> None:
 
 
 def task_error(exception: BaseException) -> Any:
-    kind = type(deciding(exception))
+    kind = type(exception.__cause__ if isinstance(exception, NotJson) else deciding(exception))
     return base.TaskError(
         exception_class_path=f"{kind.__module__}.{kind.__qualname__}",
         traceback="".join(traceback.format_exception(exception)),
@@ -84,9 +88,13 @@ def apply_info(result: Any, info: JobInfo) -> None:
         lines = lines if lines[-1:] == [info.error] else [*lines, info.error]
     worker = info.consumer or ""
     _apply_failures(result, info.kept, failed, lines, worker, info.started)
-    if status in (Status.RUNNING, Status.SUCCESSFUL):
+    # Headrace counts no attempt for a run that a stop or a crash has ended, but the task has run.
+    was_cut_short = status == Status.FAILED and any(
+        last.outcome in ("stopped", "lost", "crashed") for last in info.delivery_log[-1:]
+    )
+    if status in (Status.RUNNING, Status.SUCCESSFUL) or was_cut_short:
         result.worker_ids.append(worker)
-    elif status == Status.FAILED and not (result.errors and info.state in ("GIVEN_UP", "ERROR")):
+    if status == Status.FAILED and not (result.errors and info.state in ("GIVEN_UP", "ERROR")):
         result.errors.append(failure_without_exception(info.error or f"the job is {info.state}"))
     update(result, status=status, finished_at=local(info.finished), _return_value=info.result)
 

@@ -17,7 +17,7 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.db import connections
 
-from .. import _headrace
+from .. import _headrace, _log
 from .._annotations import signature_of
 from .._failure import ends_job, is_interrupted_wait
 from .._headrace import Error, Invalid, JobFailed, JobInfo, Node
@@ -84,13 +84,16 @@ class _Attempt:
         self.kwargs = self._result.kwargs
 
     def start(self) -> None:
-        self._sender.send(signals.task_started, self._result, self._is_late)
+        self._send(signals.task_started, self._is_late)
 
     def to_json(self, returned: object) -> Any:
         """Returns the task's result as JSON values. Raises `Cancel` if no node can store them."""
         if isinstance(returned, Workflow):
             return returned
-        text = json.dumps(base.normalize_json(returned))
+        try:
+            text = json.dumps(base.normalize_json(returned))
+        except (TypeError, ValueError, RecursionError) as error:
+            raise _results.NotJson(f"its result cannot be stored: {error}") from error
         value, self._is_large = json.loads(text), len(text) > _SURELY_FITS
         try:
             _native._check_params(_as_fields(value))
@@ -182,9 +185,22 @@ class _Attempt:
         _results.update(self._result, status=status, finished_at=_calls.local(finished), **fields)
         is_late = (lambda: False) if is_confirmed else self._is_late
         reason = self._job.stop_reason
-        self._sender.send(signals.task_finished, self._result, is_late)
+        self._send(signals.task_finished, is_late)
         if not is_confirmed and self._job.stop_reason != reason:
             self._revise(status)
+
+    def _send(self, signal: Any, is_late: Callable[[], bool]) -> None:
+        was_overdue = self._job.stop_reason == "time_limit"
+        receivers = self._sender.send(signal, self._result, is_late)
+        if receivers and not was_overdue and self._job.stop_reason == "time_limit":
+            _log.warning(
+                "django.receiver_too_slow",
+                "job %s has exceeded its time limit in a receiver of %s (%s), so the attempt fails "
+                "even if the task has succeeded; raise the limit, or move the slow work to a task",
+                self._job.id,
+                "task_started" if signal is signals.task_started else "task_finished",
+                ", ".join(receivers),
+            )
 
     def _revise(self, sent: Any) -> None:
         """Sends a new signal if a stop or the time limit has outdated `sent` in its receivers."""

@@ -40,18 +40,23 @@ class Sender:
         self._is_reserved = False
         self._lock.release()
 
-    def send(self, signal: Any, result: Any, is_late: Callable[[], bool]) -> None:
-        """Omits an outdated signal, and corrects a signal that becomes outdated in a receiver."""
+    def send(self, signal: Any, result: Any, is_late: Callable[[], bool]) -> list[str]:
+        """Omits an outdated signal, and corrects a signal that becomes outdated in a receiver.
+
+        Returns the names of the application's receivers that have got the signal.
+        """
         self._lock.acquire()
         try:
             if is_late() and self._is_overtaken():
-                return
+                return []
             # A failing receiver is logged, and does not change the outcome of the job.
-            signal.send_robust(type(self._backend), task_result=result)
+            responses = signal.send_robust(type(self._backend), task_result=result)
             if is_late():
                 self._correct(result.status)
         finally:
             self.release()
+        names = (_name_of(receiver) for receiver, _ in responses)
+        return [name for name in names if not name.startswith(f"{signals.__name__}.")]
 
     def send_failure(self, info: JobInfo, why: str, is_final: bool) -> None:
         """Sends `task_finished` for an attempt that has failed without an exception of its task."""
@@ -92,3 +97,9 @@ class Sender:
         result = _calls.new_result(self._task, alias, info.id, info.params or {}, info.added)
         _results.apply_info(result, info)
         return result
+
+
+def _name_of(receiver: Any) -> str:
+    function = getattr(receiver, "func", receiver)  # The receiver may be a partial.
+    named = function if hasattr(function, "__qualname__") else type(function)
+    return f"{named.__module__}.{named.__qualname__}"

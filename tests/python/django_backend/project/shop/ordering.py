@@ -52,6 +52,8 @@ def store(task_result: Any, **kwargs: Any) -> None:
     if status == given.get("outlast") and not is_slow(task_result):
         (FOLDER / f"{task_result.id}.slow").touch()
         wait(lambda: headrace.current_job().stopping)
+    if status == given.get("hang"):
+        time.sleep(60)
     with (FOLDER / f"{task_result.id}.statuses").open("a") as file:
         print(status, file=file)
 
@@ -83,6 +85,12 @@ async def aend_at_once(fails: bool, **for_receiver: object) -> None:
 @task_options(max_attempts=1, time_limit=2)
 @task
 async def return_in_time(**for_receiver: object) -> None:
+    pass
+
+
+@task_options(max_attempts=1, time_limit=2)
+@task
+def return_at_once(**for_receiver: object) -> None:
     pass
 
 

@@ -43,7 +43,8 @@ def unserializable():
 @task_options(max_attempts=2)
 @task
 def unstorable(kind):
-    return {"large": "x" * 17 * 2**20, "int": [2**64], "text": {"a": "\ud800"}}[kind]
+    results = {"large": "x" * 17 * 2**20, "int": [2**64], "text": {"a": "\ud800"}}
+    return (results | {"object": object(), "bytes": b"\xff"})[kind]
 
 
 @task_options(max_attempts=3)
