@@ -9,6 +9,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
+from threading import Timer
 
 import headrace
 import pytest
@@ -338,6 +339,29 @@ def test_the_finished_jobs_come_before_the_timeout(app, node, is_async, timeout)
     with pytest.raises(headrace.Timeout, match=f"job {late[0].id} and 299 more did not finish"):
         each_completed(is_async, [*late, early], found.append, timeout)
     assert found == [early]
+
+
+def test_a_fetch_that_outlasts_the_timeout_hides_no_finished_job(tmp_path, monkeypatch):
+    read, durations = headrace.JobHandle._outcomes, []
+
+    def overrunning(self, handles, seconds, poll):
+        """The first read overruns its time, like a thread that gets no processor."""
+        durations.append(seconds)
+        if len(durations) == 1:
+            return read(self, handles, 60, poll)
+        if seconds == completion_watch._LONGEST_FETCH:  # This read is the last look.
+            Timer(0.1, daemon.resume).start()
+        return read(self, handles, seconds, poll)
+
+    with (
+        Daemon("--data", tmp_path) as daemon,
+        closing(headrace.App("shop", node=daemon.endpoint)) as app,
+    ):
+        job = app.task(double).enqueue(1)
+        app.client.jobs.stop(job.id)
+        monkeypatch.setattr(headrace.JobHandle, "_outcomes", overrunning)
+        daemon.pause()
+        assert each_completed(True, [job], lambda found: found, "50ms") == [job]
 
 
 def test_a_second_loop_continues_and_other_objects_are_refused(app, node):

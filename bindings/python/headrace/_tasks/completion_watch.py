@@ -209,6 +209,8 @@ class CompletionWatch:
 
     def _last_look(self) -> _Steps:
         self._forget_parents_waits()
+        # An async fetch that has run out of time may still hold the old poll on its thread.
+        self._poll = _native._outcome_poll()
         while self._ended:
             yield from self._take_ended()
         yield from self._locate(len(self._unlocated), len(self._unlocated))
