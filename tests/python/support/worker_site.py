@@ -25,8 +25,10 @@ class Site:
         self._cleanup = cleanup
 
     def _options(self, env):
-        environment = os.environ | {"PYTHONPATH": Path(__file__).parents[1] / "worker"}
-        return {"cwd": self.folder, "env": environment | (env or {}), "timeout": DEADLINE}
+        environment = os.environ | (env or {})
+        if environment.get("PYTHONPATH") == os.environ.get("PYTHONPATH"):  # The test has set none.
+            environment["PYTHONPATH"] = Path(__file__).parents[1] / "worker"
+        return {"cwd": self.folder, "env": environment, "timeout": DEADLINE}
 
     def run(self, *arguments, command=COMMAND, env=None, leaf=LEAF):
         """Runs a worker that exits by itself."""
