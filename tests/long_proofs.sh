@@ -32,9 +32,10 @@ pytest_all() { # arguments of pytest...
 
 network_check() { HEADRACE_BIN=$bin tests/fault/run "tests/netns/$1.py" "$2"; } # script, check
 
-subject optimized "The checks of benchmarks that CI leaves out, the site, and the fault tests with a fresh seed"
+subject optimized "The expensive cases and checks that CI leaves out, the site, and the fault tests with a fresh seed"
 prove_optimized() {
   build release regular_tests
+  run_tests cpu release 'regular|seeded' sanitized
   run_tests waiting release 'regular|seeded' sanitized
   report --strict
 }
@@ -42,7 +43,7 @@ prove_optimized() {
 subject previous-release "The programs and the nodes of the previous release, beside today's"
 prove_previous_release() { tools/test-released --previous; }
 
-subject sanitized "The program and the simulator under the address sanitizer, and the property tests with a fresh seed"
+subject sanitized "The program, the simulator and the expensive C++ cases under the address sanitizer, with a fresh seed"
 prove_sanitized() {
   build asan regular_tests
   run_tests cpu asan 'regular|seeded'

@@ -16,11 +16,12 @@ find_program(HEADRACE_PYTHON3 python3 REQUIRED)
 set(HEADRACE_SCRIPT ${HEADRACE_PYTHON3} -B)
 set(HEADRACE_PYTEST ${PROJECT_SOURCE_DIR}/tests/python/run)
 # The cases with the marker `ci` spend their time in other programs, such as a browser, and run in the optimized build.
-set(HEADRACE_MARKERS_LEFT_OUT long)
 if(HEADRACE_QUICK)
-  list(APPEND HEADRACE_MARKERS_LEFT_OUT ci slow)
+  set(HEADRACE_MARKERS_LEFT_OUT long regular ci slow)
 elseif(HEADRACE_SANITIZE)
-  list(APPEND HEADRACE_MARKERS_LEFT_OUT ci)
+  set(HEADRACE_MARKERS_LEFT_OUT long ci)
+else()
+  set(HEADRACE_MARKERS_LEFT_OUT long regular)
 endif()
 list(JOIN HEADRACE_MARKERS_LEFT_OUT " and not " expression)
 list(APPEND HEADRACE_PYTEST -m "not ${expression}")
@@ -79,26 +80,31 @@ endfunction()
 
 # headrace_pytest_file(NAME FILE [options of headrace_add_test]): one file of pytest's cases. The file gets no entry if
 # its `pytestmark` has a marker that this build leaves out. Otherwise the entry fails unless some case runs.
+# In the optimized build, the cases with the marker `regular` form a second entry, NAME_regular.
 function(headrace_pytest_file name file)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
   file(READ ${file} text)
+  set(command ${HEADRACE_PYTEST} ${CMAKE_CURRENT_SOURCE_DIR}/${file})
+  if(text MATCHES "mark\\.regular" AND NOT HEADRACE_QUICK AND NOT HEADRACE_SANITIZE)
+    headrace_add_test(${name}_regular COMMAND ${command} -m "regular and not long" ${ARGN} LABELS regular)
+  endif()
   string(REGEX MATCH "\npytestmark = (\\[[^]]*\\]|[^\n]*\n)" marks "${text}")
   list(JOIN HEADRACE_MARKERS_LEFT_OUT "|" left_out)
   if(marks MATCHES "mark\\.(${left_out})[^a-z_]")
     return()
   endif()
-  set(command ${HEADRACE_PYTEST} ${CMAKE_CURRENT_SOURCE_DIR}/${file})
   if(HEADRACE_SANITIZE)
     list(PREPEND command ${PROJECT_SOURCE_DIR}/tests/sanitized)
   endif()
   headrace_add_test(${name} COMMAND ${command} ${ARGN})
 endfunction()
 
-# headrace_test(NAME [OPTIMIZED] SOURCES ... [APART ...] [ALONE ...] LIBRARIES ... [options of headrace_add_test]):
+# headrace_test(NAME [OPTIMIZED] [REGULAR_CASES] SOURCES ... [APART ...] [ALONE ...] LIBRARIES ... [options of headrace_add_test]):
 # one Catch2 program. OPTIMIZED makes CI run the program in the optimized build too, for cases that a sanitizer
-# excludes or shortens.
+# excludes or shortens. With REGULAR_CASES, the address sanitizer runs the cases with the tag [regular] only in the
+# regular search, as the entry NAME_regular.
 function(headrace_test name)
-  cmake_parse_arguments(TEST "OPTIMIZED" "TIMEOUT;COST" "SOURCES;APART;ALONE;LIBRARIES;LABELS" ${ARGN})
+  cmake_parse_arguments(TEST "OPTIMIZED;REGULAR_CASES" "TIMEOUT;COST" "SOURCES;APART;ALONE;LIBRARIES;LABELS" ${ARGN})
   add_executable(test_${name} ${TEST_SOURCES})
   headrace_groups(test_${name} KIND test APART ${TEST_APART} ALONE ${TEST_ALONE})
   target_link_libraries(test_${name} PRIVATE headrace_test_main headrace_warnings ${TEST_LIBRARIES})
@@ -108,8 +114,14 @@ function(headrace_test name)
   if(NOT TEST_OPTIMIZED)
     list(APPEND TEST_LABELS sanitized)
   endif()
-  headrace_add_test(${name} COMMAND test_${name} LABELS ${TEST_LABELS} TIMEOUT "${TEST_TIMEOUT}" COST "${TEST_COST}"
-    ENVIRONMENT TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp UBSAN_OPTIONS=print_stacktrace=1)
+  set(options ENVIRONMENT TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp UBSAN_OPTIONS=print_stacktrace=1
+              LABELS ${TEST_LABELS})
+  set(filter)
+  if(TEST_REGULAR_CASES AND HEADRACE_SANITIZE MATCHES "address")
+    set(filter "~[regular]")
+    headrace_add_test(${name}_regular COMMAND test_${name} "[regular]" ${options} regular TIMEOUT "${TEST_TIMEOUT}")
+  endif()
+  headrace_add_test(${name} COMMAND test_${name} ${filter} ${options} TIMEOUT "${TEST_TIMEOUT}" COST "${TEST_COST}")
   list(TRANSFORM TEST_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   set_property(GLOBAL APPEND PROPERTY HEADRACE_TEST_FILES ${TEST_SOURCES})
 endfunction()

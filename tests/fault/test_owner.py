@@ -125,6 +125,7 @@ def test_large_jobs_are_read_as_they_can_be_sent(elsewhere):
         all_run.wait(60)
 
 
+@pytest.mark.regular
 def test_the_ids_of_waiting_jobs_take_no_memory(elsewhere):
     owner = elsewhere()
     add = "len(node.jobs.add_many([dict(topic='work', id=uuid.uuid4().hex) for _ in range(5000)]))"

@@ -71,6 +71,7 @@ def test_a_host_whose_remembered_configuration_is_damaged_stays_in_the_set(clust
     load.verify()
 
 
+@pytest.mark.regular
 def test_a_replica_that_was_restored_from_a_copy_is_rebuilt(cluster, load, tmp_path):
     victim = cluster.others(cluster.wait_healthy())[0]
     victim.kill()

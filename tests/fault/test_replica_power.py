@@ -1,5 +1,7 @@
 """The hosts of a replica set under load lose power, or disagree about the time."""
 
+import pytest
+
 
 def test_a_power_loss_of_all_hosts_loses_nothing(cluster, load, chance):
     for host in cluster.hosts:
@@ -37,6 +39,7 @@ def test_a_backup_that_lost_power_has_all_that_it_acknowledged(cluster, load, ch
     load.verify()
 
 
+@pytest.mark.regular
 def test_hosts_whose_clocks_are_an_hour_apart_take_over_from_each_other(cluster, load, chance):
     primary = cluster.wait_healthy()
     ahead, behind = cluster.others(primary)

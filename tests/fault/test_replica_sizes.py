@@ -70,6 +70,7 @@ def large_jobs(cluster):
         yield add
 
 
+@pytest.mark.regular
 def test_a_backup_that_needs_a_copy_completes_the_quorum(cluster, load):
     primary = cluster.wait_healthy()
     away = cluster.others(primary)[0]

@@ -130,6 +130,7 @@ def restart_in_turn(cluster, load):
     load.verify()
 
 
+@pytest.mark.regular
 def test_no_call_fails_while_the_hosts_restart_in_turn(cluster, load):
     restart_in_turn(cluster, load)
 

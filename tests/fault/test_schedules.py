@@ -285,6 +285,7 @@ class Year:
             self.settle(firing)
 
 
+@pytest.mark.regular
 def test_each_time_of_a_year_fires_once(site):
     year = Year(site)
     home, other = site.two()

@@ -149,6 +149,7 @@ def check_successes(cluster, added, jobs):
         assert (job.id, job.result) in ended
 
 
+@pytest.mark.regular
 def test_a_storm_of_kills_over_owner_and_workers_loses_none_of_50000_jobs(cluster):
     owner = cluster.owner()
     with joined(owner) as node:

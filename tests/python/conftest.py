@@ -30,8 +30,8 @@ atexit.register(shutil.rmtree, os.environ["XDG_CONFIG_HOME"], ignore_errors=True
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:
     if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and terminalreporter.config.option.markexpr:
         terminalreporter.line(
-            "No case has run. If all cases of a file have the marker ci, slow or long, put that "
-            "marker into the file's pytestmark, so that CTest leaves the file out."
+            "No case has run. If all cases of a file have the marker ci, slow, regular or long, "
+            "put that marker into the file's pytestmark, so that CTest leaves the file out."
         )
 
 

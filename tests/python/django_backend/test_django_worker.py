@@ -189,6 +189,7 @@ def test_a_queue_outside_queues_is_not_created(site):
 @pytest.mark.ci
 @pytest.mark.skipif(postgres.PROGRAMS is None, reason=postgres.MISSING)
 @pytest.mark.parametrize("pool", [False, {"min_size": 0, "max_size": 1, "timeout": 10}])
+@pytest.mark.regular
 def test_a_job_that_uses_no_database_holds_no_connection(tmp_path, pool):
     with postgres.Server("fsync=off") as server:
         options = {"pool": pool, "application_name": "shop"}
@@ -245,6 +246,7 @@ def test_a_worker_recovers_when_postgresql_restarts(tmp_path):
 @pytest.mark.ci
 @pytest.mark.skipif(postgres.PROGRAMS is None, reason=postgres.MISSING)
 @pytest.mark.parametrize("max_age", [0, None])
+@pytest.mark.regular
 def test_a_hung_database_delays_only_the_tasks_that_may_use_it(tmp_path, max_age):
     prelude = """
         def add(task, **params):

@@ -143,6 +143,7 @@ def enqueue(site, numbers):
     ("count", "kills"),
     [pytest.param(9, 1, marks=pytest.mark.ci), pytest.param(150, 4, marks=pytest.mark.long)],
 )
+@pytest.mark.regular
 def test_every_workflow_finishes_and_no_successful_part_runs_again(tmp_path, count, kills):
     began = time.monotonic()
     with postgres.Server("fsync=off") as server, ExitStack() as cleanup:

@@ -38,7 +38,9 @@ def test_the_programs_keep_their_line_limits():
     "checker",
     [
         ("mypy", "--strict"),
-        pytest.param(("pyright", "--pythonpath", sys.executable), marks=pytest.mark.ci),
+        pytest.param(
+            ("pyright", "--pythonpath", sys.executable), marks=[pytest.mark.ci, pytest.mark.regular]
+        ),
     ],
     ids=lambda checker: checker[0],
 )

@@ -10,4 +10,4 @@ target_link_libraries(calendar_driver PRIVATE calendar_zones headrace_warnings)
 headrace_test(unit_calendar LABELS cpu SOURCES calendar_test.cc foreign_habits_test.cc when_test.cc zones_test.cc LIBRARIES calendar_zones)
 
 headrace_add_test(calendar_oracle COMMAND ${HEADRACE_PYTEST} ${CMAKE_CURRENT_SOURCE_DIR}/test_oracle.py
-                  NEEDS calendar_driver LABELS ci cpu sanitized ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+                  NEEDS calendar_driver LABELS regular cpu sanitized ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

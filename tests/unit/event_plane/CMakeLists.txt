@@ -5,6 +5,6 @@ if(NOT HEADRACE_SANITIZE MATCHES "thread")
   # One thread and many bytes: four minutes that could find nothing.
   list(APPEND sources payload_property_test.cc payload_test.cc)
 endif()
-headrace_test(unit_event_plane LABELS ci TIMEOUT 900 COST 100  # It computes for a minute under the address sanitizer.
+headrace_test(unit_event_plane REGULAR_CASES LABELS ci TIMEOUT 900 COST 100
   SOURCES ${sources} ALONE payload_test.cc room_test.cc slow_test.cc
   LIBRARIES headrace::node)

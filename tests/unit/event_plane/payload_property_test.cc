@@ -114,8 +114,7 @@ class Traffic {
 
 }  // namespace
 
-TEST_CASE("events of all sizes arrive whole and in order, and without faults all of them do") {
-  const auto seed = GENERATE(range(1, 13));
+static void check_traffic(int seed) {
   const bool faults = seed % 2 == 0;
   CAPTURE(seed);
   Traffic traffic(static_cast<std::uint64_t>(seed), faults);
@@ -123,4 +122,12 @@ TEST_CASE("events of all sizes arrive whole and in order, and without faults all
   CHECK(traffic.arrived() > 100);
   CHECK(traffic.backlog() == 0);
   if (!faults) CHECK(traffic.missing() == 0);
+}
+
+TEST_CASE("events of all sizes arrive whole and in order, and without faults all of them do") {
+  check_traffic(GENERATE(1, 2));
+}
+
+TEST_CASE("events of all sizes arrive whole and in order with further seeds", "[regular]") {
+  check_traffic(GENERATE(range(3, 13)));
 }

@@ -15,15 +15,16 @@ if(HEADRACE_SANITIZE)
   return()
 endif()
 
-# flow_plant(NAME EXPECT... SOURCES files...): the world over sources with the mistake of
+# flow_plant(NAME [CI] EXPECT... SOURCES files...): the world over sources with the mistake of
 # plants/NAME.cmake; the test passes if the mistake is found. Sources take the place of those in
 # the library; where a header is among them, everything that includes it is built again.
+# The regular search runs the mistakes that lack the option CI.
 add_library(flow_plant_main OBJECT plant_main.cc)
 headrace_kind(flow_plant_main cold)
 target_link_libraries(flow_plant_main PUBLIC headrace_core_flow PRIVATE headrace_warnings)
 
 function(flow_plant name)
-  cmake_parse_arguments(PLANT "" "" "EXPECT;SOURCES" ${ARGN})
+  cmake_parse_arguments(PLANT "CI" "" "EXPECT;SOURCES" ${ARGN})
   set(out ${CMAKE_CURRENT_BINARY_DIR}/plants/${name})
   list(TRANSFORM PLANT_SOURCES PREPEND core/flow/)
   set(plant ${CMAKE_CURRENT_SOURCE_DIR}/plants/${name}.cmake)
@@ -50,7 +51,11 @@ function(flow_plant name)
                                               $<TARGET_OBJECTS:flow_world>)
   endif()
   target_link_libraries(flow_plant_${name} PRIVATE headrace_core_flow)
-  headrace_add_test(flow_plant_${name} COMMAND flow_plant_${name} ${PLANT_EXPECT} LABELS plant cpu ci)
+  set(tier regular)
+  if(PLANT_CI)
+    set(tier ci)
+  endif()
+  headrace_add_test(flow_plant_${name} COMMAND flow_plant_${name} ${PLANT_EXPECT} LABELS plant cpu ${tier})
 endfunction()
 
 set(seeds caught 3000)
@@ -59,7 +64,7 @@ flow_plant(delta_credit EXPECT ${seeds}
 flow_plant(latest_wins EXPECT ${seeds} SOURCES window_refill.cc window_sender.cc)
 flow_plant(no_bounce EXPECT ${seeds} SOURCES item_list.h window_receiver.cc)
 flow_plant(no_lost_numbers EXPECT ${seeds} SOURCES item_list.h window_receiver.cc)
-flow_plant(no_tail_mark EXPECT ${seeds} SOURCES window_sender.cc)
+flow_plant(no_tail_mark CI EXPECT ${seeds} SOURCES window_sender.cc)
 flow_plant(no_held_list EXPECT ${seeds} SOURCES window_receiver.cc window_refill.cc)
 flow_plant(no_repeat EXPECT ${seeds} SOURCES window_refill.cc)
 flow_plant(no_sender_query EXPECT ${seeds} SOURCES window_sender.cc)
@@ -72,4 +77,4 @@ flow_plant(ask_only_at_zero EXPECT cost "messages an item, one busy sender besid
            SOURCES window_refill.cc)
 flow_plant(grant_each_end EXPECT cost "messages an item at a quarter of the load"
            SOURCES window_refill.cc)
-flow_plant(no_probe EXPECT cost "slots used beside a lane that swallows" SOURCES window_refill.cc)
+flow_plant(no_probe CI EXPECT cost "slots used beside a lane that swallows" SOURCES window_refill.cc)

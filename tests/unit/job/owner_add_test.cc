@@ -457,7 +457,7 @@ TEST_CASE("A consumer gets jobs of a topic that was new after it came") {
   CHECK(some.job().item.topic == "a.x.y");
 }
 
-TEST_CASE("A backlog longer than what is read ahead is worked off in order") {
+TEST_CASE("A backlog longer than what is read ahead is worked off in order", "[regular]") {
   OwnerWorld w;
   constexpr std::size_t kJobs = 12'000;
   std::vector<NewJob> jobs(kJobs, spec());
