@@ -1,6 +1,6 @@
 set(lower base wire value rows calendar selector topic trust queue flow store member)
 set(middle call turn replica event job_store job outbox)
-set(upper settings schedule context router engine peer client)
+set(upper settings schedule context router engine peer client control)
 if(HEADRACE_JOIN_PARTS)
   headrace_joined_parts(middle PARTS ${middle} DEPENDS ${lower})
   headrace_joined_parts(upper PARTS ${upper} DEPENDS middle)

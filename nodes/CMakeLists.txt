@@ -12,7 +12,7 @@ target_include_directories(headrace_node SYSTEM PRIVATE
 add_library(headrace::node ALIAS headrace_node)
 target_link_libraries(headrace_node
   PUBLIC headrace_core_base headrace_core_calendar headrace_core_value headrace_core_topic headrace_core_flow headrace_core_store
-         headrace_core_client headrace_core_event headrace_core_job headrace_core_peer headrace_core_replica headrace_core_trust headrace_transport Threads::Threads
+         headrace_core_client headrace_core_control headrace_core_event headrace_core_job headrace_core_peer headrace_core_replica headrace_core_trust headrace_transport Threads::Threads
   PRIVATE PkgConfig::libsodium PkgConfig::absl_time headrace_warnings)
 
 add_subdirectory(client)

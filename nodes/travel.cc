@@ -2,8 +2,10 @@
 #include <thread>
 
 #include "core/call/hand_over_steps.h"
+#include "core/control/owner_search.h"
 #include "core/queue/queue_table.h"
 #include "headrace/node.h"
+#include "nodes/control/fan_out.h"
 #include "nodes/control/owners.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/interrupt.h"
@@ -64,9 +66,11 @@ Result<void> Queues::move(const std::string& name, const std::string& to, bool f
                           std::optional<Millis> timeout) {
   const auto deadline = after_or_never(timeout), heard_by = after_or_never(kHearsOfQueue);
   const control::Line ask{target_, kHeadwayAnswers};
-  const auto next = job::check_queue_name(name)
-                        .and_then([&] { return control::check_queue(ask, {.queue = name}, false); })
-                        .and_then([&] { return control::owner_named(ask, to); });
+  control::FanOut nodes(ask.target, ask.timeout);
+  const auto next =
+      job::check_queue_name(name)
+          .and_then([&] { return control::check_queue(nodes, {.queue = name}, false); })
+          .and_then([&] { return control::owner_named(ask, to); });
   if (!next) return fail(next.error());
   using Step = call::MoveQueue::Step;
   for (call::MoveQueue call{*next, name, *next, force};;) {

@@ -114,11 +114,15 @@ struct Encoder {
     return encode_info(info, terms.result_bytes);
   }
   Result<Bytes> operator()(const FoundJobs& found) const {
-    return encode_infos(found.jobs) +
-           (found.end == 0
-                ? ""
-                : to_bytes(FoundJobs{
-                      {}, found.end, found.count, found.cut, found.refined, found.by_adder}));
+    if (found.end == 0) return encode_infos(found.jobs);
+    return encode_infos(found.jobs) + to_bytes(FoundJobs{.end = found.end,
+                                                         .count = found.count,
+                                                         .cut = found.cut,
+                                                         .refined = found.refined,
+                                                         .by_adder = found.by_adder,
+                                                         .passed_below = found.passed_below,
+                                                         .has_other_owners = found.has_other_owners,
+                                                         .queue_elsewhere = found.queue_elsewhere});
   }
   Result<Bytes> operator()(const ChangedJobs& answer) const { return to_bytes(answer); }
   Result<Bytes> operator()(const QueueView& answer) const { return to_body(answer); }

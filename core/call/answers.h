@@ -139,10 +139,19 @@ struct FoundJobs {
   bool cut = false;       // Large jobs ended the page before the limit, so there may be more.
   bool refined = false;   // The owner has applied the conditions of is_refined().
   bool by_adder = false;  // The owner has applied the conditions of selects_adder().
+  // Greater than the numbers of all jobs that came from another owner and have left again, up to the
+  // end of the search. Release 0.5 and earlier leave it at 0.
+  std::uint64_t passed_below = 0;
+  // Only for a query that names no owner. The queue is a cluster queue that has another home, and
+  // whose jobs could match the filter.
+  bool has_other_owners = false;
+  std::string queue_elsewhere{};
 
   template <typename Fields>
   void fields(Fields& f) {  // These fields follow the jobs.
     f.number(end).number(count).flag(cut).later(refined, false).later(by_adder, false);
+    f.later(passed_below, std::uint64_t{0}).later(has_other_owners, false);
+    f.later_if(!queue_elsewhere.empty(), [&] { f.text(queue_elsewhere, limits::kQueueNameBytes); });
   }
 };
 

@@ -116,15 +116,38 @@ void JobService::serve(Ticket ticket, call::FindJobs& call) {
   // The caller knows only the workers that are still members.
   for (const NodeId& node : parts_.owner->queries().worker_names().matching(call.filter.worker))
     call.query.workers.push_back(node);
+  const PlacementTable& where = parts_.job_transfer->where();
+  const bool has_other_owners = call.query.owner.is_zero() && !where.other_owners().empty();
+  const auto queue = has_other_owners ? queue_elsewhere(call.filter) : "";
   auto filter = job::Filter::make(std::move(call.filter), call.query);
   if (!filter) return router_.close_call(ticket, fail(filter.error()));
   const bool own = pending_calls_.at(ticket).caller.kind == Caller::Kind::kProgram;
-  parts_.owner->queries().find(turn_,
-                               {std::move(*filter), own ? SIZE_MAX : limits::kReplyBytes,
-                                [this, ticket] { return pending_calls_.find(ticket) != nullptr; },
-                                [this, ticket](Turn& later, Result<FoundJobs> found) {
-                                  router_.close_call(ticket, std::move(found), later.visible());
-                                }});
+  const auto answer = [this, ticket, has_other_owners, queue](Turn& later,
+                                                              Result<FoundJobs> found) {
+    if (found) found->has_other_owners = has_other_owners;
+    if (found) found->queue_elsewhere = queue;
+    router_.close_call(ticket, std::move(found), later.visible());
+  };
+  parts_.owner->queries().find(
+      turn_, {std::move(*filter), own ? SIZE_MAX : limits::kReplyBytes,
+              [this, ticket] { return pending_calls_.find(ticket) != nullptr; }, answer});
+}
+
+// A queue without topics gets the jobs that name it, so it may have any topic.
+std::string JobService::queue_elsewhere(const JobFilter& filter) const {
+  const auto wanted = TopicPattern::parse(filter.topic);
+  const auto could_match = [&](const TopicPattern& topics) { return wanted->overlaps(topics); };
+  const PlacementTable& where = parts_.job_transfer->where();
+  for (const auto& [name, queue] : parts_.owner->queues().all()) {
+    if (!queue.cluster || (!filter.queue.empty() && filter.queue != name)) continue;
+    const auto& topics = queue.shape.topics;
+    if (wanted && filter.queue.empty() && !topics.empty() &&
+        std::ranges::none_of(topics, could_match))
+      continue;
+    const Home home = where.home(name);
+    if (where.successor(home.node) != node_.config.id || !home.next.is_zero()) return name;
+  }
+  return {};
 }
 
 void JobService::serve(Ticket ticket, call::ChangeJobs& call) {

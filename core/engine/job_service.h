@@ -44,6 +44,7 @@ class JobService final : public Service {
                      const job::InquiryPtr& inquiry);
   void refuse_outputs(const NodeId& from, wire::JobDone done, const Error& why);
   void on_fence(const NodeId& from, const job::Fence& fence);
+  std::string queue_elsewhere(const JobFilter& filter) const;  // See FoundJobs.
 
   std::vector<Bytes> alarms_;  // EventRows that wait for the Relay to open.
   AddParts partial_adds_;

@@ -216,6 +216,12 @@ Result<Answer> Connection::ask(Request request) {
   return fail(changes ? Code::kOutcomeUnknown : Code::kTimeout, "the wait was interrupted");
 }
 
+void Connection::warn(LogCode, const std::string& text) {
+  const std::size_t hash = std::hash<std::string>{}(text);
+  if (last_warning_.exchange(hash) != hash)
+    std::fputs(("headrace: warning: " + text + '\n').c_str(), stderr);
+}
+
 Result<Answer> Connection::ask(call::Any call, Millis timeout) {
   return ask(request_for(std::move(call), timeout));
 }

@@ -71,6 +71,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Millis timeout_for(Millis timeout) const override {
     return marks_timeouts_ ? from_progress(time_to_answer(timeout)) : timeout;
   }
+  void warn(LogCode code, const std::string& text) override;  // Leaves out an immediate repeat.
   // When the backlog of calls last advanced.
   MonoTime sent_at();
   Request request_for(call::Any call, Millis timeout, Request::Done done = {}) const;
@@ -178,6 +179,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   const Dialing dialing_;
   std::atomic<std::size_t> at_{0};  // The index of node().
   std::atomic<std::uint64_t> last_subscription_{0};
+  std::atomic<std::size_t> last_warning_{0};  // A hash of its text.
   Greeting first_;
   bool marks_timeouts_ = false;
   // The endpoints that a pairing has saved for the credential, and their file, as open() read them.

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/call/calls.h"
 
 namespace headrace {
@@ -66,6 +67,8 @@ class CallTarget {
 
   // Whether the target is a node in this program.
   virtual bool is_node() const { return false; }
+  // Passes a warning about a call to the node's log. A client has no log, and uses standard error.
+  virtual void warn(LogCode /*code*/, const std::string& /*text*/) {}
   // The timeout that a call gets. The target may mark it with from_progress().
   virtual Millis timeout_for(Millis timeout) const { return timeout; }
   // Returns the event's own ID, or a new ID. New IDs count up, so that a node can store them

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
+#include <thread>
 #include <vector>
 
 #include "core/base/answer_time.h"
+#include "nodes/control/replica_survey.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
@@ -65,6 +67,20 @@ void FanOut::ask_any(const NodeId& node, call::Any call, Then<Answer> use, bool 
   if (begun) return;
   round_->record(index, fail(begun.error()));
   if (runtime::interrupted()) round_->deadline = now;  // No further call waits for room.
+}
+
+Result<Answer> FanOut::ask_alone(call::Any call) {
+  const auto target = line_.target.lock();
+  if (!target) return fail(Code::kClosed, "the node is closed");
+  return target->ask(std::move(call), line_.timeout);
+}
+
+MonoTime FanOut::now() const { return runtime::mono_now(); }
+void FanOut::pause(Millis time) { std::this_thread::sleep_for(time); }
+bool FanOut::is_interrupted() const { return runtime::interrupted(); }
+
+std::vector<OwnerInfo> FanOut::owners_with_hidden_jobs(std::vector<OwnerInfo> offline) {
+  return control::owners_with_hidden_jobs({line_.target, line_.timeout}, std::move(offline));
 }
 
 void FanOut::wait() {

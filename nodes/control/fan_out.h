@@ -13,11 +13,12 @@
 #include <memory>
 #include <utility>
 
+#include "core/control/call_channel.h"
 #include "nodes/control/call_target.h"
 
 namespace headrace::control {
 
-class FanOut final {
+class FanOut final : public CallChannel {
  public:
   enum class Timeout : std::uint8_t {
     // As for a blocking call: a node has at least one second, and the target's error names the
@@ -44,7 +45,7 @@ class FanOut final {
 
   // Waits for the round, and passes on the answers in the order of the calls. If those functions ask
   // again, waits for that round too. If the thread is interrupted, each call fails with kTimeout.
-  void wait();
+  void wait() override;
 
   // Adds a call to the round, waits, and returns the answer to this call. No node is marked as silent
   // or skipped for this call. A target at its limit of calls gives kFull at once, so that a probe can
@@ -67,6 +68,17 @@ class FanOut final {
   }
   // For single blocking calls to the same target.
   const Line& line() const { return line_; }
+
+  // --- For the operations in core/control.
+  Result<Answer> ask_alone(call::Any call) override;
+  void ask_in_round(const NodeId& node, call::Any call, Use use) override {
+    ask_any(node, std::move(call), std::move(use));
+  }
+  Millis timeout() const override { return line_.timeout; }
+  MonoTime now() const override;
+  void pause(Millis time) override;
+  bool is_interrupted() const override;
+  std::vector<OwnerInfo> owners_with_hidden_jobs(std::vector<OwnerInfo> offline) override;
 
  private:
   struct Round;

@@ -7,9 +7,10 @@
 
 #include "core/base/answer_time.h"
 #include "core/base/utf8.h"
+#include "core/control/bulk_change.h"
+#include "core/control/page_changer.h"
+#include "headrace/workflow.h"
 #include "nodes/control/fan_out_calls.h"
-#include "nodes/control/owners.h"
-#include "nodes/control/workflow_changes.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace {
@@ -66,17 +67,28 @@ bool applies_to(const JobInfo& job, const control::ChangeOptions& options) {
   return change->priority || !job.parts;
 }
 
+// Stores a stop if other jobs show that the unreachable job `id` is a root. Returns the error to report.
+Error stop_without_root(FanOut& ask, const JobId& id, const control::ChangeOptions& options,
+                        const Error& why) {
+  const JobFilter filter{.limit = 1, .tag = workflow_tag(id), .everywhere = true};
+  const auto page = JobControl(ask.line().target).search(filter, kLeastAnswerTime);
+  if (!page || page->jobs.empty()) return why;
+  control::WorkflowStops stops(ask, options);
+  if (!stops.add_tag(filter, {page->jobs.front().owner}) || !stops.contains(id)) return why;
+  return {why.code, "the stop is stored and stays in force, but " + why.message};
+}
+
 // Asks anew where the job has ended or changed its owner meanwhile, or is about to.
-Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
+Result<ChangedJobs> change_one(FanOut ask, const JobId& id,
                                const std::function<How(const JobInfo&)>& how,
                                const control::ChangeOptions& options = {},
                                Follow follow = Follow::kNothing) {
-  const auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
+  const auto deadline = ask.deadline_after(ask.timeout());
   for (bool first = true;; first = false) {
     const auto job = control::find_latest(ask, id, follow);
     if (!job && !first && job.error().code == Code::kNotFound) return ChangedJobs{};
     if (!job && job.error().code == Code::kUnreachable && how({}) == How::kStop)
-      return fail(control::stop_without_root(ask, id, options, job.error()));
+      return fail(stop_without_root(ask, id, options, job.error()));
     if (!job) return fail(job.error());
     if (!job->added_by)
       return fail(Code::kUnreachable,
@@ -98,7 +110,7 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
     std::set<JobId> refused_roots;
     auto changed = how(*job) == How::kRetry
                        ? control::retry_jobs(ask, job->owner, {control::to_retry(*job)},
-                                             time_to_answer(ask.timeout) / 3, refused_roots)
+                                             time_to_answer(ask.timeout()) / 3, refused_roots)
                        : control::ask_change(ask, {job->owner, how(*job), {job->number}}, options);
     if (!changed) return changed;
     const bool refused = changed->refused > 0;
@@ -134,6 +146,22 @@ JobFilter with_usual_states(JobFilter filter, std::vector<JobState> states) {
   return filter;
 }
 
+Result<JobTally> change_by_filter(FanOut ask, const JobFilter& filter,
+                                  const control::Choose& choose,
+                                  control::Scope scope = control::Scope::kJobs,
+                                  const control::ChangeOptions& options = {}) {
+  auto tally = control::change_all(ask, filter, choose, scope, options);
+  const auto target = ask.line().target.lock();
+  if (tally && target && !tally->queue_elsewhere.empty()) {
+    target->warn(LogCode::warning("job.filter_incomplete"),
+                 "a change by filter has left out the cluster queue " +
+                     shown(tally->queue_elsewhere) +
+                     ", whose home is another node and may have matching jobs; to include them, "
+                     "repeat the change with the option `everywhere`");
+  }
+  return tally;
+}
+
 }  // namespace
 
 Result<Bytes> JobControl::payload(JobId id, Millis timeout) const {
@@ -154,11 +182,12 @@ Result<PartReader> JobControl::part_reader(JobId id, Millis timeout) const {
 }
 
 Result<JobInfo> JobControl::latest(JobId id, Millis timeout) const {
-  return control::find_latest({target_, timeout}, id, Follow::kAllJobs);
+  FanOut ask(target_, timeout);
+  return control::find_latest(ask, id, Follow::kAllJobs);
 }
 
 Result<WorkflowCounts> JobControl::workflow_counts(JobId id, Millis timeout) const {
-  const Line ask{target_, timeout};
+  FanOut ask(target_, timeout);
   for (unsigned tries = 1;; ++tries) {
     const auto job = control::find_latest(ask, id, Follow::kRoots);
     if (!job) return fail(job.error());
@@ -205,8 +234,7 @@ Result<JobPage> control::search_jobs(FanOut& nodes, const JobFilter& filter, boo
   };
   auto uncovered = search_owners(nodes, {filter, prepare, keep});
   if (!uncovered) return fail(uncovered.error());
-  if (auto there = check_queue(nodes.line(), filter, !pages.empty()); !there)
-    return fail(there.error());
+  if (auto there = check_queue(nodes, filter, !pages.empty()); !there) return fail(there.error());
   JobPage page{.away = std::move(uncovered->away), .partial = uncovered->partial};
   merge_pages(std::move(pages), filter, *positions, page);
   return page;
@@ -227,7 +255,7 @@ Result<JobTally> control::count_jobs(FanOut& nodes, const JobFilter& filter, boo
   };
   auto uncovered = search_owners(nodes, {filter, prepare, add});
   if (!uncovered) return fail(uncovered.error());
-  if (auto there = check_queue(nodes.line(), filter, count > 0); !there) return fail(there.error());
+  if (auto there = check_queue(nodes, filter, count > 0); !there) return fail(there.error());
   return JobTally{
       .count = count, .away = std::move(uncovered->away), .partial = uncovered->partial};
 }
@@ -271,7 +299,7 @@ Result<JobTally> JobControl::stop_all(const JobFilter& filter, Millis timeout) {
 Result<JobTally> JobControl::stop_all(const JobFilter& filter, const StopOptions& options,
                                       Millis timeout) {
   if (auto good = check_stop(options); !good) return fail(good.error());
-  return control::change_all(
+  return change_by_filter(
       {target_, timeout},
       with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
       [](const JobInfo& job) {
@@ -282,16 +310,16 @@ Result<JobTally> JobControl::stop_all(const JobFilter& filter, const StopOptions
 }
 
 Result<JobTally> JobControl::remove_all(const JobFilter& filter, Millis timeout) {
-  return control::change_all(
+  return change_by_filter(
       {target_, timeout}, filter, [](const JobInfo& job) { return std::optional(to_remove(job)); },
       control::Scope::kWorkflows);
 }
 
 Result<JobTally> JobControl::retry_all(const JobFilter& filter, Millis timeout) {
-  return control::change_all({target_, timeout}, with_usual_states(filter, {JobState::kGivenUp}),
-                             [](const JobInfo& job) {
-                               return job.retried_as ? std::nullopt : std::optional(How::kRetry);
-                             });
+  return change_by_filter({target_, timeout}, with_usual_states(filter, {JobState::kGivenUp}),
+                          [](const JobInfo& job) {
+                            return job.retried_as ? std::nullopt : std::optional(How::kRetry);
+                          });
 }
 
 Result<bool> JobControl::change(JobId id, const JobChange& change, Millis timeout) {
@@ -305,14 +333,13 @@ Result<bool> JobControl::change(JobId id, const JobChange& change, Millis timeou
 Result<JobTally> JobControl::change_all(const JobFilter& filter, const JobChange& change,
                                         Millis timeout) {
   if (auto good = check_change(change); !good) return fail(good.error());
-  const Line ask{target_, timeout};
   std::vector states{JobState::kDelayed};
   if (change.priority) states.push_back(JobState::kQueued);
   const auto selected = with_usual_states(filter, std::move(states));
   const auto choose = [](const JobInfo& job) {
     return is_terminal(job.state) ? std::nullopt : std::optional(How::kAmend);
   };
-  return control::change_all(ask, selected, choose, control::Scope::kJobs, change);
+  return change_by_filter({target_, timeout}, selected, choose, control::Scope::kJobs, change);
 }
 
 }  // namespace headrace

@@ -5,6 +5,8 @@
 #include <thread>
 
 #include "core/base/utf8.h"
+#include "core/control/bulk_change.h"
+#include "core/control/owner_search.h"
 #include "core/queue/queue_table.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
@@ -12,7 +14,6 @@
 #include "headrace/settings.h"
 #include "nodes/control/fan_out_calls.h"
 #include "nodes/control/member_survey.h"
-#include "nodes/control/owners.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace {
@@ -203,7 +204,7 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
 }
 
 Result<JobTally> Queues::purge(const std::string& name, Millis timeout) {
-  const control::Line ask{target_, timeout};
+  control::FanOut ask(target_, timeout);
   const auto there = job::check_queue_name(name).and_then([&] {
     return ask(call::ViewQueues{Part::kQueues, {}, name});
   });

@@ -8,7 +8,6 @@
 #include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
-#include "nodes/control/owners.h"
 #include "nodes/control/replica_checks.h"
 #include "nodes/threads/interrupt.h"
 

@@ -75,6 +75,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   EventPlane& plane() { return *plane_; }
   bool is_sending_to(const NodeId& node);  // See Links::sending_to(). Waits for the loop.
 
+  void warn(LogCode code, const std::string& text) override { log()(code, text); }
   Result<Answer> ask(call::Any call, Millis timeout) override;
   Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
   Result<void> begin_ask(call::Any call, Millis timeout, MonoTime room_deadline,

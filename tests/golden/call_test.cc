@@ -222,6 +222,14 @@ TEST_CASE("A search by credential and its answer have the bytes of the specifica
         to_hex(golden("credential_jobs_body")));
 }
 
+TEST_CASE("What a search says about moves and other owners has the bytes of the specification") {
+  FoundJobs found;
+  REQUIRE(call::from_body(golden("passed_jobs_body"), {}, found));
+  CHECK((found.passed_below == 200 && found.has_other_owners && found.queue_elsewhere == "q"));
+  CHECK(to_hex(call::to_body(Answer{found}, {0, kTime}).value()) ==
+        to_hex(golden("passed_jobs_body")));
+}
+
 TEST_CASE("A daemon's answers about itself have the bytes of the specification") {
   using View = call::ViewDaemon::View;
   CHECK(to_hex(call::to_bytes(View{"/d", View::Retirement::kFailed, 2, "no"})) ==

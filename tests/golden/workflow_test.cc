@@ -111,6 +111,8 @@ TEST_CASE("The calls and records of whole workflows have the bytes of the specif
         to_hex(golden("call_exchange_facts")));
   CHECK(to_hex(test::encoded(5, call::ConfirmStops{kOne, {kJob}, Millis{100}, true, 0})) ==
         to_hex(golden("call_confirm_stops")));
+  CHECK(to_hex(test::encoded(5, call::ConfirmStops{kOne, {kJob}, {}, true, {}, true})) ==
+        to_hex(golden("call_store_stops")));
   CHECK(to_hex(test::encoded(5, call::RetryParents{kOne, {300}, Millis{100}})) ==
         to_hex(golden("call_retry_parents")));
   CHECK(to_hex(test::encoded(5, call::RetryStep{kOne, {300}, 9, 2})) ==

@@ -57,6 +57,29 @@ TEST_CASE("a job that starts after a confirmed stop is caught") {
   CHECK(caught("workflows-homes", Plant::kMisdirectsStops, Check::kStopsHold));
 }
 
+TEST_CASE("simulated stops by filter complete, reach parts below parents, and meet moves") {
+  std::map<std::string, std::uint64_t> seen;
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    const auto report =
+        World(*find_scenario("workflows-filters"), seed, Plant::kNone, nullptr).run();
+    for (const auto& [what, count] : report.figures.durable) seen[what] += count;
+  }
+  for (const char* what :
+       {"stops by filter complete", "jobs stopped by filter",
+        "parts stopped below a selected parent", "moves during a stop by filter"}) {
+    INFO(what);
+    CHECK(seen[what] > 0);
+  }
+}
+
+TEST_CASE("a stop by filter that misses a job after its second move is caught") {
+  CHECK(caught("workflows-filters", Plant::kHidesSecondMoves, Check::kFiltersReach));
+}
+
+TEST_CASE("a stop by filter that ends parts before their selected parent is caught") {
+  CHECK(caught("workflows-filters", Plant::kHidesParents, Check::kParentsSpared));
+}
+
 TEST_CASE("a duplicate workflow that no home recognizes is caught") {
   CHECK(caught("workflows-homes", Plant::kForgetsScope, Check::kOneOutcome));
 }

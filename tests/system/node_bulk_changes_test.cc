@@ -1,5 +1,6 @@
 // Changes that take several calls, with a real node. The tests interfere between these calls.
 #include <atomic>
+#include <thread>
 
 #include "nodes/control/owners.h"
 #include "tests/system/node_support.h"
@@ -87,6 +88,17 @@ struct TwoOwners {
   TwoOwners() {
     const control::Line ask{runtime::target_of(node), kLong};
     REQUIRE(eventually([&] { return control::owner_named(ask, "birch").has_value(); }));
+  }
+
+  // The queue is called "shared", and its home is `node`.
+  JobHandle add_to_cluster_queue(const std::string& topic) {
+    must(node.queues().set("shared", {{"topics", topic}, {"scope", "cluster"}}));
+    REQUIRE(eventually([&] { return other.queues().show("shared").has_value(); }));
+    return must(node.jobs().add(spec(topic)));
+  }
+  void move_away(const JobHandle& job) {
+    const NodeId to = must(job.info()).owner == node.id() ? other.id() : node.id();
+    must(node.queues().move("shared", to.hex()));
   }
 
   const TemporaryDirectory data{}, other_data{};
@@ -227,22 +239,84 @@ TEST_CASE_METHOD(TwoOwners,
   CHECK(must(job.info()).priority == 9);
 }
 
-TEST_CASE_METHOD(TwoOwners,
-                 "A change reaches a job that is refused in one pass and missed in the next pass") {
-  const auto job = must(node.jobs().add(spec("work")));
+TEST_CASE_METHOD(TwoOwners, "A change reaches a job that moves away from each of many searches") {
+  const auto job = add_to_cluster_queue("work");
   Interceptor caller(node);
-  int refusals = GENERATE(1, 2), misses = 1;
+  int moves = GENERATE(1, 2, 7);
   caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
-    if (!std::holds_alternative<call::ChangeJobs>(call) || refusals-- <= 0) return std::nullopt;
-    return Answer{ChangedJobs{.refused = 1, .why = {Code::kUnreachable, "on its way"}}};
+    const auto* find = std::get_if<call::FindJobs>(&call);
+    const bool lists = find != nullptr && find->query.below > 1;
+    if (lists && find->query.owner == must(job.info()).owner && moves-- > 0) move_away(job);
+    return std::nullopt;
   };
-  caller.edit = [&](const call::Any&, Answer& answer) {
-    auto* found = std::get_if<FoundJobs>(&answer);
-    if (found != nullptr && !found->jobs.empty() && refusals == 0 && misses-- > 0)
-      found->jobs.clear();
-  };
-  CHECK(must(caller.jobs.change_all({.everywhere = true}, {.priority = 9}, kLong)).count == 1);
+  const auto tally = must(caller.jobs.change_all({.everywhere = true}, {.priority = 9}, kLong));
+  CHECK((tally.count == 1 && tally.refused == 0 && moves <= 0));
   CHECK(must(job.info()).priority == 9);
+}
+
+TEST_CASE_METHOD(TwoOwners, "A change says that it may have missed jobs that never stop moving") {
+  const auto job = add_to_cluster_queue("work");
+  Interceptor caller(node);
+  caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
+    const auto* find = std::get_if<call::FindJobs>(&call);
+    if (find != nullptr && find->query.owner == must(job.info()).owner) move_away(job);
+    return std::nullopt;
+  };
+  const auto tally = caller.jobs.stop_all({.everywhere = true}, Millis{1});
+  REQUIRE_FALSE(tally);
+  CHECK_THAT(tally.error().message, Catch::Contains("may have missed"));
+}
+
+TEST_CASE_METHOD(TwoOwners, "A stop by filter starts no selected parent, wherever its parts are") {
+  must(node.queues().set("here", {{"topics", "here.>"}, {"scope", "cluster"}}));
+  must(other.queues().set("there", {{"topics", "there.>"}, {"scope", "cluster"}}));
+  for (Node* one : {&node, &other})
+    REQUIRE(eventually([&] { return one->queues().show("here") && one->queues().show("there"); }));
+  // Either owner may be searched first. Without the root, no stop of the workflow is stored.
+  const auto [upper, lower] = GENERATE(std::pair("here", "there"), std::pair("there", "here"));
+  const bool selects_root = GENERATE(true, false), removes = GENERATE(true, false);
+  const auto above = [](const std::string& topic, Workflow part) {
+    return Workflow{.job = spec(topic), .parts = {std::move(part)}, .on_failure = OnFailure::kRun};
+  };
+  const std::string near = upper + std::string(".x"), far = lower + std::string(".x");
+  const auto root = must(node.jobs().add_workflow(
+      above(selects_root ? far : "unselected", above(near, above(far, above(near, {spec(far)}))))));
+  REQUIRE(eventually([&] { return must(other.jobs().count({})).count >= 2; }));
+
+  Interceptor caller(node);
+  // A parent has ample time to be decided after each change.
+  caller.edit = [](const call::Any& call, Answer&) {
+    if (std::holds_alternative<call::ChangeJobs>(call)) std::this_thread::sleep_for(Millis{50});
+  };
+  caller.replace = [&](call::Any&) -> std::optional<Result<Answer>> {
+    CHECK(must(node.jobs().count({.state = JobState::kQueued, .topic = near, .everywhere = true}))
+              .count == 0);
+    return std::nullopt;
+  };
+  const JobFilter filter{.topic = "*.x", .everywhere = true};
+  const auto tally = must(removes ? caller.jobs.remove_all(filter) : caller.jobs.stop_all(filter));
+  CHECK(tally.refused == 0);
+  // The root's stop may reach a part before the call does, and the call then does not count the part.
+  CHECK(tally.count >= (selects_root ? 1U : 4U));
+  CHECK(tally.count <= (selects_root ? 5U : 4U));
+  const JobFilter waiting{
+      .topic = "*.x", .states = {JobState::kQueued, JobState::kDelayed}, .everywhere = true};
+  CHECK(must(node.jobs().count(waiting)).count == 0);
+  if (!selects_root)
+    CHECK(eventually([&] { return must(root.info()).state == JobState::kQueued; }));
+}
+
+TEST_CASE_METHOD(TwoOwners, "A change at one owner says what it has left out") {
+  const auto job = add_to_cluster_queue("work");
+  const auto at_home = must(node.jobs().stop_all({.tag = "none"}));
+  CHECK((at_home.partial && at_home.queue_elsewhere.empty()));
+  move_away(job);
+  const auto tally = must(node.jobs().stop_all({.topic = "work"}));
+  CHECK((tally.count == 0 && tally.partial && tally.queue_elsewhere == "shared"));
+  CHECK(must(node.jobs().stop_all({.topic = "other"})).queue_elsewhere.empty());
+  CHECK((must(node.jobs().count({})).partial && must(node.jobs().search({})).partial));
+  const auto all = must(node.jobs().stop_all({.topic = "work", .everywhere = true}));
+  CHECK((all.count == 1 && !all.partial && all.queue_elsewhere.empty()));
 }
 
 TEST_CASE_METHOD(TwoOwners,
@@ -251,16 +325,17 @@ TEST_CASE_METHOD(TwoOwners,
   const auto check = [&](JobState expected, const std::function<Result<JobTally>()>& change) {
     const auto moving = must(node.jobs().add(spec("moving")));
     const auto staying = must(node.jobs().add(spec("staying")));
-    // The first change misses the moving job, and the second change is refused.
+    // The first two changes refuse the moving job.
     int changes = 0;
     caller.replace = [&](call::Any& call) -> std::optional<Result<Answer>> {
       auto* jobs = std::get_if<call::ChangeJobs>(&call);
       if (jobs == nullptr || ++changes > 2) return std::nullopt;
-      if (changes == 2)
-        return Answer{ChangedJobs{.refused = 1, .why = {Code::kUnreachable, "on its way"}}};
       std::erase(jobs->numbers, must(moving.info()).number);
-      REQUIRE(node.jobs().add(spec("new")));
-      return std::nullopt;
+      if (changes == 1) REQUIRE(node.jobs().add(spec("new")));
+      auto changed = must(control::Line{runtime::target_of(node), kLong}(*jobs));
+      changed.refused = 1;
+      changed.why = {Code::kUnreachable, "on its way"};
+      return Answer{changed};
     };
     const auto tally = must(change());
     CHECK((tally.count == 2 && tally.refused == 0 && tally.why.empty()));
@@ -298,12 +373,15 @@ TEST_CASE_METHOD(TwoOwners, "run_now ends each delay once, whatever the clock of
                       : JobOutcome::fail("no", Millis{kHour});
   }));
   const auto skew = GENERATE_COPY(-kHour, kHour);
-  // The first search can miss the job, as it would miss a job that moves between two owners.
+  // The first search can miss the job, as if the job arrived from another owner just afterwards.
   int misses = GENERATE(0, 1);
   Interceptor caller(node);
   caller.edit = [&](const call::Any& call, Answer& answer) {
     if (auto* found = std::get_if<FoundJobs>(&answer)) {
-      if (!found->jobs.empty() && misses-- > 0) found->jobs.clear();
+      if (!found->jobs.empty() && misses-- > 0) {
+        found->end = found->jobs.front().number;
+        found->jobs.clear();
+      }
       for (JobInfo& one : found->jobs) {
         one.added += skew;
         if (one.started) *one.started += skew;

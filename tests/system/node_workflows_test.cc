@@ -1,9 +1,10 @@
 // Workflows with real nodes. The numbers in parentheses are public reports about other systems.
 #include <atomic>
 
+#include "core/control/bulk_change.h"
 #include "headrace/client.h"
 #include "headrace/limits/workflows.h"
-#include "nodes/control/owners.h"
+#include "nodes/control/fan_out.h"
 #include "tests/system/node_support.h"
 
 namespace headrace::test {
@@ -305,8 +306,9 @@ TEST_CASE("A stop by filter reaches a workflow that its job returns during the s
     REQUIRE(eventually([&] { return must(root.info()).parts.has_value(); }));
     return std::optional(control::How::kStop);
   };
-  must(control::change_all({runtime::target_of(node), kLong}, {.state = JobState::kActive},
-                           let_job_return, control::Scope::kWorkflows));
+  control::FanOut nodes(runtime::target_of(node), kLong);
+  must(control::change_all(nodes, {.state = JobState::kActive}, let_job_return,
+                           control::Scope::kWorkflows));
   CHECK(must(node.jobs().count({.state = JobState::kStopped})).count == 4);
 }
 

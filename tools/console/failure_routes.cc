@@ -3,9 +3,10 @@
 #include <chrono>
 
 #include "core/base/utf8.h"
+#include "core/control/bulk_change.h"
 #include "headrace/limits/console.h"
 #include "headrace/limits/fields.h"
-#include "nodes/control/owners.h"
+#include "nodes/control/fan_out.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/console/failure_groups.h"
 #include "tools/console/job_routes.h"
@@ -118,7 +119,7 @@ Result<Json> change_failure_group(const Request& request, const control::Choose&
     if (pages.empty() || pages.back().size() == limits::kChangedJobs) pages.emplace_back();
     pages.back().push_back(*job);
   }
-  const control::Line ask{request.target(), kLongCallTimeout};
+  control::FanOut ask(request.target(), kLongCallTimeout);
   JobTally tally;
   for (const auto& [owner, pages] : pages_by_owner) {
     for (const auto& page : pages) {

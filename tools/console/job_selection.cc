@@ -6,9 +6,9 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/control/workflow_changes.h"
 #include "headrace/limits/console.h"
 #include "headrace/limits/fields.h"
-#include "nodes/control/workflow_changes.h"
 
 namespace headrace::console {
 namespace {
@@ -201,7 +201,8 @@ Result<JobTally> change_batch(const control::Line& ask, const JobAction& action,
     }
   }
   if (confirmed.empty()) return tally;
-  if (auto changed = control::change_page(ask, confirmed, action.choose, tally, options);
+  control::FanOut nodes(ask.target, ask.timeout);
+  if (auto changed = control::change_page(nodes, confirmed, action.choose, tally, options);
       !changed) {
     return fail(Code::kOutcomeUnknown, "failed after changing " + count_of(tally.count, "job") +
                                            ": " + changed.error().message);

@@ -13,7 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "nodes/control/owners.h"
+#include "core/control/bulk_change.h"
+#include "nodes/control/fan_out.h"
 
 namespace headrace::console {
 

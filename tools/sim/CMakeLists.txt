@@ -13,7 +13,8 @@ list(FILTER sources EXCLUDE REGEX "/(main|trace)\\.cc$")
 add_library(headrace_sim_core STATIC ${sources})
 headrace_groups(headrace_sim_core)
 target_include_directories(headrace_sim_core PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(headrace_sim_core PUBLIC headrace_core_client headrace_core_peer headrace_core_replica headrace_sim_trace PRIVATE headrace_warnings)
+target_link_libraries(headrace_sim_core PUBLIC headrace_core_client headrace_core_control headrace_core_peer headrace_core_replica
+                      headrace_sim_trace Threads::Threads PRIVATE headrace_warnings)
 
 add_executable(headrace-sim main.cc)
 headrace_kind(headrace-sim cold)

@@ -58,6 +58,7 @@ struct Scenario {
   std::optional<Crash> crash_at;
 
   unsigned workflows = 0;  // See workflow_programs.h.
+  double filter_stops = 0;  // The share of those workflows that get a stop from filter_stops.h.
 
   // A replica set, which begins with this many hosts. See replica_set.h.
   unsigned least_hosts = 0, most_hosts = 0;

@@ -90,6 +90,8 @@ class JobList(list[JobInfo]):
     """The `after` argument for the next page, or `None` on the last page."""
     away: list[OwnerInfo]
     """The offline owner nodes, whose jobs are missing."""
+    partial: bool
+    """Whether other owner nodes were left out, which `everywhere=True` would include."""
 
 
 class WorkflowCounts(dict[JobState, int]):
@@ -114,6 +116,8 @@ class Tally(int):
     """The offline owner nodes, whose jobs are not included."""
     ids: list[str]
     """The IDs of the new jobs that `Jobs.retry()` added."""
+    partial: bool
+    """Whether other owner nodes were left out, which `everywhere=True` would include."""
 
 
 @dataclass(frozen=True)
@@ -247,9 +251,9 @@ def owners(rows: list[Row]) -> list[OwnerInfo]:
     return [OwnerInfo(**row) for row in rows]
 
 
-def job_list(jobs: list[JobInfo], cursor: str, away: list[Row]) -> JobList:
+def job_list(jobs: list[JobInfo], cursor: str, away: list[Row], partial: bool) -> JobList:
     page = JobList(jobs)
-    page.cursor, page.away = cursor or None, owners(away)
+    page.cursor, page.away, page.partial = cursor or None, owners(away), partial
     return page
 
 
@@ -261,9 +265,12 @@ def workflow_counts(states: Mapping[JobState, int], away: list[Row]) -> Workflow
     return counts
 
 
-def tally(count: int, refused: int, why: str, away: list[Row], ids: list[str]) -> Tally:
+def tally(
+    count: int, refused: int, why: str, away: list[Row], ids: list[str], partial: bool
+) -> Tally:
     made = Tally(count)
     made.refused, made.why, made.away, made.ids = refused, why, owners(away), ids
+    made.partial = partial
     return made
 
 

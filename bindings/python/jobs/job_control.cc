@@ -96,7 +96,8 @@ py::object find_jobs(const JobsObject& self, const py::object& state, const py::
   auto page = waiting([&] { return jobs.search(filter, wait); });
   py::list list;
   for (auto& info : page.jobs) list.append(to_job_info(std::move(info)));
-  return reports().attr("job_list")(list, page.cursor, from_value(headrace::to_value(page.away)));
+  return reports().attr("job_list")(list, page.cursor, from_value(headrace::to_value(page.away)),
+                                    page.partial);
 }
 
 template <auto kAll>
@@ -219,7 +220,7 @@ py::object to_tally(const JobTally& tally) {
   py::list ids;
   for (const auto& id : tally.ids) ids.append(id.hex());
   return reports().attr("tally")(tally.count, tally.refused, from_text(tally.why),
-                                 from_value(headrace::to_value(tally.away)), ids);
+                                 from_value(headrace::to_value(tally.away)), ids, tally.partial);
 }
 
 void bind_job_control(py::class_<JobsObject>& jobs) {

@@ -100,6 +100,8 @@ struct ConfirmStops {
   Millis patience{};
   bool by_tag = false;  // Stores a stop for each of these IDs first.
   std::optional<std::uint64_t> kill_after{};
+  // With `by_tag`: the owner answers after its sync, and leaves the jobs to the caller for now.
+  bool only_stores = false;
 
   NodeId addressee() const { return owner; }
   std::string change_text() const {
@@ -107,7 +109,7 @@ struct ConfirmStops {
   }
   void fields(auto& f) {
     f.id(owner).ids(roots, limits::kChangedJobs).millis(patience).flag(by_tag);
-    f.number_or_nil(kill_after);
+    f.number_or_nil(kill_after).later(only_stores, false);
   }
 };
 

@@ -56,7 +56,9 @@ bool FactSpreader::awaits_lists() const {
 void FactSpreader::after_telling(const NodeId& owner, std::function<void(bool)> then) {
   take_new_facts();
   Recipient& recipient = recipients_[owner];
-  if (!has_news(recipient)) return then(true);
+  if (!has_news(recipient) && facts_.unreleased().empty()) return then(true);
+  recipient.unreleased.clear();
+  for (const auto& [stop, due] : facts_.unreleased()) recipient.unreleased.push_back(stop);
   recipient.waiter = std::move(then);
   recipient.awaited = last_serial_;
   advance_at_ = turn_.mono;
@@ -132,8 +134,12 @@ void FactSpreader::take_new_facts() {
 
 void FactSpreader::advance(const NodeId& owner, Recipient& recipient) {
   const Reach reach = owners_.reach_for_facts(owner);
+  auto& stops = recipient.unreleased;
+  for (; !stops.empty() && !facts_.unreleased().contains(stops.back()); stops.pop_back())
+    recipient.awaited = last_serial_;
   const bool is_told =
-      reach == Reach::kTooOld || !has_news(recipient) || recipient.told >= recipient.awaited;
+      reach == Reach::kTooOld ||
+      (stops.empty() && (!has_news(recipient) || recipient.told >= recipient.awaited));
   if (recipient.waiter && (is_told || reach == Reach::kOffline))
     std::exchange(recipient.waiter, {})(is_told);
   if (reach == Reach::kTooOld) recipient.list_after.reset();

@@ -27,7 +27,8 @@ class FactSpreader final {
   // An owner that leaves must give all its facts to its successor. Zero means that it stays.
   void set_successor(const NodeId& successor);
   bool awaits_lists() const;
-  // Calls `then` once the owner has the facts that are being spread now, or cannot get them.
+  // Calls `then` once the owner has the facts that are being spread now, or cannot get them. This
+  // includes the stops that are in force here, but are spread only after their release.
   void after_telling(const NodeId& owner, std::function<void(bool told)> then);
   // Adds the owners that have not confirmed the fact, which may include this owner.
   void find_unconfirmed(const FactKey& key, call::ConfirmStops::Reply& reply) const;
@@ -46,6 +47,7 @@ class FactSpreader final {
   struct Recipient {
     std::uint64_t told = 0;               // It has the facts up to this serial.
     std::set<std::uint64_t> unapplied{};  // Among those.
+    std::vector<FactKey> unreleased{};    // The stops whose release the waiter awaits.
     std::uint64_t polled = 0;             // The next question begins after this serial.
     std::vector<FactKey> obsolete{};
     std::optional<FactKey> list_after{};

@@ -37,7 +37,7 @@ void WholeWorkflowService::serve(Ticket ticket, call::ConfirmStops& call) {
     if (call.by_tag)
       facts().request_stop(turn_,
                            {{root, FactKind::kStopped}, node_.config.id, 0, true, call.kill_after});
-    if (const auto* stop = facts().newest_stop(root))
+    if (const auto* stop = facts().newest_stop(root); stop != nullptr && !call.only_stores)
       facts().release(confirmation.stops.emplace_back(stop->fact.key));
   }
 }

@@ -254,6 +254,12 @@ struct StopOptions {
   std::optional<Millis> kill_after{};
 };
 
+// What JobControl::change() does to a waiting job. Set at least one member.
+struct JobChange {
+  std::optional<int> priority{};  // 0 to 9. The job keeps its place among the jobs of its key.
+  bool run_now = false;           // Ends a delay, or the backoff before a retry.
+};
+
 // Selects jobs. A job must match every field that you set.
 struct JobFilter {
   std::optional<JobState> state{};
@@ -304,8 +310,7 @@ struct JobPage {
   std::vector<JobInfo> jobs{};
   std::string cursor{};           // Pass this as JobFilter::after. Empty: there are no more pages.
   std::vector<OwnerInfo> away{};  // Offline owners, whose jobs are missing from `jobs`.
-  // With JobFilter::cluster_queues: the cluster has other owner nodes, and only
-  // JobFilter::everywhere would search their local queues.
+  // The cluster has other owner nodes, and only JobFilter::everywhere would search all their queues.
   bool partial = false;
 };
 
@@ -317,6 +322,8 @@ struct JobTally {
   std::vector<OwnerInfo> away{};  // Offline owners, whose jobs are not included.
   std::vector<JobId> ids{};       // From JobControl::retry_all(): the IDs of the new jobs.
   bool partial = false;           // See JobPage::partial.
+  // A cluster queue that may have matching jobs, but whose home a change has not searched.
+  std::string queue_elsewhere{};
 };
 
 // How one run of a handler ended. Handlers do not fill this in: they return a JobOutcome.

@@ -22,12 +22,6 @@ namespace headrace {
 
 class CallTarget;
 
-// What JobControl::change() does to a waiting job. Set at least one member.
-struct JobChange {
-  std::optional<int> priority{};  // 0 to 9. The job keeps its place among the jobs of its key.
-  bool run_now = false;           // Ends a delay, or the backoff before a retry.
-};
-
 class JobControl {
  public:
   explicit JobControl(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
@@ -79,6 +73,8 @@ class JobControl {
   // These apply stop(), remove() or retry() to all matching jobs that exist when the call starts,
   // regardless of JobFilter::limit. If the filter has no state, retry_all() selects GIVEN_UP jobs,
   // or with JobFilter::failed all jobs that failed. It skips the jobs that were already retried.
+  // A selected parent ends before its parts, so it never runs or fails because of the same call.
+  // If jobs keep moving between owners for the whole `timeout`, the error says that some may be missed.
   Result<JobTally> stop_all(const JobFilter& filter, Millis timeout = Millis{30000});
   Result<JobTally> stop_all(const JobFilter& filter, const StopOptions& options, Millis timeout);
   Result<JobTally> remove_all(const JobFilter& filter, Millis timeout = Millis{30000});

@@ -339,6 +339,7 @@ EXPECTED = {
         ],
         [301, 1, False, False, True],
     ],
+    "passed_jobs_body": [[], [301, 0, False, False, False, 200, True, "q"]],
     "unnumbered_jobs_body": [
         [
             [JOB, "a.b", "default", 4, 1, 4, 2, 10, 3, ONE, TWO, TIME, [None, TIME + 1, TIME + 2]]
@@ -504,6 +505,7 @@ EXPECTED = {
     "call_count_workflow": [[161, 5, ONE, 0, [JOB, WAIT_KEY, "t", 8]]],
     "exchanged_facts_body": [[[[True, [ONE], "no"]], [FACT]]],
     "retry_findings_body": [[0, [], 1, 1, "no", [], False, 0, [], 9, True, False, [JOB]]],
+    "call_store_stops": [[158, 5, ONE, [JOB], 0, True, None, True]],
     "confirmed_stops_body": [[[ONE], [], True, "no"]],
     "workflow_counts_body": [[[0, 2], [ONE], ["a"]]],
     "whole_link_body": [[JOB, WAIT_KEY, 2, 1, OTHER_JOB, ERROR_KEY, OTHER_JOB, 9, WAIT_KEY, TIME, [7], JOB]],

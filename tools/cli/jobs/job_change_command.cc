@@ -2,7 +2,7 @@
 #include <functional>
 #include <iostream>
 
-#include "nodes/control/workflow_changes.h"
+#include "core/control/workflow_changes.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/jobs/job_report.h"
@@ -60,7 +60,8 @@ int change_by_filter(const Options& options, Client& client, const ChangeCommand
   // A command that destroys work reaches other nodes only with --everywhere.
   filter.cluster_queues = change.retries() || change.verb == "change";
   const auto tell = [&](Result<JobTally> tally) {
-    if (tally && !filter.cluster_queues && !filter.everywhere)
+    // Owners of release 0.5 and earlier do not report the other owners.
+    if (tally && !tally->partial && !filter.cluster_queues && !filter.everywhere)
       tally->partial = has_other_owners(client);
     if (tally && tally->count + tally->refused == 0) explain_no_match(client, filter);
     return tell_filter_tally(options, filter, tally, change.done);

@@ -5,9 +5,10 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/control/owner_search.h"
 #include "headrace/limits/console.h"
 #include "headrace/workflow.h"
-#include "nodes/control/owners.h"
+#include "nodes/control/fan_out.h"
 #include "tools/cli/table.h"
 
 namespace headrace::cli {

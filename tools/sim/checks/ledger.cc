@@ -69,7 +69,9 @@ const char* name_of(Check check) {
                                                               "each worker gets jobs again",
                                                               "leases end during an absence",
                                                               "slow links carry no copies",
-                                                              "stops and retries cover whole workflows"};
+                                                              "stops and retries cover whole workflows",
+                                                              "a stop by filter misses no job",
+                                                              "a stop by filter starts no parent"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 

@@ -74,8 +74,10 @@ enum class Check : unsigned {
   kLeasesEnd,        // After a long absence, a run under an order stops even without a network.
   kNoCopies,         // A result crosses a slow link once.
   kStopsHold,        // See workflow_ledger.h.
+  kFiltersReach,     // For these two, see filter_stops.h.
+  kParentsSpared,
 };
-inline constexpr std::size_t kChecks = 53;
+inline constexpr std::size_t kChecks = 55;
 const char* name_of(Check check);
 
 class Ledger final {

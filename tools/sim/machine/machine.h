@@ -96,6 +96,8 @@ enum class Plant : std::uint8_t {
   kKeepsOldSessions,      // An owner that has forgotten a window announces no more jobs to that window.
   kIgnoresSuspends,       // A node is not told that its machine was suspended.
   kProbesOvertake,        // The probes of Receipts take the control lane.
+  kHidesSecondMoves,      // No search reports the jobs that have arrived and left again.
+  kHidesParents,          // No search shows which jobs have parts.
 };
 
 // Ways in which work stands still although all processes run: see stall_faults.h.
@@ -156,6 +158,7 @@ struct MachinePlan {
 };
 
 inline constexpr const char* kSetName = "main";
+inline constexpr const char* kSharedQueue = "shared";  // The cluster queue of the scenarios with moves.
 
 std::string control_endpoint(MachineNumber machine);
 std::string data_endpoint(MachineNumber machine);

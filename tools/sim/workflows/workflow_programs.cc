@@ -50,6 +50,8 @@ void WorkflowPrograms::plan() {
                        [this, &workflow] { attend(workflow); });
     }
     while (!twice && random.chance(0.7)) plan_operation(workflows_.back(), added);
+    if (!twice && scenario_.filter_stops > 0 && random.chance(scenario_.filter_stops))
+      filter_stops_.plan(root, added);
   }
 }
 
@@ -214,7 +216,8 @@ bool WorkflowPrograms::sends(MachineNumber from, Send& send) {
 
 bool WorkflowPrograms::settle() {
   const auto has_finished = [this] {
-    return std::ranges::all_of(workflows_, &Submission::at_rest) && !ledger_.has_unfinished_jobs();
+    return std::ranges::all_of(workflows_, &Submission::at_rest) && filter_stops_.is_idle() &&
+           !ledger_.has_unfinished_jobs();
   };
   // The call of a retry may still be on its way, and World::settle() waits for that call.
   bool finished = false;
@@ -237,6 +240,7 @@ void WorkflowPrograms::finish() {
                                 : "workflows succeeded"];
   }
   ledger_.check_missing_parts();
+  filter_stops_.finish();
   OutcomeLedger::Leftovers leftovers;
   run_until_holds(world_.events, kOutcomesArriveWithin, [&] {
     leftovers = outcomes_.find_leftovers();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tools/sim/scenario.h"
+#include "tools/sim/workflows/filter_stops.h"
 #include "tools/sim/workflows/outcome_ledger.h"
 #include "tools/sim/workflows/workflow_operator.h"
 
@@ -58,6 +59,7 @@ class WorkflowPrograms final : public Program {
   WorkflowLedger ledger_{world_, plans_, seen_};
   OutcomeLedger outcomes_{machines_};
   WorkflowOperator operator_{world_, machines_, plans_, ledger_, seen_};
+  FilterStops filter_stops_{world_, machines_, plans_, ledger_, seen_};
   std::deque<Submission> workflows_;
   std::map<Tag, JobId> first_copies_;         // The first copy of each job that has run.
   std::map<wire::Token, Error> read_errors_;  // Of the runs that could not read their parts.

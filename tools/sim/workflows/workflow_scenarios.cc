@@ -35,13 +35,23 @@ std::vector<Scenario> workflow_scenarios(const std::vector<Scenario>& others) {
   homes.cancelled_moves = 2;
   homes.full_disks = 1;
 
+  Scenario filters = homes;
+  filters.name = "workflows-filters";
+  filters.line = "likewise, while programs stop jobs by filter and the queue evades their searches";
+  filters.filter_stops = 0.7;
+  // A call that meets an offline owner promises little, so faults are rare here.
+  filters.owner_kills = filters.cuts = 1;
+  filters.power_cuts = filters.pauses = filters.consumer_kills = filters.full_disks = 0;
+  filters.disk.failure = 0;
+  filters.departing = 0.2;
+
   Scenario replicas = with_workflows(others, "replicas");
   replicas.name = "workflows-replicas";
   replicas.line = "likewise, while the hosts of a replica set fail, come and go";
   replicas.most_hosts = 3;
   replicas.owners = 5;
   replicas.nodes = 6;
-  return {faults, homes, replicas};
+  return {faults, homes, filters, replicas};
 }
 
 }  // namespace headrace::sim

@@ -7,8 +7,6 @@
 namespace headrace::sim {
 namespace {
 
-constexpr const char* kSharedQueue = "shared";
-
 std::optional<Headway> headway_in(const Result<Answer>& answer) {
   Headway headway;
   if (answer && call::from_bytes(std::get<Bytes>(*answer), headway)) return headway;

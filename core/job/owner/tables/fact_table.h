@@ -47,6 +47,7 @@ class FactTable final {
   void request_stop(Turn& turn, WorkflowFact stop);
   void postpone_release(const Now& now, const Job& job);  // Of the stops that cover the job.
   void release(const FactKey& key);
+  const std::map<FactKey, MonoTime>& unreleased() const { return unreleased_; }
   void release_overdue(const Now& now);
   MonoTime next_release() const { return unreleased_.empty() ? kNever : release_at_; }
   void receive(Turn& turn, const WorkflowFact& fact);

@@ -2,6 +2,7 @@
 // Lookups. Jobs of level memory are in MemoryJobs. Unique keys and callers' IDs index both kinds.
 #pragma once
 
+#include "core/job/owner/tables/arrivals.h"
 #include "core/job/owner/tables/caller_ids.h"
 #include "core/job/owner/tables/memory_jobs.h"
 #include "core/job/owner/tables/workflow_table.h"
@@ -26,6 +27,7 @@ class JobStorage final {
   MemoryJobs& memory_jobs() { return memory_jobs_; }
   UniqueKeys& unique_keys() { return unique_keys_; }
   CallerIds& caller_ids() { return caller_ids_; }
+  Arrivals& arrivals() { return arrivals_; }
   WorkflowTable& workflows() { return workflows_; }
   const WorkflowTable& workflows() const { return workflows_; }
   Numbering& numbers() { return journal_.numbers(); }
@@ -73,6 +75,7 @@ class JobStorage final {
   MemoryJobs memory_jobs_;
   UniqueKeys unique_keys_{journal_};
   CallerIds caller_ids_;
+  Arrivals arrivals_;
   WorkflowTable workflows_{journal_};
 };
 

@@ -202,6 +202,7 @@ void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const
     const bool left_lane = outgoing_.remove(job);
     left_lane ? waiting_.cache().forget(job.number) : waiting_.remove(job);
     waiting_.timers().cancel_expiry(job);
+    storage_.arrivals().on_departure(job.number);
     if (job.in_workflow()) storage_.workflows().on_moved_away(job);
     job.wait = {};
     ExtendedState& extended = job.extended.edit();
@@ -239,6 +240,7 @@ void JobExporter::settle_failures(Turn& turn, const std::vector<JobPtr>& sent,
     if (!storage_.is_retained(turn, *job)) continue;
     storage_.workflows().facts().mark_transfer(turn, *job, taker);
     storage_.workflows().on_moved_away(*job);
+    storage_.arrivals().on_departure(job->number);
     job->extended.edit().moved = true;
     job->extended.edit().travel = {taker};
     journal.remove(turn, *job);

@@ -185,6 +185,7 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   // Only the sender knows whether the job has started: a job that was handed back shows no trace.
   const bool freed_key = keyless && job.extras->unique_until == UniqueUntil::kStarted;
   job.number = storage_.numbers().take(turn, Numbering::kJobs);
+  storage_.arrivals().on_arrival(job.number);
   storage_.workflows().facts().mark_transfer(turn, job, label.from);
   job.foreign_id = true;
   job.erred = false;

@@ -73,6 +73,9 @@ void JobQueries::find(Turn& turn, Search search) {
       if (!filter.query().only_open_parents)
         merge_found(*found, storage_.memory_jobs().list(filter, view, active_for(filter)), filter);
       found->end = end;
+      // Any job from before the owner's start may have arrived and left.
+      found->passed_below = std::max(storage_.arrivals().passed_below(), storage_.numbers().view()
+                                                                             << Numbering::kBits);
       found->refined = is_refined(filter.given(), filter.query());
       found->by_adder = selects_adder(filter.given(), filter.query());
       if (filter.query().detail == JobQuery::Detail::kAll) {

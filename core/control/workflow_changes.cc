@@ -1,13 +1,10 @@
-#include "nodes/control/workflow_changes.h"
+#include "core/control/workflow_changes.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "core/base/answer_time.h"
 #include "core/call/workflow/retry.h"
 #include "headrace/workflow.h"
-#include "nodes/threads/clock.h"
-#include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
 namespace {
@@ -19,23 +16,8 @@ bool is_root(const JobInfo& job) {
   return job.workflow && !job.parent && !job.retried_as && job.parts;
 }
 
-// Further conditions select only some parts, which must not stop the others.
-std::optional<JobId> whole_workflow_of(JobFilter filter) {
-  const std::string tag = std::exchange(filter.tag, {});
-  std::set states(filter.states.begin(), filter.states.end());
-  if (filter.state) states.insert(*filter.state);
-  filter.states.clear();
-  filter.everywhere = false;
-  const std::set unfinished{JobState::kQueued, JobState::kDelayed, JobState::kActive};
-  if (!tag.starts_with(kWorkflowTag) || !filter.topic.empty() || is_beyond_release(filter) ||
-      !(states.empty() || std::ranges::includes(states, unfinished)))
-    return {};
-  const auto root = JobId::parse(tag.substr(kWorkflowTag.size()));
-  return root ? std::optional(*root) : std::nullopt;
-}
-
 // An owner of an older release returns a part instead, or nothing.
-std::optional<JobInfo> find_copy_by_tag(const Line& ask, const JobId& root,
+std::optional<JobInfo> find_copy_by_tag(CallChannel& ask, const JobId& root,
                                         const std::string& tenant) {
   std::optional<JobInfo> copy;
   const OwnerSearch search{
@@ -52,28 +34,27 @@ std::optional<JobInfo> find_copy_by_tag(const Line& ask, const JobId& root,
         }
         return Result<void>{};
       }};
-  FanOut nodes(ask.target, ask.timeout);
-  return search_owners(nodes, search) ? copy : std::nullopt;
+  return search_owners(ask, search) ? copy : std::nullopt;
 }
 
-Result<ChangedJobs> retry_at_old_owner(const Line& ask, const NodeId& owner, std::uint64_t number) {
-  call::WorkflowRetry retry(owner, number, runtime::mono_now(),
-                            [](const NodeId&) { return false; });
-  for (FanOut nodes(ask.target, ask.timeout);; nodes.wait()) {
-    auto requests = retry.next(runtime::mono_now());
+Result<ChangedJobs> retry_at_old_owner(CallChannel& ask, const NodeId& owner,
+                                       std::uint64_t number) {
+  call::WorkflowRetry retry(owner, number, ask.now(), [](const NodeId&) { return false; });
+  for (;; ask.wait()) {
+    auto requests = retry.next(ask.now());
     if (const auto& run = retry.result()) {
       if (!*run) return ChangedJobs{.refused = 1, .why = run->error()};
       return ask(call::ChangeJobs{owner, How::kRetry, {number}});
     }
-    if (requests.empty()) std::this_thread::sleep_for(call::WorkflowRetry::kPause);
-    for (auto& request : requests) nodes.ask_any({}, std::move(request.call), request.use);
+    if (requests.empty()) ask.pause(call::WorkflowRetry::kPause);
+    for (auto& request : requests) ask.ask_in_round({}, std::move(request.call), request.use);
   }
 }
 
-Result<ChangedJobs> retry_parents(const Line& ask, const call::RetryParents& call) {
+Result<ChangedJobs> retry_parents(CallChannel& ask, const call::RetryParents& call) {
   auto changed = ask(call);
   // The timeout is for an answer, and the retry of a large workflow can take longer.
-  while (!changed && changed.error().code == Code::kOutcomeUnknown && !runtime::interrupted() &&
+  while (!changed && changed.error().code == Code::kOutcomeUnknown && !ask.is_interrupted() &&
          answers_searches(ask, call.owner))
     changed = ask(call);
   if (changed || changed.error().code != Code::kUnreachable || !answers_searches(ask, call.owner))
@@ -89,6 +70,21 @@ Result<ChangedJobs> retry_parents(const Line& ask, const call::RetryParents& cal
 
 }  // namespace
 
+// Further conditions select only some parts, which must not stop the others.
+std::optional<JobId> whole_workflow_of(JobFilter filter) {
+  const std::string tag = std::exchange(filter.tag, {});
+  std::set states(filter.states.begin(), filter.states.end());
+  if (filter.state) states.insert(*filter.state);
+  filter.states.clear();
+  filter.everywhere = false;
+  const std::set unfinished{JobState::kQueued, JobState::kDelayed, JobState::kActive};
+  if (!tag.starts_with(kWorkflowTag) || !filter.topic.empty() || is_beyond_release(filter) ||
+      !(states.empty() || std::ranges::includes(states, unfinished)))
+    return {};
+  const auto root = JobId::parse(tag.substr(kWorkflowTag.size()));
+  return root ? std::optional(*root) : std::nullopt;
+}
+
 bool is_unsuccessful_root(const JobInfo& job) {
   return is_root(job) && is_terminal(job.state) && job.state != JobState::kSucceeded;
 }
@@ -97,13 +93,13 @@ bool is_root_with_open_parts(const JobInfo& job) {
   return is_root(job) && job.parts->succeeded + job.parts->unsuccessful < job.parts->total;
 }
 
-bool is_false_root(const Line& ask, const JobInfo& job) {
+bool is_false_root(CallChannel& ask, const JobInfo& job) {
   if (!is_root(job) || (!job.id_from_tenant && job.tenant.empty())) return false;
   const auto named = ask(call::GetJob{*job.workflow});
   return named && named->topic != job.topic;
 }
 
-Result<JobInfo> find_latest(const Line& ask, const JobId& id, Follow follow) {
+Result<JobInfo> find_latest(CallChannel& ask, const JobId& id, Follow follow) {
   auto first = ask(call::GetJob{id});
   if (follow == Follow::kNothing || (first && follow == Follow::kRoots && first->parent))
     return first;
@@ -123,24 +119,14 @@ Result<JobInfo> find_latest(const Line& ask, const JobId& id, Follow follow) {
 
 // --- Stops.
 
-Error stop_without_root(const Line& ask, const JobId& id, const ChangeOptions& options,
-                        const Error& why) {
-  const JobFilter filter{.limit = 1, .tag = workflow_tag(id), .everywhere = true};
-  const auto page = JobControl(ask.target).search(filter, kLeastAnswerTime);
-  if (!page || page->jobs.empty()) return why;
-  WorkflowStops stops(ask, options);
-  if (!stops.add_tag(filter, {page->jobs.front().owner}) || !stops.contains(id)) return why;
-  return {why.code, "the stop is stored and stays in force, but " + why.message};
-}
-
-WorkflowStops::WorkflowStops(const Line& ask, const ChangeOptions& options, Kills kills)
+WorkflowStops::WorkflowStops(CallChannel& ask, const ChangeOptions& options, Kills kills)
     : ask_(ask), kills_(kills) {
   if (const auto* stop = std::get_if<StopOptions>(&options)) options_ = *stop;
 }
 
 void WorkflowStops::add(const std::vector<const JobInfo*>& jobs, const ChangedJobs& changed) {
   for (const JobId& root : changed.stored_stops) {
-    stored_[jobs.front()->owner].push_back(root);
+    stored_[jobs.front()->owner].insert(root);
     added_.insert(root);
   }
   for (const JobInfo* job : jobs) {
@@ -162,20 +148,32 @@ Result<void> WorkflowStops::add_finished(const std::vector<const JobInfo*>& root
   return ask_(std::move(call)).map([&](const ChangedJobs& changed) { add(roots, changed); });
 }
 
-// A node that is too old for the call gives kUnreachable.
 Result<void> WorkflowStops::add_tag(const JobFilter& filter, const std::vector<NodeId>& owners) {
   const auto root = whole_workflow_of(filter);
   if (!root || (contains(*root) && !false_roots_.contains(*root))) return {};
   for (const NodeId& owner : owners) {
-    call::ConfirmStops call{.owner = owner, .roots = {*root}, .by_tag = true};
-    if (options_.kill_after)
-      call.kill_after = static_cast<std::uint64_t>(options_.kill_after->count());
-    const auto stored = ask_(std::move(call));
-    if (!stored && stored.error().code == Code::kUnreachable) continue;
-    added_.insert(*root);
-    return stored.map([&](const Bytes&) { stored_[owner].push_back(*root); });
+    auto good = store_for_tag(*root, owner, /*only_stores=*/false);
+    if (!good || is_stored_at(owner, *root)) return good;
   }
   return {};
+}
+
+// A node that is too old for the call gives kUnreachable.
+Result<void> WorkflowStops::store_for_tag(const JobId& root, const NodeId& owner,
+                                          bool only_stores) {
+  call::ConfirmStops call{
+      .owner = owner, .roots = {root}, .by_tag = true, .only_stores = only_stores};
+  if (options_.kill_after)
+    call.kill_after = static_cast<std::uint64_t>(options_.kill_after->count());
+  const auto stored = ask_(std::move(call));
+  if (!stored && stored.error().code == Code::kUnreachable) return {};
+  added_.insert(root);
+  return stored.map([&](const Bytes&) { stored_[owner].insert(root); });
+}
+
+bool WorkflowStops::is_stored_at(const NodeId& owner, const JobId& root) const {
+  const auto roots = stored_.find(owner);
+  return roots != stored_.end() && roots->second.contains(root);
 }
 
 Result<void> WorkflowStops::finish(std::vector<OwnerInfo>* away) {
@@ -183,7 +181,7 @@ Result<void> WorkflowStops::finish(std::vector<OwnerInfo>* away) {
     std::vector<JobId> page;
     for (const JobId& root : roots) {
       page.push_back(root);
-      if (page.size() < limits::kChangedJobs && &root != &roots.back()) continue;
+      if (page.size() < limits::kChangedJobs && root != *roots.rbegin()) continue;
       if (auto asked = confirm(owner, std::exchange(page, {})); !asked) return asked;
     }
   }
@@ -198,7 +196,7 @@ Result<void> WorkflowStops::finish(std::vector<OwnerInfo>* away) {
 
 // Once an owner is known to be missing, further waits would not change the outcome.
 Result<void> WorkflowStops::confirm(const NodeId& owner, const std::vector<JobId>& roots) {
-  const auto deadline = runtime::deadline_after(runtime::mono_now(), time_to_answer(ask_.timeout));
+  const auto deadline = ask_.deadline_after(time_to_answer(ask_.timeout()));
   for (;;) {
     const auto body = ask_(call::ConfirmStops{owner, roots, kConfirmationRound});
     if (!body) {
@@ -213,7 +211,7 @@ Result<void> WorkflowStops::confirm(const NodeId& owner, const std::vector<JobId
     if (!reply.refused_kill.empty()) refused_kill_ = reply.refused_kill;
     unconfirmed_.insert(reply.offline.begin(), reply.offline.end());
     if (reply.busy.empty() || !unconfirmed_.empty()) return {};
-    if (runtime::mono_now() + kConfirmationRound / 2 < deadline) continue;
+    if (ask_.now() + kConfirmationRound / 2 < deadline) continue;
     unconfirmed_.insert(reply.busy.begin(), reply.busy.end());
     return {};
   }
@@ -245,7 +243,7 @@ JobToRetry to_retry(const JobInfo& job) {
 }
 
 // Two parents of one workflow go into different calls, so that their retries do not overlap.
-Result<ChangedJobs> retry_jobs(const Line& ask, const NodeId& owner,
+Result<ChangedJobs> retry_jobs(CallChannel& ask, const NodeId& owner,
                                const std::vector<JobToRetry>& jobs, Millis patience,
                                std::set<JobId>& refused) {
   std::map<JobId, std::size_t> seen;

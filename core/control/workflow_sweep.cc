@@ -1,13 +1,10 @@
-#include "nodes/control/workflow_sweep.h"
+#include "core/control/workflow_sweep.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "core/base/text.h"
+#include "core/control/bulk_change.h"
 #include "headrace/workflow.h"
-#include "nodes/control/replica_survey.h"
-#include "nodes/threads/clock.h"
-#include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
 namespace {
@@ -15,9 +12,9 @@ namespace {
 constexpr Millis kLookAtWorkflowAgain{20};
 
 // Returns false if the time is over, or if the thread was interrupted.
-bool pause_until_next_look(MonoTime deadline) {
-  if (runtime::mono_now() >= deadline || runtime::interrupted()) return false;
-  std::this_thread::sleep_for(kLookAtWorkflowAgain);
+bool pause_until_next_look(CallChannel& ask, MonoTime deadline) {
+  if (ask.now() >= deadline || ask.is_interrupted()) return false;
+  ask.pause(kLookAtWorkflowAgain);
   return true;
 }
 
@@ -30,12 +27,12 @@ Result<void> check_kills(const JobTally& kills) {
 
 // Those owners in `away` that may have jobs of a workflow. A cluster queue may have brought jobs to
 // an owner after its last report.
-std::vector<OwnerInfo> possible_owners(const Line& ask, std::vector<OwnerInfo> away) {
+std::vector<OwnerInfo> possible_owners(CallChannel& ask, std::vector<OwnerInfo> away) {
   if (away.empty()) return away;
   const auto view = ask(call::ViewQueues{call::ViewQueues::Part::kQueues});
   if (view && std::ranges::all_of(view->queues, [](const auto& one) { return one.home.empty(); }))
     std::erase_if(away, [](const OwnerInfo& owner) { return owner.unfinished == 0U; });
-  return owners_with_hidden_jobs({ask.target, ask.timeout}, std::move(away));
+  return ask.owners_with_hidden_jobs(std::move(away));
 }
 
 Error offline_owner(const std::string& name, const std::set<JobId>& roots) {
@@ -57,13 +54,13 @@ Error offline_owner(const std::string& name, const std::set<JobId>& roots) {
 
 }  // namespace
 
-Result<void> sweep_workflows(const Line& ask, const std::set<JobId>& roots,
+Result<void> sweep_workflows(CallChannel& ask, const std::set<JobId>& roots,
                              const StopOptions& options, Kills kills) {
   if (roots.empty()) return {};
   // One pass over all unfinished jobs costs as much as a search by tag.
   JobFilter filter{.tag = roots.size() == 1 ? workflow_tag(*roots.begin()) : "",
                    .everywhere = true};
-  auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
+  auto deadline = ask.deadline_after(ask.timeout());
   const auto stop = [&](bool only_parents) {
     filter.states = {JobState::kDelayed};
     if (!only_parents) filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
@@ -101,8 +98,8 @@ Result<void> sweep_workflows(const Line& ask, const std::set<JobId>& roots,
     const bool is_empty =
         !std::exchange(has_found_job, false) && tally->count + tally->refused == 0;
     empty_passes = is_empty ? empty_passes + 1 : 0;
-    if (tally->count > 0) deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
-    if (tally->refused > 0 && !pause_until_next_look(deadline))
+    if (tally->count > 0) deadline = ask.deadline_after(ask.timeout());
+    if (tally->refused > 0 && !pause_until_next_look(ask, deadline))
       return fail(Code::kUnreachable,
                   "some jobs of the workflow have not been stopped: " + tally->why);
     if (empty_passes < 2) continue;
@@ -113,7 +110,7 @@ Result<void> sweep_workflows(const Line& ask, const std::set<JobId>& roots,
 
 // A finished root shows its parts as they were at its end, and nothing of the levels below them.
 // Only the owners know which of these workflows still have unfinished jobs.
-Result<void> sweep_open_workflows(const Line& ask, std::set<JobId> roots,
+Result<void> sweep_open_workflows(CallChannel& ask, std::set<JobId> roots,
                                   const StopOptions& options, Kills kills) {
   std::set<JobId> open;
   if (roots.empty()) return {};
@@ -122,8 +119,7 @@ Result<void> sweep_open_workflows(const Line& ask, std::set<JobId> roots,
                            [&](const JobQuery& query, const FoundJobs&) {
                              return find_open_workflows(ask, query.owner, open);
                            }};
-  FanOut nodes(ask.target, ask.timeout);
-  const auto searched = search_owners(nodes, search);
+  const auto searched = search_owners(ask, search);
   if (!searched) return fail(searched.error());
   if (possible_owners(ask, searched->away).empty())
     std::erase_if(roots, [&](const JobId& root) { return !open.contains(root); });

@@ -1,0 +1,61 @@
+"""Changes by filter in a cluster with several owners."""
+
+import headrace
+import pytest
+import travel_site
+from headrace import WorkflowSpec
+from job_support import DEADLINE, add
+from travel_site import agree, holds
+from waiting import wait_for
+
+owners, ahead = travel_site.owners, travel_site.ahead
+
+
+@pytest.mark.parametrize("change", ["stop", "remove"])
+def test_a_change_by_tag_starts_no_root_whose_parts_are_at_another_owner(owners, change):
+    a, b, c = owners.all
+    for node, name in (a, "a"), (b, "b"):
+        node.queues[name].set(topics=f"{name}.>", scope="cluster")
+        agree([node, *owners.all], f"$queue.{name}")
+    ran = []
+    c.consume("*.publish", lambda job: ran.append(job.id))
+    for home, here, there in (a, "a", "b"), (b, "b", "a"):  # Either owner may be searched first.
+        parts = [WorkflowSpec({"topic": f"{there}.render"})] * 3
+        workflow = WorkflowSpec({"topic": f"{here}.publish"}, parts, on_failure="run")
+        roots = [home.jobs.add_workflow(workflow) for _ in range(5)]
+        holds(b if home is a else a, 15)
+        for root in roots:
+            tally = getattr(c.jobs, change)(tag=f"workflow:{root.id}", everywhere=True)
+            assert (tally.refused, tally.away, tally.partial) == (0, [], False)
+        assert {root.info().state for root in roots} == {
+            "STOPPED" if change == "stop" else "DROPPED"
+        }
+        assert c.jobs.count(state=["QUEUED", "DELAYED", "ACTIVE"], everywhere=True) == 0
+    assert not ran
+
+
+def test_a_change_at_one_owner_says_that_it_has_left_jobs_out(owners, caplog, capfd):
+    owners.queue()
+    add(owners.b, 3)
+    holds(owners.a, 3)
+    with headrace.Node(join=owners.b.endpoint, owner="b") as storeless:
+        storeless.wait_ready(DEADLINE)
+        for node in owners.b, storeless:
+            caplog.clear()
+            tally = node.jobs.stop(topic="work.>")
+            assert (tally, tally.partial) == (0, True)
+            wait_for(lambda: "left out the cluster queue" in caplog.text)
+            assert node.jobs.count().partial and node.jobs.find().partial
+    with headrace.connect(owners.b.endpoint) as client:
+        assert client.jobs.stop(topic="other").partial
+        assert "warning" not in capfd.readouterr().err
+        for _ in range(2):
+            assert client.jobs.stop(topic="work.a").partial
+        assert capfd.readouterr().err.count("left out the cluster queue") == 1
+        tally = client.jobs.stop(topic="work.a", everywhere=True)
+        assert (tally, tally.partial) == (3, False)
+
+
+def test_a_single_owner_leaves_nothing_out(node):
+    assert not node.jobs.stop(topic="*").partial
+    assert not node.jobs.find().partial
