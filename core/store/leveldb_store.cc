@@ -4,7 +4,9 @@
 #include <leveldb/db.h>
 #include <leveldb/options.h>
 #include <leveldb/write_batch.h>
+#include <sys/stat.h>
 
+#include <cerrno>
 #include <string>
 #include <utility>
 #include <vector>
@@ -112,6 +114,8 @@ Result<void> LevelDbStore::open_database() {
   }
   db_.reset(db);
   if (status.ok()) {
+    if (struct stat file {}; ::stat((database_ / "LOCK").c_str(), &file) == 0)
+      lock_file_ = {file.st_dev, file.st_ino};
     reclaimer_ = std::make_unique<Reclaimer>(*db_, database_, options_, space_, *compactions_);
     return {};
   }
@@ -160,6 +164,7 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   if (staging_->ApproximateSize() > kStagingKept) {
     staging_ = std::make_unique<leveldb::WriteBatch>();
   }
+  if (auto there = check_place(); !there) return there;
   if (!status.ok()) return die(status);
   ++writes_;
   if (sync) ++syncs_;
@@ -170,6 +175,25 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   if (!space || space->free > kLargestCompaction * options_.write_buffer) compactions_->go_on();
   if (std::exchange(had_room_, room()) != room() || erases) reclaimer_->look_soon();
   return {};
+}
+
+// Writes and syncs still succeed in open files that have been deleted, but no restart would find them.
+Result<void> LevelDbStore::check_place() {
+  struct stat file {};
+  const bool is_gone = ::stat((database_ / "LOCK").c_str(), &file) == 0
+                           ? lock_file_ != std::pair(file.st_dev, file.st_ino)
+                           : errno == ENOENT || errno == ENOTDIR;
+  if (!is_gone || lock_file_.second == 0) return {};
+  const std::lock_guard lock(mutex_);
+  dead_ = Error{Code::kStore, "the store in " + directory_.string() +
+                                  " was deleted, moved or replaced while it was open"};
+  return fail(*dead_);
+}
+
+bool LevelDbStore::look_at_disk() {
+  if (!check_place()) return false;
+  static_cast<void>(space_.look());
+  return true;
 }
 
 Result<std::unique_ptr<Snapshot>> LevelDbStore::snapshot() {

@@ -12,6 +12,8 @@
 // of ours.
 #pragma once
 
+#include <sys/types.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -71,7 +73,7 @@ class LevelDbStore final : public Store {
   Result<std::unique_ptr<Snapshot>> snapshot() override;
   Result<StoreStats> stats() override;
   bool room() const override { return space_.room(); }
-  void look_at_disk() { static_cast<void>(space_.look()); }  // Cheaper than stats().
+  bool look_at_disk();  // Cheaper than stats(). Returns false if the store can no longer write.
   const DirectoryHold& hold() const { return hold_; }
   void metrics(MetricList& out) const;  // never waits
 
@@ -81,6 +83,7 @@ class LevelDbStore final : public Store {
   Result<void> open_database();
   Result<void> check_format();
   Result<void> alive() const;
+  Result<void> check_place();
   bool is_behind() const;
   tl::unexpected<Error> die(const leveldb::Status& status);
 
@@ -97,6 +100,7 @@ class LevelDbStore final : public Store {
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<leveldb::DB> db_;               // ends before cache and env
   std::unique_ptr<Reclaimer> reclaimer_;          // ends before that
+  std::pair<dev_t, ino_t> lock_file_{};           // LevelDB keeps that file open.
   bool had_room_ = true;                          // after the last write
   std::unique_ptr<leveldb::WriteBatch> staging_;  // of write(), kept for its memory
   std::atomic<std::size_t> snapshots_{0};

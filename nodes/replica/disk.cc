@@ -59,7 +59,8 @@ Result<Disk::Opened> Disk::open_replica(const runtime::Storage::Reports& reports
     return damaged(damage_in(error).value_or(error.message));
   }
   directory_.note_fresh_at({});
-  auto& commits = commits_.emplace(store, reports.committed, [&store] { store.look_at_disk(); });
+  auto& commits =
+      commits_.emplace(store, reports.committed, [&store] { return store.look_at_disk(); });
   auto& reads = reads_.emplace(store, reports.read, reports.failed);
   return commits.start().and_then([&] { return reads.start(); }).map([&] {
     return Opened{

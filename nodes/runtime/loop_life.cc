@@ -290,6 +290,9 @@ Result<void> Loop::open_again() {
   const auto& setup = parts_.setup;
   Result<Incarnation> incarnation = begin_incarnation(now_.wall, above_);
   if (setup.keeps()) {
+    if (!setup.internal.set) {
+      if (auto own = check_own_directory(setup.options.data, setup.identity); !own) return own;
+    }
     auto storage = open_storage(setup);
     if (!storage) return fail(storage.error());
     storage_ = std::move(*storage);

@@ -49,7 +49,7 @@ void CommitThread::run() {
     const bool sync_due = done_.synced < done_.written && (ending || mono_now() >= sync_at_);
     if (sync_due) put(WriteBatch{}, true, done_.written, done_.written);
     if (mono_now() >= look_at_) {
-      look_at_disk_();
+      if (!look_at_disk_()) put({}, false, done_.written, done_.through);  // Reports the failure.
       look_at_ = mono_now() + kIdleLook;
     }
     // Looks at the disk again, so that freed space is seen though nothing is written.

@@ -38,8 +38,9 @@ class CommitThread final {
   static constexpr std::chrono::seconds kLookAgain{1};   // at a full disk
   static constexpr std::chrono::seconds kIdleLook{5};
 
-  // `look_at_disk` is called regularly, because other programs may fill the disk of an idle store.
-  CommitThread(Store& store, Report report, std::function<void()> look_at_disk = {})
+  // `look_at_disk` is called regularly, because other programs may fill the disk of an idle store, or
+  // delete its files. The function returns false if the store can no longer write.
+  CommitThread(Store& store, Report report, std::function<bool()> look_at_disk = {})
       : store_(store), report_(std::move(report)), look_at_disk_(std::move(look_at_disk)) {}
   ~CommitThread();
   CommitThread(const CommitThread&) = delete;
@@ -56,7 +57,7 @@ class CommitThread final {
 
   Store& store_;
   const Report report_;
-  const std::function<void()> look_at_disk_;
+  const std::function<bool()> look_at_disk_;
   std::thread thread_;
 
   std::mutex mutex_;

@@ -155,4 +155,19 @@ Result<Identity> keep_identity(const std::filesystem::path& directory) {
                   "backup, or remove it to start with a new identity");
 }
 
+Result<void> check_own_directory(const std::filesystem::path& directory, const Identity& identity) {
+  const auto is_missing = [&](const char* file) {
+    std::error_code unknown;
+    return !std::filesystem::exists(directory / file, unknown) && !unknown;
+  };
+  if (!is_missing("db/CURRENT") && !is_missing("identity.key")) {
+    const auto kept = keep_identity(directory);
+    if (!kept || kept->public_key == identity.public_key) return {};
+  }
+  return fail(Code::kStore, "the data directory " + directory.string() +
+                                " was deleted, moved or replaced while the node was running, so "
+                                "the node refuses all work; put the directory back, or restart the "
+                                "node to go on without the stored jobs");
+}
+
 }  // namespace headrace::runtime

@@ -28,5 +28,8 @@ Result<Identity> identity_from_key(BytesView secret_key);
 // Reads it, or makes it where there is none yet: the file appears whole or not at all, and durably.
 // kStore if the file is damaged or the disk fails; a damaged file is left as it is.
 Result<Identity> keep_identity(const std::filesystem::path& directory);
+// kStore unless the directory still has a store and this identity. A running node calls it before it
+// reopens its store, because an empty or foreign store would hide the loss of the node's jobs.
+Result<void> check_own_directory(const std::filesystem::path& directory, const Identity& identity);
 
 }  // namespace headrace::runtime

@@ -13,7 +13,7 @@ Result<std::unique_ptr<Storage>> LocalStorage::open(const std::filesystem::path&
 
 Result<void> LocalStorage::start(Reports reports) {
   commits_ = std::make_unique<CommitThread>(*store_, std::move(reports.committed),
-                                            [this] { store_->look_at_disk(); });
+                                            [this] { return store_->look_at_disk(); });
   reads_ = std::make_unique<ReadThread>(*store_, reports.read, reports.failed);
   searches_ = std::make_unique<ReadThread>(*store_, reports.read, reports.failed);
   if (auto started = commits_->start(); !started) return started;

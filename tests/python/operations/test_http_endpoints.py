@@ -149,6 +149,16 @@ def test_a_daemon_that_finishes_its_jobs_is_healthy_but_not_ready(tmp_path: Path
         assert daemon.wait() == 0
 
 
+@pytest.mark.slow
+def test_an_idle_daemon_reports_that_its_directory_was_deleted(tmp_path: Path) -> None:
+    with HttpDaemon(tmp_path / "data") as daemon:
+        wait_for(lambda: daemon.get("/readyz") == OK)
+        shutil.rmtree(tmp_path / "data")
+        daemon.wait_for_log("put the directory back")
+        status, text = daemon.get("/readyz")
+        assert (status, "deleted, moved or replaced" in text) == (503, True), text
+
+
 def test_a_copy_of_a_running_daemon_is_healthy_but_not_ready(tmp_path: Path) -> None:
     with HttpDaemon(tmp_path / "data"):
         pass
