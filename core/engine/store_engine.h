@@ -72,7 +72,7 @@ class StoreEngine final : public StorePort {
   void remember_peers();
 
   // --- This node.
-  void set_room(bool room);
+  void set_room(bool room, std::uint64_t spare_bytes);
   void report_retired_set() { transfer_.report_retired_set(); }
   void held_up(Nanos duration);
   void tick();

@@ -75,8 +75,8 @@ void Peer::on_commit(const Now&, CommitNumber written, CommitNumber synced) {
   gate_.reach({written, synced});
 }
 
-void Peer::set_room(bool room) {
-  if (engine_) engine_->set_room(room);
+void Peer::set_room(bool room, std::uint64_t spare_bytes) {
+  if (engine_) engine_->set_room(room, spare_bytes);
 }
 
 void Peer::set_hosted(const Now& now, std::optional<HostedSet> set) {

@@ -74,7 +74,7 @@ class Peer final : private NodePort {
   void held_up(const Now& now, Nanos duration);
   // The machine was suspended for this time, which `now.mono` leaves out. It counts only for the leases that this node holds.
   void on_suspend(Nanos duration) { intake_.on_suspend(duration); }
-  void set_room(bool room);  // the store takes new work
+  void set_room(bool room, std::uint64_t spare_bytes = UINT64_MAX);  // See Store::room().
   // The replica set that this node hosts, while that set is active. The node keeps its jobs there.
   void set_hosted(const Now& now, std::optional<HostedSet> set);
   void tick(const Now& now);

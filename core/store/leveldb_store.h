@@ -73,6 +73,7 @@ class LevelDbStore final : public Store {
   Result<std::unique_ptr<Snapshot>> snapshot() override;
   Result<StoreStats> stats() override;
   bool room() const override { return space_.room(); }
+  std::uint64_t spare_bytes() const override { return space_.spare_bytes(); }
   bool look_at_disk();  // Cheaper than stats(). Returns false if the store can no longer write.
   const DirectoryHold& hold() const { return hold_; }
   void metrics(MetricList& out) const;  // never waits

@@ -87,6 +87,7 @@ Result<DiskSpace> SpaceGuard::look() {
   }
   const auto owed = ballast_laid_ ? 0 : ballast_;
   const auto free = space->free - std::min(space->free, owed);
+  spare_.store(free - std::min(free, reserve), std::memory_order_relaxed);
   const auto with_margin = [this](std::uint64_t least) { return least + (room_ ? 0 : least / 4); };
   room_ = free >= with_margin(reserve) &&
           space->free_inodes >= with_margin(std::min(kReservedInodes, space->inodes / 10));

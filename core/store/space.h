@@ -47,6 +47,7 @@ class SpaceGuard final {
 
   Result<DiskSpace> look();  // kStore if the file system does not answer; room() stays as it was
   bool room() const { return room_.load(std::memory_order_relaxed); }
+  std::uint64_t spare_bytes() const { return spare_.load(std::memory_order_relaxed); }  // Above the reserve.
   void metrics(MetricList& out) const;  // as of the last look()
 
  private:
@@ -67,7 +68,7 @@ class SpaceGuard final {
   std::uint64_t ballast_;      // guarded by mutex_; 0 where the file system cannot preallocate
   bool ballast_laid_ = false;  // guarded by mutex_
   std::atomic<bool> room_{true}, few_inodes_{false};
-  std::atomic<std::uint64_t> total_{0}, free_{0};
+  std::atomic<std::uint64_t> total_{0}, free_{0}, spare_{UINT64_MAX};
 };
 
 }  // namespace headrace

@@ -73,6 +73,8 @@ class Store {
   // Whether new work may be taken: false below the reserve of free space. Completions and deletes
   // go on. As of the last write() or stats(); never waits.
   virtual bool room() const = 0;
+  // About how many more bytes can be written before room() turns false. Never waits.
+  virtual std::uint64_t spare_bytes() const { return UINT64_MAX; }
 };
 
 }  // namespace headrace

@@ -89,6 +89,8 @@ class ReplicatedStore final : public Store {
   }
   Result<StoreStats> stats() override { return replica_.stats(); }
   bool room() const override { return leadership_.has_room(); }
+  // A replica stores each write in its log too. Only the primary's disk is known here.
+  std::uint64_t spare_bytes() const override { return replica_.spare_bytes() / 2; }
 
  private:
   LeadershipPeriod& leadership_;

@@ -156,7 +156,7 @@ void Loop::see_to_input() {
   parts_.plane.flush(emit_, parts_.transport.take_spare());
   if (hosting_) end_hosting_turn();
   if (peer_) {
-    if (storage_) peer_->set_room(storage_->store().room());
+    if (storage_) peer_->set_room(storage_->store().room(), storage_->store().spare_bytes());
     auto output = peer_->end_turn(now_);
     if (!is_fenced()) carry_out(std::move(output));
   }

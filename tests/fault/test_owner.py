@@ -10,6 +10,7 @@ import time
 import headrace
 import pytest
 from harness import Programs, Scripted
+from processes import run_command
 from waiting import wait_for
 
 # Says where it is, then does what it is told, line by line.
@@ -104,6 +105,26 @@ def test_a_node_without_a_store_adds_much_in_one_call(elsewhere, count, size):
         node.consume("work", lambda job: ran.update({job.id: bytes(job.payload)}))
         wait_for(lambda: len(ran) == count, 60)
         assert all(ran[job.id] == payload for job, payload in zip(added, payloads, strict=True))
+
+
+def test_an_add_beyond_the_free_space_is_refused_before_it_fills_the_disk(elsewhere, tmp_path):
+    (tmp_path / "owner").mkdir()
+    mount = f'mount -t tmpfs -osize=64m,mode=700 headrace-test {tmp_path}/owner && exec "$@"'
+    on_small_disk = ["unshare", "--mount", "sh", "-c", mount, "sh"]
+    if run_command([*on_small_disk, "true"], code=None).returncode != 0:
+        pytest.skip("a small disk of its own needs root")
+    with joined(elsewhere(on_small_disk)) as node:
+
+        def written():
+            metrics = node.metrics(node.jobs.add("small").info().owner)
+            return metrics["headrace_store_written_bytes_total"].value
+
+        before = written()
+        for count, size in (4, 12_000_000), (5_000, 10_000):
+            with pytest.raises(headrace.Full, match="left for jobs"):
+                node.jobs.add_many([{"topic": "large", "payload": bytes(size)}] * count)
+        assert written() - before < 100_000
+        assert node.jobs.add("large", payload=bytes(10_000_000)).info().state == "QUEUED"
 
 
 def test_a_find_of_large_results_is_refused_before_they_are_all_read(elsewhere):

@@ -4,11 +4,24 @@
 #include <span>
 
 #include "core/base/check.h"
+#include "core/base/words.h"
 #include "core/call/job/task_params.h"
 #include "core/job/owner/lifecycle/repeat_checks.h"
 
 namespace headrace::job {
 namespace {
+
+// An add that fills the disk would be refused in the end, after the full disk has hurt other callers.
+Result<void> check_disk_space(const AddRequest& add, std::uint64_t spare_bytes) {
+  constexpr std::uint64_t kLeastBytesOfJob = 64;
+  std::uint64_t bytes = 0;
+  for (const NewJob& job : add.jobs)
+    bytes += kLeastBytesOfJob + job.params.size() + job.payload.size();
+  if (bytes <= spare_bytes) return {};
+  return fail(Code::kFull, "the add needs " + format_size(bytes) +
+                               ", but the owner's disk has only " + format_size(spare_bytes) +
+                               " left for jobs; free some space, or add less at once");
+}
 
 // `reserved`: the room that is kept free for the jobs of other nodes.
 Result<void> takes_more(const Queue& queue, std::uint64_t length, std::uint64_t jobs,
@@ -137,7 +150,9 @@ void JobAdmission::after_waiting_adds(const Origin& from, std::function<void()> 
 void JobAdmission::stage(const std::shared_ptr<Pending>& add) {
   add->is_held = true;
   const auto is_good = [this, add](const Now& later) {
-    return check(later, *add) && add->is_all_new;
+    if (!check(later, *add) || !add->is_all_new) return false;
+    add->good = check_disk_space(*add, spare_bytes_);
+    return add->good.has_value();
   };
   const auto end = [this, add](Turn& turn, bool lost_an_id) {
     add->is_held = false;

@@ -64,6 +64,7 @@ class JobAdmission final {
   void insert(Turn& turn, Job&& job, Lane& lane);
   // While a reason is set, new jobs are refused with it, for example because the disk is full.
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
+  void set_spare_bytes(std::uint64_t bytes) { spare_bytes_ = bytes; }  // See Store::spare_bytes().
   // `check` may refuse each add that has a workflow. `has_old_owners` is about release 0.4 and earlier.
   void check_workflows_by(std::function<Result<void>()> check,
                           std::function<bool()> has_old_owners) {
@@ -128,6 +129,7 @@ class JobAdmission final {
   RoomClaims claims_;
   CallerOrder caller_order_{queues_};
   std::optional<Error> refusal_;
+  std::uint64_t spare_bytes_ = UINT64_MAX;
   Inquire inquire_;
   std::function<Result<void>()> check_workflows_;
   std::function<bool()> has_old_owners_ = [] { return false; };
