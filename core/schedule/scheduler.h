@@ -115,9 +115,10 @@ class Scheduler final {
     bool unconfirmed = false;  // It is new, and other nodes may have a record of their own.
     bool firing = false;       // A firing is in progress.
     bool told_orphan = false;
-    bool awaited_daemon = false;      // when its role was last assigned
-    std::optional<WallTime> wakes{};  // The key in `timers_`.
-    WallTime catches_up{};            // All missed times up to here are caught up.
+    bool awaited_daemon = false;             // when its role was last assigned
+    std::optional<WallTime> wakes{};         // The key in `timers_`.
+    WallTime catches_up{};                   // All missed times up to here are caught up.
+    std::optional<WallTime> refused_time{};  // The last time whose job or event was refused.
     MonoTime declared_at{};
     Skips skips{};
 

@@ -66,8 +66,9 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
   }
   if (was_set || pause.passed >= due) {
     mark.through = pause.passed;
-    mark.counts.missed += pause.missed;
-    totals_.missed += pause.missed;
+    const bool was_refused = due == entry.refused_time;
+    (was_refused ? mark.counts.refused : mark.counts.missed) += pause.missed;
+    (was_refused ? totals_.refused : totals_.missed) += pause.missed;
     marks_.changed(mark, true);
     arm(entry);
   } else {
@@ -147,14 +148,19 @@ void Scheduler::fired(Turn& turn, Entry& entry, const FiringContext& occasion,
   if (!run && (may_pass(run.error()) || !conditions_.open))
     return arm(entry, run.error().code == Code::kClosed ? WallTime{} : turn.wall + kTryAgain);
   const auto refusal = run ? std::string() : fit_text(run.error().message, limits::kErrorBytes / 2);
-  if (std::exchange(mark.refusal, refusal).empty() && !run)
-    turn.note(LogCode::warning("schedule.run_lost"),
-              "schedule " + mark.name + " lost a run: " + refusal);
+  const auto earlier = std::exchange(mark.refusal, refusal);
+  // The mark stays, so the time counts as missed once it is late, and `catch_up` decides.
   if (!run) {
-    mark.through = std::max(mark.through, occasion.due);
-    ++mark.counts.refused;
-    ++totals_.refused;
-  } else if (run->skipped) {
+    if (earlier.empty()) {
+      turn.note(LogCode::warning("schedule.run_lost"),
+                "schedule " + mark.name + " cannot fire: " + refusal +
+                    "; the node keeps trying, and `catch_up` decides which missed times fire");
+    }
+    if (earlier != refusal) marks_.changed(mark, true);
+    entry.refused_time = occasion.due;
+    return arm(entry, turn.wall + kTryAgain);
+  }
+  if (run->skipped) {
     ++mark.counts.skipped;
     ++totals_.skipped;
     if (!occasion.by_hand) entry.skips = {entry.skips.times + 1, run->id};
@@ -177,7 +183,7 @@ void Scheduler::fired(Turn& turn, Entry& entry, const FiringContext& occasion,
   }
   marks_.changed(mark, true);
   // A job that was only found may be the home node's own, which the home would then drop.
-  if (run && !run->skipped && !run->event && !run->found && !occasion.by_hand) {
+  if (!run->skipped && !run->event && !run->found && !occasion.by_hand) {
     if (entry.role == Role::kHome) {
       mark.made = occasion.due;
     } else if (mark.stood_in.size() < limits::kStoodIn) {

@@ -76,7 +76,10 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
   if (const auto job = to_spec(record.definition).job;
       job && !job->queue.empty() && !port_.has_queue(job->queue))
     return is(ScheduleState::kActive,
-              "there is no queue " + job->queue + ": runs are lost until you create that queue");
+              "there is no queue " + job->queue + ": no run starts until you create that queue");
+  if (!mark.refusal.empty() &&
+      entry.times->next(entry.floor()).value_or(WallTime::max()) <= now.wall)
+    return is(ScheduleState::kWaiting, "its next run is refused: " + mark.refusal);
   if (!mark.refusal.empty())
     return is(ScheduleState::kActive, "its last run was lost: " + mark.refusal);
   return is(ScheduleState::kActive, entry.floor() > now.wall + kFarAhead
@@ -117,6 +120,7 @@ std::vector<std::pair<std::string, WallTime>> Scheduler::find_late(WallTime now)
     const WallTime reached = entry.floor();
     if (reached <= now && entry.wakes > now + kRetryWithin) continue;
     const auto next = entry.times->next(std::min(reached, now));
+    if (next == entry.refused_time) continue;  // The schedule's state reports that cause.
     if (next && *next <= (reached > now ? reached : now - entry.record.definition.jitter))
       late.emplace_back(name, reached);
   }

@@ -511,23 +511,27 @@ def test_jobs_that_skip_queue_or_cancel_never_run_side_by_side(site, elsewhere):
     began("cancel")
 
 
-def test_a_queue_that_is_full_draining_or_not_there_refuses_times_which_are_lost(site):
+def test_the_times_that_a_queue_refuses_are_caught_up_by_the_rule_of_the_schedule(site):
     home = site.start("home")
     home.do("node.queues['full'].set(topics='full', max_length=2)")
-    home.do("node.queues['draining'].set(topics='draining')")
+    home.do("node.queues['draining'].set(topics='draining.*')")
     home.do("node.queues['draining'].drain()")
-    set_fast(home, "full", job="full")
-    set_fast(home, "draining", job="draining")
-    set_fast(home, "absent", job="absent", queue="absent")
-    for name, fired in ("full", 2), ("draining", 0), ("absent", 0):
+    set_fast(home, "full", job="full", catch_up="none")
+    set_fast(home, "absent", job="absent", queue="absent", catch_up="none")
+    for rule in "all", "none":
+        set_fast(home, rule, job=f"draining.{rule}", catch_up=rule)
+    for name, fired in ("full", 2), ("absent", 0), ("none", 0):
         home.sees(name, "it.counts.refused > 2")
         assert home.info(name)["counts"]["fired"] == len(home.jobs(name)) == fired
         home.wait_for_log(f"schedule {name} ")
-    refused = home.info("draining")["counts"]["refused"]
+    home.sees("all", "it.state == 'waiting' and 'draining' in it.remark")
+    refused = home.info("none")["counts"]["refused"]
     home.do("node.queues['draining'].resume()")
-    home.sees("draining", "it.counts.fired")
-    assert home.info("draining")["counts"]["refused"] >= refused
-    assert home.jobs("draining")[0].due >= home.jobs("full")[0].due + refused * STEP
+    for rule in "all", "none":
+        home.sees(rule, "it.counts.fired")
+    home.sees("all", f"it.counts.caught_up >= {refused}")
+    assert home.info("all")["counts"]["refused"] == home.info("none")["counts"]["caught_up"] == 0
+    assert home.jobs("all")[0].due <= home.jobs("none")[0].due - refused * STEP
 
 
 # Who declares

@@ -61,7 +61,7 @@ class ScheduleCounts:
     missed: int
     """The number of times that were missed and not caught up."""
     refused: int
-    """The number of times that were lost because the queue was full, draining or missing."""
+    """The number of times not caught up after the queue was full, draining or missing."""
 
 
 @dataclass(frozen=True)

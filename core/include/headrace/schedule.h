@@ -109,7 +109,7 @@ struct ScheduleCounts {         // What a schedule has done so far.
   std::uint64_t skipped = 0;    // Times skipped because the previous job had not finished.
   // Times missed and not caught up. One pause adds at most 10,000 (limits::kCountedMisses).
   std::uint64_t missed = 0;
-  std::uint64_t refused = 0;  // Times lost because the queue was full, draining or missing.
+  std::uint64_t refused = 0;  // Times not caught up after the queue was full, draining or missing.
 };
 
 struct ScheduleInfo {  // The definition and the state of a schedule.

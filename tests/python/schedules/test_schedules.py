@@ -7,6 +7,7 @@ import gc
 import queue
 import subprocess
 import sys
+import time
 import weakref
 from datetime import datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
@@ -210,6 +211,23 @@ def test_a_program_prunes_neither_what_it_has_resumed_nor_what_another_has_left(
     with headrace.Node(data=tmp_path) as owner:
         assert [program("one"), program("other")] == ["[]\n", "[]\n"]
         assert list(owner.schedules) == ["one", "other"]
+
+
+@pytest.mark.parametrize("obstacle", ["full", "draining", "missing"])
+def test_a_refused_run_fires_once_when_its_queue_accepts_it(node, obstacle):
+    queue = node.queues["reports"]
+    if obstacle != "missing":
+        queue.set(max_length=1)
+        node.jobs.add("other", queue="reports") if obstacle == "full" else queue.drain()
+    now = datetime.now(timezone.utc)
+    node.schedules.set("a", "@every 1d", job="report", queue="reports", first=now)
+    wait_for(lambda: "reports" in (node.schedules["a"].info().remark or ""))
+    time.sleep(0.1)
+    assert node.jobs.count(topic="report") == 0
+    queue.set(max_length=2)
+    queue.resume()
+    wait_for(lambda: node.schedules["a"].info().counts.fired)
+    assert (node.jobs.count(topic="report"), node.schedules["a"].info().counts.refused) == (1, 0)
 
 
 def test_a_missing_queue_is_remarked_on_and_its_own_parameters_are_refused(tmp_path):
