@@ -27,7 +27,7 @@ void tell_extended(JobInfo& info, const Job& job, const ViewContext& from) {
   info.expires = job.extended->expires;
   info.crashes = job.extended->crashes;
   info.stopping = job.extended->ends_as.has_value();
-  info.kill_at = job.extended->kill_at;
+  if (!is_terminal(job.state)) info.kill_at = job.extended->kill_at;
   info.retry_of = job.extras->retry_of;
   info.retried_as = job.extended->retried_as;
   if (job.in_workflow()) tell_workflow(info, job);

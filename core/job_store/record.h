@@ -78,6 +78,7 @@ struct ExtendedState {
   bool granted = false;               // The job on probation has got that permission.
   std::optional<JobState> ends_as{};  // The final state, whatever the handler reports.
   std::optional<WallTime> kill_at{};  // With `ends_as`: when the consumer must kill the run.
+                                      // A finished job keeps the time for its `lapsed` dispatch.
 
   std::string ended_in{};  // The queue in which the job finished. Empty means the default queue.
   std::optional<JobId> retried_as{};

@@ -164,6 +164,8 @@ void OwnerWorld::receive(TestConsumer& consumer, const TurnLog::Sent& sent) {
     consumer.held.push_back({bytes, item});
     consumer.history.push_back(item);
     consumer.kept.push_back(bytes);
+  } else if (kind == Order::kKind) {
+    REQUIRE(read_message(in, consumer.orders.emplace_back()));
   } else if (kind == wire::Kind::kAnnounce) {
     wire::Announce announce;
     decode(in, id);

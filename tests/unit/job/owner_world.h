@@ -45,6 +45,7 @@ class TestConsumer {
   std::vector<std::shared_ptr<Bytes>> kept;
   std::map<wire::Token, bool> answers;  // by token: accepted?
   std::vector<wire::JobClaim> claims_refused;
+  std::vector<Order> orders;
   std::size_t claims_answered = 0;
   bool deaf = false;  // neither hears nor says anything
 };

@@ -295,6 +295,36 @@ TEST_CASE("A job whose kill was ordered ends as STOPPED with its process") {
   CHECK(info.delivery_log.at(0).outcome == DeliveryOutcome::kStopped);
 }
 
+TEST_CASE("A worker that has missed a kill gets the order when it reports or claims the run") {
+  OwnerWorld w;
+  auto& consumer = consumer_of_this_release(w, 2);
+  const auto id = w.add(spec());
+  const wire::JobClaim run{consumer.job().item.job_number, consumer.job().item.token};
+  consumer.deaf = true;
+  const bool is_lost_first = GENERATE(false, true);
+  if (is_lost_first) w.owner->on_dead(w.now, consumer.node);
+  CHECK(stop_with_kill(w, id, 60'000).count == 1);
+  w.owner->on_dead(w.now, consumer.node);
+  w.advance(10s);
+  CHECK((w.state(id) == JobState::kStopped && !w.info(id)->kill_at));
+
+  if (GENERATE(false, true)) w.reopen();
+  consumer.deaf = false;
+  if (GENERATE(false, true)) {
+    w.owner->consumers().on_claims(w.now, consumer.node, consumer.life, {.jobs = {run}});
+  } else {
+    w.owner->reports().on_report(w.now, consumer.node, {run.job_number, run.token});
+  }
+  w.settle();
+  REQUIRE(consumer.orders.size() == 1);
+  CHECK((consumer.orders[0].say == Order::Say::kOver && consumer.orders[0].kill_in == 50'000U));
+
+  // Another run of the same job is not killed.
+  w.owner->reports().on_report(w.now, consumer.node, {run.job_number, {run.token.life, 999}});
+  w.settle();
+  CHECK_FALSE(consumer.orders.at(1).kill_in);
+}
+
 TEST_CASE("The owner refuses a kill that the worker is not known to carry out") {
   OwnerWorld w;
   const bool is_offline = GENERATE(false, true);

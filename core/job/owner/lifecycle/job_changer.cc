@@ -169,6 +169,9 @@ Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how,
   if (outgoing_.contains(job->number)) return refuse_frozen(*job);
   if (waiting_.contains(*job)) {
     const char* why = how == How::kDropWaiting ? "its queue was purged" : why_ended(state);
+    // The job's lost worker may still run it.
+    if (kill_at && job->extended->lapsed.token != wire::Token{})
+      job->extended.edit().kill_at = kill_at;
     finisher_.cancel_waiting(turn, job, state, why);
     return true;
   }

@@ -36,7 +36,7 @@ void JobFinisher::finish(Turn& turn, const JobPtr& job, JobState state) {
   if (job->in_workflow()) storage_.workflows().on_finished(turn, *job);
   if (job->extended) {
     job->extended.edit().ends_as.reset();
-    job->extended.edit().kill_at.reset();
+    if (job->extended->lapsed.token == wire::Token{}) job->extended.edit().kill_at.reset();
     waiting_.timers().cancel_expiry(*job);
   }
   if (lane.queue->spec.name != kDefaultQueue) job->extended.edit().ended_in = lane.queue->spec.name;

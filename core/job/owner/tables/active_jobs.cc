@@ -12,11 +12,15 @@ constexpr Millis kOrderAgain{1000};
 Order order_for(const Now& now, const Job& job) {
   Order order{job.number, job.dispatch->token,
               job.extended->ends_as ? Order::Say::kStop : Order::Say::kGoOn};
-  if (const auto& kill_at = job.extended->kill_at) {
-    const auto left = std::chrono::ceil<Millis>(std::max(*kill_at, now.wall) - now.wall);
-    order.kill_in = static_cast<std::uint64_t>(left.count());
-  }
+  order.kill_in = time_to_kill(now, job);
   return order;
+}
+
+std::optional<std::uint64_t> time_to_kill(const Now& now, const Job& job) {
+  const auto& kill_at = job.extended->kill_at;
+  if (!kill_at) return {};
+  const auto left = std::chrono::ceil<Millis>(std::max(*kill_at, now.wall) - now.wall);
+  return static_cast<std::uint64_t>(left.count());
 }
 
 std::vector<std::uint64_t> ActiveJobs::unsent(
@@ -82,7 +86,9 @@ ActiveJob ActiveJobs::remove(std::uint64_t number, bool returns) {
   jobs_.erase(number);
   end_stage(active);
   active.job->dispatch.reset();
-  if (active.job->extended) active.job->extended.edit().lapsed = {};
+  // A job with a kill finishes now, and keeps the token for a worker that has missed the order.
+  if (auto& extended = active.job->extended; extended && !extended->kill_at)
+    extended.edit().lapsed = {};
   dispatcher_.release(*active.share);
   if (active.shared_place != 0) {
     if (returns) shared_places_.close(active.shared_place);

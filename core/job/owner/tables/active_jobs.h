@@ -14,6 +14,7 @@ namespace headrace::job {
 
 // The order that tells an active job's consumer to go on, or to stop.
 Order order_for(const Now& now, const Job& job);
+std::optional<std::uint64_t> time_to_kill(const Now& now, const Job& job);  // See Order::kill_in.
 
 class ActiveJobs final {
  public:

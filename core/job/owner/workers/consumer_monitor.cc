@@ -116,6 +116,7 @@ void ConsumerMonitor::on_claims(Turn& turn, const NodeId& from, Incarnation life
     // Only a current dispatch can still be completed, so refusing any other token loses nothing.
     if (active_.find_current(claim) == nullptr) {
       ack.refused.push_back(claim);
+      reports_.end_run(turn, from, claim, /*only_to_kill=*/true);
     } else {
       claimed.insert(claim.job_number);
     }

@@ -61,6 +61,8 @@ void LostRuns::lose(Turn& turn, std::uint64_t number, LossProof proof) {
   const bool is_free = is_spared || was_resumed(*job);
   log_lost(turn, active, proof,
            !is_free && job->extended->alone && active_.waits().find(number) == nullptr);
+  // The job finishes now, but its worker may have missed the order. See RunReports::end_run().
+  if (may_still_run && job->extended->kill_at) job->extended.edit().lapsed = dispatch;
   is_free ? requeuer_.requeue(turn, number) : count_loss(turn, job);
   if (!may_still_run || limited || !reports || !waiting_.contains(*job)) return;
   job->extended.edit().lapsed = dispatch;

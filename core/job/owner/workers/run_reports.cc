@@ -7,10 +7,8 @@ namespace headrace::job {
 void RunReports::on_report(Turn& turn, const NodeId& from, Report report) {
   resume(turn, from, {report.number, report.token});
   ActiveJob* active = active_.find_current({report.number, report.token});
-  if (active == nullptr || active->revoked || active->job->dispatch->consumer != from) {
-    return turn.send(from, wire::Lane::kControl,
-                     to_message(Order{report.number, report.token, Order::Say::kOver}));
-  }
+  if (active == nullptr || active->revoked || active->job->dispatch->consumer != from)
+    return end_run(turn, from, {report.number, report.token}, /*only_to_kill=*/false);
   active_.leases().renew(turn, *active);
   Window* window = active->window;
   if (window != nullptr && report.takes_grants && report.sent > window->report_sent) {
@@ -33,6 +31,21 @@ void RunReports::on_report(Turn& turn, const NodeId& from, Report report) {
       window != nullptr && window->takes_level && active_.waits().is_stalled(report.number);
   order.serial = report.notes ? report.serial : 0;
   turn.send(from, wire::Lane::kControl, to_message(order), after);
+}
+
+void RunReports::end_run(Turn& turn, const NodeId& node, const wire::JobClaim& run,
+                         bool only_to_kill) {
+  const auto send = [node, run, only_to_kill](Turn& later, const Result<JobPtr>& job) {
+    Order order{run.job_number, run.token, Order::Say::kOver};
+    if (job && is_terminal((*job)->state) && (*job)->extended->lapsed.token == run.token)
+      order.kill_in = time_to_kill(later, **job);
+    if (only_to_kill && !order.kill_in) return;
+    // As in ActiveJobs::send_orders(), a stop must be durable before the consumer acts on it.
+    later.send(node, wire::Lane::kControl, to_message(order),
+               order.kill_in ? later.after((*job)->level) : After{});
+  };
+  const ActiveJob* active = active_.find(run.job_number);
+  active != nullptr ? send(turn, active->job) : fetcher_.fetch(turn, run.job_number, send);
 }
 
 // Notes that the job runs, and stores what the report says. Returns what the answer must wait for.

@@ -26,6 +26,9 @@ class RunReports final {
         notifier_(notifier) {}
 
   void on_report(Turn& turn, const NodeId& from, Report report);
+  // Tells a consumer that its run no longer counts. If the job was stopped while that consumer was out
+  // of reach, the finished job still has the run's token and the time of its kill.
+  void end_run(Turn& turn, const NodeId& node, const wire::JobClaim& run, bool only_to_kill);
 
   // Does nothing unless the claim names a lapsed dispatch to this node.
   void resume(Turn& turn, const NodeId& node, const wire::JobClaim& claim) {
