@@ -1,4 +1,4 @@
-# C++ programs as users write them. CI builds and runs them in the sanitizer builds.
+# C++ programs as users write them. They run in the sanitizer builds.
 set(sanitized ${PROJECT_SOURCE_DIR}/tests/sanitized)
 
 function(headrace_user_program target source)
@@ -8,11 +8,11 @@ function(headrace_user_program target source)
 endfunction()
 
 # headrace_example(FOLDER [libraries...]): builds examples/FOLDER/main.cc, which must exit with 0 by itself.
-# tests/manual compares the program's output with its README.
+# The regular search runs it. In CI, tests/manual compares the program's output with its README.
 function(headrace_example folder)
   headrace_user_program(example_${folder} ${PROJECT_SOURCE_DIR}/examples/${folder}/main.cc ${ARGN})
   headrace_add_test(example_${folder} COMMAND ${sanitized} $<TARGET_FILE:example_${folder}> NEEDS example_${folder}
-                    LABELS ci sanitized ENVIRONMENT HEADRACE_BEACON=off)
+                    LABELS regular sanitized ENVIRONMENT HEADRACE_BEACON=off)
   set_tests_properties(example_${folder} PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 endfunction()
 

@@ -220,6 +220,7 @@ def test_rows_follow_the_order_of_writing_and_a_late_commit_is_not_missed(each):
         relay.has(*range(7))
 
 
+@pytest.mark.regular
 def test_writers_that_lock_an_entity_first_keep_its_rows_in_order(each):
     @each(POSTGRESQL)
     def _(shop):

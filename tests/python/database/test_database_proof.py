@@ -100,7 +100,11 @@ def write(
                 connection.commit()
 
 
-@pytest.mark.parametrize("stores", [True, False], ids=["own stores", "one owner"])
+@pytest.mark.parametrize(
+    "stores",
+    [True, pytest.param(False, marks=pytest.mark.regular)],
+    ids=["own stores", "one owner"],
+)
 def test_each_committed_row_has_one_effect(
     db: Database, node: headrace.Node, tmp_path: Path, stores: bool
 ) -> None:

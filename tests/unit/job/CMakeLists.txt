@@ -1,4 +1,4 @@
-headrace_test(unit_job REGULAR_CASES LABELS cpu
+headrace_test(unit_job REGULAR_CASES LABELS cpu COST 60
   SOURCES record_test.cc owner_world.cc owner_add_test.cc owner_end_test.cc owner_return_test.cc
     intake_test.cc queues_test.cc owner_store_test.cc owner_bounds_test.cc owner_change_test.cc
     owner_amend_test.cc mend_test.cc many_keys_test.cc delayed_order_test.cc options_test.cc

@@ -1,4 +1,4 @@
-headrace_test(unit_peer LABELS cpu ci
+headrace_test(unit_peer REGULAR_CASES LABELS cpu ci COST 130
   SOURCES commit_gate_test.cc node_advert_test.cc peer_world.cc peer_test.cc ping_figures_test.cc
           client_test.cc fuzz_test.cc large_add_test.cc leaf_test.cc recovery/lease_test.cc lending_test.cc metrics_test.cc queue_test.cc schedule_test.cc settings_test.cc travel_test.cc
           schedule_clock_test.cc schedule_declarers_test.cc up_to_date_test.cc

@@ -91,7 +91,8 @@ TEST_CASE("However often a store is asked, it tries at most one write in a secon
   CHECK(w.owner.synced - before == 5);
 }
 
-TEST_CASE("Jobs of ten minutes that fill all slots are no stall, whichever queue they are in") {
+TEST_CASE("Jobs of ten minutes that fill all slots are no stall, whichever queue they are in",
+          "[regular]") {
   ProgressWorld w;
   w.set({{"topics", "other"}}, "second");
   auto& worker = w.worker(2);

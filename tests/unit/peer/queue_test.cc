@@ -177,7 +177,7 @@ TEST_CASE("An id does not count as missing while another owner is silent") {
   CHECK_THAT(missing.message, Catch::Contains("does not answer"));
 }
 
-TEST_CASE("A lone run holds up the others for ten minutes at most") {
+TEST_CASE("A lone run holds up the others for ten minutes at most", "[regular]") {
   JobWorld w;
   const auto id = w.add_jobs(1).front();
   for (int crash = 0; crash < 2; ++crash) {

@@ -29,8 +29,8 @@ std::size_t rows_of_jobs(TestPeer& at) {
   return rows;
 }
 
-TEST_CASE(
-    "An id stays one job at the heir through a restart, and is free once the heir forgets it") {
+TEST_CASE("An id stays one job at the heir through a restart, and is free once the heir forgets it",
+          "[regular]") {
   TravelWorld w;
   w.set({{"keep", 0}});
   NewJob in_memory = new_job();
@@ -57,7 +57,8 @@ TEST_CASE(
   CHECK(w.run(w.owner, 1, ids.size()) == std::vector{kCallersId()});
 }
 
-TEST_CASE("An id is kept while the node that took its job is away, or has passed the job on") {
+TEST_CASE("An id is kept while the node that took its job is away, or has passed the job on",
+          "[regular]") {
   TravelWorld w;
   TestPeer& third = w.add(3, true);
   w.meet();
@@ -75,7 +76,7 @@ TEST_CASE("An id is kept while the node that took its job is away, or has passed
   CHECK(w.unfinished(third) == 0);
 }
 
-TEST_CASE("The tombstones of a job that went there and back do not keep each other") {
+TEST_CASE("The tombstones of a job that went there and back do not keep each other", "[regular]") {
   TravelWorld w;
   w.share({{"keep", 0}});
   w.add_at(w.owner);

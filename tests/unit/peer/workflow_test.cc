@@ -331,7 +331,7 @@ TEST_CASE("A failed part stays until its parent at another owner has been remove
   CHECK(w.until(is_released));
 }
 
-TEST_CASE("A workflow may have as many jobs as the limit, and no more") {
+TEST_CASE("A workflow may have as many jobs as the limit, and no more", "[regular]") {
   const auto encode_with = [](std::size_t parts) {
     Bytes items;
     Workflow workflow{{.topic = "m"}, std::vector<Workflow>(parts, {{.topic = "p"}})};

@@ -70,7 +70,7 @@ TEST_CASE_METHOD(SplitKey, "A wait for handed-over jobs holds up no other key") 
         std::set{first, unrelated});
 }
 
-TEST_CASE_METHOD(SplitKey, "A wait for thousands of keys holds up no other key") {
+TEST_CASE_METHOD(SplitKey, "A wait for thousands of keys holds up no other key", "[regular]") {
   std::vector<NewJob> jobs;
   while (jobs.size() < OrderWait::kMostGroups - 1) {
     jobs.push_back(job_of_key(std::to_string(jobs.size())));

@@ -65,7 +65,8 @@ TEST_CASE_METHOD(DissolvedSet, "A repeat waits for a silent successor for a limi
   CHECK(warns_of_duplicates(other) == stays_away);
 }
 
-TEST_CASE_METHOD(DissolvedSet, "A former host stops asking the successor after ten minutes") {
+TEST_CASE_METHOD(DissolvedSet, "A former host stops asking the successor after ten minutes",
+                 "[regular]") {
   advance(job::kIdKept);
   start_again(other);
   host.cut = true;
@@ -152,7 +153,8 @@ TEST_CASE("A set waits only once for a lost host, and then accepts the job that 
   CHECK(!waits(job));
 }
 
-TEST_CASE("A set asks about the ID of a host's job until ten minutes after the job's end") {
+TEST_CASE("A set asks about the ID of a host's job until ten minutes after the job's end",
+          "[regular]") {
   SetWorld w;
   w.add_at(w.host, job_under_id(1));
   auto& worker = w.worker();
@@ -215,7 +217,8 @@ TEST_CASE("A failed transfer of IDs names its cause, and is repeated once a seco
   CHECK(w.until([&] { return awaited().empty(); }));
 }
 
-TEST_CASE("After a failed dissolution, a set asks for as long as the successor has its keys") {
+TEST_CASE("After a failed dissolution, a set asks for as long as the successor has its keys",
+          "[regular]") {
   SetWorld w;
   w.start();
   const JobId holder = w.add_at(w.other, singular_job());
