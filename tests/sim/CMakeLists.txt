@@ -15,7 +15,8 @@ elseif(HEADRACE_QUICK)
 endif()
 headrace_seeds(sim_seeds --fixed 20 LABELS cpu seeds COST 500)
 
-headrace_test(sim OPTIMIZED LABELS cpu ci COST 100
+# These tests check the simulator itself, and not the product.
+headrace_test(sim OPTIMIZED LABELS cpu regular COST 100
   SOURCES client_ledger_test.cc clients_test.cc durable_test.cc durable_start_test.cc leaves_test.cc ledger_test.cc
           plants_test.cc raft_test.cc replica_sets_test.cc scenarios_test.cc schedules_test.cc travel_test.cc
           workflows_test.cc

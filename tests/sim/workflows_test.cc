@@ -1,4 +1,5 @@
 // Workflows in whole clusters: the scenarios reach each feature, and each check can fail.
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "tests/sim/caught.h"
@@ -8,23 +9,35 @@ namespace headrace::sim {
 namespace {
 
 TEST_CASE("simulated workflows fail, are stopped and retried, and span several owners") {
+  const auto expected = {"workflows succeeded",
+                         "workflows failed",
+                         "workflows succeeded after a retry",
+                         "workflows returned",
+                         "results read",
+                         "failures read",
+                         "parents failed by a part",
+                         "parents stopped",
+                         "parts stopped",
+                         "parents retried",
+                         "parts retried",
+                         "error handlers kept",
+                         "error handlers discarded",
+                         "stops confirmed",
+                         "stops by tag confirmed",
+                         "jobs stopped by a deadline",
+                         "jobs stopped by a failure"};
   for (const std::string_view name : {"workflows", "workflows-homes", "workflows-replicas"}) {
     std::map<std::string, std::uint64_t> seen;
-    // The stop and the retry of a single part are rare, so they may need further seeds.
-    const auto has_seen_both = [&] {
-      return seen["parts stopped"] > 0 && seen["parts retried"] > 0;
+    // Some of these events are rare, so they may need further seeds.
+    const auto has_seen_all = [&] {
+      return std::ranges::all_of(expected, [&](const char* what) { return seen[what] > 0; });
     };
-    for (std::uint64_t seed = 1; seed <= (has_seen_both() ? 8U : 60U); ++seed) {
+    for (std::uint64_t seed = 1; seed <= (has_seen_all() ? 8U : 60U); ++seed) {
       const auto report = World(*find_scenario(name), seed, Plant::kNone, nullptr).run();
       for (const auto& [what, count] : report.figures.durable) seen[what] += count;
     }
     INFO(name);
-    for (const char* what :
-         {"workflows succeeded", "workflows failed", "workflows succeeded after a retry",
-          "workflows returned", "results read", "failures read", "parents failed by a part",
-          "parents stopped", "parts stopped", "parents retried", "parts retried",
-          "error handlers kept", "error handlers discarded", "stops confirmed",
-          "stops by tag confirmed", "jobs stopped by a deadline", "jobs stopped by a failure"}) {
+    for (const char* what : expected) {
       INFO(what);
       CHECK(seen[what] > 0);
     }
