@@ -23,13 +23,20 @@ void OutcomeLedger::submitted(MachineNumber at, const WriteBatch& batch) {
   const auto put = [&](BytesView key, BytesView value) {
     if (keys::in_space(key, keys::Space::kPartOutcome))
       places_[JobId::from_raw(key.substr(1, sizeof(JobId)))].insert(at);
-    if (!keys::parse_standings(key)) return;
+    const auto row = keys::parse_standings(key);
+    if (!row) return;
     auto in = job::body_of(value);
     in.boolean();
-    job::each_entry(in, [&](unsigned, BytesView entry) {
+    job::each_entry(in, [&](unsigned slot, BytesView entry) {
       job::Standing job;
       BytesView tail;
-      if (job::decode_standing(entry, job, tail) && job.wait) places_[job.wait->key].insert(at);
+      if (!job::decode_standing(entry, job, tail)) return;
+      const std::pair place(at, job::job_at(row->segment, slot));
+      if (job.wait) {
+        places_[job.wait->key].insert(at);
+        wait_keys_[place] = job.wait->key;
+      }
+      if (job.extended->moved && wait_keys_.contains(place)) moved_.insert(wait_keys_.at(place));
     });
   };
   batch.each(put, [](BytesView) {});
@@ -64,7 +71,7 @@ OutcomeLedger::Leftovers OutcomeLedger::find_leftovers() const {
       const auto what = keeps + "the outcome of " + outcome.id.hex();
       if (const auto parent = parents.find(key); parent != parents.end()) {
         if (parent->second != here) found.faults.push_back(what + " from its parent");
-      } else if (places_.at(key).size() > 1 || outcome.copy > 0) {
+      } else if (places_.at(key).size() > 1 || moved_.contains(key) || outcome.copy > 0) {
         ++found.unclaimed;  // It may be a duplicate, or come from a retry after the parent's end.
       } else {
         found.faults.push_back(what + " after the end of its parent");

@@ -35,6 +35,9 @@ class OutcomeLedger final {
 
   const std::vector<std::unique_ptr<Machine>>& machines_;
   std::map<JobId, std::set<MachineNumber>> places_;
+  std::map<std::pair<MachineNumber, std::uint64_t>, JobId> wait_keys_;  // By job number.
+  // The keys of parents that have moved. The receiver does not store a parent that is a duplicate.
+  std::set<JobId> moved_;
 };
 
 }  // namespace headrace::sim
