@@ -103,6 +103,9 @@ struct Added {
   std::vector<std::size_t> existing{};  // Ascending indexes of jobs whose unique key was taken.
   std::size_t repeats = 0;              // The number of IDs whose jobs existed already. Not sent.
   std::vector<Refusal> refused{};       // Only in the answer to a joined add.
+  // Only between nodes. The answering node has stored the jobs itself, although its advert may still
+  // say that it uses this set.
+  NodeId left_set{};
 
   bool existed(std::size_t i) const {
     return std::binary_search(existing.begin(), existing.end(), i);
@@ -110,11 +113,13 @@ struct Added {
   template <typename Fields>
   void fields(Fields& f) {
     f.number(level, 2).ids(ids, limits::kAddMany);
-    bool any_refused = !refused.empty(), some = !existing.empty() || any_refused;
+    bool any_refused = !refused.empty(),
+         some = !existing.empty() || any_refused || !left_set.is_zero();
     f.later(some, false);
     if (!some) return;
     f.numbers(existing, ids.size(), ids.size() - 1).later(any_refused, false);
     if (any_refused) f.list(refused, ids.size());
+    f.later(left_set, NodeId{});
   }
 };
 

@@ -41,8 +41,16 @@ struct FindAdds {
     std::vector<Match> matches{};  // One for each question.
     // Only for a call without jobs: a job that may have come with a hand-over holds a unique key.
     bool has_inherited_keys = false;
+    std::uint64_t spare_bytes = 0;  // Only for a call without jobs. See Store::spare_bytes().
+    NodeId heir{};  // The target of the owner's last hand-over, which took keys along.
+    std::uint64_t heir_version = 0;  // See PlacementTable::heir_version().
 
-    void fields(auto& f) { f.list(matches, kMostJobs).later(has_inherited_keys, false); }
+    void fields(auto& f) {
+      f.list(matches, kMostJobs).later(has_inherited_keys, false);
+      f.later(spare_bytes, std::uint64_t{0})
+          .later(heir, NodeId{})
+          .later(heir_version, std::uint64_t{0});
+    }
   };
   NodeId at{};
   std::vector<Question> jobs{};

@@ -10,8 +10,9 @@ constexpr Millis kFirstPause{20}, kLongestPause{1000};
 
 }  // namespace
 
-Result<void> JobTransfer::open(const Now& now, const Snapshot& store) {
-  inquiries_.open(now);
+Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
+  if (auto opened = owing_.open(turn, store); !opened) return opened;
+  inquiries_.open(turn);
   const auto rows = parts_.relay.carry_for(*this, store);
   if (!rows) return fail(rows.error());
   job::JobReader reader(store);
@@ -42,6 +43,11 @@ void JobTransfer::end_turn(Turn& turn) {
     sweep_at_ = sweeper_.next_timer(turn);
   }
   if (plan_at_ <= turn.mono || mover_.is_reading()) return;
+  if (leaving_ && mover_is_next_ && may_advance_mover()) {
+    mover_is_next_ = false;
+    send_at_ = mover_.advance(turn);
+    if (mover_.is_reading()) return;
+  }
   auto at = routes_.upper_bound(served_);
   for (auto left = routes_.size(); left > 0 && read_ == Read::kNone; --left, ++at) {
     if (at == routes_.end()) at = routes_.begin();
@@ -81,8 +87,8 @@ void JobTransfer::advance(Turn& turn, const std::string& queue, Route& route) {
     route.order = {};  // A job that was skipped while it ran may be waiting again.
     route.passed_runs = 0;
     send_at_ = turn.mono;
-  } else {
-    route.caught_up = true;
+  } else if (!std::exchange(route.caught_up, true) && !standing_.owner.is_zero()) {
+    reconsider();
   }
 }
 
@@ -206,6 +212,7 @@ void JobTransfer::send(Turn& turn, Route& route, std::vector<job::PackedJob> job
     at->second.jobs.push_back(std::move(one.job));
   }
   route.open = false;
+  mover_is_next_ = true;
   reconsider();
 }
 
@@ -244,7 +251,7 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
   reconsider();
   const auto& [label, jobs] = over.mapped();
   if (StoreMover::has_packed(label)) {
-    if (parts_.is_set && attempt_ && !refusal) ++attempt_->progress;
+    if (attempt_ && !refusal) ++attempt_->progress;
     return mover_.settled(turn, to, label, refusal);
   }
   bool rewound = false;
@@ -262,13 +269,21 @@ void JobTransfer::settled(Turn& turn, const NodeId& to, const std::optional<std:
     }
   }
   if (!refusal) {
+    // A node that takes further adds itself must still heed the keys of these jobs.
+    const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
+    const bool heeds_keys = label.purpose == Purpose::kBequest && !parts_.is_set &&
+                            standing_.owner.is_zero() && queue != nullptr && !queue->cluster;
+    bool has_lost_keys = false;
     for (const auto& job : jobs) {
       parts_.left(*job, to);
-      if (!parts_.owner.exporter().lacks_key(turn, *job, UINT64_MAX))
-        inquiries_.on_moved_away(*job);
+      if (job->extras->unique.empty() || parts_.owner.exporter().lacks_key(turn, *job, UINT64_MAX))
+        continue;
+      inquiries_.on_moved_away(*job);
+      has_lost_keys |= job->extras->unique_for == Millis{};
     }
+    if (heeds_keys && has_lost_keys) inquiries_.on_keys_handed_over(turn, to);
     count_handed_over(jobs);
-    return parts_.owner.exporter().on_accepted(turn, jobs, to);
+    return parts_.owner.exporter().on_accepted(turn, jobs, to, heeds_keys);
   }
   parts_.owner.exporter().on_refused(turn, jobs);
   if (read_ == Read::kUnderWay) read_ = Read::kOutdated;

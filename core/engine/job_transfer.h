@@ -13,6 +13,7 @@
 #include "core/engine/store_mover.h"
 #include "core/engine/succession/add_inquiries.h"
 #include "core/engine/succession/order_waits.h"
+#include "core/engine/succession/owed_work.h"
 #include "core/engine/succession/place_holds.h"
 #include "core/engine/tombstone_sweeper.h"
 #include "core/job/owner/job_owner.h"
@@ -50,7 +51,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
 
   JobTransfer(NodeId self, Parts parts) : self_(self), parts_(std::move(parts)) {}
   // Call once, after the parts have opened. Fails with kStore.
-  Result<void> open(const Now& now, const Snapshot& store);
+  Result<void> open(Turn& turn, const Snapshot& store);
 
   void reconsider() { plan_at_ = {}; }  // Call when records, members or conditions have changed.
   void on_queues_changed();
@@ -70,17 +71,19 @@ class JobTransfer final : private outbox::Relay::Carrier {
   Result<Headway> hand_over(Turn& turn, const call::HandOver& call);
   bool has_heir() const { return leaving_ && leaving_->begun; }
   bool is_leaving() const { return leaving_.has_value(); }
+  void name_heir(call::FindAdds::Found& found) const;  // For an answer about unique keys.
   NodeId leaves_to() const { return has_heir() ? leaving_->heir : NodeId{}; }
   // A hand-over is sending its last jobs, and new ones must wait for its end.
   bool holds_adds() const { return attempt_ && attempt_->holds_adds; }
 
-  // job_transfer_standing.cc. Call once a turn with the node that keeps this node's jobs, or zero.
-  void keep_jobs_at(const NodeId& owner);
+  // job_transfer_standing.cc. Call once a turn.
+  void keep_jobs_at(const OwedWorkRecord::Situation& situation);
   // This node has stopped using the set, whose jobs must finish before later jobs of their keys.
   void await_jobs_of(Turn& turn, const NodeId& set);
-  // Call at the end of each turn. Returns true once, when new jobs cannot overtake earlier ones.
+  // Call at the end of each turn. Returns true when one of the next two answers has changed.
   bool end_first_hand_over(Turn& turn);
   bool has_handed_over(const NodeId& owner) const;
+  bool may_forward_adds(const NodeId& owner) const;  // New jobs cannot overtake earlier ones.
   std::string why_not_handed_over() const { return standing_.awaited; }
   // The replica set to which everything in this store moves now, or zero.
   NodeId set_that_takes_store() const {
@@ -134,6 +137,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
     bool has_ids = false;          // `owner` has that record, and the IDs of the finished jobs.
     bool jobs_left = false;        // The first waiting jobs have left.
     bool done = false;             // Everything that new jobs must not overtake has left.
+    bool forwards_adds = false;    // The rest is owed to a set, which keeps the order itself.
     std::string awaited{};         // What is still here, until `done` is set.
   };
   struct UnderWay {
@@ -145,6 +149,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
     NodeId heir{};
     std::uint64_t records = 0;  // The successor needs the shared records up to this counter.
     bool begun = false, emptied = false;
+    bool retires = false;
   };
   // From the first call of a hand-over to its end.
   struct Attempt {
@@ -153,6 +158,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
     bool chases = false;  // The attempt has had to send work that was added after it began.
     bool drains = true;   // The time that the caller has given to running jobs is not over.
     bool was_empty = false;
+    bool has_warned = false;  // Of finished jobs that the successor cannot take.
     bool holds_adds = false;
   };
   struct Arrival {
@@ -181,6 +187,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
                job::TransferBatch transfer);
   bool holds_rows_of(const NodeId& from) const override { return arrivals_.contains(from); }
   std::optional<outbox::Refusal> take_transfer(Turn& turn, BytesView row) override;
+  void rank_arrival(const job::QueueSpec& queue, job::TransferBatch& transfer) const;
   std::string why_refused(const Now& now, const job::TransferBatch& transfer);
 
   // job_transfer.cc
@@ -206,7 +213,10 @@ class JobTransfer final : private outbox::Relay::Carrier {
   // The set that this node uses waits for jobs that a failed dissolution has left here.
   std::optional<OrderWait::Stage> awaited_by_set() const;
   bool may_pass_runs(const Now& now, Route& route);
+  bool has_first_jobs(const job::QueueSpec& spec) const;
   std::string first_jobs_here() const;
+  void review_owed_work(const Now& now);
+  bool leaves_order_to_set() const;
   bool send_ids_to_set(Turn& turn);
   void expire_staying_ids(const Now& now);
   void aim_mover();
@@ -223,6 +233,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   Result<std::string> choose_heir(const Now& now, const call::HandOver& call);
   NodeId find_heir(const std::string& wanted) const;
   std::string what_is_left() const;
+  std::string what_follows_jobs(Turn& turn);
   std::string events_left(const Now& now) const;
   Result<std::string> leave_on(Turn& turn, const call::HandOver& call);
 
@@ -231,10 +242,13 @@ class JobTransfer final : private outbox::Relay::Carrier {
   TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.ask};
   OrderWaits waits_{self_, parts_.owner, parts_.where, parts_.settings};
   PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings};
-  RemotePlaces places_{self_, parts_.owner, parts_.where};
-  AddInquiries inquiries_{self_, parts_.is_set, parts_.where, places_, parts_.ask};
+  OwedWorkRecord owed_{self_, parts_.where};
+  OwingHosts owing_{self_, parts_.where};
+  RemotePlaces places_{self_, parts_.owner, parts_.where, owing_};
+  AddInquiries inquiries_{self_, parts_.is_set, parts_.where, places_, owing_, parts_.ask};
   IdHandOver ids_{parts_.owner, parts_.ask};
-  StoreMover mover_{self_, parts_.is_set, parts_.owner, parts_.relay,
+  StoreMover mover_{self_, parts_.owner, parts_.relay,
+                    HistoryMover(parts_.owner, parts_.where, parts_.ask),
                     [this](Turn& turn, const job::TransferLabel& label, const Bytes& row) {
                       send_for_mover(turn, label, row);
                     }};
@@ -254,6 +268,7 @@ class JobTransfer final : private outbox::Relay::Carrier {
   std::uint64_t handed_over_ = 0;
   std::uint64_t inherited_below_ = parts_.owner.next_number();  // Later jobs were added here.
   std::string served_;                                          // The queue that was packed last.
+  bool mover_is_next_ = false;  // Steady adds must not keep the mover from sending.
   enum class Read : std::uint8_t { kNone, kUnderWay, kOutdated } read_ = Read::kNone;
   MonoTime plan_at_{}, send_at_ = kNever, sweep_at_ = kNever;
 };

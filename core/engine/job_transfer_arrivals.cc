@@ -42,8 +42,10 @@ void JobTransfer::deliver(Turn& turn, const NodeId& from, const outbox::Rows& ro
   auto taken = std::exchange(taken_, {});
   if (!taken) return;
   const auto queue = taken->label.purpose == Purpose::kBequest ? taken->label.queue : "";
+  const bool has_finished = taken->label.purpose == Purpose::kFinished;
   parts_.owner.importer().receive(turn, std::move(*taken), parts_.relay.seal(turn));
-  inherited_below_ = parts_.owner.next_number();
+  if (!has_finished) inherited_below_ = parts_.owner.next_number();
+  if (attempt_ && owing_.find(from) != nullptr) ++attempt_->progress;
   if (!queue.empty()) waits_.on_arrival(queue);
 }
 
@@ -57,16 +59,28 @@ std::optional<outbox::Refusal> JobTransfer::take_transfer(Turn& turn, BytesView 
   if (!why.empty()) return outbox::Refusal{true, std::move(why)};
   if (transfer->label.purpose == Purpose::kMove)
     transfer->undo_rank = where().home(transfer->label.queue).undo_rank;
-  // The jobs that this node waits for go ahead, even of those that came back from an earlier attempt.
-  job::TransferLabel& label = transfer->label;
-  const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
-  if (label.purpose == Purpose::kBequest && queue != nullptr && waits_.awaits(label.from, *queue)) {
-    label.ahead = true;
-    transfer->undo_rank = static_cast<std::uint32_t>(
-        std::min<std::uint64_t>(where().heir_version(self_), job::TransferState::kHighestRank));
-  }
+  const job::QueueSpec* queue = parts_.owner.queues().find(transfer->label.queue);
+  if (transfer->label.purpose == Purpose::kBequest && queue != nullptr)
+    rank_arrival(*queue, *transfer);
   taken_ = std::move(transfer);
   return {};
+}
+
+// The jobs of a key run in this order: those that this node waits for, those that have run at a
+// host, the other jobs that a host has owed, and those that were added here.
+void JobTransfer::rank_arrival(const job::QueueSpec& queue, job::TransferBatch& transfer) const {
+  constexpr std::uint32_t kRankOfRerun = 1;
+  job::TransferLabel& label = transfer.label;
+  if (waits_.awaits(label.from, queue)) {
+    // These jobs also precede those that came back from an earlier attempt.
+    label.ahead = true;
+    transfer.undo_rank = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
+        where().heir_version(self_), kRankOfRerun + 1, job::TransferState::kHighestRank));
+  } else if (label.ahead) {
+    transfer.undo_rank = kRankOfRerun;
+  } else {
+    label.ahead = !queue.cluster && owing_.is_delivering(label.from);
+  }
 }
 
 std::string JobTransfer::why_refused(const Now& now, const job::TransferBatch& transfer) {

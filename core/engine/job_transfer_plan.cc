@@ -55,6 +55,7 @@ void JobTransfer::plan(Turn& turn) {
   // If the record cannot be written, other nodes learn of a full disk from refused batches.
   if (may_write && where().is_full(self_) == conditions.room)
     static_cast<void>(parts_.where.set_full(!conditions.room));
+  if (may_write && !parts_.is_set) review_owed_work(turn);
   prepare_standing(turn);
   if (may_write) expire_staying_ids(turn);
   follow_dissolution(turn);
@@ -63,8 +64,14 @@ void JobTransfer::plan(Turn& turn) {
     return under_way_.contains(to) ||
            (read_ == Read::kUnderWay && routes_.at(served_).aim.to == to);
   };
-  plan_at_ = std::min(plan_at_,
-                      waits_.plan(turn, {may_write, dissolves_, standing_heir(), is_sending_to}));
+  plan_at_ = std::min(plan_at_, owing_.plan(turn));
+  for (const NodeId& owner : may_write ? owing_.awaited_owners() : std::set<NodeId>{}) {
+    // If the record cannot be written, the host goes on waiting itself.
+    if (!where().find_wait(self_, owner))
+      static_cast<void>(waits_.begin(owner, OrderWait::Stage::kAllQueues));
+  }
+  plan_at_ = std::min(plan_at_, waits_.plan(turn, {may_write, dissolves_, standing_heir(),
+                                                   owed_.is_owed(), is_sending_to}));
   plan_at_ = std::min(plan_at_, places_.plan(turn, waits_.own(), may_write));
   plan_at_ = std::min(plan_at_, holds_.plan(turn, heir(), may_write));
   for (const auto& [name, queue] : parts_.owner.queues().all()) follow(turn, queue);

@@ -5,9 +5,12 @@
 
 namespace headrace {
 
-void JobTransfer::keep_jobs_at(const NodeId& owner) {
+void JobTransfer::keep_jobs_at(const OwedWorkRecord::Situation& situation) {
+  if (owed_.follow(situation)) reconsider();
+  const NodeId owner = situation.owner == self_ ? NodeId{} : situation.owner;
   if (owner == standing_.owner) return;
   standing_ = {.owner = owner, .is_new = owner != where().last_heir(self_)};
+  for (auto& [queue, route] : routes_) route.caught_up = false;  // A route to a home may be old.
   for (const StayingIds& ids : where().staying_ids())
     standing_.is_new |= ids.holder == self_ && ids.at == owner && ids.hashes.empty();
   reconsider();
@@ -37,7 +40,7 @@ void JobTransfer::prepare_standing(Turn& turn) {
   const auto& conditions = parts_.relay.conditions();
   const NodeId owner = standing_heir();
   const bool may_send = where().is_there(owner) && conditions.view && !conditions.held;
-  if (may_send && !standing_.shared) {
+  if (may_send && !standing_.shared && !owed_.must_declare()) {
     if (standing_.records == 0) {
       if (owes_ids()) static_cast<void>(parts_.where.set_staying_ids({self_, owner}));
       // The record tells all nodes that jobs move, so that their lookups ask every owner.
@@ -77,56 +80,93 @@ bool JobTransfer::may_pass_runs(const Now& now, Route& route) {
 // --- What follows the jobs.
 
 void JobTransfer::aim_mover() {
-  if (parts_.is_set) {
-    const NodeId to = leaves_to();
-    const bool takes_failures = !to.is_zero() && where().takes_whole_stores(to);
-    return mover_.aim_at(
-        {.node = to, .takes_failures = takes_failures, .stores_facts = where().stores_facts(to)});
-  }
-  const NodeId owner = standing_heir();
-  if (!where().is_set(owner)) return mover_.aim_at({});
-  const bool takes_all = where().takes_whole_stores(owner);
-  mover_.aim_at({.node = owner,
-                 .takes_failures = takes_all,
-                 .takes_events = takes_all,
-                 .stores_facts = where().stores_facts(owner)});
+  using Scope = HistoryMover::Scope;
+  const NodeId set = where().is_set(standing_heir()) ? standing_heir() : NodeId{};
+  const NodeId to = has_heir() ? leaves_to() : set;
+  if (to.is_zero()) return mover_.aim_at({});
+  const bool takes_store = (parts_.is_set || to == set) && where().takes_whole_stores(to);
+  const bool takes_results = has_heir() && leaving_->retires && where().takes_results(to);
+  mover_.aim_at({.node = to,
+                 .history = takes_results ? Scope::kAll
+                            : takes_store ? Scope::kFailures
+                                          : Scope::kNothing,
+                 .takes_events = takes_store && to == set,
+                 .stores_facts = where().stores_facts(to),
+                 .copies_keys = to != set});
 }
 
 bool JobTransfer::may_advance_mover() const {
   const NodeId& to = mover_.target().node;
   if (to.is_zero() || read_ != Read::kNone || under_way_.contains(to)) return false;
-  return parts_.is_set ? parts_.owner.counts().unfinished == 0
-                       : standing_.set_is_there && standing_.jobs_left;
+  if (!has_heir()) return standing_.set_is_there && standing_.jobs_left;
+  const auto jobs = parts_.owner.counts();
+  return where().takes_jobs(to) &&
+         (jobs.unfinished == 0 || (attempt_ && attempt_->chases && jobs.active == 0));
 }
 
 // A waiting job takes its key along, so the keys are looked at only after the jobs have left.
 bool JobTransfer::keys_must_follow(const Now& now) {
-  return parts_.is_set || standing_.jobs_left ? mover_.has_keys(now) : true;
+  return has_heir() || standing_.jobs_left ? mover_.has_keys(now) : true;
 }
 
 // --- How far the hand-over has come.
+
+bool JobTransfer::has_first_jobs(const job::QueueSpec& spec) const {
+  const job::Queue& queue = parts_.owner.queue(spec);
+  const bool needs_hold =
+      job::is_limited(queue) ||
+      (!spec.cluster && std::ranges::any_of(parts_.owner.exporter().running_jobs(queue),
+                                            [](const auto& run) { return run.key_hash != 0; }));
+  const auto left = needs_hold ? queue.unfinished : queue.length();
+  // A cluster queue keeps its order through a move of its home.
+  if (left == 0 || (spec.cluster && where().home(spec.name).node == self_)) return false;
+  const auto route = routes_.find(spec.name);
+  // The home of a queue that is at its max_length may refuse these jobs for any length of time.
+  return route == routes_.end() ||
+         !(route->second.caught_up || (spec.cluster && !route->second.trouble.empty()));
+}
 
 std::string JobTransfer::first_jobs_here() const {
   if (awaited_by_set()) return {};  // The set itself keeps new jobs from overtaking.
   // A new set begins without records, and would refuse a job for a queue that this node knows.
   if (standing_.is_new && !standing_.shared) return "its queues have not arrived there yet";
   for (const auto& [name, spec] : parts_.owner.queues().all()) {
+    if (!has_first_jobs(spec)) continue;
     const job::Queue& queue = parts_.owner.queue(spec);
-    const bool needs_hold =
-        job::is_limited(queue) ||
-        (!spec.cluster && std::ranges::any_of(parts_.owner.exporter().running_jobs(queue),
-                                              [](const auto& run) { return run.key_hash != 0; }));
-    const auto left = needs_hold ? queue.unfinished : queue.length();
-    // A cluster queue keeps its order through a move of its home.
-    if (left == 0 || (spec.cluster && where().home(name).node == self_)) continue;
-    const auto route = routes_.find(name);
-    if (route != routes_.end() && route->second.caught_up) continue;
-    // The home of a queue that is at its max_length may refuse these jobs for any length of time.
-    if (spec.cluster && route != routes_.end() && !route->second.trouble.empty()) continue;
     return "queue " + name + " has " + std::to_string(queue.unfinished) + " jobs here, " +
            std::to_string(queue.running) + " of them running";
   }
   return {};
+}
+
+// The first record must cover the adds that are still being stored here.
+void JobTransfer::review_owed_work(const Now& now) {
+  constexpr Millis kReviewOwedWorkEvery{100};
+  if (!owed_.is_owed()) return owed_.update({}, true);
+  plan_at_ = std::min(plan_at_, now.mono + kReviewOwedWorkEvery);
+  if (owed_.must_declare() && parts_.owner.admission().has_waiting_adds()) return;
+  const auto waits = where().waits();
+  std::vector<std::string> queues;
+  for (const auto& [name, spec] : parts_.owner.queues().all()) {
+    const auto precedes = [&, &queue = spec](const OrderWait& wait) {
+      return where().successor(wait.at) == self_ && wait.covers(queue) &&
+             where().successor(wait.owner) != standing_.owner;
+    };
+    const bool has_limited_jobs = job::is_limited(parts_.owner.queue(spec)) && has_first_jobs(spec);
+    if (!spec.cluster && (has_limited_jobs || std::ranges::any_of(waits, precedes)))
+      queues.push_back(name);
+  }
+  const bool has_ids = !owes_ids() || (leaving_ && parts_.owner.counts().unfinished == 0);
+  owed_.update(std::move(queues), standing_.jobs_left && has_ids && !mover_.has_keys(now));
+}
+
+// The set does not keep the order of durable events, or of jobs on their way to another home.
+bool JobTransfer::leaves_order_to_set() const {
+  const auto has_jobs_for_home = [this](const auto& one) {
+    return one.second.cluster && has_first_jobs(one.second);
+  };
+  return standing_.shared && owed_.is_owed() && mover_.events_left() == 0 &&
+         std::ranges::none_of(parts_.owner.queues().all(), has_jobs_for_home);
 }
 
 JobTransfer::Departure JobTransfer::departure(const Now& now, const job::Queue& queue) const {
@@ -150,6 +190,10 @@ bool JobTransfer::has_handed_over(const NodeId& owner) const {
   return owner == standing_.owner && standing_.done;
 }
 
+bool JobTransfer::may_forward_adds(const NodeId& owner) const {
+  return owner == standing_.owner && (standing_.done || standing_.forwards_adds);
+}
+
 bool JobTransfer::owes_ids() const {
   return standing_.is_new && !standing_.has_ids && where().is_set(standing_.owner);
 }
@@ -164,16 +208,18 @@ bool JobTransfer::send_ids_to_set(Turn& turn) {
     const StayingIds ids{self_, set, {ids_.unfinished().begin(), ids_.unfinished().end()}};
     static_cast<void>(parts_.where.set_staying_ids(ids.hashes.empty() ? StayingIds{self_} : ids));
     standing_.ids_record = parts_.settings.table().top();
-    for (const NodeId& old : where().asked_owners()) {
-      const NodeId node = where().successor(old);
-      if (node == self_ || node == set || std::ranges::count(where().hosts_of(set), node) > 0)
+    for (const AskedOwner& asked : where().asked_owners()) {
+      const NodeId node = where().successor(asked.owner);
+      if (owed_.is_owed() || node == self_ || node == set ||
+          std::ranges::count(where().hosts_of(set), node) > 0)
         continue;
       warn_of_duplicates(turn, where().name_of(node),
-                         "has the jobs of a dissolved set, and is not a host of the new set");
+                         "has earlier jobs of this node, and is not a host of the new set");
     }
   }
   if (standing_.ids_record != 0)
     standing_.has_ids = parts_.settings.share_with(turn.mono, set, standing_.ids_record);
+  if (standing_.has_ids) reconsider();
   standing_.ids_awaited_until =
       std::min<MonoTime>(standing_.ids_awaited_until, turn.mono + kAddsWaitForIds);
   send_at_ = std::min<MonoTime>(send_at_, turn.mono + kNextIdsAfter);
@@ -205,7 +251,8 @@ bool JobTransfer::end_first_hand_over(Turn& turn) {
     if (send_ids_to_set(turn)) standing_.awaited = "the IDs of its finished jobs are still here";
   }
   standing_.done = standing_.awaited.empty();
-  return standing_.done;
+  if (standing_.done || standing_.forwards_adds) return standing_.done;
+  return standing_.forwards_adds = leaves_order_to_set();
 }
 
 }  // namespace headrace

@@ -1,4 +1,5 @@
 // JobTransfer: the calls that move a queue, and the calls that hand over a node's jobs.
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/engine/job_transfer.h"
 #include "headrace/limits/messages.h"
@@ -171,7 +172,7 @@ Result<Headway> JobTransfer::hand_over(Turn& turn, const call::HandOver& call) {
   return leave_on(turn, call).map([&](const std::string& awaited) {
     if (!awaited.empty())
       return Headway{fit_text(awaited, limits::kErrorBytes), leaving_->heir,
-                     attempt_->progress + ids_.full_pages()};
+                     attempt_->progress + ids_.full_pages() + mover_.steps()};
     attempt_.reset();
     return Headway{{}, leaving_->heir, std::exchange(handed_over_, 0)};
   });
@@ -199,6 +200,11 @@ void JobTransfer::follow_dissolution(Turn& turn) {
   if (turn.mono < resumes_by_) return void(plan_at_ = std::min(plan_at_, resumes_by_));
   dissolves_ = false;
   static_cast<void>(parts_.where.stay());
+}
+
+void JobTransfer::name_heir(call::FindAdds::Found& found) const {
+  found.heir = where().last_heir(self_);
+  found.heir_version = where().heir_version(self_);
 }
 
 // By default, the jobs follow this node's earlier jobs.
@@ -237,6 +243,18 @@ Result<std::string> JobTransfer::choose_heir(const Now& now, const call::HandOve
     leaving_->heir = {};
     return "node " + where().name_of(earlier) + " still has ordered jobs from an earlier attempt";
   }
+  if (!dissolves_ && !owing_.all().empty()) {
+    leaving_->heir = {};
+    return "host " + where().name_of(owing_.all().front().id) +
+           " has not delivered its earlier jobs yet";
+  }
+  // An ordered job that had to run again could no longer go ahead of the later jobs of its key.
+  for (const Hold& hold : parts_.is_set && !dissolves_ ? where().holds() : std::vector<Hold>{}) {
+    if (hold.at != self_ || std::ranges::none_of(hold.runs, &Hold::Run::grouped)) continue;
+    leaving_->heir = {};
+    return "an ordered job of queue " + hold.queue + " still runs at node " +
+           where().name_of(hold.holder);
+  }
   if (auto begun = await_heir(); !begun) return fail(begun.error());
   if (auto set = parts_.where.set_heir(leaving_->heir, true); !set) return fail(set.error());
   leaving_->records = parts_.settings.table().top();
@@ -268,17 +286,18 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   // Holding adds does not help while a handler runs, or while events are stalled or wait for a
   // callback. A handler or callback may itself be waiting for an add.
   bool holding_helps = leaving.begun && parts_.owner.counts().active == 0;
-  if (left.empty() && parts_.is_set && (!leaving.begun || keys_must_follow(turn)))
-    left = "its unique keys are being transferred";
-  if (left.empty() && parts_.is_set && mover_.failures_left(turn) > 0) {
-    left = "its failed jobs are being transferred" +
-           (mover_.trouble().empty() ? "" : ": " + mover_.trouble());
-  }
+  leaving.retires = call.retire;
+  aim_mover();
+  if (left.empty()) left = what_follows_jobs(turn);
+  // Adds would time out while a long history moves.
+  const bool has_history = mover_.finished_left(turn) > 0;
+  holding_helps &= !has_history;
   // Only this node can tell the waiting nodes that no more jobs follow, so it must not close before.
   if (left.empty() && !parts_.is_set &&
       waits_.stage(self_, leaving.heir) == OrderWait::Stage::kSending)
     left = "it is recording where its ordered jobs are";
-  if (call.retire && where().knows_adds(leaving.heir) && !ids_.advance(turn, leaving.heir)) {
+  if (call.retire && !has_history && where().knows_adds(leaving.heir) &&
+      !ids_.advance(turn, leaving.heir)) {
     if (left.empty()) left = "the IDs of its finished jobs are being transferred" + ids_.trouble();
     holding_helps &= !ids_.is_behind();
   }
@@ -298,6 +317,11 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   leaving.begun = true;
   if (call.step == call::HandOver::Step::kPress) parts_.owner.exporter().revoke_runs(turn);
   if (!left.empty() || !call.retire) return left;
+  if (const auto lost = parts_.owner.exporter().finished(turn).kept;
+      lost > 0 && !where().takes_results(leaving.heir) &&
+      !std::exchange(attempt_->has_warned, true))
+    warn_of_dropped_results(turn, lost,
+                            "node " + where().name_of(leaving.heir) + " runs a release before 0.6");
   return parts_.where.retire(leaving.heir, parts_.relay.receipts()).map([] {
     return std::string("it is retiring");
   });
@@ -325,6 +349,14 @@ std::string JobTransfer::what_is_left() const {
   return has_outcomes && !where().other_owners().empty()
              ? "the outcomes of finished parts are being sent to a node of release 0.4 or later"
              : "";
+}
+
+std::string JobTransfer::what_follows_jobs(Turn& turn) {
+  const auto trouble = mover_.trouble().empty() ? "" : ": " + mover_.trouble();
+  if (!has_heir() || keys_must_follow(turn))
+    return "its unique keys are being transferred" + trouble;
+  const auto jobs = mover_.finished_left(turn);
+  return jobs > 0 ? count_of(jobs, "finished job") + " must follow" + trouble : "";
 }
 
 std::string JobTransfer::events_left(const Now& now) const {

@@ -93,12 +93,12 @@ call::MoveReport report_move(const StoreParts& parts) {
   if (parts.job_transfer->keys_must_follow(now))
     add_moving(report, parts.owner->exporter().keys_with_window(), "unique keys");
   report_events(parts, report);
-  const auto failures = mover.failures_left(now);
+  const auto failures = mover.finished_left(now);
   add_moving(report, failures, "failed jobs");
   if (!mover.trouble().empty()) report.awaited += ": " + mover.trouble();
   if (const auto kept = parts.owner->exporter().failures(now).kept; kept > failures) {
     report.stays.push_back(count_of(kept - failures, "failed job") +
-                           (mover.target().takes_failures
+                           (mover.target().history != HistoryMover::Scope::kNothing
                                 ? " whose data is damaged"
                                 : ", until all hosts of the set run a release after 0.3"));
   }

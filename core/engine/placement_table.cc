@@ -17,12 +17,8 @@ constexpr std::string_view kHoldRecords = "$hold.";  // Followed by two node IDs
 constexpr std::string_view kWaitRecords = "$wait.";  // Followed by two node IDs.
 constexpr std::string_view kAskRecords = "$ask.";    // Followed by two node IDs.
 constexpr std::string_view kIdsRecords = "$ids.";    // Followed by the ID of the holder.
-
-struct AskedOwner {
-  NodeId owner{};
-
-  void fields(auto& f) { f.id(owner); }
-};
+// Followed by the ID of the host. The name sorts before kHeirRecords, so that it arrives first.
+constexpr std::string_view kOwedRecords = "$debt.";
 
 std::string record_of(const OrderWait& wait) {
   return std::string(kWaitRecords) + wait.at.hex() + '.' + wait.owner.hex();
@@ -83,6 +79,7 @@ bool PlacementTable::concerns(std::string_view record) {
   return record.starts_with(kHomeRecords) || record.starts_with(kHeirRecords) ||
          record.starts_with(kFullRecords) || record.starts_with(kHoldRecords) ||
          record.starts_with(kWaitRecords) || record.starts_with(kIdsRecords) ||
+         record.starts_with(kOwedRecords) || record.starts_with(kAskRecords) ||
          record.starts_with(kStoreNames);
 }
 
@@ -237,16 +234,28 @@ std::uint64_t PlacementTable::version_of(const OrderWait& wait) const {
   return settings_.find(record_of(wait))->stamp.counter;
 }
 
-std::vector<NodeId> PlacementTable::asked_owners() const {
-  std::vector<NodeId> owners;
-  for (const auto& one : read_all<AskedOwner>(settings_, std::string(kAskRecords) + self_.hex()))
-    owners.push_back(one.owner);
-  return owners;
+std::vector<AskedOwner> PlacementTable::asked_owners() const {
+  return read_all<AskedOwner>(settings_, std::string(kAskRecords) + self_.hex());
 }
 
-Result<void> PlacementTable::set_asked(const NodeId& owner, bool is_asked) {
-  return replace(std::string(kAskRecords) + self_.hex() + '.' + owner.hex(),
-                 is_asked ? std::optional(call::to_bytes(AskedOwner{owner})) : std::nullopt);
+Result<void> PlacementTable::set_asked(const AskedOwner& asked, bool is_asked) {
+  return replace(std::string(kAskRecords) + self_.hex() + '.' + asked.owner.hex(),
+                 is_asked ? std::optional(call::to_bytes(asked)) : std::nullopt);
+}
+
+std::vector<OwedWork> PlacementTable::owed_work() const {
+  return read_all<OwedWork>(settings_, kOwedRecords);
+}
+
+std::optional<OwedWork> PlacementTable::find_owed_work(const NodeId& host,
+                                                       const NodeId& set) const {
+  const auto found = read_all<OwedWork>(settings_, std::string(kOwedRecords) + host.hex());
+  return !found.empty() && found.front().set == set ? std::optional(found.front()) : std::nullopt;
+}
+
+Result<void> PlacementTable::set_owed_work(const OwedWork& work) {
+  return replace(std::string(kOwedRecords) + work.host.hex(),
+                 work.set.is_zero() ? std::nullopt : std::optional(call::to_bytes(work)));
 }
 
 std::vector<StayingIds> PlacementTable::staying_ids() const {

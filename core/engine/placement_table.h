@@ -110,6 +110,35 @@ struct StayingIds {
   void fields(auto& f) { f.id(holder).id(at).numbers(hashes, kMost, UINT32_MAX); }
 };
 
+// An owner that a node asks about new jobs. See succession/add_inquiries.h.
+struct AskedOwner {
+  NodeId owner{};
+  bool has_own_jobs =
+      false;  // The node has handed jobs over to `owner`, and still knows their IDs.
+
+  void fields(auto& f) { f.id(owner).later(has_own_jobs, false); }
+};
+
+// The work that `host` has had before it began to use `set`. See succession/owed_work.h.
+struct OwedWork {
+  enum class State : std::uint8_t {
+    kOwed,
+    kDelivered,
+    kKeptElsewhere,  // The host does not store its jobs in the set.
+  };
+  static constexpr std::size_t kMostAsked = 64;
+  NodeId host{}, set{};
+  State state = State::kOwed;
+  std::vector<std::string>
+      queues{};  // The set starts none of their jobs under an order or a limit.
+  std::vector<NodeId> asked_owners{};
+
+  void fields(auto& f) {
+    f.id(host).id(set).number(state, static_cast<std::uint64_t>(State::kKeptElsewhere));
+    f.texts(queues, limits::kQueues, limits::kQueueNameBytes).ids(asked_owners, kMostAsked);
+  }
+};
+
 class PlacementTable final {
  public:
   PlacementTable(NodeId self, SharedSettings& settings, const Membership& members,
@@ -136,6 +165,8 @@ class PlacementTable final {
   bool takes_workflows(const NodeId& node) const { return may_support(node, Feature::kWorkflows); }
   bool stores_facts(const NodeId& node) const { return may_support(node, Feature::kStoredStops); }
   bool knows_adds(const NodeId& node) const { return may_support(node, Feature::kKnownAdds); }
+  bool keeps_owed_order(const NodeId& node) const { return may_support(node, Feature::kOwedWork); }
+  bool takes_results(const NodeId& node) const { return may_support(node, Feature::kMovedHistory); }
   NodeId last_heir(const NodeId& node) const;  // The target of its last hand-over, or zero.
   bool may_inherit(const NodeId& node) const;
   // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.
@@ -151,13 +182,16 @@ class PlacementTable final {
   std::vector<OrderWait> waits() const;
   std::optional<OrderWait> find_wait(const NodeId& at, const NodeId& owner) const;
   std::uint64_t version_of(const OrderWait& wait) const;  // The record must exist.
-  std::vector<NodeId> asked_owners() const;               // See succession/add_inquiries.h.
+  std::vector<AskedOwner> asked_owners() const;           // Those of this node.
   std::vector<StayingIds> staying_ids() const;
+  std::vector<OwedWork> owed_work() const;
+  std::optional<OwedWork> find_owed_work(const NodeId& host, const NodeId& set) const;
   // The functions from here to retire() fail with kFull.
   Result<void> set_hold(const Hold& hold);  // A hold without runs is removed.
   Result<void> set_wait(const OrderWait& wait);
   Result<void> end_wait(const OrderWait& wait);
-  Result<void> set_asked(const NodeId& owner, bool is_asked);
+  Result<void> set_asked(const AskedOwner& asked, bool is_asked);
+  Result<void> set_owed_work(const OwedWork& work);     // A record without `set` is removed.
   Result<void> set_staying_ids(const StayingIds& ids);  // A record without `at` is removed.
   Result<void> stay();                                  // This node is no longer leaving.
   Result<void> set_full(bool full);

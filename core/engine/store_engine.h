@@ -46,8 +46,8 @@ class StoreEngine final : public StorePort {
   }
   bool is_schedule_id(const JobId& id) const override { return schedules_.is_schedule_id(id); }
   const job::QueueTable& queues() const override { return parts_.owner->queues(); }
-  bool has_handed_over(const NodeId& owner) const override {
-    return parts_.job_transfer->has_handed_over(owner);
+  bool may_forward_adds(const NodeId& owner) const override {
+    return parts_.job_transfer->may_forward_adds(owner);
   }
   std::string why_not_handed_over() const override {
     return parts_.job_transfer->why_not_handed_over();

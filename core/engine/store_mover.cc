@@ -14,8 +14,7 @@ constexpr Millis kPauseAfterTrouble{1'000};
 void StoreMover::aim_at(const Target& target) {
   if (std::exchange(target_, target) == target) return;
   restart_keys();
-  failures_before_pass_.reset();
-  pass_from_ = pass_end_ = 0;
+  history_.aim_at({target.node, target.history, target.stores_facts});
   trouble_.clear();
   look_at_ = {};
   if (events_.empty()) relay_.keep_events();
@@ -42,13 +41,6 @@ std::string StoreMover::what_precedes_adds(const Now& now) {
   return events > 0 ? std::to_string(events) + " durable events are still here" : "";
 }
 
-std::uint64_t StoreMover::failures_left(const Now& now) {
-  if (!target_.takes_failures) return 0;
-  const auto failures = owner_.exporter().failures(now);
-  const bool passed = pass_from_ >= pass_end_ && failures_before_pass_ == failures.so_far;
-  return passed ? failures_.size() : failures.kept;
-}
-
 MonoTime StoreMover::advance(Turn& turn) {
   if (target_.node.is_zero()) return kNever;
   if (turn.mono < look_at_) return look_at_;
@@ -59,8 +51,8 @@ MonoTime StoreMover::advance(Turn& turn) {
     return kNever;
   }
   if (target_.takes_events && pack_events(turn)) return kNever;
-  if (failures_left(turn) > 0) {
-    pack_failures(turn);
+  if (finished_left(turn) > 0) {
+    pack_finished(turn);
     return kNever;
   }
   look_at_ = turn.mono + kLookForMoreEvery;
@@ -80,33 +72,18 @@ bool StoreMover::pack_events(Turn& turn) {
   return reading_;
 }
 
-void StoreMover::pack_failures(Turn& turn) {
-  if (pass_from_ >= pass_end_) {
-    pass_from_ = 0;
-    pass_end_ = owner_.next_number();
-    failures_before_pass_ = owner_.exporter().failures(turn).so_far;
-  }
+void StoreMover::pack_finished(Turn& turn) {
   reading_ = true;
-  const auto packed = [this, target = target_](Turn& later,
-                                               Result<job::TransferSelection> packing) {
+  history_.advance(turn, [this](Turn& later, const Result<job::TransferSelection>& packing) {
     reading_ = false;
-    if (target != target_) return;
     if (!packing) return put_off(later, packing.error().message);
-    const auto needs_facts = [](const job::PackedJob& one) { return one.job->needs_facts(); };
-    if (!target.stores_facts && std::ranges::any_of(packing->jobs, needs_facts))
-      return put_off(later,
-                     "failed jobs have options of release 0.5; upgrade the node that takes them");
-    pass_from_ = packing->end;
+    trouble_.clear();
     if (packing->jobs.empty()) return;
-    for (const job::PackedJob& one : packing->jobs) {
-      owner_.exporter().on_failure_sent(*one.job);
-      failures_.push_back(one.job);
-    }
-    const job::TransferLabel label{self_, Purpose::kFailures};
+    job::TransferLabel label{self_, Purpose::kFinished};
+    if (target_.history == HistoryMover::Scope::kAll)
+      label.workers = owner_.exporter().workers_of(packing->jobs);
     send_(later, label, job::transfer_row(label, packing->jobs));
-  };
-  owner_.exporter().pack(
-      turn, {.queue = {}, .from = pass_from_, .end = pass_end_, .failures = true}, packed);
+  });
 }
 
 void StoreMover::put_off(const Now& now, std::string why) {
@@ -115,7 +92,7 @@ void StoreMover::put_off(const Now& now, std::string why) {
 }
 
 bool StoreMover::has_packed(const job::TransferLabel& label) {
-  return label.purpose == Purpose::kFailures || label.purpose == Purpose::kEvents ||
+  return label.purpose == Purpose::kFinished || label.purpose == Purpose::kEvents ||
          (label.purpose == Purpose::kBequest && !label.keys.empty());
 }
 
@@ -124,12 +101,7 @@ void StoreMover::restore(job::TransferBatch transfer, job::JobReader& reader) {
     events_ = std::move(transfer.events);
     relay_.send_events(events_);
   }
-  for (const job::Job& sent : transfer.jobs) {
-    const auto here = reader.standing(sent.number).value_or(nullptr);
-    if (!here || here->purged || !here->unhandled()) continue;
-    owner_.exporter().on_failure_sent(*here);
-    failures_.push_back(here);
-  }
+  history_.restore(transfer.jobs, reader);
 }
 
 void StoreMover::settled(Turn& turn, const NodeId& to, const job::TransferLabel& label,
@@ -140,13 +112,12 @@ void StoreMover::settled(Turn& turn, const NodeId& to, const job::TransferLabel&
     const Bytes events = std::exchange(events_, {});
     if (!refusal) relay_.part_with_events(turn, events);
     if (refusal || to != target_.node) relay_.keep_events();
-  } else if (label.purpose == Purpose::kFailures) {
-    owner_.exporter().settle_failures(turn, std::exchange(failures_, {}), refusal ? NodeId{} : to);
-    if (refusal) pass_from_ = 0;
+  } else if (label.purpose == Purpose::kFinished) {
+    history_.settled(turn, refusal ? NodeId{} : to);
   } else if (refusal) {
     restart_keys();
   } else {
-    if (!keeps_keys_) owner_.exporter().forget_keys(turn, label.keys);
+    if (to == target_.node && !target_.copies_keys) owner_.exporter().forget_keys(turn, label.keys);
     // The batch may be from before a restart or for an earlier target, and hold other keys.
     const auto packed = keys_.find(label.queue);
     const auto name = &job::TransferredKey::name;

@@ -1,6 +1,6 @@
-// StoreMover: packs what follows the waiting jobs when a store moves into a replica set. These are
-// the unique keys that outlast their jobs, the waiting durable events, and the jobs that have
-// failed permanently. The keys and the failed jobs also follow the jobs of a set that is dissolved.
+// StoreMover: packs what follows the waiting jobs when a store hands over or moves into a replica
+// set. These are the unique keys that outlast their jobs, the waiting durable events, and the
+// finished jobs (succession/history_mover.h).
 //
 // Everything travels in transfer batches, which JobTransfer sends. The content of a batch stays
 // here, and cannot change, until the other node has accepted or refused the batch.
@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "core/engine/succession/history_mover.h"
 #include "core/job/owner/job_owner.h"
 #include "core/outbox/relay.h"
 
@@ -22,20 +23,21 @@ class StoreMover final {
  public:
   struct Target {
     NodeId node{};  // Zero if nothing is to move.
-    bool takes_failures = false;
+    HistoryMover::Scope history = HistoryMover::Scope::kNothing;
     bool takes_events = false;
     bool stores_facts = true;
+    bool copies_keys = false;  // This store goes on taking adds, so it keeps its keys too.
 
     bool operator==(const Target&) const = default;
   };
   using Send = std::function<void(Turn& turn, const job::TransferLabel& label, const Bytes& row)>;
 
-  // A set takes adds until it has retired, and its dissolution may fail. So a set keeps its keys.
-  StoreMover(NodeId self, bool keeps_keys, job::JobOwner& owner, outbox::Relay& relay, Send send)
+  StoreMover(NodeId self, job::JobOwner& owner, outbox::Relay& relay, HistoryMover history,
+             Send send)
       : self_(self),
-        keeps_keys_(keeps_keys),
         owner_(owner),
         relay_(relay),
+        history_(std::move(history)),
         send_(std::move(send)) {}
 
   void aim_at(const Target& target);
@@ -55,7 +57,8 @@ class StoreMover final {
   // Names the keys or events that must reach the target before new work. Empty if none are left.
   std::string what_precedes_adds(const Now& now);
   std::uint64_t events_left() const { return target_.takes_events ? relay_.events_to_move() : 0; }
-  std::uint64_t failures_left(const Now& now);
+  std::uint64_t finished_left(const Now& now) { return history_.left(now); }
+  std::uint64_t steps() const { return history_.steps(); }
   const std::string& trouble() const { return trouble_; }
 
  private:
@@ -63,13 +66,13 @@ class StoreMover final {
 
   void restart_keys();
   bool pack_events(Turn& turn);
-  void pack_failures(Turn& turn);
+  void pack_finished(Turn& turn);
   void put_off(const Now& now, std::string why);
 
   const NodeId self_;
-  const bool keeps_keys_;
   job::JobOwner& owner_;
   outbox::Relay& relay_;
+  HistoryMover history_;
   const Send send_;
   Target target_;
   bool reading_ = false;
@@ -80,11 +83,7 @@ class StoreMover final {
   std::map<std::string, std::vector<job::TransferredKey>> keys_;  // The next to send, by queue.
   std::string last_key_;                                          // The last key that was packed.
   bool keys_done_ = false;
-  Bytes events_;                       // In flight.
-  std::vector<job::JobPtr> failures_;  // In flight.
-  // A pass over all jobs looks for failures. The next failure starts another pass.
-  std::uint64_t pass_from_ = 0, pass_end_ = 0;
-  std::optional<std::uint64_t> failures_before_pass_;
+  Bytes events_;  // In flight.
 };
 
 }  // namespace headrace

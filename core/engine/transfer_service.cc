@@ -1,5 +1,6 @@
 #include "core/engine/transfer_service.h"
 
+#include "core/context/owner_name.h"
 #include "core/store/meta.h"
 #include "core/wire/released_errors.h"
 
@@ -42,6 +43,28 @@ Result<void> TransferService::open(const Snapshot& store) {
 void TransferService::follow_used_set() {
   if (const NodeId set = router_.used_set().take_ended(); !set.is_zero())
     parts_.job_transfer->await_jobs_of(turn_, set);
+}
+
+OwedWorkRecord::Situation TransferService::situation() const {
+  const PeerConfig& config = node_.config;
+  OwedWorkRecord::Situation now{.owner = router_.routing().owner_of_new_jobs()};
+  if (const auto& set = config.hosted) {
+    now.hosted = set->id;
+    now.names_other_owner = is_node_name(config.owner) && config.owner != set->name &&
+                            NodeId::parse(config.owner) != set->id;
+  }
+  if (config.replicas == nullptr || now.owner == config.id ||
+      parts_.job_transfer->has_handed_over(now.owner))
+    return now;
+  // The replica knows the hosts before their adverts do. It also exists before the set is active,
+  // when the option `owner` may already lead to the set.
+  const call::ReplicaView view = config.replicas->view();
+  if (view.set.is_zero() || view.set != now.owner) return now;
+  now.hosted = view.set;
+  now.has_older_host = std::ranges::any_of(view.hosts, [this](const auto& host) {
+    return is_known_to_lack(node_.level_of(host.id), Feature::kOwedWork);
+  });
+  return now;
 }
 
 Error TransferService::has_retired() const { return wire::retired_error(node_.config.name); }
@@ -107,8 +130,7 @@ void TransferService::follow_hand_over(const StorePort& store) {
     }
   }
   follow_used_set();
-  const NodeId owner = router_.routing().owner_of_new_jobs();
-  parts_.job_transfer->keep_jobs_at(owner == node_.config.id ? NodeId{} : owner);
+  parts_.job_transfer->keep_jobs_at(situation());
   const bool holds =
       parts_.job_transfer->holds_adds() || (node_.closing && parts_.job_transfer->has_heir());
   if (!std::exchange(holds_adds_, holds) || holds) return;
@@ -160,9 +182,11 @@ void TransferService::serve(Ticket ticket, call::FindAdds& call) {
   job::KnownAdds& adds = parts_.owner->known_adds();
   if (call.jobs.empty()) {
     const bool has_keys = adds.has_keys_below(parts_.job_transfer->inherited_below());
-    return router_.close_call(ticket, call::to_bytes(Found{.has_inherited_keys = has_keys}));
+    const auto spare_bytes = parts_.owner->admission().spare_bytes();
+    return router_.close_call(ticket, call::to_bytes(Found{{}, has_keys, spare_bytes}));
   }
-  adds.find(turn_, call.jobs, [this, ticket](Turn& later, const Result<Found>& found) {
+  adds.find(turn_, call.jobs, [this, ticket](Turn& later, Result<Found> found) {
+    if (found) parts_.job_transfer->name_heir(*found);
     // The holder of a key may have been added in this turn, whose commit is not visible yet.
     later.when({}, [this, ticket, body = found.map(call::to_bytes<Found>)](Turn& next) {
       router_.close_call(ticket, body, next.visible());

@@ -37,6 +37,7 @@ class TransferService final : public Service {
 
  private:
   void follow_used_set();
+  OwedWorkRecord::Situation situation() const;
   void left(const job::Job& job, const NodeId& to);
 
   bool holds_adds_ = false;  // For a hand-over.

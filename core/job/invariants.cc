@@ -240,12 +240,16 @@ void JobOwner::invariants() const {
   active_.invariants();
   waiting_.invariants();
   health_.invariants();
+  admission_.invariants();
+  add_stager_.invariants();
+  result_stager_.invariants();
+  applier_.invariants();
 }
 
 void JobStorage::invariants() const {
   memory_jobs_.invariants();
   workflows_.invariants();
-  journal_.segments().history().invariants();
+  journal_.segments().invariants();
 }
 
 void Leases::invariants() const {

@@ -45,13 +45,22 @@ void History::add(const Standing& job) {
       ++shelf.kept > shelf.most ? StoreTime::min() : std::min(next_trim_, job.stamp + shelf.age);
 }
 
-void History::opened() {
+void History::sort() {
+  const auto is_earlier = [](const Entry& a, const Entry& b) { return a.ending() < b.ending(); };
   for (auto& [name, shelves] : shelves_) {
     for (Shelf& shelf : shelves) {
-      std::sort(shelf.entries.begin(), shelf.entries.end(),
-                [](const Entry& a, const Entry& b) { return a.ending() < b.ending(); });
+      auto& entries = shelf.entries;
+      const auto unsorted = std::is_sorted_until(entries.begin(), entries.end(), is_earlier);
+      std::sort(unsorted, entries.end(), is_earlier);
+      std::inplace_merge(entries.begin(), unsorted, entries.end(), is_earlier);
     }
   }
+}
+
+StoreTime History::earliest_stamp(const Standing& job) const {
+  const auto at = horizon_.gone.find(job.extended->ended_in);
+  return at == horizon_.gone.end() ? StoreTime::min()
+                                   : at->second[kept_as(job.state)].first + Micros{1};
 }
 
 History::Entry& History::handle(Shelf& shelf, const Standing& job) {
@@ -96,12 +105,23 @@ std::uint64_t History::unhandled() const {
   return count;
 }
 
+std::uint64_t History::size() const {
+  std::uint64_t count = horizon_.spared ? horizon_.spared->size() : 0;
+  for (const auto& [name, shelves] : shelves_)
+    count += shelves[kSucceeded].kept + shelves[kFailed].kept;
+  return count;
+}
+
 void History::invariants() const {
   for (const auto& [name, shelves] : shelves_) {
     std::uint64_t counted = 0;
     for (const Entry& entry : shelves[kFailed].entries) counted += entry.unhandled ? 1U : 0U;
     HEADRACE_INVARIANT(counted == shelves[kFailed].unhandled,
                        "A queue's count of unhandled jobs agrees with its history.");
+    for (const Shelf& shelf : shelves) {
+      HEADRACE_INVARIANT(std::ranges::is_sorted(shelf.entries, {}, &Entry::ending),
+                         "Retained jobs are in the order of their ends.");
+    }
   }
 }
 

@@ -40,15 +40,18 @@ class History final {
   explicit History(Retention usual) : usual_(usual) {}
   void follow(QueueTablePtr queues);
 
-  // Jobs may come in any order until opened(), and must then come in the order of their stamps.
+  // Unless the jobs come in the order of their stamps, call sort() before any other function.
   void add(const Standing& ended);
-  void opened();
+  void sort();
+  // The earliest stamp that a new job of the same queue and state may have.
+  StoreTime earliest_stamp(const Standing& ended) const;
   void remove(const Standing& ended);
   // The job has been retried, so it no longer counts as unhandled.
   void retried(const Standing& ended);
   // The retained jobs that are Standing::unhandled(). `queue` is as in ExtendedState::ended_in.
   std::uint64_t unhandled(const std::string& queue) const;
   std::uint64_t unhandled() const;  // Of all queues.
+  std::uint64_t size() const;       // All retained jobs.
   void invariants() const;          // See core/base/invariant.h.
 
   void trim(StoreTime now, const std::function<void(std::uint64_t job, Kept)>& gone);

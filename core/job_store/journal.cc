@@ -90,7 +90,7 @@ Result<void> Journal::read_segments(Turn& turn, const Snapshot& snapshot, const 
     }
     while (row() && row()->segment == first->segment) cursor->next();
   }
-  segments_.opened();
+  segments_.sort_history();
   segments_.tags().open(turn, snapshot);
   return cursor->status();
 }
@@ -110,6 +110,7 @@ Result<void> Journal::sweep(Turn& turn, const Snapshot& snapshot,
   if (auto swept = each_row(snapshot, keys::contents(whole_below_), erase_contents); !swept)
     return swept;
   if (auto swept = each_row(snapshot, keys::payload(whole_below_), erase_row); !swept) return swept;
+  if (auto swept = each_row(snapshot, keys::result(whole_below_), erase_row); !swept) return swept;
   if (auto swept = each_row(snapshot, keys::unique(whole_below_), erase_row); !swept) return swept;
   for (const auto job : running) {
     const auto begun = snapshot.get(keys::result(job));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "core/base/invariant.h"
 #include "core/store/keys.h"
 
 namespace headrace::job {
@@ -70,8 +71,6 @@ bool SegmentIndex::release(std::uint64_t job) {
   --make_stale(segment_of(job)).kept[kFailed];
   return true;
 }
-
-void SegmentIndex::opened() { history_.opened(); }
 
 SegmentIndex::Summary& SegmentIndex::make_stale(std::uint64_t number) {
   Summary& segment = summary(number);
@@ -185,6 +184,18 @@ MonoTime SegmentIndex::next_timer(MonoTime mono, StoreTime now) const {
   const auto by_age = due == StoreTime::max() ? kNever : wake_time(mono, now, due);
   return std::min(tags_.next_timer(mono),
                   std::max(std::min(to_fold_.empty() ? retry_at_ : mono, by_age), fold_at_));
+}
+
+void SegmentIndex::invariants() const {
+  std::map<std::uint64_t, std::size_t> blocks;
+  std::uint64_t kept = 0;
+  for (const auto& [number, segment] : segments_) {
+    ++blocks[number / kBlockSegments];
+    kept += std::uint64_t{segment.kept[kSucceeded]} + segment.kept[kFailed];
+  }
+  HEADRACE_INVARIANT(kept == history_.size(), "The segments count the jobs of the history.");
+  history_.invariants();
+  tags_.invariants(blocks);
 }
 
 }  // namespace headrace::job

@@ -34,8 +34,8 @@ class SegmentIndex final {
   bool add_rows(std::uint64_t segment, std::size_t rows);
   // Counts a job that is new to the index, in its current state.
   void add(const Standing& job);
-  // Call when all stored jobs have been added.
-  void opened();
+  // Call after finished jobs have been added out of the order of their stamps.
+  void sort_history() { history_.sort(); }
   WorkflowSegments& workflows() { return workflows_; }
   TagIndex& tags() { return tags_; }
   // The stamp for a job that finishes at `now`. Stamps increase strictly.
@@ -72,6 +72,7 @@ class SegmentIndex final {
   // Call once a turn, after the turn's rows are written.
   void fold_some(Turn& turn, StoreTime now);
   MonoTime next_timer(MonoTime mono, StoreTime now) const;
+  void invariants() const;  // See core/base/invariant.h.
 
  private:
   struct Summary {

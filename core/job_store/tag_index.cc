@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "core/base/check.h"
+#include "core/base/invariant.h"
 #include "core/job_store/rows.h"
 #include "headrace/workflow.h"
 
@@ -185,6 +186,20 @@ void TagIndex::build(Turn& turn, std::uint64_t from, const std::shared_ptr<Rows>
       if (to_build_.erase(block) > 0 && good) rows->write(later, block);
     };
   });
+}
+
+void TagIndex::invariants(const std::map<std::uint64_t, std::size_t>& segments) const {
+  HEADRACE_INVARIANT(segments == segments_, "The tag index knows each block that has jobs.");
+  for (const auto& [block, rows] : unwritten_) {
+    HEADRACE_INVARIANT(block >= open_block_ && segments_.contains(block),
+                       "A block is written as soon as no job can be added to it.");
+  }
+  for (const auto block : to_build_) {
+    HEADRACE_INVARIANT(block < open_block_ && segments_.contains(block),
+                       "Rows are built only for a block that has jobs, and can get no more.");
+  }
+  for (const auto& [block, due] : to_shrink_)
+    HEADRACE_INVARIANT(segments_.contains(block), "An erased block is not built again.");
 }
 
 }  // namespace headrace::job

@@ -48,6 +48,8 @@ class TagIndex final {
   // Call after the turn's rows are written. No later add may have a number below `next_job`.
   void end_turn(Turn& turn, std::uint64_t next_job);
   MonoTime next_timer(MonoTime now) const;
+  // `segments` are the stored segments of each block. See core/base/invariant.h.
+  void invariants(const std::map<std::uint64_t, std::size_t>& segments) const;
 
  private:
   static constexpr unsigned kBuckets = 32;

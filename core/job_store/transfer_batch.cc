@@ -12,7 +12,15 @@
 namespace headrace::job {
 namespace {
 
-bool unpack_job(wire::Reader& in, Job& job, bool failed) {
+// A job that succeeds loses a payload that has rows of its own.
+bool has_payload(const Standing& job) {
+  return job.state != JobState::kSucceeded || !job.payload_apart();
+}
+bool has_result_rows(const Standing& job) {
+  return job.state == JobState::kSucceeded && job.result_apart();
+}
+
+bool unpack_job(wire::Reader& in, Job& job, bool finished) {
   const auto part = [&] { return in.bin(limits::kDurableRowBytes); };
   job.number = in.u64();
   BytesView tail;
@@ -21,17 +29,20 @@ bool unpack_job(wire::Reader& in, Job& job, bool failed) {
   if (const auto notes = part(); !notes.empty() && !call::from_bytes(notes, job.notes.edit()))
     return false;
   if (const auto payload = part(); job.payload_apart()) job.payload = payload;
-  const bool fits = (failed ? job.unhandled() && !job.purged : !is_terminal(job.state)) &&
-                    !job.dispatch && !job.extended->removed &&
-                    job.linked == static_cast<bool>(job.link);
-  return in.ok() && fits && job.payload.size() == job.payload_bytes && job.stamp >= StoreTime{} &&
+  if (job.state == JobState::kSucceeded) job.result = has_result_rows(job) ? part() : tail;
+  if (job.state != JobState::kSucceeded) job.result_bytes = 0;
+  const bool fits = is_terminal(job.state) == finished && !job.purged && !job.dispatch &&
+                    !job.extended->removed && job.linked == static_cast<bool>(job.link);
+  return in.ok() && fits && job.payload.size() == (has_payload(job) ? job.payload_bytes : 0) &&
+         job.result.size() == job.result_bytes && job.stamp >= StoreTime{} &&
          job.stamp <= 2 * kLongestDuration;
 }
 
 // Returns false if the job is damaged.
 Result<bool> read_rest(const JobReader& reader, Job& job) {
   const auto read = reader.errors(job).and_then([&] { return reader.notes(job); }).and_then([&] {
-    return reader.payload(job);
+    if (has_result_rows(job)) return reader.result(job);
+    return job.state == JobState::kSucceeded ? Result<void>{} : reader.payload(job);
   });
   if (!read && read.error().code != Code::kNotFound) return fail(read.error());
   return read.has_value();
@@ -98,8 +109,9 @@ PackedJob pack_job(JobPtr job, StoreTime now) {
   out.u64(job->number);
   Standing standing = *job;
   if (standing.stamp != StoreTime{} && standing.stamp <= now) standing.due.reset();
-  standing.stamp = std::max(standing.stamp - now, StoreTime{});
-  encode_standing(part, standing, {});
+  const StoreTime span = is_terminal(job->state) ? now - standing.stamp : standing.stamp - now;
+  standing.stamp = std::clamp<StoreTime>(span, {}, 2 * kLongestDuration);
+  encode_standing(part, standing, job->result_apart() ? BytesView{} : job->result);
   put_part();
   const auto level = std::exchange(job->level, std::min(job->level, Level::kOs));
   encode_contents(part, *job);
@@ -109,6 +121,7 @@ PackedJob pack_job(JobPtr job, StoreTime now) {
   put_part();
   out.bin(job->notes ? call::to_bytes(*job->notes) : Bytes{});
   out.bin(job->payload_apart() ? BytesView(job->payload) : BytesView{});
+  if (has_result_rows(*job)) out.bin(std::exchange(job->result, {}));
   job->drop_bulk();
   return {std::move(job), std::move(bytes)};
 }
@@ -128,11 +141,11 @@ std::optional<TransferBatch> read_transfer(BytesView row) {
     transfer.events = in.rest();
     return transfer;
   }
-  const bool failed = transfer.label.purpose == TransferLabel::Purpose::kFailures;
+  const bool finished = transfer.label.purpose == TransferLabel::Purpose::kFinished;
   transfer.jobs.reserve(std::min(row.size() / 50, limits::kParcelJobs));
   for (std::string checked; in.ok() && !in.at_end();) {
     if (transfer.jobs.size() == limits::kParcelJobs ||
-        !unpack_job(in, transfer.jobs.emplace_back(), failed))
+        !unpack_job(in, transfer.jobs.emplace_back(), finished))
       return {};
     const auto& topic = transfer.jobs.back().topic;
     if (!topic.empty() && topic == checked) continue;
@@ -150,14 +163,15 @@ Result<void> TransferSelection::read(const Snapshot& store,
   std::unordered_set<LaneNumber> of_others;
   const auto unstored = jobs.size();
   std::size_t bytes = 0;
-  const auto take = [&](const Standing& standing) -> Result<void> {
+  const auto take = [&](const Standing& standing, BytesView tail) -> Result<void> {
     const auto topic = reader.topic(standing);
     if (!topic) return fail(topic.error());
     const auto job = std::make_shared<Job>();
     static_cast<Standing&>(*job) = standing;
+    job->result = tail;
     Result<bool> whole = *topic && reader.contents(*job);
-    if (*whole && (job->topic.empty() || (!failures && queue_of(*job, view) != queue))) {
-      if (!failures) of_others.insert(job->lane);  // A finished job's lane may have other jobs now.
+    if (*whole && (job->topic.empty() || (!finished && queue_of(*job, view) != queue))) {
+      if (!finished) of_others.insert(job->lane);  // A finished job's lane may have other jobs now.
       return {};
     }
     if (*whole) whole = read_rest(reader, *job);
@@ -173,8 +187,8 @@ Result<void> TransferSelection::read(const Snapshot& store,
   for (const auto segment : segments) {
     if (job_at(segment, 0) >= end) break;
     Result<void> good;
-    reader.segment(segment).each([&](const Standing& job, BytesView) {
-      if (good && takes(job) && !of_others.contains(job.lane)) good = take(job);
+    reader.segment(segment).each([&](const Standing& job, BytesView tail) {
+      if (good && takes(job) && !of_others.contains(job.lane)) good = take(job, tail);
     });
     if (good) good = reader.status();
     if (!good) return good;

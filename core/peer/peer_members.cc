@@ -165,7 +165,7 @@ void Peer::publish_advert() {
     advert.succeeds = engine_->succeeds();
     advert.role.is_set = config.is_replica_set;
     advert.role.uses = router_.routing().choice().wanted();
-    advert.role.handed_over = engine_->has_handed_over(router_.routing().owner_of_new_jobs());
+    advert.role.handed_over = store()->job_transfer->has_handed_over(router_.routing().owner_of_new_jobs());
     host_report_.describe(advert.role);
     node_.owners.set(config.id, advert.role);
     router_.on_advert(config.id, advert);

@@ -5,6 +5,7 @@
 #include "core/base/random_id.h"
 #include "core/replica/entry.h"
 #include "core/replica/local_rows.h"
+#include "core/store/meta.h"
 
 namespace headrace::replica {
 namespace {
@@ -53,9 +54,15 @@ Result<std::optional<Config>> apply_tail(Store& store, const Snapshot& found, Wr
 
 Result<Config> found_set(Store& store, Random& random, const std::string& name,
                          std::vector<Member> hosts) {
-  for (Member& host : hosts) host = {host.host, host.name};
+  meta::AwaitedHosts awaited;
+  for (Member& host : hosts) {
+    host = {host.host, host.name};
+    awaited.undeclared.insert(host.host);
+  }
+  WriteBatch batch;
+  meta::set_awaited_hosts(batch, awaited);
   const auto set = random_id<NodeId>(random);
-  return begin_log(store, {}, random,
+  return begin_log(store, std::move(batch), random,
                    {.set = set, .name = name, .generation = 1, .members = std::move(hosts)});
 }
 

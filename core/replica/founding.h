@@ -11,7 +11,8 @@
 namespace headrace::replica {
 
 // Makes an empty store the first replica of a new set. `hosts` begins with this host, and only
-// their IDs and names count. The set becomes active when all of them have a replica. kStore.
+// their IDs and names count. The set becomes active when all of them have a replica, and
+// then awaits their earlier work. kStore.
 Result<Config> found_set(Store& store, Random& random, const std::string& name,
                          std::vector<Member> hosts);
 

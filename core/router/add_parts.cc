@@ -87,7 +87,8 @@ Bytes part_answer(std::size_t count) {
 }
 
 Bytes whole_add_answer(const Added& added) {
-  return part_answer(added.ids.size()) + (added.existing.empty() ? "" : call::to_bytes(added));
+  const bool is_plain = added.existing.empty() && added.left_set.is_zero();
+  return part_answer(added.ids.size()) + (is_plain ? "" : call::to_bytes(added));
 }
 
 AddParts::AddParts()

@@ -270,6 +270,12 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
 void CallRouter::answer_call(Ticket ticket, Result<Answer> answer, const After& after) {
   const auto call = pending_calls_.close(ticket);
   if (!call) return;
+  if (auto* added = answer ? std::get_if<Added>(&*answer) : nullptr) {
+    OwnerChoice& choice = routing_.choice();
+    if (!added->left_set.is_zero()) choice.on_owner_left(std::exchange(added->left_set, {}));
+    if (call->caller.kind == Caller::Kind::kNode && call->part_of == 0 && !choice.is_elsewhere())
+      added->left_set = choice.used_set().left();
+  }
   if (call->part_of != 0) {
     if (after.met({})) return collect(call->part_of, ticket, answer);
     return turn_.when(after, [this, joined = call->part_of, ticket,

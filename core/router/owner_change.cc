@@ -19,6 +19,8 @@ void CallRouter::review_owner() {
 }
 
 void CallRouter::change_owner() {
+  review_owner();  // An answer may have shown that the old owner stays.
+  if (!routing_.choice().next()) return;
   const NodeId old = *routing_.choice().chosen();
   const auto is_open_there = [&](Ticket ticket) {
     const PendingCalls::Entry& call = pending_calls_.at(ticket);

@@ -130,7 +130,7 @@ NodeId OwnerChoice::resolve(NodeId node) const {
     if (const auto at = std::ranges::find(path, node); at != path.end())
       return *std::min_element(at, path.end());
     const NodeId uses = node == node_.config.id ? wanted() : node_.owners.role(node).uses;
-    if (uses.is_zero()) break;
+    if (uses.is_zero() || outdated_use_ == std::pair(node, uses)) break;
     path.push_back(std::exchange(node, uses));
   }
   return node;

@@ -15,6 +15,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/context/node_context.h"
@@ -54,6 +55,9 @@ class OwnerChoice final {
   // The owner after the pending change, which is this node if its own store is next.
   const std::optional<NodeId>& next() const { return next_; }
   void end_change();
+  // The owner has stored an add itself, because `set` is gone. The owner's advert may still lead to
+  // that set or to its successor, where later jobs would overtake the job of this add.
+  void on_owner_left(const NodeId& set) { outdated_use_ = {chosen_.value_or(NodeId{}), set}; }
   // The owner has refused a call because it has retired. Its successor is not known yet.
   void await_successor() { awaits_successor_ = true; }
   // No call may be sent for the first time.
@@ -82,6 +86,7 @@ class OwnerChoice final {
   NodeId named_;
   MonoTime discovery_ends_ = kNever;  // kNever if discovery is over, or is turned off.
   std::optional<NodeId> chosen_, next_;
+  std::pair<NodeId, NodeId> outdated_use_;  // A store, and a set that the store no longer uses.
   bool awaits_successor_ = false;
   std::map<NodeId, Incarnation> known_by_;
 };

@@ -114,7 +114,7 @@ void OwnerRouting::describe_owner(const NodeId& set, Greeting& greeting) {
   greeting.outside_set = node_.owners.is_outside_sets(owner);
   if (owner == config.id) return;
   greeting.owner_name = node_.owners.name_of(owner);
-  greeting.hands_over = store_ != nullptr && !store_->has_handed_over(owner);
+  greeting.hands_over = store_ != nullptr && !store_->may_forward_adds(owner);
   // Through other members, a host can still see a set as alive to which it has no link.
   const bool hears_no_primary = config.hosted && config.hosted->id == owner &&
                                 config.replicas != nullptr &&
@@ -126,7 +126,7 @@ void OwnerRouting::describe_owner(const NodeId& set, Greeting& greeting) {
 // of the owner, the old owner gets only repeats.
 bool OwnerRouting::awaits_hand_over() const {
   const auto& owner = choice_.chosen();
-  return store_ != nullptr && owner && !choice_.next() && !store_->has_handed_over(*owner);
+  return store_ != nullptr && owner && !choice_.next() && !store_->may_forward_adds(*owner);
 }
 
 // A set's node comes back at another host, so a call that only the set can answer waits for it.

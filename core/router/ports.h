@@ -43,8 +43,8 @@ class StorePort {
   // Whether a schedule would give this ID to the job or event of some time.
   virtual bool is_schedule_id(const JobId& id) const = 0;
   virtual const job::QueueTable& queues() const = 0;
-  // Whether the jobs that the store had when `owner` became its owner node have left.
-  virtual bool has_handed_over(const NodeId& owner) const = 0;
+  // False while a new job would overtake the jobs that the store had before `owner` became its owner.
+  virtual bool may_forward_adds(const NodeId& owner) const = 0;
   virtual std::string why_not_handed_over() const = 0;
   // The last successor of a node that has retired, or else the node itself.
   virtual NodeId successor(const NodeId& node) const = 0;

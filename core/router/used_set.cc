@@ -28,9 +28,13 @@ void UsedSet::review() {
   if (node_.membership.ready()) is_undecided_ = false;
   // A host keeps its replica for a moment after the set has retired. Its adds must not follow the
   // set's jobs to the successor then, because nothing would wait for them there.
-  if (config.hosted && store_->successor(config.hosted->id) == config.hosted->id)
+  if (config.hosted && store_->successor(config.hosted->id) == config.hosted->id) {
+    // The news of a dissolution can arrive after the next set has begun.
+    if (set_ && set_->id != config.hosted->id && (is_gone(set_->id) || !node_.is_live(set_->id)))
+      ended_ = set_->id;
     return take(*config.hosted);
-  if (set_ && is_gone(set_->id)) ended_ = std::exchange(set_, {})->id;
+  }
+  if (set_ && is_gone(set_->id)) left_ = ended_ = std::exchange(set_, {})->id;
   if (std::exchange(leaves_, false) || is_node_name(config.owner)) set_.reset();
   if (set_) return tell("this node is not a host of the replica set " + set_->name + " at present");
   if (!may_replace_host_) return;

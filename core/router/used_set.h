@@ -37,6 +37,8 @@ class UsedSet final {
   // Returns the set that this node has stopped using because the set is gone. Returns it only once,
   // and otherwise zero.
   NodeId take_ended() { return std::exchange(ended_, {}); }
+  // The set that this node has used last, if that set is gone and no other has followed. Or zero.
+  NodeId left() const { return set_ ? NodeId{} : left_; }
 
   // Call when the members, their adverts, the hosted set or the retired stores have changed.
   void review();
@@ -50,7 +52,7 @@ class UsedSet final {
   NodeContext& node_;
   const StorePort* store_ = nullptr;
   std::optional<HostedSet> set_;
-  NodeId ended_;
+  NodeId ended_, left_;
   bool may_replace_host_ = false;
   bool is_undecided_ = false;
   bool leaves_ = false;

@@ -20,6 +20,7 @@ constexpr std::string_view kGeneration = "generation";
 constexpr std::string_view kHighestGeneration = "generation-seen";
 constexpr std::string_view kRetired = "retired";
 constexpr std::string_view kUsedSet = "used-set";
+constexpr std::string_view kAwaitedHosts = "awaited-hosts";
 constexpr std::string_view kSettingsForgotten = "settings-forgotten";
 
 constexpr std::uint8_t kRecordVersion = 1;
@@ -106,6 +107,25 @@ Result<Bytes> retired(const Snapshot& snapshot) { return get_or_empty(snapshot, 
 void set_retired(WriteBatch& batch, BytesView heir) { put(batch, kRetired, heir); }
 Result<Bytes> used_set(const Snapshot& snapshot) { return get_or_empty(snapshot, kUsedSet); }
 void set_used_set(WriteBatch& batch, BytesView set) { put(batch, kUsedSet, set); }
+
+Result<AwaitedHosts> awaited_hosts(const Snapshot& snapshot) {
+  constexpr std::size_t kEntryBytes = 1 + sizeof(NodeId);
+  const auto body = get_or_empty(snapshot, kAwaitedHosts);
+  if (!body) return fail(body.error());
+  if (body->size() % kEntryBytes != 0) return unreadable(kAwaitedHosts, "it has a wrong length");
+  AwaitedHosts hosts;
+  for (BytesView rest = *body; !rest.empty(); rest.remove_prefix(kEntryBytes)) {
+    (rest.front() == 0 ? hosts.undeclared : hosts.given_up)
+        .insert(NodeId::from_raw(rest.substr(1, sizeof(NodeId))));
+  }
+  return hosts;
+}
+void set_awaited_hosts(WriteBatch& batch, const AwaitedHosts& hosts) {
+  Bytes body;
+  for (const NodeId& host : hosts.undeclared) body.append(1, '\0').append(host.raw());
+  for (const NodeId& host : hosts.given_up) body.append(1, '\1').append(host.raw());
+  body.empty() ? batch.erase(keys::meta(kAwaitedHosts)) : put(batch, kAwaitedHosts, body);
+}
 
 bool has_moved(const Snapshot& snapshot, BytesView now, bool moved) {
   if (now.empty()) return false;

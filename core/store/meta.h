@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 
 #include "core/store/store.h"
 #include "headrace/bytes.h"
@@ -62,6 +63,14 @@ void set_retired(WriteBatch& batch, BytesView heir);
 // The ID and the name of the replica set in which the node keeps its jobs. Empty if there is none.
 Result<Bytes> used_set(const Snapshot& snapshot);
 void set_used_set(WriteBatch& batch, BytesView set);
+// Only in the store of a replica set. See core/engine/succession/owing_hosts.h.
+struct AwaitedHosts {
+  std::set<NodeId> undeclared{}, given_up{};
+
+  bool operator==(const AwaitedHosts&) const = default;
+};
+Result<AwaitedHosts> awaited_hosts(const Snapshot& snapshot);
+void set_awaited_hosts(WriteBatch& batch, const AwaitedHosts& hosts);
 
 // The highest counter of a shared record that was removed and has been forgotten; 0 if none was.
 Result<std::uint64_t> settings_forgotten(const Snapshot& snapshot);

@@ -15,7 +15,7 @@ using ProtocolLevel = std::uint64_t;
 // The level of a member whose advert has not arrived.
 inline constexpr ProtocolLevel kUnknownLevel = 0;
 // The level of this code. Releases 0.1, 0.2 and 0.3 have the levels 1, 2 and 3.
-inline constexpr ProtocolLevel kProtocolLevel = 5;
+inline constexpr ProtocolLevel kProtocolLevel = 6;
 
 // The value of a feature is the level at which the feature came, so features share values.
 enum class Feature : std::uint8_t {
@@ -64,6 +64,9 @@ enum class Feature : std::uint8_t {
       5,  // An owner stores stops, and knows `deadline`, `key_until` and OnFailure::kStop.
   kTopicClocks = 5,  // An owner measures the progress of each topic.
   kCancelCalls = 5,  // A node drops a read whose caller has given up.
+
+  kOwedWork = 6,  // A host declares its earlier work to its replica set, which waits for that work.
+  kMovedHistory = 6,  // An owner takes all retained jobs of a retiring store, with their results.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -179,8 +179,8 @@ class Node:
 
         Args:
             to: The successor's name or ID. By default, the longest-running node with a store.
-            retire: Leaves permanently. The results of finished jobs are lost, and the data
-                directory cannot be opened again.
+            retire: Leaves permanently. The finished jobs move too, with their results. The
+                data directory cannot be opened again.
             drain: How long running jobs may continue before they are requeued.
             timeout: How long the transfer may make no progress.
         """

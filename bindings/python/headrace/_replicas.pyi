@@ -80,7 +80,7 @@ class Replicas:
         """
 
     def dissolve(self, name: str, heir: str, *, timeout: Seconds = 600.0) -> None:
-        """Ends the set, and hands its unfinished jobs and its queues over to the node `heir`.
+        """Ends the set, and hands its jobs and its queues over to the node `heir`.
 
-        The results of the set's finished jobs are lost.
+        The finished jobs move with their results, unless `heir` runs a release before 0.6.
         """

@@ -4,7 +4,6 @@ namespace headrace {
 namespace {
 
 constexpr Millis kReviewInquiriesEvery{200};
-constexpr Millis kSilentOwnerWait{20'000};  // Shorter than the default timeout of an add.
 
 void close_question(Turn& turn, job::Inquiry& inquiry) {
   if (--inquiry.open == 0 && inquiry.on_answered) inquiry.on_answered(turn);
@@ -13,14 +12,33 @@ void close_question(Turn& turn, job::Inquiry& inquiry) {
 }  // namespace
 
 void AddInquiries::open(const Now& now) {
-  for (const NodeId& owner : where_.asked_owners())
-    sources_[owner].asked_until = now.mono + job::kIdKept;
+  for (const AskedOwner& asked : where_.asked_owners()) {
+    sources_[asked.owner] = {
+        .asked_until = now.mono + (asked.has_own_jobs ? Millis{} : job::kIdKept),
+        .has_own_jobs = asked.has_own_jobs};
+  }
 }
 
 // If the record cannot be written, the duty lasts until this node stops.
 void AddInquiries::begin(const Now& now, const NodeId& owner) {
   sources_[owner].asked_until = now.mono + job::kIdKept;
-  static_cast<void>(where_.set_asked(owner, true));
+  sources_[owner].has_own_jobs = false;
+  static_cast<void>(where_.set_asked({owner}, true));
+}
+
+// The duty lasts only by prolong().
+void AddInquiries::on_keys_handed_over(Turn& turn, const NodeId& successor) {
+  if (!where_.knows_adds(successor)) {
+    if (too_old_.insert(successor).second)
+      warn_of_duplicates(turn, where_.name_of(successor), "runs a release before 0.5");
+    return;
+  }
+  Source& source = sources_[successor];
+  if (source.asked_until != MonoTime::min() && !source.has_own_jobs) return;
+  source.asked_until = turn.mono;
+  source.keyless_at = MonoTime::min();
+  source.has_own_jobs = true;
+  static_cast<void>(where_.set_asked({successor, true}, true));
 }
 
 bool AddInquiries::can_answer(const NodeId& owner) const {
@@ -28,28 +46,44 @@ bool AddInquiries::can_answer(const NodeId& owner) const {
          where_.knows_adds(owner);
 }
 
+std::map<NodeId, AddInquiries::Item> AddInquiries::questions_about(
+    const call::FindAdds::Question& question) const {
+  std::map<NodeId, Item> items;
+  const bool has_key = !question.key.empty();
+  for (const OwingHosts::Host& host : owing_.all()) {
+    if (has_key || where_.is_there(host.id)) items[host.id] = {{}, 0, question, !has_key};
+  }
+  for (const NodeId& owner : owing_.asked_owners()) items[owner] = {{}, 0, question};
+  const auto holders = places_.holders_of(question.key, question.id);
+  for (const NodeId& owner : holders) items[owner] = {{}, 0, question};
+  for (const auto& [owner, source] : sources_) {
+    if (source.asked_until == MonoTime::min() || where_.successor(owner) == self_) continue;
+    // An owner keeps the IDs of the jobs that leave.
+    const bool knows_id = (is_set_ || source.has_own_jobs) && holders.empty();
+    if (has_key || !knows_id) items.try_emplace(owner, Item{{}, 0, question});
+  }
+  return items;
+}
+
 job::InquiryPtr AddInquiries::inquire(const std::vector<NewJob>& jobs, bool about_ids) {
   const auto has_key = [](const NewJob& job) { return !job.extras->unique.empty(); };
   if (!is_active() || (!about_ids && std::ranges::none_of(jobs, has_key))) return nullptr;
   auto inquiry = std::make_shared<job::Inquiry>();
-  std::vector<NodeId> successors;
-  for (const auto& [owner, source] : sources_) {
-    if (source.asked_until != MonoTime::min() && where_.successor(owner) != self_)
-      successors.push_back(owner);
-  }
   for (std::size_t i = 0; i < jobs.size(); ++i) {
     const JobExtras& extras = *jobs[i].extras;
-    call::FindAdds::Question question{
+    const call::FindAdds::Question question{
         about_ids ? jobs[i].id : std::nullopt,
         extras.unique.empty() ? "" : job::UniqueKeys::name_of(jobs[i].topic, extras.unique),
         extras.unique_until == UniqueUntil::kStarted};
     if (jobs[i].step->distance > 0 || (!question.id && question.key.empty())) continue;
-    std::set<NodeId> owners = places_.holders_of(question.key, question.id);
-    if (is_set_ && owners.empty()) question.id.reset();  // A set keeps the IDs of jobs that leave.
-    if (question.id || !question.key.empty()) owners.insert(successors.begin(), successors.end());
-    for (const NodeId& owner : owners) sources_[owner].waiting.push_back({inquiry, i, question});
-    inquiry->open += owners.size();
-    if (!owners.empty() && !question.key.empty() && !question.until_started)
+    auto items = questions_about(question);
+    for (auto& [owner, item] : items) {
+      item.inquiry = inquiry;
+      item.job = i;
+      sources_[owner].waiting.push_back(std::move(item));
+    }
+    inquiry->open += items.size();
+    if (!items.empty() && !question.key.empty() && !question.until_started)
       by_key_.emplace(question.key, std::pair(inquiry, i));
   }
   if (inquiry->open == 0) return nullptr;
@@ -72,21 +106,12 @@ void AddInquiries::advance(Turn& turn, bool may_write) {
   if (review_at_ != kNever && turn.mono < review_at_) return;
   review_at_ = turn.mono + kReviewInquiriesEvery;
   for (auto& [owner, source] : sources_) {
-    const NodeId asked = where_.successor(owner);
-    review(turn, asked, source);
-    if (is_set_ && turn.mono >= source.asked_until && can_answer(asked)) prolong(turn, owner);
-    // The unique keys follow the jobs if the set's successor hands over too.
-    if (where_.heir_version(asked) > where_.heir_version(owner) && turn.mono < source.asked_until) {
-      if (const NodeId next = where_.last_heir(asked); !next.is_zero() && next != self_)
-        sources_[next].asked_until = source.asked_until;
-    }
-    const bool is_over = turn.mono >= source.asked_until;
-    if (is_over && may_write && where_.set_asked(owner, false))
-      source.asked_until = MonoTime::min();
+    review(turn, owner, source);
+    if (source.asked_until != MonoTime::min()) follow_duty(turn, owner, source, may_write);
   }
   std::erase_if(sources_, [&](const auto& one) {
     const Source& source = one.second;
-    if (source.is_given_up && places_.has_keys()) return false;  // Later adds must not wait again.
+    if (source.is_given_up && has_other_duties()) return false;  // Later adds must not wait again.
     return source.asked_until == MonoTime::min() && source.waiting.empty() && !source.is_asked;
   });
   if (turn.mono < prune_at_) return;
@@ -94,26 +119,58 @@ void AddInquiries::advance(Turn& turn, bool may_write) {
   std::erase_if(by_key_, [](const auto& one) { return one.second.first.expired(); });
 }
 
+// The unique keys follow the jobs if the successor hands over too.
+bool AddInquiries::follows(const NodeId& asked, const Source& source, const NodeId& heir,
+                           std::uint64_t heir_version) const {
+  return !heir.is_zero() && heir != self_ &&
+         heir_version > where_.heir_version(source.has_own_jobs ? self_ : asked);
+}
+
+void AddInquiries::follow_duty(Turn& turn, const NodeId& owner, Source& source, bool may_write) {
+  const NodeId asked = where_.successor(owner);
+  // A script that hands over at each run must not wait for a lost successor at each run.
+  if (source.has_own_jobs && source.is_given_up) source.keyless_at = source.asked_until = turn.mono;
+  if ((is_set_ || source.has_own_jobs) && turn.mono >= source.asked_until && can_answer(asked))
+    prolong(turn, owner);
+  const NodeId next = where_.last_heir(asked);
+  if (turn.mono < source.asked_until && follows(owner, source, next, where_.heir_version(asked))) {
+    if (!source.has_own_jobs) sources_[next].asked_until = source.asked_until;
+    if (source.has_own_jobs && std::exchange(source.followed_to, next) != next)
+      on_keys_handed_over(turn, next);
+  }
+  if (turn.mono >= source.asked_until && may_write && where_.set_asked({owner}, false))
+    source.asked_until = MonoTime::min();
+}
+
 void AddInquiries::prolong(const Now& now, const NodeId& owner) {
   Source& source = sources_.at(owner);
   if (source.asked_until <= source.keyless_at) return;
   const MonoTime until = source.asked_until = now.mono + std::chrono::minutes{1};
-  const auto then = [this, owner, until](Turn&, const Result<Bytes>& answer) {
+  const auto then = [this, owner, until](Turn& later, const Result<Bytes>& answer) {
     call::FindAdds::Found found;
-    if (answer && call::from_bytes(*answer, found) && !found.has_inherited_keys)
-      sources_[owner].keyless_at = until;
+    const auto asked = sources_.find(owner);
+    if (asked == sources_.end() || asked->second.asked_until != until) return;
+    if (!answer || !call::from_bytes(*answer, found)) {
+      asked->second.asked_until = later.mono + kReviewInquiriesEvery;
+    } else if (!found.has_inherited_keys) {
+      asked->second.keyless_at = asked->second.asked_until = later.mono;
+      review_at_ = {};
+    }
   };
   ask_(call::FindAdds{where_.successor(owner)}, then);
 }
 
-void warn_of_duplicates(Turn& turn, const std::string& node, const char* why) {
-  turn.note(LogCode::warning("job.duplicates_possible"),
-            "an add may now duplicate the ID or the unique key of a job at node " + node +
-                ", because that node " + why);
-}
-
-void AddInquiries::review(Turn& turn, const NodeId& owner, Source& source) {
+void AddInquiries::review(Turn& turn, const NodeId& asked, Source& source) {
+  const NodeId owner = where_.successor(asked);
   const bool is_able = can_answer(owner), is_there = where_.is_there(owner);
+  if (!is_there) {
+    // The adds of the other questions go on when the owner is back or has been given up.
+    source.waiting.insert(source.waiting.begin(), source.sent.begin(), source.sent.end());
+    source.sent.clear();
+    for (Item& item : std::exchange(source.waiting, {}))
+      item.needs_online_owner ? close_question(turn, *item.inquiry)
+                              : source.waiting.push_back(std::move(item));
+  }
   const bool has_work = !source.waiting.empty() || !source.sent.empty();
   if (is_able && (!is_there || has_work))
     source.silent_since = std::min(source.silent_since, turn.mono);
@@ -128,17 +185,20 @@ void AddInquiries::review(Turn& turn, const NodeId& owner, Source& source) {
   }
   // A question without jobs finds out whether a silent owner answers again.
   if (!is_able || !is_there || source.silent_since == kNever || turn.mono < source.retry_at) return;
-  if (std::exchange(source.is_asked, true)) return;
+  // A host that has not declared its work may still take jobs itself.
+  const OwingHosts::Host* host = owing_.find(owner);
+  if ((host != nullptr && !host->has_declared) || std::exchange(source.is_asked, true)) return;
   call::FindAdds call{owner};
   for (; !source.waiting.empty() && call.jobs.size() < call::FindAdds::kMostJobs;
        source.waiting.pop_front())
     call.jobs.push_back(source.sent.emplace_back(std::move(source.waiting.front())).question);
-  ask_(std::move(call), [this, &source](Turn& later, const Result<Bytes>& answer) {
-    on_answer(later, source, answer);
+  ask_(std::move(call), [this, asked, &source](Turn& later, const Result<Bytes>& answer) {
+    on_answer(later, asked, source, answer);
   });
 }
 
-void AddInquiries::on_answer(Turn& turn, Source& source, const Result<Bytes>& answer) {
+void AddInquiries::on_answer(Turn& turn, const NodeId& asked, Source& source,
+                             const Result<Bytes>& answer) {
   source.is_asked = false;
   const auto sent = std::exchange(source.sent, {});
   call::FindAdds::Found found;
@@ -150,11 +210,17 @@ void AddInquiries::on_answer(Turn& turn, Source& source, const Result<Bytes>& an
   source.silent_since = kNever;
   source.is_given_up = false;
   review_at_ = {};
+  // A key that has left is at the heir by now, but may not have been there at an earlier question.
+  const bool asks_heir = follows(asked, source, found.heir, found.heir_version);
   for (std::size_t i = 0; i < sent.size(); ++i) {
     const auto& match = found.matches[i];
     auto& known = sent[i].inquiry->matches[sent[i].job];
     if (match.has_id || (match.key_holder && !known.has_id)) known = match;
-    close_question(turn, *sent[i].inquiry);
+    if (asks_heir && !sent[i].question.key.empty() && !known.key_holder) {
+      sources_[found.heir].waiting.push_back(sent[i]);
+    } else {
+      close_question(turn, *sent[i].inquiry);
+    }
   }
 }
 

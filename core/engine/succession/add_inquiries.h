@@ -1,10 +1,12 @@
-// AddInquiries: asks another owner about the ID and the unique key of a new job, while the jobs of a
-// replica set are at two owners.
+// AddInquiries: asks another owner about the ID and the unique key of a new job, while a hand-over
+// has put jobs at two owners.
 //
 // - A set that is being dissolved, and each store that has used the set, ask the set's successor.
 //   A shared record carries this duty across a restart. The duty ends after kIdKept. After a
 //   failed dissolution, the set goes on until its jobs at the successor have released their keys.
-// - A set asks a new host about the keys and the IDs of the jobs that still run at that host.
+// - A node that has handed jobs over asks its successor, until those jobs have released their keys.
+// - A set asks the hosts that owe it work, and the owners that these hosts had to ask. Later, the
+//   set asks a host only about the keys and the IDs of the jobs that still run at that host.
 //
 // A copy of a key would be released too late, and an add after the job's end would be dropped as a
 // duplicate. An answer is always right, because it describes a moment during the add.
@@ -22,18 +24,23 @@
 
 namespace headrace {
 
-void warn_of_duplicates(Turn& turn, const std::string& node, const char* why);
-
 class AddInquiries final {
  public:
   AddInquiries(NodeId self, bool is_set, PlacementTable& where, const RemotePlaces& places,
-               AskOwner ask)
-      : self_(self), is_set_(is_set), where_(where), places_(places), ask_(std::move(ask)) {}
+               const OwingHosts& owing, AskOwner ask)
+      : self_(self),
+        is_set_(is_set),
+        where_(where),
+        places_(places),
+        owing_(owing),
+        ask_(std::move(ask)) {}
 
   void open(const Now& now);
   // From now on, adds ask `owner` or its successor.
   void begin(const Now& now, const NodeId& owner);
-  bool is_active() const { return !sources_.empty() || places_.has_keys(); }
+  // This node has handed over jobs that hold unique keys.
+  void on_keys_handed_over(Turn& turn, const NodeId& successor);
+  bool is_active() const { return !sources_.empty() || has_other_duties(); }
   // Implements job::JobAdmission::Inquire.
   job::InquiryPtr inquire(const std::vector<NewJob>& jobs, bool about_ids);
   // Call before a job releases its unique key because another owner has accepted the job.
@@ -48,29 +55,41 @@ class AddInquiries final {
     job::InquiryPtr inquiry;
     std::size_t job = 0;
     call::FindAdds::Question question;
+    bool needs_online_owner = false;  // The add does not wait for an owner that is offline.
   };
   struct Source {
     MonoTime asked_until = MonoTime::min();  // Afterwards, only a hold causes questions.
     std::deque<Item> waiting{};
     std::vector<Item> sent{};
+    bool has_own_jobs = false;  // See AskedOwner.
+    NodeId followed_to{};       // The owner has handed those jobs on to this node.
     bool is_asked = false, is_given_up = false;
     MonoTime silent_since = kNever, retry_at{};
-    MonoTime keyless_at{};  // The `asked_until` at which the owner has had no keys of this set.
+    MonoTime keyless_at{};  // The `asked_until` at which the owner has had no keys of this node.
   };
 
+  bool has_other_duties() const {
+    return places_.has_keys() || !owing_.all().empty() || !owing_.asked_owners().empty();
+  }
+  std::map<NodeId, Item> questions_about(const call::FindAdds::Question& question) const;
+  void follow_duty(Turn& turn, const NodeId& owner, Source& source, bool may_write);
   bool can_answer(const NodeId& owner) const;
   void prolong(const Now& now, const NodeId& owner);
-  void review(Turn& turn, const NodeId& owner, Source& source);
-  void on_answer(Turn& turn, Source& source, const Result<Bytes>& answer);
+  bool follows(const NodeId& asked, const Source& source, const NodeId& heir,
+               std::uint64_t heir_version) const;
+  void review(Turn& turn, const NodeId& asked, Source& source);
+  void on_answer(Turn& turn, const NodeId& asked, Source& source, const Result<Bytes>& answer);
 
   const NodeId self_;
   const bool is_set_;
   PlacementTable& where_;
   const RemotePlaces& places_;
+  const OwingHosts& owing_;
   const AskOwner ask_;
   std::map<NodeId, Source> sources_;  // An entry stays while its question is open.
   // The new jobs that have a unique key and are not admitted yet, by that key.
   std::multimap<std::string, std::pair<std::weak_ptr<job::Inquiry>, std::size_t>> by_key_;
+  std::set<NodeId> too_old_;  // The successors that have been reported as unable to answer.
   MonoTime review_at_ = kNever, prune_at_{};
 };
 

@@ -126,7 +126,7 @@ bool OrderWaits::is_obsolete(const NodeId& at, const NodeId& owner) const {
 MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
   auto before = std::exchange(watches_, {});
   own_.clear();
-  if (conditions.may_write) follow_moved_jobs(turn);
+  if (conditions.may_write && !conditions.dissolves) follow_moved_jobs(turn, conditions.used_owner);
   std::vector<OrderWait> of_others;
   for (OrderWait& wait : where_.waits()) {
     const NodeId at = where_.successor(wait.at), owner = where_.successor(wait.owner);
@@ -154,9 +154,12 @@ MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
 
 // --- The waits of this node.
 
-void OrderWaits::follow_moved_jobs(const Now& now) {
+// An owner that gets this node's later jobs, such as the successor of a set, keeps those jobs behind
+// the moved jobs itself.
+void OrderWaits::follow_moved_jobs(const Now& now, const NodeId& used_owner) {
   for (const OrderWait& wait : where_.waits()) {
-    if (wait.moved_to.is_zero() || where_.successor(wait.at) != self_) continue;
+    if (wait.moved_to.is_zero() || where_.successor(wait.at) != self_ || wait.owner == used_owner)
+      continue;
     const NodeId to = where_.successor(wait.moved_to);
     if (to == where_.successor(wait.owner) || is_obsolete(self_, to)) continue;
     if (extend_wait(now, to, wait.queues).value_or(false)) static_cast<void>(where_.end_wait(wait));
@@ -165,7 +168,12 @@ void OrderWaits::follow_moved_jobs(const Now& now) {
 
 void OrderWaits::review_own(Turn& turn, OrderWait wait, Watch& watch,
                             const Conditions& conditions) {
-  if (const auto why = why_hopeless(turn, wait, watch, conditions.used_owner); !why.empty()) {
+  // The awaited owner can bring an ended wait back, because that owner also writes the record.
+  if (has_passed_to_set(wait, conditions.used_owner)) {
+    if (!conditions.may_write || !where_.end_wait(wait)) own_.push_back(std::move(wait));
+    return;
+  }
+  if (const auto why = why_hopeless(turn, wait, watch, conditions); !why.empty()) {
     if (!std::exchange(watch.has_warned, true)) warn_of_overtaking(turn, why);
     if (conditions.may_write) static_cast<void>(where_.end_wait(wait));
     return;
@@ -185,9 +193,10 @@ void OrderWaits::review_own(Turn& turn, OrderWait wait, Watch& watch,
 
 // Returns "" if waiting can keep the order.
 std::string OrderWaits::why_hopeless(const Now& now, const OrderWait& wait, Watch& watch,
-                                     const NodeId& used_owner) const {
-  const NodeId owner = where_.successor(wait.owner);
-  if (!used_owner.is_zero() && where_.successor(used_owner) != owner)
+                                     const Conditions& conditions) const {
+  const NodeId owner = where_.successor(wait.owner), &used_owner = conditions.used_owner;
+  if (!used_owner.is_zero() && where_.successor(used_owner) != owner &&
+      !(conditions.is_owed && may_pass_to_set(wait, used_owner)))
     return "this node now stores its jobs at " + where_.name_of(used_owner);
   for (const std::string& name : wait.queues) {
     const job::QueueSpec* queue = owner_.queues().find(name);
@@ -195,18 +204,48 @@ std::string OrderWaits::why_hopeless(const Now& now, const OrderWait& wait, Watc
       return "queue " + name + " has moved here before the jobs that this node has handed over";
   }
   // Each circle has a node whose ID is lower than the next node's, and that node gives way.
-  const bool gives_way = self_ < owner && is_circular(wait);
+  const bool gives_way = self_ < owner && is_circular(wait, conditions.is_owed);
   watch.circular_since = gives_way ? std::min(watch.circular_since, now.mono) : kNever;
   if (gives_way && now.mono >= watch.circular_since + kDeadlockAfter)
     return "this node and node " + where_.name_of(owner) + " would wait for each other";
   return "";
 }
 
-bool OrderWaits::is_circular(const OrderWait& wait) const {
+// This node's jobs go ahead at the set, so they would overtake jobs that arrive in the ordinary way.
+bool OrderWaits::may_pass_to_set(const OrderWait& wait, const NodeId& set) const {
+  const auto is_cluster_queue = [&](const std::string& name) {
+    const job::QueueSpec* queue = owner_.queues().find(name);
+    return queue != nullptr && queue->cluster;
+  };
+  const NodeId owner = where_.successor(wait.owner);
+  return std::ranges::none_of(wait.queues, is_cluster_queue) &&
+         (where_.used_by(owner) != set || where_.find_owed_work(owner, set) ||
+          std::ranges::count(where_.hosts_of(set), owner) > 0);
+}
+
+bool OrderWaits::has_passed_to_set(const OrderWait& wait, const NodeId& set) const {
+  const NodeId owner = where_.successor(wait.owner);
+  if (!where_.find_owed_work(self_, set) || owner == set || wait.stage == Stage::kSending ||
+      !may_pass_to_set(wait, set))
+    return false;
+  if (where_.find_wait(set, owner)) return true;
+  const auto work = where_.find_owed_work(owner, set);
+  const auto is_awaited = [&](const std::string& name) {
+    const job::QueueSpec* queue = owner_.queues().find(name);
+    return queue == nullptr || wait.covers(*queue);
+  };
+  return work && work->state != OwedWork::State::kKeptElsewhere &&
+         std::ranges::none_of(work->queues, is_awaited);
+}
+
+// The jobs of a queue leave a host together, so a circle of hosts needs no common group.
+bool OrderWaits::is_circular(const OrderWait& wait, bool of_any_group) const {
   if (wait.stage != Stage::kListedQueues) return false;
   auto waits = where_.waits();
   std::erase_if(waits, [&](const OrderWait& other) {
-    return other.stage != Stage::kListedQueues || !wait_for_one_group(wait, other);
+    if (other.stage != Stage::kListedQueues) return true;
+    return of_any_group ? where_.is_set(other.at) || where_.is_set(other.owner)
+                        : !wait_for_one_group(wait, other);
   });
   std::set<NodeId> reached{where_.successor(wait.owner)};
   for (std::size_t known = 0; std::exchange(known, reached.size()) != reached.size();) {

@@ -9,6 +9,9 @@
 // the jobs over too, the wait follows the jobs. Jobs that come back to the waiting node
 // go ahead of the jobs there. A wait that could be a deadlock is given up with a warning.
 //
+// A new host of a replica set ends its wait once the set waits for the same owner, or once that
+// owner has delivered its jobs to the set too.
+//
 // Owned by JobTransfer. One thread. The references must outlive this object.
 #pragma once
 
@@ -29,6 +32,7 @@ class OrderWaits final {
     bool may_write = false;
     bool dissolves = false;  // This node is a set whose jobs are leaving.
     NodeId used_owner{};     // The other node that gets this node's new jobs, or zero.
+    bool is_owed = false;    // `used_owner` is a set that takes this node's waits over.
     std::function<bool(const NodeId& to)> is_sending_to;
   };
 
@@ -75,11 +79,13 @@ class OrderWaits final {
   bool may_cross(const job::QueueSpec& queue, const NodeId& to) const;
   Result<bool> extend_wait(const Now& now, const NodeId& to,
                            const std::vector<std::string>& queues);
-  void follow_moved_jobs(const Now& now);
+  void follow_moved_jobs(const Now& now, const NodeId& used_owner);
   void review_own(Turn& turn, OrderWait wait, Watch& watch, const Conditions& conditions);
   std::string why_hopeless(const Now& now, const OrderWait& wait, Watch& watch,
-                           const NodeId& used_owner) const;
-  bool is_circular(const OrderWait& wait) const;
+                           const Conditions& conditions) const;
+  bool may_pass_to_set(const OrderWait& wait, const NodeId& set) const;
+  bool has_passed_to_set(const OrderWait& wait, const NodeId& set) const;
+  bool is_circular(const OrderWait& wait, bool of_any_group) const;
   void release(Turn& turn, const OrderWait& wait, Watch& watch);
   std::optional<OrderWait::Hashes> open_groups(const OrderWait& wait, const job::Queue& queue,
                                                const Bounds& below,

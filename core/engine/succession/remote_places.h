@@ -6,6 +6,7 @@
 //
 // - If the earlier jobs stay at that node, the record is a hold (place_holds.h).
 // - If the earlier jobs leave, the record is a wait (order_waits.h).
+// - If the earlier jobs are on their way into a replica set, the record is owed work (owing_hosts.h).
 //
 // The places are given up, with a warning, when the other owner has been offline for 1.1 leases.
 //
@@ -18,17 +19,22 @@
 #include <vector>
 
 #include "core/engine/placement_table.h"
+#include "core/engine/succession/owing_hosts.h"
 #include "core/job/owner/job_owner.h"
 
 namespace headrace {
 
+inline constexpr Millis kSilentOwnerWait{20'000};  // Shorter than the default timeout of an add.
+
 // `why` continues the word "because".
 void warn_of_overtaking(Turn& turn, const std::string& why);
+// `why` continues the words "because that node".
+void warn_of_duplicates(Turn& turn, const std::string& node, const char* why);
 
 class RemotePlaces final {
  public:
-  RemotePlaces(NodeId self, job::JobOwner& owner, PlacementTable& where)
-      : self_(self), owner_(owner), where_(where) {}
+  RemotePlaces(NodeId self, job::JobOwner& owner, PlacementTable& where, OwingHosts& owing)
+      : self_(self), owner_(owner), where_(where), owing_(owing) {}
 
   // Call when records or members have changed, and at the time that is returned. `waits` are the
   // waits of this node. Records change only with `may_write`.
@@ -44,13 +50,17 @@ class RemotePlaces final {
     std::set<std::string> lapsed_queues{};
   };
 
-  job::PlacesElsewhere* places_for(Turn& turn, const NodeId& node, const job::QueueSpec& queue);
+  Absence& absence_of(const Now& now, const NodeId& node);
+  job::PlacesElsewhere* places_for(Turn& turn, const NodeId& node, const job::QueueSpec& queue,
+                                   bool is_silent = false);
   bool apply(Turn& turn, const Hold& hold);
   bool apply(Turn& turn, const OrderWait& wait);
+  bool apply(Turn& turn, const OwingHosts::Host& host);
 
   const NodeId self_;
   job::JobOwner& owner_;
   PlacementTable& where_;
+  OwingHosts& owing_;
   std::map<std::uint32_t, std::set<NodeId>> keys_;  // By job::hash_of_key().
   std::vector<StayingIds> ids_;
   std::map<NodeId, Absence> absent_;

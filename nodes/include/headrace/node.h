@@ -159,8 +159,8 @@ struct NodeOptions {
 struct HandOverOptions {
   // The name or ID of the successor node. Empty: the longest-running node that has a store.
   std::string to{};
-  // Leave the cluster permanently. The data directory cannot be opened again, and the results of
-  // its finished jobs are lost.
+  // Leave the cluster permanently. The finished jobs move too, with their results. The data
+  // directory cannot be opened again.
   bool retire = false;
   // How long running jobs may continue. They are then requeued, which does not count as an attempt.
   Millis drain{5000};

@@ -72,7 +72,7 @@ def test_a_restarted_heir_names_the_node_that_it_succeeds(site):
     assert heir.jobs.get(job.id).owner == heir.id
 
 
-def test_a_job_that_ended_at_an_owner_that_has_retired_is_not_found(site):
+def test_a_job_that_ended_at_an_owner_that_has_retired_is_found_at_the_successor(site):
     heir = site.open("heir")
     old = site.open("old", heir)
     bare = site.open("bare", old, heir, data=None)
@@ -81,10 +81,8 @@ def test_a_job_that_ended_at_an_owner_that_has_retired_is_not_found(site):
     assert job.result(20) == 1
     old.close(retire=True)
     wait_for(lambda: is_gone("old", bare))
-    with pytest.raises(headrace.NotFound):
-        job.result(10)
-    with pytest.raises(headrace.NotFound):
-        bare.jobs.get(job.id)
+    assert job.result(10) == 1
+    assert bare.jobs.get(job.id).state == "SUCCEEDED"
 
 
 def test_another_store_takes_the_place_of_an_owner_that_is_written_off(site):

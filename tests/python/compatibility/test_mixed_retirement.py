@@ -1,5 +1,6 @@
 """A node recognizes that an owner of another build has retired, and adds at the successor."""
 
+import subprocess
 import sys
 
 import headrace
@@ -47,3 +48,22 @@ def test_adds_that_a_dissolved_set_refuses_go_to_its_successor(tmp_path, release
             jobs += (page := client.jobs.find(limit=1000, after=page.cursor))
         assert sorted(job.params["n"] for job in jobs) == list(range(count))
         assert {job.owner for job in jobs} == {anvil.ready["id"]}
+
+
+@pytest.mark.parametrize("release", since("0.4.0"))
+def test_a_retirement_warns_if_its_successor_cannot_take_the_results(tmp_path, release):
+    program = RELEASES[release].program
+    with (
+        Daemon("--name", "old", "--data", tmp_path / "old", program=program) as old,
+        Daemon("--name", "new", "--data", tmp_path / "new", "--join", old.endpoint) as new,
+        headrace.connect(new.endpoint, timeout=DEADLINE) as client,
+    ):
+        new.wait_until(lambda: len(client.members()) == 2, "both nodes")
+        client.jobs.add("finished").stop()
+        client.jobs.add("waiting")
+        command = [TODAY.program, "host", "retire", "new", "--yes", "--node", new.endpoint]
+        retired = subprocess.run(command, capture_output=True, text=True, check=True)
+        assert "node old runs a release before 0.6" in retired.stderr
+        new.stderr.wait_for_match("job.results_dropped")
+        with headrace.connect(old.endpoint, timeout=DEADLINE) as successor:
+            assert [job.topic for job in successor.jobs.find()] == ["waiting"]

@@ -92,7 +92,36 @@ def test_a_repeated_add_runs_nothing_again_after_a_dissolution(cluster):  # noqa
         with headrace.connect(host.endpoint) as client:
             for topic, job_id in ids.items():
                 assert client.jobs.add(topic, id=job_id).id == job_id
-    assert [job["topic"] for job in cluster.json("job", "list")] == ["waiting"]
+    assert sorted(job["topic"] for job in cluster.json("job", "list")) == ["finished", "waiting"]
+
+
+def test_results_and_failed_workflows_outlast_a_dissolution_and_a_retirement(cluster):  # noqa: F811
+    cluster.create()
+    large, is_mended = bytes(range(256)) * 12_000, threading.Event()
+
+    def handle(job):
+        if job.topic == "flaky" and not is_mended.is_set():
+            raise headrace.Cancel("not mended yet")
+        return large if job.topic == "large" else job.topic
+
+    with (
+        headrace.connect(cluster["b"].endpoint) as client,
+        headrace.Node(join=cluster["b"].endpoint, cluster=cluster.name) as worker,
+    ):
+        worker.consume("*", handle)
+        done = client.jobs.add("large")
+        parts = [headrace.WorkflowSpec({"topic": topic}) for topic in ("steady", "flaky")]
+        root = client.jobs.add_workflow(headrace.WorkflowSpec({"topic": "merge"}, parts))
+        assert done.result(DEADLINE) == large
+        with pytest.raises(headrace.JobFailed):
+            root.result(DEADLINE)
+        cluster.run(*DISSOLVE)
+        cluster.run("node", "--retire", "--data", cluster["a"].data, "--heir", "c")
+        wait_for(lambda: not cluster["a"].running, DEADLINE)
+        assert client.jobs.handle(done.id).result(DEADLINE) == large
+        is_mended.set()
+        assert client.jobs.retry(root.id).result(DEADLINE) == "merge"
+        assert client.jobs.count(topic="steady", everywhere=True) == 1
 
 
 def test_a_unique_key_is_held_while_a_set_is_created_and_dissolved(cluster):  # noqa: F811

@@ -2,6 +2,8 @@
 // owner counts.
 #include <optional>
 
+#include "core/call/event_row.h"
+#include "core/call/workflow/item.h"
 #include "core/flow/period.h"
 #include "core/flow/window_sender.h"
 #include "core/job/consumer/job_intake.h"
@@ -323,6 +325,25 @@ TEST_CASE("A worker that has missed a kill gets the order when it reports or cla
   w.owner->reports().on_report(w.now, consumer.node, {run.job_number, {run.token.life, 999}});
   w.settle();
   CHECK_FALSE(consumer.orders.at(1).kill_in);
+}
+
+TEST_CASE("The kill of a workflow reaches a part whose worker was lost before the stop") {
+  OwnerWorld w;
+  auto& consumer = consumer_of_this_release(w, 2);
+  Bytes items;
+  const Workflow workflow{{.topic = "root"}, {{{.topic = "part"}}}};
+  REQUIRE(append_workflow(items, workflow, WorkflowOrigin::kAdded));
+  const JobId root = w.add_many(read_items(items, 1)->jobs).front();
+  const Report report{consumer.job().item.job_number, consumer.job().item.token};
+  consumer.deaf = true;
+  w.owner->on_dead(w.now, consumer.node);
+  CHECK(stop_with_kill(w, root, 60'000).count == 1);
+  w.advance(10s);
+  consumer.deaf = false;
+  w.owner->reports().on_report(w.now, consumer.node, report);
+  w.settle();
+  REQUIRE(consumer.orders.size() == 1);
+  CHECK(consumer.orders[0].kill_in.has_value());
 }
 
 TEST_CASE("The owner refuses a kill that the worker is not known to carry out") {

@@ -84,6 +84,7 @@ TestPeer* PeerWorld::at_route(BytesView route) {
 TestPeer& PeerWorld::open(PeerConfig config) {
   auto one = std::make_unique<TestPeer>();
   if (configure) configure(config);
+  if (prepare_store) prepare_store(one->store);
   one->peer = std::make_unique<Peer>(config, one->events);
   std::unique_ptr<Snapshot> snapshot;
   if (config.has_store) snapshot = std::move(*one->store.snapshot());

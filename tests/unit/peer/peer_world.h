@@ -112,6 +112,7 @@ class PeerWorld {
   std::function<bool(const TestPeer& from, const TestPeer& to, wire::Lane lane)> blocks;
   std::function<void(TestPeer& at, const Action& action)> observes;  // before it is carried out
   std::function<void(PeerConfig& config)> configure;  // each node that is added
+  std::function<void(MemoryStore& store)> prepare_store;  // likewise
 
  private:
   bool turn(TestPeer& one);

@@ -26,8 +26,10 @@ NewJob job_with_unique_key(const std::string& topic, const std::string& key) {
 
 }  // namespace
 
-TEST_CASE("A host's adds wait for its earlier jobs, which move to the set in their order") {
+TEST_CASE("With a host of release 0.5, a host's adds wait for its earlier jobs") {
   SetWorld w;
+  w.reopen(w.other, [](PeerConfig& config) { config.advertised_level = 5; });
+  w.advance(Millis{3000});
   auto ids = w.add_jobs(5);
   w.pass_transfers(0);
   w.create();
@@ -51,7 +53,7 @@ TEST_CASE("A long run at a new host holds up neither its adds nor its waiting jo
   REQUIRE(worker.started.size() == 1);
   w.start();
   w.add_at(w.host);
-  CHECK(w.unfinished(*w.set) == 4);
+  CHECK(w.until([&] { return w.unfinished(*w.set) == 4; }));
   const bool succeeds = GENERATE(true, false);
   JobEnd end;
   end.kind = succeeds ? JobEnd::Kind::kOk : JobEnd::Kind::kFail;
@@ -72,7 +74,7 @@ TEST_CASE("A long run under an order holds up only the jobs of its key, which wa
   CHECK(w.run(worker, 1, 1) == std::vector{unrelated});
   CHECK(w.unfinished(w.host) == 1);
   CHECK_THAT(w.info(ids[1]).why, Catch::Contains("earlier jobs at node node-1"));
-  CHECK(w.report(w.host).moving == 0);
+  CHECK(w.until([&] { return w.report(w.host).moving == 0; }));
   CHECK_THAT(w.report(w.host).stays.at(0), Catch::Contains(ids[0].hex()));
 
   const int restarts = GENERATE(0, 1, 2);

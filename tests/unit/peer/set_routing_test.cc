@@ -13,7 +13,7 @@ TEST_CASE("A node without a store moves from its host to the new set, and stores
   };
   for (int i = 0; i < 40; ++i) {
     if (i == 10) w.create();
-    calls.push_back(w.begin_add(adder));
+    calls.push_back(w.begin(adder, call::AddJobs{false, {job_of_key("account")}}));
     w.advance(Millis{100});
   }
   const auto ids = w.ids_of(adder, calls);

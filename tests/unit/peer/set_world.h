@@ -38,17 +38,27 @@ struct SetWorld : TravelWorld {
     one.peer = std::make_unique<Peer>(config, one.events);
     REQUIRE(restart(one));
   }
-  void create() {
-    configure = [](PeerConfig& config) {
-      config.id = kSet;
-      config.name = "main";
+  TestPeer& create_set(const HostedSet& made, const std::vector<TestPeer*>& hosts) {
+    configure = [&](PeerConfig& config) {
+      config.id = made.id;
+      config.name = made.name;
       config.is_replica_set = true;
       config.jobs.early_dispatch = false;
     };
-    set = &add(100, true);
+    prepare_store = [&](MemoryStore& store) {
+      meta::AwaitedHosts awaited;
+      for (const TestPeer* one : hosts) awaited.undeclared.insert(one->id());
+      WriteBatch batch;
+      meta::set_awaited_hosts(batch, awaited);
+      REQUIRE(store.write(batch, true));
+    };
+    TestPeer& node = add(100 + made.id.low(), true);
     configure = {};
-    for (TestPeer* one : {&host, &other}) one->peer->set_hosted(now, HostedSet{kSet, "main"});
+    prepare_store = {};
+    for (TestPeer* one : hosts) one->peer->set_hosted(now, made);
+    return node;
   }
+  void create() { set = &create_set({kSet, "main"}, {&host, &other}); }
   void start() {
     create();
     meet();

@@ -286,6 +286,23 @@ TEST_CASE("A bulk change postpones only the stops of the workflows that it chang
   CHECK(w.count(w.owner, JobState::kQueued) == 0);
 }
 
+TEST_CASE("The outcome of a part does not overtake a stop that its owner has not spread yet") {
+  WorkflowAtTwoOwners w("inner");
+  Workflow inner{{.topic = "inner"}, {{{.topic = "part"}}}};
+  call::Transact add;
+  REQUIRE(append_workflow(add.items, {{.topic = "merge"}, {inner}}, WorkflowOrigin::kAdded));
+  const JobId root = std::get<Committed>(w.answer_to(w.owner, add).value()).jobs.at(0);
+  w.owner.peer->add_consumer(w.now, {*TopicPattern::parse("part"), 1, {}});
+  w.home.peer->add_consumer(w.now, {*TopicPattern::parse("inner"), 1, {}});
+  w.advance(Millis{2'000});
+  REQUIRE(w.owner.started.size() == 1);
+  w.change(w.owner, call::ChangeJobs::How::kStop, root);
+  w.finish(w.owner, 0);
+  w.advance(Millis{5'000});
+  CHECK(w.home.started.empty());
+  CHECK(w.count(w.home, JobState::kStopped) == 1);
+}
+
 TEST_CASE("The marks of a retired owner are merged, and then all owners must confirm a stop") {
   WorkflowAtTwoOwners w("part");
   auto& third = w.add(3, true);

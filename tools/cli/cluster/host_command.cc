@@ -140,10 +140,11 @@ Result<Member> find_daemon_to_retire(const std::vector<Member>& members, const s
 int run_host_retire(const Arguments& arguments) {
   Options options(
       "host retire", "NAME [OPTION...]",
-      "Remove the running daemon NAME permanently. The daemon hands its unfinished jobs and its "
+      "Remove the running daemon NAME permanently. The daemon hands its jobs, their results and "
+      "its "
       "cluster queues over to another node, and exits. If that fails, the daemon keeps running.\n\n"
-      "The results of the daemon's finished jobs are lost, and its data directory cannot be opened "
-      "again. The host's workers keep running, so drain the host and stop them first.");
+      "The daemon's data directory cannot be opened again. "
+      "The host's workers keep running, so drain the host and stop them first.");
   options.positional("name");
   options.add()("heir", text_value("NODE"),
                 "The name or ID of the node that receives the jobs. Default: the longest-running "
@@ -171,9 +172,11 @@ int run_host_retire(const Arguments& arguments) {
     return failure({Code::kUnreachable, "another node answers at " + member->endpoint +
                                             "; run this command on " + cell(member->name)});
   }
+  for (const Member& one : options.has("heir") ? std::vector{*heir} : *members) {
+    if (one.id != member->id && one.state == "alive") warn_of_older_successor(one);
+  }
   if (!options.has("yes")) {
-    const auto deed =
-        "retire " + cell(member->name) + " permanently, and lose the results of its finished jobs";
+    const auto deed = "retire " + cell(member->name) + " permanently";
     if (const auto code = confirm(options, deed)) return *code;
   }
   const auto jobs = retire_daemon(*client, options.has("heir") ? heir->id.hex() : "",

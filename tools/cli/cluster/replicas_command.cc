@@ -5,12 +5,15 @@
 #include <future>
 #include <iostream>
 
+#include "core/rows/hosts.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/replica_change.h"
 #include "nodes/control/replica_checks.h"
 #include "nodes/daemon/status/status_single_disk.h"
+#include "tools/cli/cluster/host_control.h"
 #include "tools/cli/cluster/replica_json.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/daemon/node_leaving.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -331,9 +334,9 @@ int run_replicas_recover(const Arguments& arguments) {
 int run_replicas_dissolve(const Arguments& arguments) {
   Options options(
       "replicas dissolve", "NAME --heir NODE [OPTION...]",
-      "End the replica set NAME. The set hands its unfinished jobs, its failed jobs and its "
-      "cluster queues over to NODE, and its hosts use their own stores again. The other finished "
-      "jobs and their results are lost. If NODE runs release 0.3, the failed jobs are lost too.");
+      "End the replica set NAME. The set hands its jobs, their results and its "
+      "cluster queues over to NODE, and its hosts use their own stores again. If NODE runs a "
+      "release before 0.6, the results are lost. With release 0.3, the failed jobs are lost too.");
   options.positional("name");
   options.add()("heir", text_value("NODE"),
                 "The name or ID of the node that receives the jobs, for example a host. Required.")(
@@ -345,11 +348,13 @@ int run_replicas_dissolve(const Arguments& arguments) {
     return options.wrong("name the node that receives the set's jobs with --heir NODE");
   const auto name = options.text("name");
   const auto heir = options.text("heir");
-  if (!options.has("yes")) {
-    const auto deed = "dissolve " + cell(name) + ", and lose the results of its finished jobs";
-    if (const auto code = confirm(options, deed)) return *code;
-  }
-  return with_replica_change(options, [&](ReplicaChange& change, const Client&) -> int {
+  return with_replica_change(options, [&](ReplicaChange& change, const Client& client) -> int {
+    const auto members = members_and_leaves(client).value_or(std::vector<Member>{});
+    if (const auto successor = find_member(members, heir)) warn_of_older_successor(*successor);
+    if (!options.has("yes")) {
+      const auto deed = "dissolve " + cell(name) + ", and keep its jobs on a single disk";
+      if (const auto code = confirm(options, deed)) return *code;
+    }
     if (auto done = change.dissolve(name, heir); !done) return failure(done.error());
     std::cout << (options.json() ? line(Json{{"name", name}, {"heir", heir}, {"dissolved", true}})
                                  : "dissolved " + cell(name))

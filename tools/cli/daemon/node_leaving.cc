@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/store/directory.h"
+#include "core/wire/protocol_level.h"
 #include "tools/cli/cluster/host_control.h"
 #include "tools/cli/daemon/last_start.h"
 #include "tools/cli/json.h"
@@ -80,6 +81,14 @@ int hand_over(Node& node, const Options& options, Millis drain) {
   if (!jobs) return failure(jobs.error());
   print_handed_over(options, *jobs, retire);
   return kDone;
+}
+
+void warn_of_older_successor(const Member& successor) {
+  if (!successor.has_store || !is_known_to_lack(successor.protocol_level, Feature::kMovedHistory))
+    return;
+  print_warning("node " + printable(successor.name) +
+                " runs a release before 0.6, so the results of the finished jobs are lost if that "
+                "node is the successor");
 }
 
 void print_handed_over(const Options& options, std::uint64_t jobs, bool retired) {

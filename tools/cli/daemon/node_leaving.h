@@ -8,6 +8,8 @@ namespace headrace::cli {
 // Transfers the node's jobs, and prints their number.
 int hand_over(Node& node, const Options& options, Millis drain);
 
+// Warns if `successor` is a store of a release that cannot take finished jobs.
+void warn_of_older_successor(const Member& successor);
 void print_handed_over(const Options& options, std::uint64_t jobs, bool retired);
 
 // Retires the node of a data directory. If its daemon runs, asks the daemon. Otherwise opens the

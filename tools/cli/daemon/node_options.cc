@@ -91,8 +91,8 @@ void declare_node(Options& options) {
   leaving("hand-over",
           "On SIGINT or SIGTERM, transfer unfinished jobs to another node before exiting.");
   leaving("retire",
-          "Transfer unfinished jobs now, and remove this node permanently. The data "
-          "directory cannot be opened again, and the results of finished jobs are lost.");
+          "Transfer all jobs and their results now, and remove this node permanently. The data "
+          "directory cannot be opened again.");
   leaving(
       "heir", text_value("NODE"),
       "The name or ID of the node that receives the jobs. Default: the longest-running node with "

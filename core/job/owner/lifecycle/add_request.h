@@ -42,7 +42,8 @@ struct AddRequest {
   std::vector<std::uint32_t> alike{};
   // The queues when the staging began. A later removal treats the jobs like waiting jobs.
   QueueTablePtr planned_with{};
-  bool is_all_new = true;  // No check has found a repeat or a duplicate.
+  bool is_all_new = true;     // No check has found a repeat or a duplicate.
+  bool fits_on_disk = false;  // As of the first check, because the staged rows use up the space.
 
   // Whether `alike` is complete. The jobs then have the defaults of their tasks and queues.
   bool is_planned() const { return alike.size() == jobs.size(); }

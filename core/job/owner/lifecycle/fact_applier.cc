@@ -1,5 +1,7 @@
 #include "core/job/owner/lifecycle/fact_applier.h"
 
+#include "core/base/invariant.h"
+
 namespace headrace::job {
 namespace {
 
@@ -163,6 +165,15 @@ void FactApplier::apply(Turn& turn, const JobPtr& job) {
     storage_.write(turn, *job);
     fetcher_.on_amended(job);
     waiting_.on_accepted(turn, job->number);
+  }
+}
+
+void FactApplier::invariants() const {
+  for (const auto& [key, entry] : facts_.all()) {
+    HEADRACE_INVARIANT(
+        entry.is_applied || facts_.to_apply().contains(key) || pass_.contains(key) ||
+            blocked_.contains(key) || facts_.unreleased().contains(key),
+        "A fact that is not applied yet waits for a pass, a transfer or its release.");
   }
 }
 

@@ -22,6 +22,7 @@ class FactApplier final {
 
   void end_turn(Turn& turn);  // Call it once a turn, before the lookups begin.
   MonoTime next_timer(const Now& now) const;
+  void invariants() const;
 
  private:
   void begin_pass();

@@ -7,69 +7,15 @@
 #include "core/base/words.h"
 #include "core/call/job/task_params.h"
 #include "core/job/owner/lifecycle/repeat_checks.h"
+#include "core/job/owner/lifecycle/room_checks.h"
 
 namespace headrace::job {
 namespace {
-
-// An add that fills the disk would be refused in the end, after the full disk has hurt other callers.
-Result<void> check_disk_space(const AddRequest& add, std::uint64_t spare_bytes) {
-  constexpr std::uint64_t kLeastBytesOfJob = 64;
-  std::uint64_t bytes = 0;
-  for (const NewJob& job : add.jobs)
-    bytes += kLeastBytesOfJob + job.params.size() + job.payload.size();
-  if (bytes <= spare_bytes) return {};
-  return fail(Code::kFull, "the add needs " + format_size(bytes) +
-                               ", but the owner's disk has only " + format_size(spare_bytes) +
-                               " left for jobs; free some space, or add less at once");
-}
-
-// `reserved`: the room that is kept free for the jobs of other nodes.
-Result<void> takes_more(const Queue& queue, std::uint64_t length, std::uint64_t jobs,
-                        std::uint64_t reserved) {
-  const QueueSpec& spec = queue.spec;
-  if (spec.draining)
-    return fail(Code::kFull,
-                "queue " + spec.name + " is being drained and accepts no jobs until it is resumed");
-  if (spec.drop_oldest || length + jobs + reserved <= spec.max_length) return {};
-  const auto others = reserved == 0 ? ""
-                                    : ", and " + std::to_string(reserved) +
-                                          " places are reserved for jobs of another node";
-  const char* advice = jobs > spec.max_length ? "; add fewer jobs at once"
-                                              : "; try again when waiting jobs have started";
-  return fail(Code::kFull, "queue " + spec.name + " has no room for " + std::to_string(jobs) +
-                               (jobs == 1 ? " more job" : " more jobs") + ": its length is " +
-                               std::to_string(length) + " and its max_length is " +
-                               std::to_string(spec.max_length) + others + advice +
-                               ", or raise max_length");
-}
 
 Result<void> has_memory_for(JobStorage& storage, std::size_t jobs, std::size_t bytes,
                             std::size_t key_bytes) {
   if (auto room = storage.unique_keys().has_room(key_bytes); !room) return room;
   return storage.memory_jobs().has_room(jobs, bytes);
-}
-
-// Fails with kInvalid if the workflow of `jobs[index]` would not even fit into empty queues.
-Result<void> check_workflow_fits(std::span<NewJob> jobs, std::size_t index,
-                                 const QueueTable& table) {
-  while (jobs[index].step->distance > 0) --index;
-  std::map<std::string_view, std::uint64_t> by_queue;
-  for (NewJob& job : jobs.subspan(index + 1)) {
-    if (job.step->distance == 0) break;
-    apply_task(job, table);
-    const std::string& named = job.extras->queue;
-    if (!job.step->wait && (named.empty() || table.find(named) != nullptr))
-      ++by_queue[table.of(job.topic, named).name];
-  }
-  for (const auto& [name, parts] : by_queue) {
-    const QueueSpec& spec = *table.find(std::string(name));
-    if (spec.drop_oldest || parts <= spec.max_length) continue;
-    return fail(Code::kInvalid, "the workflow has " + std::to_string(parts) + " parts in queue " +
-                                    spec.name + ", whose max_length is " +
-                                    std::to_string(spec.max_length) +
-                                    "; raise max_length, or split the workflow");
-  }
-  return {};
 }
 
 void set_times(Job& job, WallTime now, StoreTime time) {
@@ -87,6 +33,7 @@ void set_times(Job& job, WallTime now, StoreTime time) {
 // What the accepted jobs of one add need so far.
 struct JobAdmission::Demand {
   std::size_t memory_jobs = 0, bytes = 0, key_bytes = 0;
+  std::uint64_t disk_bytes = 0;
   std::set<std::string> keys;
   std::map<const QueueSpec*, std::uint64_t> by_queue;
 };
@@ -150,9 +97,7 @@ void JobAdmission::after_waiting_adds(const Origin& from, std::function<void()> 
 void JobAdmission::stage(const std::shared_ptr<Pending>& add) {
   add->is_held = true;
   const auto is_good = [this, add](const Now& later) {
-    if (!check(later, *add) || !add->is_all_new) return false;
-    add->good = check_disk_space(*add, spare_bytes_);
-    return add->good.has_value();
+    return check(later, *add) && add->is_all_new;
   };
   const auto end = [this, add](Turn& turn, bool lost_an_id) {
     add->is_held = false;
@@ -469,6 +414,8 @@ Result<JobAdmission::Demand> JobAdmission::check(const Now& now, AddRequest& add
     if (!add.is_planned()) apply_task(add.jobs[i], *queues_.table());
     auto good = caller_order_.check(add.label_of(i), add.jobs[i]);
     if (good) good = count_jobs(now, add, i, demand);
+    if (good && !add.fits_on_disk)
+      demand.disk_bytes += least_disk_bytes(std::span(add.jobs).subspan(i, add.weight(i)));
     if (good) continue;
     // kFull would make the caller try again for ever.
     if (good.error().code == Code::kFull && add.parent == 0) {
@@ -477,6 +424,9 @@ Result<JobAdmission::Demand> JobAdmission::check(const Now& now, AddRequest& add
     if (auto refused = add.refuse(i, good.error()); !refused) return fail(refused.error());
   }
   if (add.joined) return demand;
+  if (auto fits = check_disk_space(demand.disk_bytes, spare_bytes_); !fits && add.parent == 0)
+    return fail(fits.error());
+  add.fits_on_disk = true;
   return has_memory_for(storage_, demand.memory_jobs, demand.bytes, demand.key_bytes).map([&] {
     return std::move(demand);
   });

@@ -52,6 +52,7 @@ class JobAdmission final {
   bool has_waiting_adds(const Origin& from) const { return lines_.contains(from.line); }
   // Calls `next` after the waiting adds of `from.line`, of which there must be one.
   void after_waiting_adds(const Origin& from, std::function<void()> next);
+  bool has_waiting_adds() const { return !lines_.empty(); }
   bool has_large_adds() const { return places_ > 0 || !stager_.is_idle(); }
 
   // The answer has no IDs for the jobs of a workflow other than its root.
@@ -65,6 +66,7 @@ class JobAdmission final {
   // While a reason is set, new jobs are refused with it, for example because the disk is full.
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
   void set_spare_bytes(std::uint64_t bytes) { spare_bytes_ = bytes; }  // See Store::spare_bytes().
+  std::uint64_t spare_bytes() const { return spare_bytes_; }
   // `check` may refuse each add that has a workflow. `has_old_owners` is about release 0.4 and earlier.
   void check_workflows_by(std::function<Result<void>()> check,
                           std::function<bool()> has_old_owners) {
@@ -79,6 +81,7 @@ class JobAdmission final {
   // Whether the batch fits into its queue, which must exist. If not, room is reserved for it.
   bool has_room_for(const Now& now, const TransferBatch& transfer);
   CallerOrder& caller_order() { return caller_order_; }
+  void invariants() const { caller_order_.invariants(); }
 
  private:
   struct Demand;

@@ -83,6 +83,9 @@ bool JobChanger::store_stop(Turn& turn, const JobPtr& root, How how,
 Result<void> JobChanger::obey_stop(Turn& turn, const JobPtr& job,
                                    std::optional<std::uint64_t> kill_after) {
   ActiveJob* active = active_.find(job->number);
+  // The job's lost worker may still run it.
+  if (active == nullptr && kill_after && job->extended->lapsed.token != wire::Token{})
+    job->extended.edit().kill_at = turn.wall + bounded_millis(*kill_after);
   if (active == nullptr && !finisher_.end_if_stopped(turn, job)) {
     storage_.write(turn, *job);
     fetcher_.on_amended(job);
@@ -98,7 +101,7 @@ Result<void> JobChanger::obey_stop(Turn& turn, const JobPtr& job,
 void JobChanger::retry(Turn& turn, const call::RetryStep& call, const AddedBy& by, Changed done) {
   const auto one = [this, run = call.run, room = call.room, by](
                        Turn& later, const JobPtr& job, ChangedJobs& result) -> Result<bool> {
-    if (outgoing_.contains_failure(job->number)) return refuse_frozen(*job);
+    if (outgoing_.contains_finished(job->number)) return refuse_frozen(*job);
     if (run != 0) return retrier_.retry(later, job, by, run).map([] { return true; });
     return retrier_.check(later, *job, room, result).map([] { return true; });
   };
@@ -158,7 +161,7 @@ void JobChanger::give_way(const JobId& id, std::function<void()> done) {
 // Returns whether the job is, or will be, in the requested state.
 Result<bool> JobChanger::change_one(Turn& turn, const JobPtr& job, How how,
                                     std::optional<WallTime> kill_at, const AddedBy& by) {
-  if (outgoing_.contains_failure(job->number)) return refuse_frozen(*job);
+  if (outgoing_.contains_finished(job->number)) return refuse_frozen(*job);
   if (how == How::kRetry) return retrier_.retry(turn, job, by).map([] { return true; });
   if (how == How::kErase) {
     if (is_terminal(job->state)) erase(turn, job);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/base/invariant.h"
 #include "core/job_store/rows.h"
 
 namespace headrace::job {
@@ -158,6 +159,25 @@ MonoTime AddStager::next_timer() const {
   const Stage& stage = stages_.front();
   const bool writes = stage.add.is_planned() && !stage.rows.is_discarded && !stage.is_written();
   return writes ? pacer_.next_timer(stage.add.arrived) : stage.add.arrived;
+}
+
+void AddStager::invariants() const {
+  const StagedRows& staged = storage_.journal().staged();
+  HEADRACE_INVARIANT(staged.landing == nullptr,
+                     "The jobs of a staged add are created in one turn.");
+  HEADRACE_INVARIANT(std::ranges::equal(staged.adds, stages_, {}, {},
+                                        [](const Stage& stage) { return &stage.rows; }),
+                     "The journal knows the rows of each staged add, in the order of the adds.");
+  for (const Stage& stage : stages_) {
+    const StagedAdd& rows = stage.rows;
+    HEADRACE_INVARIANT(&stage == &stages_.front() || (stage.written == 0 && rows.undo.empty()),
+                       "Only the first staged add has rows.");
+    HEADRACE_INVARIANT(stage.written == 0 || rows.first > stage.counter,
+                       "Staged rows have numbers that were unused when the writing began.");
+    HEADRACE_INVARIANT(!rows.is_discarded || rows.undo.empty(), "A discarded add leaves no rows.");
+    HEADRACE_INVARIANT(!rows.lost_an_id || rows.is_discarded,
+                       "An add is discarded when another job takes one of its IDs.");
+  }
 }
 
 }  // namespace headrace::job

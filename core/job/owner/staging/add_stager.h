@@ -41,6 +41,7 @@ class AddStager final {
   bool is_idle() const { return stages_.empty(); }
   void end_turn(Turn& turn);
   MonoTime next_timer() const;
+  void invariants() const;  // See core/base/invariant.h.
 
  private:
   struct Stage {

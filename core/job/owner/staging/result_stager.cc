@@ -1,5 +1,6 @@
 #include "core/job/owner/staging/result_stager.h"
 
+#include "core/base/invariant.h"
 #include "headrace/limits/node.h"
 
 namespace headrace::job {
@@ -46,6 +47,23 @@ void ResultStager::end_turn(Turn& turn) {
   staged_.before_change(turn, result.job);  // Erases the pieces of a refused completion.
   staged_.result = nullptr;
   held_.pop_front();
+}
+
+void ResultStager::invariants() const {
+  std::set<wire::Token> dispatches;
+  std::size_t bytes = 0;
+  for (const Held& held : held_) {
+    const StagedResult& result = held.result;
+    bytes += result.bytes.size();
+    HEADRACE_INVARIANT(dispatches.insert(held.done.token).second,
+                       "A repeated result is staged only once.");
+    HEADRACE_INVARIANT((staged_.result == &result) == (result.pieces > 0 && !result.is_discarded),
+                       "The journal knows the result that has rows, and no other result.");
+    HEADRACE_INVARIANT(!result.is_claimed, "A staged result finishes its job within one turn.");
+  }
+  HEADRACE_INVARIANT(!held_.empty() || staged_.result == nullptr,
+                     "The journal forgets a result that has been passed on.");
+  HEADRACE_INVARIANT(bytes <= limits::kUnwrittenBytes, "Staged results stay within their limit.");
 }
 
 }  // namespace headrace::job

@@ -21,6 +21,7 @@ class ResultStager final {
   MonoTime next_timer() const {
     return held_.empty() ? kNever : pacer_.next_timer(held_.front().since);
   }
+  void invariants() const;  // See core/base/invariant.h.
 
  private:
   struct Held {

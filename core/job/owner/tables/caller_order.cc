@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/base/invariant.h"
 #include "core/job_store/rows.h"
 #include "core/store/keys.h"
 #include "core/store/record.h"
@@ -105,6 +106,22 @@ void CallerOrder::forget_old_callers(Turn& turn) {
     prune(turn, id, callers_.at(id), UINT64_MAX);
     callers_.erase(id);
   }
+}
+
+void CallerOrder::invariants() const {
+  std::size_t marks = 0;
+  for (const auto& [id, caller] : callers_) {
+    marks += caller.marks.size();
+    HEADRACE_INVARIANT(id != 0 && !caller.marks.contains(0),
+                       "Only a job with a label and an order gets a mark.");
+    const auto follows_gap = [](const auto& mark) { return mark.second > 0; };
+    HEADRACE_INVARIANT(std::ranges::all_of(caller.marks, follows_gap),
+                       "A mark has a position that some earlier add can precede.");
+  }
+  HEADRACE_INVARIANT(marks == marks_, "The count of marks agrees with the callers.");
+  HEADRACE_INVARIANT(
+      callers_.size() <= 2 * limits::kOrderedCallers + 1 && marks_ <= 2 * limits::kOrderMarks + 1,
+      "The callers and their marks stay within their limits.");
 }
 
 }  // namespace headrace::job

@@ -35,6 +35,8 @@ class CallerOrder final {
   // A hash of the job's queue and key, or 0 if the job has no order.
   std::uint64_t order_of(const NewJob& job) const;
 
+  void invariants() const;  // See core/base/invariant.h.
+
  private:
   struct Caller {
     std::uint64_t next = 0;          // The position after the highest complete position.

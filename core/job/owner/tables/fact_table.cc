@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/invariant.h"
 #include "core/call/fields.h"
 #include "core/job_store/rows.h"
 #include "core/wire/frame.h"
@@ -239,6 +240,26 @@ const FactTable::Entry* FactTable::newest_stop(const JobId& root) const {
     if (newest == nullptr || newest->fact.key.through < at->first.through) newest = &at->second;
   }
   return newest;
+}
+
+void FactTable::invariants() const {
+  const auto is_stored = [this](const FactKey& key) { return entries_.contains(key); };
+  for (const auto* keys : {&to_apply_, &to_spread_, &unshared_}) {
+    HEADRACE_INVARIANT(std::ranges::all_of(*keys, is_stored),
+                       "Only a stored fact is applied, spread or given to a successor.");
+  }
+  for (const auto& [key, due] : unreleased_) {
+    HEADRACE_INVARIANT(is_stored(key) && key.kind == FactKind::kStopped && release_at_ <= due,
+                       "A timer releases each stop that waits for its caller.");
+    HEADRACE_INVARIANT(!to_spread_.contains(key), "A stop is spread only after its release.");
+  }
+  for (const auto& [key, entry] : entries_) {
+    HEADRACE_INVARIANT(entry.fact.key == key && key.kind != FactKind::kNone,
+                       "A fact is listed under its own key.");
+    HEADRACE_INVARIANT(
+        !entry.is_applied || !to_apply_.contains(key) || key.kind == FactKind::kStopped,
+        "A fact that must be applied again is not confirmed to other owners.");
+  }
 }
 
 }  // namespace headrace::job

@@ -82,6 +82,8 @@ class FactTable final {
   // The facts that could be lost if this owner left now.
   std::set<FactKey>& unshared() { return unshared_; }
 
+  void invariants() const;  // See core/base/invariant.h.
+
  private:
   bool store(Turn& turn, const WorkflowFact& fact);
   void mark(Turn& turn, std::uint32_t bucket, const NodeId& owner, std::uint64_t run);

@@ -35,17 +35,17 @@ class OutgoingJobs final {
     return next.unique_until == UniqueUntil::kStarted && contains(holder.number);
   }
 
-  // --- Jobs that have failed for good. Only one transfer batch of them is under way at a time.
-  void add_failure(std::uint64_t number) { failures_.insert(number); }
-  bool contains_failure(std::uint64_t number) const { return failures_.contains(number); }
-  void clear_failures() { failures_.clear(); }
+  // --- Finished jobs.
+  void add_finished(std::uint64_t number) { finished_.insert(number); }
+  bool contains_finished(std::uint64_t number) const { return finished_.contains(number); }
+  void remove_finished(std::uint64_t number) { finished_.erase(number); }
 
   void invariants() const;
 
  private:
   ByNumber<bool> jobs_;
   std::map<LaneNumber, std::uint64_t> by_lane_;
-  std::set<std::uint64_t> failures_;
+  std::set<std::uint64_t> finished_;
 };
 
 }  // namespace headrace::job

@@ -384,6 +384,7 @@ std::uint64_t WorkflowTable::unclaimed_outcomes() const {
 }
 
 void WorkflowTable::invariants() const {
+  facts_.invariants();
   std::size_t parents = 0, unclaimed = 0, unwanted = 0;
   std::uint64_t waiting = 0;
   for (const auto& [key, entry] : entries_) {

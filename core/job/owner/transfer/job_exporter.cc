@@ -122,7 +122,8 @@ void JobExporter::pack(Turn& turn, TransferSelection wanted, Packed done) {
       if (!read) return done(later, fail(read.error()));
       // Leaving out a job that still waits would let the later jobs of its key pass it.
       const auto is_amended = [&](const PackedJob& one) {
-        return tracked.amended.contains(one.job->number);
+        return tracked.amended.contains(one.job->number) ||
+               (wanted.finished && tracked.changed.contains(one.job->number));
       };
       if (std::ranges::any_of(packing->jobs, is_amended)) return pack(later, wanted, done);
       drop_outdated(later, *packing, tracked.changed);
@@ -131,17 +132,23 @@ void JobExporter::pack(Turn& turn, TransferSelection wanted, Packed done) {
   });
 }
 
+std::vector<std::uint64_t> JobExporter::segments_from(std::uint64_t job,
+                                                      std::vector<JobState> states) const {
+  JobQuery query;
+  query.above = job;
+  const auto filter = Filter::make({.states = std::move(states)}, query);
+  return storage_.journal().segments().after({}, *filter, kTransferSegments);
+}
+
 // Packs the jobs of level memory, and returns the segments that have the other jobs.
 std::vector<std::uint64_t> JobExporter::begin_range(TransferSelection& packing,
                                                     const ViewContext& view) {
-  JobQuery query;
-  query.above = packing.from;
-  const JobState state = packing.failures ? JobState::kGivenUp : JobState::kQueued;
-  const auto filter = Filter::make({.states = {state}}, query);
-  auto segments = storage_.journal().segments().after({}, *filter, kTransferSegments);
+  std::vector states{packing.finished ? JobState::kGivenUp : JobState::kQueued};
+  if (packing.results_after != StoreTime::max()) states.push_back(JobState::kSucceeded);
+  auto segments = segments_from(packing.from, std::move(states));
   if (segments.size() == kTransferSegments)
     packing.end = std::min(packing.end, job_at(segments.back() + 1, 0));
-  if (packing.failures) return segments;
+  if (packing.finished) return segments;
   std::size_t bytes = 0;
   storage_.memory_jobs().walk(packing.from, [&](const JobPtr& job) {
     if (packing.takes(*job) && queue_of(*job, view) == packing.queue)
@@ -169,11 +176,12 @@ void JobExporter::drop_outdated(Turn& turn, TransferSelection& packing,
                                 const std::set<std::uint64_t>& changed) {
   std::erase_if(packing.jobs, [&](const PackedJob& one) {
     if (changed.contains(one.job->number)) return true;
-    if (packing.failures) return !storage_.is_retained(turn, *one.job);
+    if (packing.finished)
+      return outgoing_.contains_finished(one.job->number) || !storage_.is_retained(turn, *one.job);
     return !waiting_.contains(*one.job) || (packing.retries_only && !one.job->moves_first() &&
                                             !queues_.lane(one.job->lane).strict());
   });
-  if (packing.failures) return;
+  if (packing.finished) return;
   std::erase_if(packing.jobs, [&](const PackedJob& one) {
     return finisher_.end_if_stopped(turn, one.job) || finisher_.drop_if_key_lost(turn, one.job);
   });
@@ -195,7 +203,8 @@ void JobExporter::on_refused(Turn& turn, const std::vector<JobPtr>& sent) {
   }
 }
 
-void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to) {
+void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to,
+                              bool keeps_windows) {
   Journal& journal = storage_.journal();
   for (const auto& one : sent) {
     Job& job = *one;
@@ -206,7 +215,8 @@ void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const
     if (job.in_workflow()) storage_.workflows().on_moved_away(job);
     job.wait = {};
     ExtendedState& extended = job.extended.edit();
-    if (!job.extras->unique.empty()) storage_.unique_keys().release(job);
+    if (!job.extras->unique.empty() && !(keeps_windows && job.extras->unique_for != Millis{}))
+      storage_.unique_keys().release(job);
     extended.removed = extended.moved = true;
     extended.travel = {to};
     job.state = JobState::kDropped;
@@ -225,15 +235,45 @@ void JobExporter::on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const
   dispatcher_.resume();
 }
 
-JobExporter::Failures JobExporter::failures(const Now& now) {
+JobExporter::Finished JobExporter::finished(const Now& now) {
+  SegmentIndex& segments = storage_.journal().segments();
+  segments.horizon(storage_.time(now));
+  return {segments.history().size(),
+          finisher_.counts().succeeded + finisher_.counts().unsuccessful};
+}
+
+void JobExporter::measure_history(Turn& turn, std::uint64_t from,
+                                  std::function<void(Turn&, Result<HistorySizes>)> done) {
+  turn.search([segments = segments_from(from, {JobState::kSucceeded, JobState::kGivenUp}),
+               horizon = storage_.journal().segments().share_horizon(storage_.time(turn)),
+               done = std::move(done)](const Snapshot& store) -> Continuation {
+    HistorySizes sizes{.is_complete = segments.size() < kTransferSegments};
+    return [done, page = sizes.read(store, segments, horizon).map([&] { return sizes; })](
+               Turn& later) { done(later, page); };
+  });
+}
+
+std::vector<TransferredWorker> JobExporter::workers_of(const std::vector<PackedJob>& jobs) const {
+  std::set<NodeId> seen;
+  std::vector<TransferredWorker> workers;
+  for (const PackedJob& one : jobs) {
+    const auto& node = one.job->consumer;
+    if (!node || !seen.insert(*node).second) continue;
+    const auto name = storage_.journal().worker_names().find(*node);
+    if (!name.empty()) workers.push_back({*node, std::string(name)});
+  }
+  return workers;
+}
+
+JobExporter::Finished JobExporter::failures(const Now& now) {
   SegmentIndex& segments = storage_.journal().segments();
   segments.horizon(storage_.time(now));  // Drops the jobs that are past their retention.
   return {segments.history().unhandled(), finisher_.counts().failed};
 }
 
-void JobExporter::settle_failures(Turn& turn, const std::vector<JobPtr>& sent,
+void JobExporter::settle_finished(Turn& turn, const std::vector<JobPtr>& sent,
                                   const NodeId& taker) {
-  outgoing_.clear_failures();
+  for (const JobPtr& job : sent) outgoing_.remove_finished(job->number);
   if (taker.is_zero()) return;
   Journal& journal = storage_.journal();
   for (const JobPtr& job : sent) {

@@ -6,6 +6,7 @@
 #include "core/job/limited.h"
 #include "core/job/owner/lifecycle/job_requeuer.h"
 #include "core/job/queues/pack_order.h"
+#include "core/job_store/history_sizes.h"
 
 namespace headrace::job {
 
@@ -51,17 +52,24 @@ class JobExporter final {
   // --- Unfinished jobs. Each job that is sent must later be refused or accepted.
   void on_sent(const Standing& job) { outgoing_.add(job); }
   void on_refused(Turn& turn, const std::vector<JobPtr>& sent);
-  void on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to);
+  // With `keeps_windows`, this owner goes on heeding the unique keys that have a window.
+  void on_accepted(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to,
+                   bool keeps_windows = false);
 
-  // --- Jobs that have failed for good, when the whole store moves.
-  struct Failures {
-    std::uint64_t kept = 0;    // Stored and unhandled.
+  // --- Finished jobs, when the whole store moves.
+  struct Finished {
+    std::uint64_t kept = 0;    // Stored and retained.
     std::uint64_t so_far = 0;  // Since the owner started.
   };
-  Failures failures(const Now& now);
-  void on_failure_sent(const Standing& job) { outgoing_.add_failure(job.number); }
+  Finished finished(const Now& now);
+  Finished failures(const Now& now);  // Only the unhandled ones are `kept`.
+  // Measures some of the retained jobs, from the job number `from` on.
+  void measure_history(Turn& turn, std::uint64_t from,
+                       std::function<void(Turn&, Result<HistorySizes>)> done);
+  std::vector<TransferredWorker> workers_of(const std::vector<PackedJob>& jobs) const;
+  void on_finished_sent(const Standing& job) { outgoing_.add_finished(job.number); }
   // `taker` is zero if the jobs were refused.
-  void settle_failures(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& taker);
+  void settle_finished(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& taker);
 
   // --- Unique keys. Only a key with a window moves without its job.
   std::vector<TransferredKey> pack_keys(const Now& now, const std::string& queue,
@@ -81,6 +89,7 @@ class JobExporter final {
 
  private:
   void revoke(Turn& turn, ActiveJob& active);
+  std::vector<std::uint64_t> segments_from(std::uint64_t job, std::vector<JobState> states) const;
   std::vector<std::uint64_t> begin_range(TransferSelection& packing, const ViewContext& view);
   void begin_listed(TransferSelection& packing, const ViewContext& view);
   void drop_outdated(Turn& turn, TransferSelection& packing,

@@ -164,6 +164,14 @@ void JobImporter::receive(Turn& turn, TransferBatch transfer, const WriteBatch& 
     storage_.workflows().on_duplicate(turn, root);
   }
   for (Job& job : transfer.jobs) import_job(turn, std::move(job), transfer);
+  if (transfer.label.purpose == TransferLabel::Purpose::kFinished)
+    storage_.journal().segments().sort_history();
+  WorkerNames& names = storage_.journal().worker_names();
+  for (const TransferredWorker& worker : transfer.label.workers) {
+    // A full table keeps its own names.
+    const auto stays = [&](const NodeId& node) { return node != worker.node; };
+    if (names.find(worker.node).empty()) names.remember(worker.node, worker.name, stays);
+  }
   // Only the keys of a queue's previous home replace the keys of this owner. The target of an
   // undone move was never the home.
   const bool of_home =
@@ -191,16 +199,17 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   job.erred = false;
   if (job.adder.node.is_zero()) job.adder.node = label.from;
   if (job.adder.node == storage_.self()) job.adder.node = {};
+  const StoreTime finished = storage_.time(turn) - job.stamp;
   if (job.stamp != StoreTime{}) job.stamp += storage_.time(turn);
   if (!job.before_due(turn.wall, storage_.time(turn))) job.due.reset();
   if (job.notes) storage_.journal().put_notes(job);
   storage_.journal().segments().arrived(job.id);
   if (job.extended) job.extended.edit().travel = {};
   if (job.extended) job.extended.edit().lapsed = {};  // Its token was another owner's.
-  if (is_terminal(job.state)) {  // The job's first owner has reported the failure already.
-    job.result_bytes = 0;
+  if (is_terminal(job.state)) {  // The job's first owner has reported the end already.
     if (job.in_workflow()) storage_.workflows().on_added(job);
-    return add_finished(turn, job);
+    const History& history = storage_.journal().segments().history();
+    return add_finished(turn, job, std::max(finished, history.earliest_stamp(job)));
   }
   // A parent waits again, until the outcomes of its parts have followed it.
   if (job.wait) job.wait.edit() = job.wait->renewed();
@@ -219,8 +228,8 @@ void JobImporter::import_job(Turn& turn, Job job, const TransferBatch& transfer)
   admission_.insert(turn, std::move(job), lane);
 }
 
-void JobImporter::add_finished(Turn& turn, Job& job) {
-  job.stamp = storage_.journal().segments().next_stamp(storage_.time(turn));
+void JobImporter::add_finished(Turn& turn, Job& job, StoreTime stamp) {
+  job.stamp = stamp;
   storage_.caller_ids().added(job.id);
   storage_.journal().add(turn, job);
 }
@@ -264,7 +273,7 @@ void JobImporter::finish_on_arrival(Turn& turn, Job& job, JobState state, std::s
   if (queue.name != kDefaultQueue) job.extended.edit().ended_in = queue.name;
   if (job.wait) job.wait.edit().waits = false;
   if (job.in_workflow()) storage_.workflows().on_finished(turn, job);
-  add_finished(turn, job);
+  add_finished(turn, job, storage_.journal().segments().next_stamp(storage_.time(turn)));
   if (!job.extended->moved) finisher_.report(turn, job);
 }
 

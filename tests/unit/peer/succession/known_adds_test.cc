@@ -232,19 +232,17 @@ TEST_CASE("After a failed dissolution, a set asks for as long as the successor h
   CHECK(w.set->peer->store()->job_transfer->where().asked_owners().empty());
 }
 
-TEST_CASE_METHOD(DissolvedSet, "A former host warns if it joins a new set without the successor") {
-  const HostedSet next{NodeId::from_halves(7, 8), "next"};
-  configure = [&](PeerConfig& config) {
-    config.id = next.id;
-    config.name = next.name;
-    config.is_replica_set = true;
-  };
-  PeerWorld::add(101, true);
-  const bool with_successor = GENERATE(false, true);
-  if (with_successor) host.peer->set_hosted(now, next);
-  other.peer->set_hosted(now, next);
+TEST_CASE_METHOD(DissolvedSet, "A new set asks the successor, unless a host runs release 0.5") {
+  const bool has_old_host = GENERATE(false, true);
+  TestPeer& third = node(true);
+  if (has_old_host) reopen(third, [](PeerConfig& config) { config.advertised_level = 5; });
+  third.peer->set_hosted(now, HostedSet{NodeId::from_halves(7, 8), "next"});
+  advance(Millis{3000});
+  TestPeer& next = create_set({NodeId::from_halves(7, 8), "next"}, {&other, &third});
   advance(Millis{10'000});
-  CHECK(warns_of_duplicates(other) != with_successor);
+  CHECK(warns_of_duplicates(other) == has_old_host);
+  if (!has_old_host) add_at(other, job_under_id(2));
+  CHECK(unfinished(next) == 0);
 }
 
 TEST_CASE("A handler at a new set cannot add the unique key of a job that runs at a host") {

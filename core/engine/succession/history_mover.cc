@@ -1,0 +1,117 @@
+#include "core/engine/succession/history_mover.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/text.h"
+
+namespace headrace {
+
+void warn_of_dropped_results(Turn& turn, std::uint64_t jobs, const std::string& why) {
+  turn.note(LogCode::warning("job.results_dropped"),
+            "retiring loses " + count_of(jobs, "finished job") + ", because " + why);
+}
+
+void HistoryMover::aim_at(const Target& target) {
+  if (move_->target == target) return;
+  move_ = std::make_shared<Move>(Move{target});
+  if (target.scope != Scope::kAll) move_->results_after = job::StoreTime::max();
+}
+
+job::JobExporter::Finished HistoryMover::count(const Now& now) {
+  job::JobExporter& exporter = owner_.exporter();
+  return move_->target.scope == Scope::kAll ? exporter.finished(now) : exporter.failures(now);
+}
+
+std::uint64_t HistoryMover::left(const Now& now) {
+  if (move_->target.scope == Scope::kNothing) return 0;
+  const auto jobs = count(now);
+  const bool passed =
+      move_->pass_from >= move_->pass_end && move_->finished_before_pass == jobs.so_far;
+  return passed ? in_flight_.size() : jobs.kept;
+}
+
+void HistoryMover::advance(Turn& turn, const Packed& packed) {
+  if (move_->results_after) return pack(turn, packed);
+  move_->room ? measure(turn, packed) : ask_for_room(packed);
+}
+
+// The target keeps the other half of its free space for new jobs and for compactions.
+void HistoryMover::ask_for_room(const Packed& packed) {
+  ask_(call::FindAdds{move_->target.node},
+       [move = move_, packed](Turn& later, const Result<Bytes>& answer) {
+         if (!answer) return packed(later, fail(answer.error()));
+         call::FindAdds::Found found;
+         if (!call::from_bytes(*answer, found))
+           return packed(later, fail(Code::kProtocol, "the successor's answer cannot be read"));
+         move->room = found.spare_bytes / 2;
+         packed(later, job::TransferSelection{});
+       });
+}
+
+void HistoryMover::measure(Turn& turn, const Packed& packed) {
+  const auto measured = [this, move = move_, packed](Turn& later, Result<job::HistorySizes> page) {
+    if (!page) return packed(later, fail(page.error()));
+    ++steps_;
+    move->sizes.append(*page);
+    if (page->is_complete && move == move_) {
+      const auto cut = std::exchange(move->sizes, {}).cut_to(*move->room);
+      move->results_after = cut.after;
+      if (cut.dropped > 0) {
+        warn_of_dropped_results(later, cut.dropped,
+                                "node " + where_.name_of(move->target.node) +
+                                    " has disk space only for the newer results");
+      }
+    }
+    packed(later, job::TransferSelection{});
+  };
+  owner_.exporter().measure_history(turn, move_->sizes.next, measured);
+}
+
+void HistoryMover::pack(Turn& turn, const Packed& packed) {
+  if (move_->pass_from >= move_->pass_end) {
+    move_->pass_from = 0;
+    move_->pass_end = owner_.next_number();
+    move_->finished_before_pass = count(turn).so_far;
+  }
+  const auto read = [this, move = move_, packed](Turn& later,
+                                                 Result<job::TransferSelection> packing) {
+    if (move != move_) return packed(later, job::TransferSelection{});
+    if (!packing) return packed(later, std::move(packing));
+    const auto needs_facts = [](const job::PackedJob& one) { return one.job->needs_facts(); };
+    if (!move->target.stores_facts && std::ranges::any_of(packing->jobs, needs_facts)) {
+      return packed(later, fail(Code::kUnreachable,
+                                "failed jobs have options of release 0.5; upgrade the node that "
+                                "takes them"));
+    }
+    move->pass_from = packing->end;
+    for (const job::PackedJob& one : packing->jobs) {
+      owner_.exporter().on_finished_sent(*one.job);
+      in_flight_.push_back(one.job);
+    }
+    packed(later, std::move(packing));
+  };
+  owner_.exporter().pack(turn,
+                         {.queue = {},
+                          .from = move_->pass_from,
+                          .end = move_->pass_end,
+                          .finished = true,
+                          .results_after = move_->results_after.value_or(job::StoreTime::max())},
+                         read);
+}
+
+void HistoryMover::restore(const std::vector<job::Job>& sent, job::JobReader& reader) {
+  for (const job::Job& job : sent) {
+    const auto here = reader.standing(job.number).value_or(nullptr);
+    if (!here || here->purged || !is_terminal(here->state) || here->extended->removed) continue;
+    owner_.exporter().on_finished_sent(*here);
+    in_flight_.push_back(here);
+  }
+}
+
+void HistoryMover::settled(Turn& turn, const NodeId& taker) {
+  owner_.exporter().settle_finished(turn, std::exchange(in_flight_, {}), taker);
+  taker.is_zero() ? void(move_->pass_from = 0) : void(++steps_);
+}
+
+}  // namespace headrace

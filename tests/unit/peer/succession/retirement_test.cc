@@ -1,0 +1,135 @@
+// Finished jobs follow an owner that retires, and unique keys stay in force through a hand-over.
+#include "core/value/value_codec.h"
+#include "tests/unit/peer/set_world.h"
+
+namespace headrace {
+namespace {
+
+struct Retirement : SetWorld {
+  TestPeer& runner = worker();
+
+  JobId finish_job(const JobEnd& end, NewJob job = new_job()) {
+    const JobId id = add_at(host, std::move(job));
+    REQUIRE(until([&] { return !runner.started.empty() && runner.started.back().job->id == id; }));
+    finish(runner, runner.started.size() - 1, end);
+    REQUIRE(until([&] { return is_terminal(info(id).state); }));
+    return id;
+  }
+  JobId succeed(const Bytes& result) {
+    JobEnd end;
+    end.result = encode(Value(Blob{result}), limits::kResultBytes).value();
+    NewJob job = new_job();
+    job.payload = Bytes(2000, 'p');
+    return finish_job(end, job);
+  }
+  JobId give_up() { return finish_job({JobEnd::Kind::kCancel, {}, "no such account", {}}); }
+  void hand_over(bool retire) {
+    const call::HandOver call{call::HandOver::Step::kGo, other.id().hex(), retire};
+    REQUIRE(until([&] { return headway(host, call)->awaited.empty(); }));
+  }
+  Result<JobInfo> at_successor(const JobId& id) { return call_at(other, call::GetJob{id}); }
+  bool has_warned(const std::string& words) const {
+    return std::ranges::any_of(
+        host.notes, [&](const std::string& note) { return note.find(words) != std::string::npos; });
+  }
+};
+
+TEST_CASE_METHOD(Retirement, "The successor has the results and errors for their remaining time") {
+  TravelWorld::set({{"keep", "60s"}});
+  const Bytes large = Bytes(1'500'000, 'r') + "end";
+  const JobId small_job = succeed("small"), large_job = succeed(large), failed = give_up();
+  const JobInfo before = info(small_job);
+  advance(Millis{30'000});
+  if (GENERATE(false, true)) {
+    pass_transfers(0);
+    for (int i = 0; i < 20; ++i) {
+      headway(host, call::HandOver{call::HandOver::Step::kGo, other.id().hex(), true}).value();
+      advance(Millis{50});
+    }
+    loses = {};
+    start_again(host);
+  }
+  hand_over(true);
+  host.cut = true;
+  if (GENERATE(false, true)) start_again(other);
+  const JobInfo after = at_successor(small_job).value();
+  CHECK(after.owner == other.id());
+  CHECK(after.result == before.result);
+  CHECK(after.finished == before.finished);
+  CHECK(after.worker == before.worker);
+  CHECK((at_successor(large_job).value().result == Value(Blob{large})));
+  const JobInfo failure = at_successor(failed).value();
+  CHECK(failure.error == "no such account");
+  const call::ChangeJobs retry{other.id(), call::ChangeJobs::How::kRetry, {failure.number}};
+  CHECK(call_at(other, retry).value().count == 1);
+  CHECK(!has_warned("retiring loses"));
+  advance(Millis{31'000});
+  CHECK(!at_successor(small_job));
+}
+
+TEST_CASE_METHOD(Retirement, "A successor without room gets the failures and the newest results") {
+  const JobId failed = give_up();
+  std::vector<JobId> ids;
+  while (ids.size() < 5) ids.push_back(succeed(Bytes(100'000, 'r')));
+  other.peer->set_room(true, 500'000);
+  hand_over(true);
+  CHECK(has_warned("retiring loses 3 finished jobs, because node node-2 has disk space only"));
+  CHECK(at_successor(failed).value().owner == other.id());
+  for (std::size_t i = 0; i < ids.size(); ++i)
+    CHECK((at_successor(ids[i]).value_or(JobInfo{}).owner == other.id()) == (i >= 3));
+}
+
+TEST_CASE_METHOD(Retirement, "A retirement beside release 0.5 warns that the results are lost") {
+  reopen(other, [](PeerConfig& config) { config.advertised_level = 5; });
+  advance(Millis{3000});
+  succeed("small");
+  hand_over(true);
+  CHECK(has_warned("retiring loses 1 finished job, because node node-2 runs a release before 0.6"));
+}
+
+TEST_CASE_METHOD(Retirement, "A hand-over without a retirement leaves the results where they are") {
+  const JobId id = succeed("small");
+  hand_over(false);
+  CHECK(at_successor(id).value().owner == host.id());
+}
+
+TEST_CASE_METHOD(Retirement, "The unique key of a finished job follows a hand-over") {
+  NewJob job = new_job();
+  job.extras.edit().unique = "once";
+  job.extras.edit().unique_for = std::chrono::hours{1};
+  const JobId holder = finish_job({}, job);
+  add_at(host, NewJob{.topic = "work", .not_before = now.wall + std::chrono::hours{1}});
+  hand_over(GENERATE(false, true));
+  CHECK(add_at(other, job) == holder);
+}
+
+TEST_CASE("A node heeds the unique keys of the jobs that it has handed over") {
+  TravelWorld w;
+  NewJob job = new_job();
+  job.extras.edit().unique = "once";
+  const bool has_window = GENERATE(false, true);
+  if (has_window) job.extras.edit().unique_for = std::chrono::hours{1};
+  const JobId holder = w.add_at(w.owner, job);
+  const call::HandOver hand_over{call::HandOver::Step::kGo};
+  REQUIRE(w.until([&] { return w.headway(w.owner, hand_over)->awaited.empty(); }));
+  w.start_again(w.owner);
+  CHECK(w.add_at(w.owner, job) == holder);
+  w.run(w.worker(), 1);
+  CHECK((w.add_at(w.owner, job) == holder) == has_window);
+  w.start_again(w.owner);
+  CHECK(w.owner.peer->store()->job_transfer->where().asked_owners().empty());
+}
+
+TEST_CASE("An add that exceeds the free space is refused, even if one of its jobs is a repeat") {
+  TravelWorld w;
+  NewJob known = new_job(), large = new_job();
+  known.id = JobId::from_halves(5, 5);
+  large.payload = Bytes(600'000, 'p');
+  w.add_at(w.owner, known);
+  w.owner.peer->set_room(true, 500'000);
+  CHECK(w.call_at(w.owner, call::AddJobs{true, {known, large}}).error().code == Code::kFull);
+  CHECK(w.unfinished(w.owner) == 1);
+}
+
+}  // namespace
+}  // namespace headrace
