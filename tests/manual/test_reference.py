@@ -305,5 +305,5 @@ def test_each_exemption_of_the_simulator_has_its_sentence():
     source = re.sub(r'"\s+"', "", (ROOT / "tools/sim/checks/exemptions.h").read_text())
     sentences = re.findall(r'\{"[^"]+",\s+"([^"]+)"\}', source)
     assert len(sentences) == len(re.findall(r"(?m)^  k\w+,$", source)) > 0
-    page = " ".join((ROOT / "docs/guarantees.md").read_text().split())
+    page = " ".join((read("docs/guarantees.md") + read("docs/reference/status.md")).split())
     assert [sentence for sentence in sentences if sentence not in page] == []

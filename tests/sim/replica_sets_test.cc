@@ -46,6 +46,11 @@ TEST_CASE("hosts that use their own stores before the set has retired are caught
   CHECK(caught("replicas-dissolve", Plant::kLeavesSetEarly, Check::kOrder));
 }
 
+TEST_CASE("a new set that does not wait for the work of its hosts is caught") {
+  const auto check = GENERATE(Check::kOrder, Check::kUniqueKeys, Check::kWarnsInTime);
+  CHECK(caught("replicas-recreate", Plant::kOwesNothing, check));
+}
+
 TEST_CASE("a replica with a row of its own is caught") {
   CHECK(caught("replicas-failover", Plant::kSpoilsReplica, Check::kReplicasEqual));
 }

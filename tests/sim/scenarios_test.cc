@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <string>
 
+#include "tools/sim/checks/required_checks.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
@@ -19,6 +20,14 @@ TEST_CASE("the same seed gives the same run, another seed another") {
     REQUIRE(once.figures.events == again.figures.events);
     REQUIRE(run(scenario.name, 8).hash != once.hash);
   }
+}
+
+TEST_CASE("a scenario whose workload never meets a required check is caught") {
+  Scenario scenario = *find_scenario("steady");
+  const Evaluations counts = run(scenario.name, 1).figures.evaluations;
+  CHECK(silent_checks(scenario, counts).empty());
+  scenario.keyed = 0.5;
+  CHECK(silent_checks(scenario, counts) == std::vector{Check::kOrder});
 }
 
 TEST_CASE("faults really happen in the scenarios that are named after them") {

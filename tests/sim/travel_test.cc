@@ -13,11 +13,19 @@ TEST_CASE("jobs go home, move with their queue, and are handed over") {
     const auto report = World(*find_scenario("homes"), seed, Plant::kNone, nullptr).run();
     for (const auto& [what, count] : report.figures.durable) seen[what] += count;
   }
-  for (const auto* what :
-       {"jobs sent home", "jobs moved", "jobs handed over", "unique keys moved"}) {
+  for (const auto* what : {"jobs sent home", "jobs moved", "jobs handed over", "unique keys moved",
+                           "finished jobs moved"}) {
     INFO(what);
     REQUIRE(seen[what] > 0);
   }
+}
+
+TEST_CASE("a unique key that a hand-over loses is caught") {
+  CHECK(caught("hand-overs", Plant::kForgetsHandedKeys, Check::kUniqueKeys));
+}
+
+TEST_CASE("a result with one wrong byte is caught") {
+  CHECK(caught("homes", Plant::kSpoilsResults, Check::kResultsWhole));
 }
 
 TEST_CASE("quick jobs are granted and share places") {

@@ -78,6 +78,21 @@ std::string claims(const std::string& name, const std::vector<wire::JobClaim>& l
 
 }  // namespace
 
+std::string describe(const PlacementTable& where, const std::function<std::string(const NodeId&)>& name) {
+  std::string line;
+  for (const OrderWait& wait : where.waits()) {
+    line += " [" + name(wait.at) + " waits for " + name(wait.owner) + " or " + name(where.successor(wait.owner)) +
+            ", stage " + text(static_cast<unsigned>(wait.stage)) + "]";
+  }
+  for (const Hold& hold : where.holds()) line += " [" + name(hold.holder) + " holds places at " + name(hold.at) + "]";
+  for (const OwedWork& work : where.owed_work()) {
+    line += " [" + name(work.host) + " owes " + name(work.set) + ", state " + text(static_cast<unsigned>(work.state)) +
+            ", " + text(work.queues.size()) + " queues]";
+  }
+  for (const AskedOwner& asked : where.asked_owners()) line += " [asks " + name(asked.owner) + "]";
+  return line;
+}
+
 std::string describe(BytesView message) {
   using wire::Kind;
   wire::Reader in(message);

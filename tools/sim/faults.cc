@@ -62,6 +62,7 @@ void World::end(MachineNumber number, bool power) {
   }
   const Millis down{random_.chance(0.7) ? random_.between(10, 3000)
                                         : random_.between(3000, 45'000)};
+  ledger_.absence(events_.now(), events_.now() + down);
   events_.after(down, [this, number] {
     if (!machine(number).up() && !gone_[number]) machine(number).start();
   });
@@ -102,6 +103,7 @@ void World::cut() {
   const Millis time{random_.chance(0.5) ? random_.between(50, 4000)
                                         : random_.between(4000, 50'000)};
   ledger_.disturbed_until = std::max<MonoTime>(ledger_.disturbed_until, events_.now() + time);
+  ledger_.absence(events_.now(), events_.now() + time);
   events_.after(time, [this, ways] {
     for (const auto& [from, to] : ways) network_.heal(from, to);
   });
@@ -114,6 +116,7 @@ void World::pause() {
   const Millis time{random_.chance(0.6) ? random_.between(20, 3000)
                                         : random_.between(3000, 45'000)};
   ledger_.disturbed_until = std::max<MonoTime>(ledger_.disturbed_until, events_.now() + time);
+  ledger_.absence(events_.now(), events_.now() + time);
   events_.after(time, [this, number, told = random_.chance(0.7)] { machine(number).resume(told); });
 }
 

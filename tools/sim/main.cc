@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "tools/sim/checks/required_checks.h"
 #include "tools/sim/members/command.h"
 #include "tools/sim/replicas/run.h"
 #include "tools/sim/world.h"
@@ -79,13 +80,15 @@ void add_to(Figures& sum, const Figures& one) {
   sum.seconds += one.seconds;
   for (const auto& [what, count] : one.durable) sum.durable[what] += count;
   for (const auto& [what, count] : one.exemptions) sum.exemptions[what] += count;
+  for (std::size_t i = 0; i < kChecks; ++i) sum.evaluations[i] += one.evaluations[i];
 }
 
-void print_verdicts(const Report& report) {
+void print_verdicts(const Report& report, const Figures& sum) {
   for (std::size_t i = 0; i < kChecks; ++i) {
     const auto& broken = report.broken[i];
+    if (broken.empty() && sum.evaluations[i] == 0) continue;
     std::cout << (broken.empty() ? "holds   " : "BROKEN  ") << name_of(static_cast<Check>(i))
-              << '\n';
+              << " (" << sum.evaluations[i] << " evaluations)\n";
     for (const auto& what : broken) std::cout << "        " << what << '\n';
   }
 }
@@ -101,6 +104,7 @@ void print_json(const Request& request, const Report& report, const Figures& sum
   out["holds"] = report.holds();
   for (std::size_t i = 0; i < kChecks; ++i) {
     out["broken"][name_of(static_cast<Check>(i))] = report.broken[i];
+    out["evaluations"][name_of(static_cast<Check>(i))] = sum.evaluations[i];
   }
   out["figures"] = {{"events", sum.events}, {"turns", sum.turns},
                     {"frames", sum.frames}, {"frames_lost", sum.frames_lost},
@@ -135,13 +139,18 @@ int run(const Request& request) {
     if (bar) show_bar(report.holds() ? i + 1 : request.seeds, request.seeds);
     if (!report.holds()) break;
   }
+  const bool has_failed_seed = !report.holds();
+  if (!has_failed_seed && request.seeds >= kSeedsForAllChecks) {
+    for (const Check check : silent_checks(request.scenario, sum.evaluations))
+      report.broken[static_cast<std::size_t>(check)] = {"no seed has evaluated this check"};
+  }
   if (request.json) {
     print_json(request, report, sum, seed, idle_seeds);
   } else {
     print_figures(sum);
-    print_verdicts(report);
+    print_verdicts(report, sum);
     std::cout << "trace hash: " << hex(report.hash) << '\n';
-    if (!report.holds()) std::cout << "repeat it: " << repeat_line(request, seed) << '\n';
+    if (has_failed_seed) std::cout << "repeat it: " << repeat_line(request, seed) << '\n';
   }
   return report.holds() ? 0 : kBroken;
 }

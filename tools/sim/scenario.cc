@@ -364,6 +364,7 @@ Scenario homes() {
   s.disk.failure = 0.002;
   s.moves = 6;
   s.departing = 0.5;
+  s.results = 0.03;
   return s;
 }
 
@@ -379,6 +380,7 @@ Scenario quick_limits() {
   s.weather = {Micros{100}, Micros{400}, 0.002, Millis{20}, 0.01};
   s.disk.stall = s.disk.failure = s.large = 0;
   s.quick = 0.99;
+  s.results = 0;
   s.keyed = 0.3;
   s.failing = s.delayed = 0.02;
   s.hanging = 0.002;
@@ -408,6 +410,7 @@ Scenario hand_overs() {
   s.moves = s.owner_kills = s.power_cuts = s.cuts = 1;
   s.departing = 0.1;
   s.interrupted_hand_overs = 5;
+  s.unique = 0.2;
   return s;
 }
 

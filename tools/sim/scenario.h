@@ -28,6 +28,8 @@ struct Scenario {
   // The jobs, as shares of them.
   double os = 0, memory = 0;   // levels; the rest is `disk`
   double large = 0, huge = 0;  // payloads apart from their rows; in pieces
+  double results = 0;          // Results of 1 kB to 2 MB.
+  double unique = 0;           // Unique keys outside the cluster queue, with `moves`.
   double own_ids = 0.3, delayed = 0.1;
   double failing = 0.1, hopeless = 0, cancelled = 0.02;
   double slow = 0.05, hanging = 0;  // a slow one takes seconds
@@ -64,7 +66,9 @@ struct Scenario {
   unsigned least_hosts = 0, most_hosts = 0;
   unsigned lost_replicas = 0, member_changes = 0, promotions = 0;
   bool dissolves = false;
+  unsigned creations = 0;  // Each set but the last is dissolved. See replica_creations.cc.
   bool has_set() const { return most_hosts > 0; }
+  bool has_dissolutions() const { return dissolves || creations > 1; }
   MachineNumber first_program() const { return has_set() ? 1 : 0; }  // the set's node has none
 
   // Clients with several endpoints, which add a quarter of the jobs. See client_programs.h.

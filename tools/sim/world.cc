@@ -62,8 +62,10 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
   standstills_ = std::make_unique<StallFaults>(around, scenario_, machines_);
   if (scenario_.has_set()) {
     set_ = std::make_unique<ReplicaSet>(around, scenario_, machines_,
-                                        [this](MachineNumber at, bool power) { end(at, power); });
+                                        ReplicaSet::Hooks{[this](MachineNumber at, bool power) { end(at, power); },
+                                                          [this] { add_keyed_burst(); }});
   }
+  ledger_.times_warnings = scenario_.creations > 0;
   if (scenario_.schedules > 0) {
     schedules_ = std::make_unique<SchedulePrograms>(around, scenario_, machines_,
                                                     [this](MachineNumber at, bool power) { end(at, power); });
@@ -135,18 +137,18 @@ void World::plan_for_set(MachinePlan& plan) {
   const auto permanent = ReplicaSet::last_permanent(scenario_);
   plan.is_set = plan.number == 0;
   // A dissolution keeps the order only if no host runs an older release.
-  plan.is_current = plan.is_set || (scenario_.dissolves && plan.has_store);
+  plan.is_current = plan.is_set || (scenario_.has_dissolutions() && plan.has_store);
   plan.seeds = {control_endpoint(1), control_endpoint(2)};
   if (plan.is_set) plan.jobs.early_dispatch = false;
   if (plan.number <= permanent) return;
   if (!plan.has_store) {
-    const bool by_name = random_.chance(0.5) && !scenario_.dissolves;
+    const bool by_name = random_.chance(0.5) && !scenario_.has_dissolutions();
     plan.owner = by_name ? kSetName : control_endpoint(some(1, permanent));
     return;
   }
   // A store that joins the set hands its own jobs over, which only the checkers of travel allow.
   const bool may_own = travels() || scenario_.member_changes == 0;
-  if (scenario_.dissolves) return;  // A node that restarts would not find the set by its name.
+  if (scenario_.has_dissolutions()) return;  // A node that restarts would not find the set by its name.
   if (!may_own || random_.chance(0.2)) plan.owner = kSetName;
 }
 
@@ -235,6 +237,7 @@ void World::settle() {
     events_.run_until(events_.now() + std::chrono::seconds{1});
   }
   views_agree(true);
+  ledger_.evaluated({Check::kViews});
   await_leaf_views(surroundings(), machines_);
 }
 
@@ -304,7 +307,7 @@ void World::finish() {
   for (auto& tracked : ledger_.jobs()) {
     if (tracked.call != Ledger::AddState::kAdded) continue;
     if (travels() && ended_at_retired(*tracked.id)) continue;
-    const MachineNumber first_owner = scenario_.dissolves ? 1 : 0;
+    const MachineNumber first_owner = scenario_.has_dissolutions() ? 1 : 0;
     const auto owner = travels() ? first_owner : tracked.owner.value_or(tracked.adder);
     if (owner >= machines_.size()) continue;  // No machine has this job of a client.
     if (!machine(owner).up() || !machine(owner).plan().has_store) continue;
@@ -322,6 +325,8 @@ void World::finish() {
     silent_from = events_.now() + kRest;
     events_.run_until(silent_from + kRest);
   }
+  ledger_.evaluated({Check::kRest});
+  if (ledger_.times_warnings) ledger_.evaluated({Check::kWarnsInTime});
   for (const auto& one : machines_) {
     if (one->up() && one->last_job_mail() > silent_from) {
       ledger_.broken(Check::kRest,
@@ -362,8 +367,7 @@ Report World::report() const {
   if (scenario_.is_farm) figures.durable["ms until the farm worked again"] = static_cast<std::uint64_t>(farm_resumed_after_.count());
   figures.exemptions = ledger_.exemptions();
   figures.stalls = standstills_->seen();
-  for (const auto& [excuse, count] : standstills_->rule().excuses())
-    figures.exemptions["no stall: " + excuse] = count;
+  figures.evaluations = ledger_.evaluations();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();
   return report;

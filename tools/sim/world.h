@@ -28,6 +28,7 @@ struct Figures {
   double seconds = 0;  // virtual
   std::map<std::string, std::uint64_t> durable;  // what became of the rows of streams, how often
   std::map<std::string, std::uint64_t> exemptions;  // How often each was used.
+  Evaluations evaluations{};
   std::set<call::WaitingWork::Cause> stalls;     // that nodes have reported
 };
 
@@ -63,8 +64,10 @@ class World final {
 
   // workload.cc
   JobPlan plan_job();
+  void give_own_key(JobPlan& plan);
   void plan_inherited();
   void plan_adds();
+  void add_keyed_burst();
   void add_soon(const std::vector<Tag>& tags, MachineNumber adder, bool look_up, Nanos delay);
   void add(const std::vector<Tag>& tags, MachineNumber adder, bool look_up);
   bool forgotten(const Ledger::Tracked& tracked);
@@ -110,6 +113,7 @@ class World final {
   void be_absent(MachineNumber number);
   void isolate(MachineNumber number, Nanos duration);
   void check_each_worker();
+  void lift_limits();
   void check_workers_of(MachineNumber store);
 
   // event_workload.cc

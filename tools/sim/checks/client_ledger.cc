@@ -36,6 +36,7 @@ void ClientLedger::check_order(unsigned client, MachineNumber owner, Tag tag,
   const std::string& key = ledger_.job(tag).plan.key;
   for (const auto& [other_tag, other_number] : earlier) {
     ++pairs_compared_;
+    ledger_.evaluated({Check::kClientOrder});
     if ((other_tag < tag) == (other_number < number)) continue;
     const bool same_key = !key.empty() && key == ledger_.job(other_tag).plan.key;
     const bool may_be_refused = ledger_.job(std::min(tag, other_tag)).met_full_disk;
@@ -72,6 +73,8 @@ void ClientLedger::finish() {
   for (const Tag tag : tags_) {
     const Ledger::Tracked& tracked = ledger_.job(tag);
     const Rows& rows = counted[tag];
+    if (tracked.call == Ledger::AddState::kAdded)
+      ledger_.evaluated({Check::kClientKept, Check::kClientOnce});
     if (rows.copies > 1 && !ledger_.excuses_copies(tracked)) {
       ledger_.broken(Check::kClientOnce,
                      client_job(tag) + " is stored " + std::to_string(rows.copies) + " times");

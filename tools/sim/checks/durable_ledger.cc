@@ -115,6 +115,7 @@ void DurableLedger::apply(MachineNumber at, const WriteBatch& batch) {
     here.line.head = head;
   }
   for (const auto& [from, mark] : changes.marks) {
+    ledger_.evaluated({Check::kMarks});
     if (std::exchange(story.marks[from], mark) > mark &&
         !stores_[ledger_.machine_of(from.first)].restored)
       broken(Check::kMarks, inbox(at, from.second), "a mark goes back");
@@ -175,6 +176,7 @@ void DurableLedger::routed(const Place& place, Serial event, bool again) {
 void DurableLedger::arrived(const Place& place, Serial event, bool again) {
   Journey& journey = journeys_[{place.to, event}];
   journey.arrived = true;
+  ledger_.evaluated({Check::kRowsOnce});
   // Only a publisher that was restored routes one twice.
   if (++place.line.came[event] > journey.routed) {
     return journey.routed == 0
@@ -194,6 +196,7 @@ void DurableLedger::check_attempts(const Place& place, outbox::Number number,
                                    std::uint64_t attempts, bool dead) {
   LineHistory::Row& row = place.line.rows.at(number - 1);
   row.dead = dead;
+  ledger_.evaluated({Check::kAttempts});
   std::uint64_t due = row.failures;
   if (place.kind == Kind::kInbox) {
     const auto crashes = place.line.head.front.crashes;
@@ -263,6 +266,7 @@ void DurableLedger::check_bundles(MachineNumber at) {
     for (const auto event : bundle.events) there += story.taken.count(event);
     for (const auto tag : bundle.jobs) there += job(tag) != nullptr ? 1 : 0;
     if (bundle.parent != 0) outputs[bundle.parent] += there > 0 ? 1 : 0;
+    if (there > 1) ledger_.evaluated({Check::kAllOrNone});
     if (there == 0 || (there == bundle.events.size() + bundle.jobs.size() && !bundle.refused))
       continue;
     ledger_.broken(Check::kAllOrNone,

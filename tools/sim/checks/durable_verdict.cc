@@ -64,6 +64,7 @@ void DurableLedger::called(MachineNumber at, const std::string& name, BytesView 
   const Place here = inbox(at, name);
   const auto event = recognise(here, row);
   if (!event) return;
+  ledger_.evaluated({Check::kRowsHandled});
   Callback& callback = stores_[at].callbacks[name];
   auto& rows = here.line.rows;
   outbox::Number number = 0;
@@ -110,6 +111,7 @@ void DurableLedger::finish(MachineNumber at, const Snapshot& store) {
     if (bundle.owner != at) continue;
     const auto first = bundle.events.front();
     const bool there = story(at).taken.contains(first);
+    if (bundle.acknowledged != kNever) ledger_.evaluated({Check::kRowsKept});
     if (bundle.parent != 0) ++seen_[there ? "outputs stored" : "outputs void"];
     if (!there && bundle.acknowledged != kNever &&
         !ledger_.excuses(stores_[at].restored ? Exemption::kRestoredBackup : Exemption::kWeakLevel,
@@ -128,6 +130,7 @@ void DurableLedger::finish(MachineNumber at, const Snapshot& store) {
           outbox::walk(store, from, from, [&](BytesView, BytesView) { return ++rows > 0; }));
       return rows;
     };
+    ledger_.evaluated({Check::kDrains});
     if (count(outbox::LineName::Part::kChunk) > 0)
       broken(Check::kDrains, place(at, name), "has rows left in the store");
     if (count(outbox::LineName::Part::kDead) != line.head.counts.dead)

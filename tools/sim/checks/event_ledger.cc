@@ -123,6 +123,7 @@ void EventLedger::delivered(WishNumber number, const EventOrigin& origin,
     return ledger_.broken(Check::kEventsWanted, named(number) + " gets what nobody published");
   }
   const auto tag = *found;
+  ledger_.evaluated({Check::kEventsOrder, Check::kEventsWanted});
   if (expected_ == tag) reached_.insert(number);
   auto& standing = wishes_.at(number);
   if (!standing.got.insert(tag).second) {
@@ -159,6 +160,7 @@ void EventLedger::answered(EventNumber number, const Result<std::vector<RawAnswe
   const auto broken = [&](const std::string& why) {
     ledger_.broken(Check::kRequests, "request " + std::to_string(number) + " " + why);
   };
+  ledger_.evaluated({Check::kRequests});
   if (!answers_.emplace(number, answers).second) return broken("ends twice");
   if (!answers) return;
   std::set<WishNumber> heard;
@@ -230,6 +232,7 @@ void EventLedger::check_reach() {
                                             std::to_string(events_[number].n) + why + named(wish));
   };
   for (const auto wish : each_) {
+    ledger_.evaluated({Check::kEventsReach});
     if (!reached_.contains(wish)) told(wish, " does not reach ");
   }
   for (const auto& [group, members] : groups_) {

@@ -1,6 +1,6 @@
 // The exemptions: all cases in which the simulator accepts a result that one of its checks forbids.
 //
-// Each exemption is a limit that docs/guarantees.md states. A check asks for an exemption only when
+// Each exemption is a limit that docs/guarantees.md or docs/reference/status.md states. A check asks for an exemption only when
 // the check would fail, and only for work that the limit can affect. A run reports how often it has
 // used each exemption.
 #pragma once
@@ -21,14 +21,23 @@ enum class Exemption : std::uint8_t {
   kLostRefusal,
   kRepeatElsewhere,
   kSilentSuccessor,
-  kRetiredOwner,
+  kOlderSuccessor,
+  kMergedKeys,
   kScheduleFailover,
   kRestoredBackup,
+  kStallSuspended,
+  kStallRated,
+  kStallHalted,
+  kStallBehindRun,
+  kStallBehindWorkflow,
+  kStallBehindRoot,
+  kStallBehindOwner,
+  kStallAtOlderWorker,
 };
 
 struct ExemptionText {
   std::string_view name;
-  std::string_view sentence;  // As in docs/guarantees.md, which a test checks.
+  std::string_view sentence;  // As in the manual, which a test checks.
 };
 
 // In the order of the enumeration.
@@ -52,9 +61,25 @@ inline constexpr auto kExemptions = std::to_array<ExemptionText>({
     {"silent successor",
      "If that owner is silent for 20 s, the add is accepted with the warning "
      "`job.duplicates_possible`."},
-    {"retired owner", "The results of finished jobs end with an owner that retires."},
+    {"older successor", "A successor of release 0.5 or earlier takes no results."},
+    {"merged keys",
+     "If two owners each had a job with the same key, one of these jobs keeps the key."},
     {"schedule failover", "Both sides can fire a schedule that has `failover`."},
     {"restored backup", "Events published since the backup and not yet delivered are lost too."},
+    {"no stall: suspension", "An operator has suspended the work."},
+    {"no stall: rate", "You have stated a time for the work, such as a delay, a `rate`"},
+    {"no stall: halted queue",
+     "A queue whose jobs must move to another owner has troubles of its own."},
+    {"no stall: run",
+     "A running job of any topic holds the slot, order or limit that the work needs"},
+    {"no stall: workflow with a key",
+     "A workflow that keeps its ordering key counts as such a job."},
+    {"no stall: part that awaits its root", "So is the root of a workflow whose parts"},
+    {"no stall: other owner",
+     "An owner that waits for earlier jobs at another owner learns only from that owner whether "
+     "those jobs fail."},
+    {"no stall: older worker",
+     "A worker of release 0.4 or earlier cannot report that its handlers are stuck."},
 });
 
 }  // namespace headrace::sim

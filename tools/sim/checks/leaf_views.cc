@@ -45,6 +45,7 @@ bool await_leaf_views(const Surroundings& world,
   auto wrong = wrong_leaf_views(machines);
   for (; !wrong.empty() && world.events.now() < latest; wrong = wrong_leaf_views(machines))
     world.events.run_until(world.events.now() + Millis{500});
+  world.ledger.evaluated({Check::kLeafViews});
   for (const std::string& what : wrong) world.ledger.broken(Check::kLeafViews, what);
   return wrong.empty();
 }

@@ -71,13 +71,23 @@ const char* name_of(Check check) {
                                                               "slow links carry no copies",
                                                               "stops and retries cover whole workflows",
                                                               "a stop by filter misses no job",
-                                                              "a stop by filter starts no parent"};
+                                                              "a stop by filter starts no parent",
+                                                              "unique keys follow their jobs",
+                                                              "no warning before its time limit",
+                                                              "results are returned whole"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
 void Ledger::add_machine(const Shadow* shadow, NodeId id) {
   shadows_.push_back(shadow);
   ids_.push_back(id);
+}
+
+void Ledger::replace_machine(MachineNumber machine, NodeId id) {
+  // A copy that arises outside the sets can move into the next set.
+  for (Tracked& tracked : jobs_) tracked.has_excused_copy = excuses_copies(tracked);
+  retired.insert(ids_.at(machine));
+  add_machine(&retired_shadows_.emplace_back(*shadows_[machine]), std::exchange(ids_[machine], id));
 }
 
 MachineNumber Ledger::machine_of(const NodeId& id) const {
@@ -144,7 +154,10 @@ void Ledger::added(Tag tag, const JobId& id, Level level, bool from_elsewhere) {
   tracked.id = id;
   tracked.added_level = level;
   tracked.added_as = ++moments_;
+  evaluated({Check::kAnswers});
+  if (travel_) check_unique_key(tracked);
   if (level == Level::kMemory) return;
+  evaluated({Check::kBeforeCommit});
   MachineNumber owner = 0;
   if (row_of(id, level == Level::kDisk, &owner) == nullptr) {
     // While the answer was on its way to another machine, the owner may have lost what it may lose.
@@ -153,6 +166,15 @@ void Ledger::added(Tag tag, const JobId& id, Level level, bool from_elsewhere) {
                                             std::string(to_string(level)) + " and is not there");
   }
   tracked.owner = owner;
+}
+
+void Ledger::duplicate(Tag tag) {
+  const Tracked& tracked = job(tag);
+  const auto has_moved_with_key = [&](const Tracked& other) {
+    return other.handed_over && other.adder == tracked.adder && other.plan.unique == tracked.plan.unique;
+  };
+  if (!is_shared(tracked) && std::ranges::any_of(jobs_, has_moved_with_key)) evaluated({Check::kUniqueKeys});
+  refused(tag);
 }
 
 void Ledger::refused(Tag tag) {
@@ -178,6 +200,8 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
     broken(Check::kOneOutcome, named(tag) + " is handed out by two owners");
   }
   tracked.in_hand = item.token;
+  activities_.push_back({tag, machine_of(to)});
+  evaluated({Check::kDeliveries, Check::kOneOutcome});
   job::Terms terms;
   if (!item.terms.empty() && !call::from_bytes(item.terms, terms)) broken(Check::kProtocol, "terms cannot be read");
   const auto place = terms.place != 0 ? terms.place : item.token.number;
@@ -229,7 +253,7 @@ void Ledger::ack_sent(MachineNumber owner, const wire::JobDoneAck& ack) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " is accepted and never ended");
     } else if (end->second != JobEnd::Kind::kFail && end->second != JobEnd::Kind::kHandBack && !tracked.plan.repeats) {
       tracked.ends.insert(token);
-      if (tracked.ends.size() > 1 && !excuses(Exemption::kWeakLevel, tracked.may_be_lost) && !excuses_copies(tracked)) {
+      if (tracked.ends.size() > 1 && !excuses(Exemption::kWeakLevel, tracked.may_be_undone) && !excuses_copies(tracked)) {
         broken(Check::kOneOutcome, named(tracked.plan.tag) + " of level " +
                                        std::string(to_string(level)) +
                                        " has two accepted ends, the second is " + named(token));
@@ -248,6 +272,7 @@ void Ledger::run_started(const job::HeldJob& held) {
   }
   Tracked& tracked = job(tag);
   ++tracked.runs;
+  evaluated({Check::kWhole});
   if (held.payload != payload_of(tracked.plan) || held.topic != tracked.plan.topic) {
     broken(Check::kWhole, named(tag) + " arrived with another payload or topic");
   }
@@ -255,6 +280,7 @@ void Ledger::run_started(const job::HeldJob& held) {
 
 void Ledger::holds(MachineNumber machine, std::uint64_t occupancy, std::uint64_t before,
                    unsigned high) {
+  if (occupancy > 0) evaluated({Check::kHighWater});
   // A mark that was lowered leaves what is there; it must not grow.
   if (occupancy <= high || occupancy <= before) return;
   broken(Check::kHighWater, "machine " + std::to_string(machine) + " holds " +
@@ -266,7 +292,7 @@ void Ledger::holds(MachineNumber machine, std::uint64_t occupancy, std::uint64_t
 
 void Ledger::row_put(MachineNumber machine, const Shadow::Row* before, const Shadow::Row& now) {
   if (before == nullptr || !is_terminal(before->state) || before->body == now.body) return;
-  if (now.moved && !before->moved && now.state == before->state && is_failure(now.state)) return;
+  if (now.moved && !before->moved && now.state == before->state) return;
   if ((now.retried > before->retried || now.stopped > before->stopped) && now.state == before->state) return;
   broken(Check::kOneOutcome, "machine " + std::to_string(machine) + ": " + now.id.hex() + " was " +
                                  std::string(to_string(before->state)) +
@@ -282,8 +308,21 @@ void Ledger::process_ended(MachineNumber machine, bool power) {
     if (tracked.owner && *tracked.owner != machine) continue;
     tracked.disturbed |= tracked.early && !shadows_[machine]->synced().dispatched.contains(*tracked.early);
     if (tracked.call == AddState::kNone) continue;
-    const auto level = tracked.plan.level;
-    if (level == Level::kMemory || (power && level == Level::kOs)) tracked.may_be_lost = true;
+    if (tracked.plan.level == Level::kMemory) tracked.may_be_lost = tracked.may_be_undone = true;
+  }
+  if (power) note_unsynced_jobs(machine);
+}
+
+void Ledger::note_unsynced_jobs(MachineNumber machine) {
+  const Shadow::Image &written = shadows_[machine]->written(), &synced = shadows_[machine]->synced();
+  for (const auto& [number, row] : written.jobs) {
+    const auto tag = written.tags.find(number);
+    if (tag == written.tags.end() || tag->second == 0 || tag->second > jobs_.size()) continue;
+    Tracked& tracked = job(tag->second);
+    if (tracked.plan.level != Level::kOs) continue;
+    const auto safe = synced.jobs.find(number);
+    tracked.may_be_lost |= safe == synced.jobs.end();
+    tracked.may_be_undone |= safe == synced.jobs.end() || safe->second.body != row.body;
   }
 }
 
@@ -308,9 +347,11 @@ void Ledger::reopened(MachineNumber machine) {
     if (tracked.owner != machine || tracked.may_be_lost || !tracked.id) continue;
     if (tracked.call != AddState::kAdded || tracked.added_level == Level::kMemory) continue;
     const auto* row = image.find(*tracked.id);
+    evaluated({Check::kNothingLost});
     if (row == nullptr) {
       missing(tracked, "after a restart");
-    } else if (!tracked.ends.empty() && !is_terminal(row->state)) {
+    } else if (!tracked.ends.empty() && !is_terminal(row->state) &&
+               !excuses(Exemption::kWeakLevel, tracked.may_be_undone)) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " had ended, and a restart undid it");
     }
   }
@@ -320,6 +361,7 @@ void Ledger::reopened(MachineNumber machine) {
 
 void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
   const Tracked& tracked = job(tag);
+  evaluated({Check::kNothingLost, Check::kAllDone});
   if (!info) {
     if (!excuses(Exemption::kWeakLevel, tracked.may_be_lost)) missing(tracked, "in the end: " + info.error().message);
     return;
@@ -329,18 +371,27 @@ void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
                   named(tag) + " is " + std::string(to_string(info->state)) + " in the end");
   }
   check_fate(tracked, *info);
+  check_result(tracked, *info);
   const bool ok = info->state == JobState::kSucceeded;
   const bool may_succeed = tracked.plan.end == JobEnd::Kind::kOk;
   if (ok && !may_succeed) broken(Check::kOneOutcome, named(tag) + " succeeded and never did");
   if (tracked.runs == 0 && ok) broken(Check::kOneOutcome, named(tag) + " succeeded without a run");
   if (!exact_ || info->error == kCannotRun) return;
+  evaluated({Check::kNeedlessRuns});
   // A failed attempt and a cancelled one are counted, the one that succeeds is not.
   const auto expected = info->attempt + (ok ? 1u : 0u) + tracked.plan.hand_backs();
   if (tracked.runs != expected && !excuses(Exemption::kLostContact, tracked.disturbed) &&
-      !excuses(Exemption::kWeakLevel, tracked.may_be_lost)) {
+      !excuses(Exemption::kWeakLevel, tracked.may_be_undone)) {
     broken(Check::kNeedlessRuns, named(tag) + " ran " + std::to_string(tracked.runs) +
                                      " times for " + std::to_string(expected) + " attempts");
   }
+}
+
+void Ledger::check_result(const Tracked& tracked, const JobInfo& info) {
+  if (info.state != JobState::kSucceeded || tracked.plan.result_bytes == 0) return;
+  evaluated({Check::kResultsWhole});
+  if (!info.result || info.result->as_bytes().value_or("") != result_of(tracked.plan))
+    broken(Check::kResultsWhole, named(tracked.plan.tag) + " is returned with another result");
 }
 
 void Ledger::final_rows() {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -76,8 +77,12 @@ enum class Check : unsigned {
   kStopsHold,        // See workflow_ledger.h.
   kFiltersReach,     // For these two, see filter_stops.h.
   kParentsSpared,
+  kUniqueKeys,    // An adder's unique key stays in force while the key's job changes its owner.
+  kWarnsInTime,   // No node gives up an order or a unique key before its time limit.
+  kResultsWhole,  // A result is returned byte for byte, by whichever owner.
 };
-inline constexpr std::size_t kChecks = 55;
+inline constexpr std::size_t kChecks = 58;
+using Evaluations = std::array<std::uint64_t, kChecks>;  // How often each check has judged something.
 const char* name_of(Check check);
 
 class Ledger final {
@@ -92,7 +97,9 @@ class Ledger final {
     std::optional<MachineNumber> owner;
     Level added_level = Level::kMemory;
     bool may_be_lost = false;  // by the level that was asked for
-    std::set<MachineNumber> sent_to{};  // The nodes to which a client has sent this add.
+    bool may_be_undone = false;  // Likewise the job, or a change of its state.
+    std::set<MachineNumber> sent_to{};  // The nodes to which a caller without a store has sent this add.
+    bool has_excused_copy = false;
     bool met_full_disk = false;         // The disk of its owner was full during the client's add.
     bool disturbed = false;    // was in the hands of somebody who ended or was out of touch
     unsigned runs = 0;
@@ -113,6 +120,8 @@ class Ledger final {
   std::function<void(const std::string& what)> on_broken;
 
   void add_machine(const Shadow* shadow, NodeId id);
+  // The machine's node has retired, and a new node takes the number. The old disk stays on record.
+  void replace_machine(MachineNumber machine, NodeId id);
   MachineNumber machine_of(const NodeId& id) const;
   const std::vector<const Shadow*>& shadows() const { return shadows_; }  // By machine.
   bool has_retired(MachineNumber machine) const { return retired.contains(ids_.at(machine)); }
@@ -126,6 +135,7 @@ class Ledger final {
   // `from_elsewhere`: the owner is another machine, so its answer was on its way for a while.
   void added(Tag tag, const JobId& id, Level level, bool from_elsewhere = false);
   void refused(Tag tag);
+  void duplicate(Tag tag);  // Another job holds the unique key.
   void unknown(Tag tag);
 
   // What an owner says, as it is handed to the network.
@@ -148,6 +158,7 @@ class Ledger final {
   void reopened(MachineNumber machine);
   void out_of_touch(MachineNumber machine);
   void stands_still(MachineNumber machine);
+  void long_absence_begins(MachineNumber machine);
   void expect_leases_ended(MachineNumber machine);
 
   // Jobs change their owner: ledger_travel.cc.
@@ -160,22 +171,34 @@ class Ledger final {
   void force_ends();
   void set_room(MachineNumber at, bool room) { full_until_[at] = room ? ++moments_ : UINT64_MAX; }
   bool was_full_since_add(MachineNumber at, Tag tag) { return job(tag).asked_as < full_until_[at]; }
-  void order_abandoned(MachineNumber machine) { order_abandoned_as_[machine] = ++moments_; }
+  void order_abandoned(MachineNumber machine, const std::string& warning);
   void successor_given_up(MachineNumber machine) { successor_given_up_as_[machine] = ++moments_; }
+  // Some machine is down, paused or cut off during this time.
+  void absence(MonoTime from, MonoTime until);
+  void check_warning(MonoTime now, const std::string& warning, Millis limit);
+  bool times_warnings = false;  // Whether kWarnsInTime is a promise of this scenario.
   // Call this function before each attempt to dissolve the set, whose node is machine 0.
   void dissolution_begins();
   // Whether the add has created several jobs, and an exemption covers that.
   bool excuses_copies(const Tracked& tracked);
   std::set<NodeId> retired;
+  std::set<MachineNumber> drops_results;  // These have warned that their successor takes no results.
   void rows_stored(const WriteBatch& batch);
+  void add_sent(MachineNumber to, wire::Reader& add);  // `add` stands behind the number of the call.
   void rows_sent(wire::Reader& in);
   const std::map<std::string, std::uint64_t>& travelled() const { return travelled_; }
 
   // At the end, with what the owner says of the job.
   void final_info(Tag tag, const Result<JobInfo>& info);
   void final_rows();
+  void check_result(const Tracked& tracked, const JobInfo& info);
 
   void broken(Check check, const std::string& what);
+  // Call this where the checks have something to judge, whatever the verdict.
+  void evaluated(std::initializer_list<Check> checks) {
+    for (const Check check : checks) ++evaluations_.at(static_cast<std::size_t>(check));
+  }
+  const Evaluations& evaluations() const { return evaluations_; }
   // Call this only when a check would fail. Returns `applies`, and counts the use.
   bool excuses(Exemption exemption, bool applies);
   const std::map<std::string, std::uint64_t>& exemptions() const { return exemptions_; }
@@ -186,8 +209,14 @@ class Ledger final {
   }
   // By topic, the runs that have succeeded.
   const std::map<std::string, std::uint64_t>& useful_runs() const { return useful_runs_; }
-  // The machines that run a handler which has not been paused, told to stop or reported as late.
-  std::set<MachineNumber> machines_at_work() const;
+  struct Activity {
+    Tag tag = 0;
+    MachineNumber worker = 0;
+  };
+  // The handlers that have not been paused, told to stop or reported as late.
+  std::vector<Activity> handlers_at_work() const;
+  // Each dispatch, start and success so far.
+  const std::vector<Activity>& activities() const { return activities_; }
   std::uint64_t total_runs() const { return total_runs_; }
   std::uint64_t dispatches() const { return dispatches_.size(); }
 
@@ -216,6 +245,10 @@ class Ledger final {
   void check_handlers(const Tracked& tracked);
   void check_shared(const Tracked& tracked);
   void check_order_of_adder(const Tracked& tracked);
+  void check_unique_key(const Tracked& tracked);
+  std::string with_places(const Tracked& tracked) const;  // Names the job in a message.
+  bool is_unfinished_at(MachineNumber machine, const Tracked& tracked) const;
+  void note_unsynced_jobs(MachineNumber machine);
   void final_places();
   void check_fate(const Tracked& tracked, const JobInfo& info);
   const Shadow::Row* row_of(const JobId& id, bool synced, MachineNumber* owner) const;
@@ -229,7 +262,12 @@ class Ledger final {
   std::uint64_t moments_ = 0;
   unsigned open_forces_ = 0;
   std::uint64_t forces_ended_as_ = 0;
-  std::map<MachineNumber, std::uint64_t> order_abandoned_as_, successor_given_up_as_, full_until_;
+  std::map<MachineNumber, std::uint64_t> successor_given_up_as_, full_until_;
+  std::set<Tag> may_be_overtaken_;
+  MonoTime absent_since_ = kNever, absent_until_ = MonoTime::min();
+  std::deque<Shadow> retired_shadows_;
+  std::vector<Activity> activities_;
+  Evaluations evaluations_{};
   std::vector<Tracked> jobs_;  // by tag
   std::vector<const Shadow*> shadows_;
   std::vector<NodeId> ids_;

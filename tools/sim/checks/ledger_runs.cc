@@ -10,6 +10,9 @@ void Ledger::check_company(MachineNumber machine, const job::HeldJob& held) {
   Tracked& tracked = job(tag);
   const auto name = "job " + std::to_string(tag);
   const KeyAt key{is_shared(tracked) ? NodeId{} : held.from.node, tracked.plan.key};
+  activities_.push_back({tag, machine});
+  if (!key.second.empty()) evaluated({Check::kOrder});
+  if (held.terms->alone) evaluated({Check::kProbation});
   for (const auto& [token, other] : runs_) {
     const auto beside = name + " begins beside job " + std::to_string(other.tag);
     if (!key.second.empty() && other.key == key &&
@@ -62,8 +65,10 @@ void Ledger::check_handlers(const Tracked& tracked) {
 
 void Ledger::run_ended(const wire::Token& token, JobEnd::Kind kind) {
   ends_.try_emplace(token, kind);
-  if (const auto run = runs_.find(token); run != runs_.end() && kind == JobEnd::Kind::kOk)
+  if (const auto run = runs_.find(token); run != runs_.end() && kind == JobEnd::Kind::kOk) {
     ++useful_runs_[job(run->second.tag).plan.topic];
+    activities_.push_back({run->second.tag, run->second.machine});
+  }
   runs_.erase(token);
 }
 
@@ -73,6 +78,7 @@ void Ledger::run_refused(MachineNumber machine, job::ConsumerNumber consumer,
   run_ended(held.token, JobEnd::Kind::kFail);
   Tracked& tracked = job(tag_of(held.params));
   --tracked.runs;
+  if (exact_) evaluated({Check::kBrokenWorkers});
   if (!tracked.refused_by.emplace(machine, consumer).second && exact_ &&
       !tracked.plan.runs_nowhere) {
     broken(Check::kBrokenWorkers,
@@ -92,18 +98,27 @@ void Ledger::run_disowned(const wire::Token& token) {
   if (const auto at = runs_.find(token); at != runs_.end()) at->second.disowned = true;
 }
 
-std::set<MachineNumber> Ledger::machines_at_work() const {
-  std::set<MachineNumber> machines;
+std::vector<Ledger::Activity> Ledger::handlers_at_work() const {
+  std::vector<Activity> handlers;
   for (const auto& [token, run] : runs_) {
-    if (!run.disowned && !run.stood_still && !ends_.contains(token)) machines.insert(run.machine);
+    if (!run.disowned && !run.stood_still && !ends_.contains(token))
+      handlers.push_back({run.tag, run.machine});
   }
-  return machines;
+  return handlers;
 }
 
 // No handler can heed anything meanwhile.
 void Ledger::stands_still(MachineNumber machine) {
   out_of_touch(machine);
   for (auto& [token, run] : runs_) run.stood_still |= run.machine == machine;
+}
+
+// A run that has stopped in time is gone by the end of the absence, so it is counted here.
+void Ledger::long_absence_begins(MachineNumber machine) {
+  for (const auto& [token, run] : runs_) {
+    if (run.machine == machine && run.stood_still && !run.key.second.empty())
+      evaluated({Check::kLeasesEnd});
+  }
 }
 
 void Ledger::expect_leases_ended(MachineNumber machine) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/call/calls.h"
 #include "core/job_store/transfer_batch.h"
 #include "core/outbox/messages.h"
 #include "tools/sim/checks/ledger.h"
@@ -31,16 +32,103 @@ bool Ledger::excuses_copies(const JobId& id) {
   });
 }
 
-// A warning covers the jobs that existed then, if a hand-over has separated the two jobs and the
-// node that warns has had one of them.
-bool Ledger::excuses_overtaking(const Tracked& earlier, const Tracked& later) {
-  const bool are_apart = earlier.handed_over || later.handed_over;
-  const bool is_logged = std::ranges::any_of(order_abandoned_as_, [&](const auto& warning) {
-    const auto had = [&](const Tracked& one) {
-      return one.id && shadows_[warning.first]->written().find(*one.id) != nullptr;
+bool Ledger::is_unfinished_at(MachineNumber machine, const Tracked& tracked) const {
+  const Shadow::Row* row = tracked.id ? shadows_[machine]->written().find(*tracked.id) : nullptr;
+  return row != nullptr && !row->moved && !is_terminal(row->state);
+}
+
+std::string Ledger::with_places(const Tracked& tracked) const {
+  std::string places;
+  for (MachineNumber at = 0; tracked.id && at < shadows_.size(); ++at) {
+    if (const Shadow::Row* row = shadows_[at]->written().find(*tracked.id))
+      places += (row->moved ? ", left m" : ", at m") + std::to_string(at);
+  }
+  return "job " + std::to_string(tracked.plan.tag) + " (of m" + std::to_string(tracked.adder) +
+         places + ")";
+}
+
+// A warning covers only the jobs that are unfinished at that moment. If the warning names a queue, or
+// the node that has the earlier jobs, the warning covers only the jobs of that queue or node.
+void Ledger::order_abandoned(MachineNumber machine, const std::string& warning) {
+  const auto says = [&](const std::string& words) {
+    return warning.find(words) != std::string::npos;
+  };
+  std::optional<MachineNumber> holder;
+  for (MachineNumber at = 1; at < shadows_.size(); ++at) {
+    if (says("node m" + std::to_string(at) + " has been ")) holder = at;
+  }
+  for (const Tracked& tracked : jobs_) {
+    if (tracked.plan.key.empty() || (says(" queue default") && is_shared(tracked)) ||
+        (says(" queue shared") && !is_shared(tracked)))
+      continue;
+    bool is_unfinished = false;
+    for (MachineNumber at = 0; at < shadows_.size(); ++at)
+      is_unfinished |= is_unfinished_at(at, tracked);
+    // The holder may have passed the job on, or the job may be on its way to the holder.
+    const bool is_held =
+        !holder || (tracked.id && shadows_[*holder]->written().find(*tracked.id) != nullptr) ||
+        (tracked.handed_over && is_unfinished_at(machine, tracked));
+    if (is_unfinished && is_held) may_be_overtaken_.insert(tracked.plan.tag);
+  }
+}
+
+// Membership needs a few seconds to notice a return, so absences with a short gap count as one.
+void Ledger::absence(MonoTime from, MonoTime until) {
+  constexpr Millis kReturnNoticedWithin{8'000};
+  if (from > absent_until_) absent_since_ = from;
+  absent_until_ = std::max<MonoTime>(absent_until_, until + kReturnNoticedWithin);
+}
+
+// The order of a cluster queue is given up for other causes than a time limit.
+void Ledger::check_warning(MonoTime now, const std::string& warning, Millis limit) {
+  if (!times_warnings || warning.find("queue shared") != std::string::npos) return;
+  if (now > absent_until_ || now - limit < absent_since_)
+    broken(Check::kWarnsInTime, "no node has been away for so long: " + warning);
+}
+
+// Of a job that has just been acknowledged as new. The cluster queue has check_shared() instead.
+void Ledger::check_unique_key(const Tracked& tracked) {
+  const JobPlan& plan = tracked.plan;
+  if (plan.unique.empty() || is_shared(tracked) ||
+      tracked.adder >= ids_.size() - retired_shadows_.size())
+    return;
+  for (const Tracked& other : jobs_) {
+    if (other.call != AddState::kAdded || other.added_as > tracked.asked_as ||
+        other.adder != tracked.adder || other.plan.unique != plan.unique ||
+        other.plan.topic != plan.topic)
+      continue;
+    // The job's old owner may not have recorded yet that the new owner has accepted the job.
+    bool is_unfinished = false, has_finished = false;
+    for (MachineNumber at = 0; at < shadows_.size(); ++at) {
+      const Shadow::Row* row = shadows_[at]->written().find(*other.id);
+      is_unfinished |= is_unfinished_at(at, other);
+      has_finished |= row != nullptr && !row->moved && is_terminal(row->state);
+    }
+    const bool is_logged = std::ranges::any_of(successor_given_up_as_, [&](const auto& warning) {
+      return other.asked_as < warning.second;
+    });
+    const auto has_met = [&](const Tracked& third) {
+      return third.id && third.adder != other.adder && third.asked_as < tracked.asked_as &&
+             third.plan.unique == plan.unique && third.plan.topic == plan.topic &&
+             std::ranges::any_of(shadows_, [&](const Shadow* at) {
+               return at->written().find(*third.id) != nullptr &&
+                      at->written().find(*other.id) != nullptr;
+             });
     };
-    return earlier.asked_as < warning.second && (had(earlier) || had(later));
-  });
+    const bool is_merged =
+        !plan.has_window() && other.handed_over && std::ranges::any_of(jobs_, has_met);
+    if (!(plan.has_window() || (is_unfinished && !has_finished)) ||
+        excuses(Exemption::kSilentSuccessor, is_logged) ||
+        excuses(Exemption::kMergedKeys, is_merged))
+      continue;
+    broken(Check::kUniqueKeys, with_places(tracked) + " is added although " + with_places(other) +
+                                   " holds its unique key");
+  }
+}
+
+bool Ledger::excuses_overtaking(const Tracked& earlier, const Tracked& later) {
+  const bool are_apart = earlier.handed_over || later.handed_over || earlier.owner != later.owner;
+  const bool is_logged = may_be_overtaken_.contains(earlier.plan.tag);
   return excuses(Exemption::kOrderAbandoned, are_apart && is_logged) ||
          excuses(Exemption::kForcedMove, meets_force(earlier)) || excuses_copies(earlier) ||
          excuses_copies(later);
@@ -67,13 +155,21 @@ bool Ledger::excuses_copies(const Tracked& tracked) {
     for (const auto& [number, row] : shadows_[at]->written().jobs) {
       if (row.id != tracked.id) continue;
       if (!row.moved) ++copies;
-      was_in_set |= at == 0;
+      was_in_set |= at == 0 || at >= ids_.size() - retired_shadows_.size();
       is_logged |= tracked.asked_as < successor_given_up_as_[at];
     }
   }
   if (!dissolution_has_begun_ || copies < 2) return false;
-  return excuses(Exemption::kRepeatElsewhere, !was_in_set && copies <= tracked.sent_to.size()) ||
+  return excuses(Exemption::kRepeatElsewhere,
+                 (!was_in_set || tracked.has_excused_copy) && copies <= tracked.sent_to.size()) ||
          excuses(Exemption::kSilentSuccessor, is_logged);
+}
+
+void Ledger::add_sent(MachineNumber to, wire::Reader& add) {
+  const call::Join skip_payload = [](std::uint64_t) { return Bytes{}; };
+  const call::Any decoded = call::decode(add, call::AddJobs::kKind, skip_payload).value();
+  for (const NewJob& one : std::get<call::AddJobs>(decoded).jobs)
+    job(tag_of(one.params)).sent_to.insert(to);
 }
 
 void Ledger::rows_stored(const WriteBatch& batch) {
@@ -93,7 +189,7 @@ void Ledger::rows_sent(wire::Reader& in) {
   const auto transfer = job::read_transfer(wire::Reader(rows.rows).bin(SIZE_MAX));
   if (!transfer) return broken(Check::kProtocol, "a parcel cannot be read");
   static constexpr std::array kPurposes{"jobs sent home", "jobs moved", "jobs handed over",
-                                        "failed jobs moved", "parcels of events"};
+                                        "finished jobs moved", "parcels of events"};
   travelled_[kPurposes.at(static_cast<std::size_t>(transfer->label.purpose))] +=
       transfer->jobs.size();
   travelled_["unique keys moved"] += transfer->label.keys.size();
@@ -101,6 +197,7 @@ void Ledger::rows_sent(wire::Reader& in) {
 
 // By what is on record at all owners, as this one dispatches.
 void Ledger::check_limits(MachineNumber owner, const Tracked& tracked) {
+  evaluated({Check::kLimits});
   std::set<wire::Token> places;
   bool is_forced = meets_force(tracked);
   for (MachineNumber at = 0; at < shadows_.size(); ++at) {
@@ -135,17 +232,16 @@ void Ledger::check_order_of_adder(const Tracked& tracked) {
   const auto is_in_line = [&](const Tracked& other) {
     return other.plan.key == tracked.plan.key && other.adder == tracked.adder;
   };
-  const auto name = "job " + std::to_string(tracked.plan.tag) + " begins ";
   for (const Tracked& other : jobs_) {
     if (is_in_line(other) && other.runs > 0 && other.asked_as > tracked.added_as &&
         !excuses_overtaking(tracked, other))
-      broken(Check::kOrder, name + "after the later job " + std::to_string(other.plan.tag));
+      broken(Check::kOrder, with_places(tracked) + " begins after the later " + with_places(other));
   }
   for (const auto& [token, run] : runs_) {
     const Tracked& other = job(run.tag);
     if (is_in_line(other) && !excuses(Exemption::kPausedHandler, run.stood_still) &&
         !excuses_overtaking(other, tracked) && !excuses_overtaking(tracked, other))
-      broken(Check::kOrder, name + "beside job " + std::to_string(run.tag) + " of its adder");
+      broken(Check::kOrder, with_places(tracked) + " begins beside " + with_places(other));
   }
 }
 

@@ -103,6 +103,7 @@ void ScheduleLedger::made(MachineNumber at, Time& time) {
   const auto broken = [&](Check check, const char* what) {
     ledger_.broken(check, named(time) + " is fired by m" + std::to_string(at) + what);
   };
+  ledger_.evaluated({Check::kFiresOnce, Check::kFiresInTime});
   if (at != time.plan->home && !rules.failover)
     broken(Check::kFiresOnce, ", which is not its home");
   const auto& stored = machines_[at]->shadow().synced();
@@ -174,6 +175,7 @@ void ScheduleLedger::finish(const SchedulePlan& plan, WallTime until) {
   for (auto due = time_behind(plan.asked, plan.every); due <= mark.through; due += plan.every) {
     const Time& time = times_.at(schedule::firing_id(plan.name, due));
     const auto jobs = jobs_for(time);
+    ledger_.evaluated({Check::kFiresAll});
     const auto dropped = static_cast<std::size_t>(std::ranges::count(jobs, JobState::kDropped));
     ++(due <= plan.answered ? unsure : times);
     fired += jobs.size();
@@ -199,6 +201,7 @@ void ScheduleLedger::finish(const SchedulePlan& plan, WallTime until) {
   }
   for (const auto& one : machines_) {
     schedule::Mark copy = marks_at(one->plan().number)[plan.name];
+    ledger_.evaluated({Check::kRecordsAgree});
     if (one->plan().has_store && (copy.merge(mark) || !copy.stood_in.empty()))
       ledger_.broken(Check::kRecordsAgree,
                      "m" + std::to_string(one->plan().number) + " is behind on " + plan.name);

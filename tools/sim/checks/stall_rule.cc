@@ -33,30 +33,62 @@ bool has_part_awaiting_root(const Shadow& shadow) {
 
 }  // namespace
 
-std::map<std::string, std::string_view> StallRule::due_topics(const Machine& owner, bool has_run) {
+// The runs of this moment, and the ledger's activities from `first` on.
+StallRule::Activities StallRule::runs_since(const Machine& owner, std::size_t first) const {
+  const Ledger& ledger = world_.ledger;
+  Activities runs(ledger.activities().begin() + static_cast<std::ptrdiff_t>(first),
+                  ledger.activities().end());
+  for (const Shadow* shadow : ledger.shadows()) {
+    const Shadow::Image& disk = shadow->written();
+    for (const auto& [number, token] : disk.active) {
+      const auto dispatch = standing_in(disk.jobs.at(number).body).dispatch;
+      if (dispatch) runs.push_back({disk.tags.at(number), ledger.machine_of(dispatch->consumer)});
+    }
+  }
+  // A worker stays busy with a job that another, unreachable owner has requeued.
+  for (const Ledger::Activity& run : ledger.handlers_at_work()) {
+    if (world_.network.reaches(run.worker, owner.plan().number)) runs.push_back(run);
+  }
+  return runs;
+}
+
+// The workers of a machine may share its slots.
+bool StallRule::holds_up(const Machine& owner, const Ledger::Activity& run,
+                         const std::string& topic) const {
+  if (run.tag == 0 || run.tag > world_.ledger.jobs().size()) return false;
+  job::JobOwner& jobs = *owner.peer()->store()->owner;
+  const job::QueueSpec& queue = jobs.queues().of(topic, {});
+  if (&queue == &jobs.queues().of(world_.ledger.job(run.tag).plan.topic, {}) &&
+      job::is_limited(jobs.queue(queue)))
+    return true;
+  return std::ranges::any_of(machines_.at(run.worker)->plan().consumers, [&](const auto& one) {
+    return TopicPattern::parse(one.topics).value().matches(topic);
+  });
+}
+
+std::map<std::string, StallRule::Excuse> StallRule::due_topics(const Machine& owner,
+                                                               const Activities& runs) {
+  using enum Exemption;
   const Shadow::Image& disk = owner.shadow().written();
   job::JobOwner& jobs = *owner.peer()->store()->owner;
   const auto& shadows = world_.ledger.shadows();
-  has_run |= std::ranges::any_of(shadows, [](auto* one) { return !one->written().active.empty(); });
-  // A worker stays busy with a job that another, unreachable owner has requeued.
-  has_run |= std::ranges::any_of(world_.ledger.machines_at_work(), [&](MachineNumber worker) {
-    return world_.network.reaches(worker, owner.plan().number);
-  });
-  const auto excuse_of = [&](const job::Queue& queue, bool loops) -> std::string_view {
-    if (queue.spec.suspended) return "suspension";
-    if (queue.spec.interval != Nanos{}) return "rate";
-    if (!queue.halted.empty()) return "halted queue";
+  const auto excuse_of = [&](const std::string& topic, bool loops) -> Excuse {
+    const job::Queue& queue = jobs.queue(jobs.queues().of(topic, {}));
+    if (queue.spec.suspended) return kStallSuspended;
+    if (queue.spec.interval != Nanos{}) return kStallRated;
+    if (!queue.halted.empty()) return kStallHalted;
     if (loops) return {};
-    if (has_run) return "run";
+    if (std::ranges::any_of(runs, [&](const auto& run) { return holds_up(owner, run, topic); }))
+      return kStallBehindRun;
     const bool is_split = queue.elsewhere != job::PlacesElsewhere{};
     if (is_split ? std::ranges::any_of(shadows, has_workflow_with_key)
                  : has_workflow_with_key(&owner.shadow()))
-      return "workflow with a key";
-    if (has_part_awaiting_root(owner.shadow())) return "part that awaits its root";
+      return kStallBehindWorkflow;
+    if (has_part_awaiting_root(owner.shadow())) return kStallBehindRoot;
     // A crash or a partition can keep the other owner from saying that its job fails.
-    return is_split && !world_.calm ? "other owner during the faults" : "";
+    return is_split && !world_.calm ? Excuse(kStallBehindOwner) : std::nullopt;
   };
-  std::map<std::string, std::string_view> topics;
+  std::map<std::string, Excuse> topics;
   for (const auto& [number, row] : disk.jobs) {
     if (is_terminal(row.state)) continue;
     const job::Standing job = standing_in(row.body);
@@ -67,12 +99,13 @@ std::map<std::string, std::string_view> StallRule::due_topics(const Machine& own
     const bool loops =
         pauses && job.extended->hand_backs > plan.hand_backs() + 1 && job.extended->tried.empty();
     if (loops || (!pauses && !job.dispatch && !topics.contains(plan.topic)))
-      topics[plan.topic] = excuse_of(jobs.queue(jobs.queues().of(plan.topic, {})), loops);
+      topics[plan.topic] = excuse_of(plan.topic, loops);
   }
   return topics;
 }
 
-void StallRule::check(const Machine& owner, const call::ProgressReport& report) {
+void StallRule::check(const Machine& owner, const call::ProgressReport& report,
+                      bool has_mute_workers) {
   constexpr auto kReportedWithin = progress::kShortestStall + std::chrono::seconds{15};
   using Work = call::WaitingWork;
   // A hung disk is a stall of its own, which stands for all topics.
@@ -80,29 +113,28 @@ void StallRule::check(const Machine& owner, const call::ProgressReport& report) 
       std::ranges::count(report.waits, Work::Cause::kUnfinishedWrite, &Work::cause) > 0)
     return forget(owner);
   Owner& state = owners_[owner.plan().number];
-  Owner before = std::exchange(state, {owner.incarnation(),
-                                       world_.ledger.useful_runs(),
-                                       {},
-                                       world_.ledger.dispatches() + world_.ledger.total_runs()});
+  Owner before = std::exchange(
+      state,
+      {owner.incarnation(), world_.ledger.useful_runs(), {}, world_.ledger.activities().size()});
   if (before.life != state.life) return;
   const MonoTime now = world_.events.now();
   auto useful_runs = state.useful_runs;
-  for (const auto& [topic, excuse] :
-       due_topics(owner, before.starts != state.starts || before.useful_runs != useful_runs)) {
+  world_.ledger.evaluated({Check::kStalls});
+  for (auto [topic, excuse] : due_topics(owner, runs_since(owner, before.activities))) {
+    if (!excuse && has_mute_workers) excuse = Exemption::kStallAtOlderWorker;
     if (before.useful_runs[topic] != useful_runs[topic]) continue;
     Wait& wait = state.waits[topic] = before.waits.emplace(topic, Wait{now, now}).first->second;
     wait.unexcused_since = std::min(wait.unexcused_since, now);
-    if (!excuse.empty()) wait = {wait.since, kNever, excuse};
+    if (excuse) wait = {wait.since, kNever, excuse};
     const auto& queue = owner.peer()->owner()->queues().of(topic, {}).name;
     const auto reports_it = [&](const Work& work) {
       return work.subject == queue && work.age >= progress::kShortestStall;
     };
     if (now - wait.since < kReportedWithin || std::ranges::any_of(report.waits, reports_it))
       continue;
-    if (now - kReportedWithin < wait.unexcused_since) {
-      ++excuses_[std::string(wait.last_excuse)];
+    if (wait.last_excuse &&
+        world_.ledger.excuses(*wait.last_excuse, now - kReportedWithin < wait.unexcused_since))
       continue;
-    }
     if (owner.is_writing()) continue;  // The write may start a run, so a later check decides.
     world_.ledger.broken(Check::kStalls, "m" + std::to_string(owner.plan().number) +
                                              " does not report that topic " + topic +

@@ -2,16 +2,17 @@
 // excuse for too long. The jobs come from the disks, and the outcomes from the handlers. Only the
 // options and halts of queues come from the node.
 //
-// Samples cannot tell whose slot a job needs, and a node cannot foresee a first failure. So any run
-// excuses all queued jobs. No run excuses a job that keeps being handed back. The check counts an
-// excuse whenever the check would have failed without that excuse.
+// Samples cannot tell whose slot a job needs, and a node cannot foresee a first failure. So a run
+// excuses the topics that its worker consumes, and the topics of its queue if that queue has a limit.
+// No run excuses a job that keeps being handed back. exemptions.h lists the excuses.
 //
 // Owned by StallFaults. One thread. The arguments must outlive this object.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
-#include <string_view>
+#include <vector>
 
 #include "core/call/progress_report.h"
 #include "tools/sim/machine/machine.h"
@@ -20,31 +21,36 @@ namespace headrace::sim {
 
 class StallRule final {
  public:
-  explicit StallRule(Surroundings world) : world_(world) {}
+  StallRule(Surroundings world, const std::vector<std::unique_ptr<Machine>>& machines)
+      : world_(world), machines_(machines) {}
 
   // Call one of these two for each machine, every few seconds.
-  void check(const Machine& owner, const call::ProgressReport& report);
+  // `has_mute_workers`: handlers are stuck at workers that cannot report it.
+  void check(const Machine& owner, const call::ProgressReport& report, bool has_mute_workers);
   void forget(const Machine& owner) { owners_.erase(owner.plan().number); }
-  const std::map<std::string, std::uint64_t>& excuses() const { return excuses_; }
 
  private:
+  using Excuse = std::optional<Exemption>;
+  using Activities = std::vector<Ledger::Activity>;
   struct Wait {
     MonoTime since{}, unexcused_since{};
-    std::string_view last_excuse{};
+    Excuse last_excuse{};
   };
   struct Owner {
     Incarnation life = 0;
     std::map<std::string, std::uint64_t> useful_runs;  // At the last check.
     std::map<std::string, Wait> waits;                 // By topic.
-    std::uint64_t starts = 0;                          // Dispatches and runs, at the last check.
+    std::size_t activities = 0;                        // Their number at the last check.
   };
 
-  // The topics with due jobs, each with its excuse or with an empty string.
-  std::map<std::string, std::string_view> due_topics(const Machine& owner, bool has_run);
+  // The topics with due jobs, each with its excuse if it has one.
+  std::map<std::string, Excuse> due_topics(const Machine& owner, const Activities& runs);
+  Activities runs_since(const Machine& owner, std::size_t first) const;
+  bool holds_up(const Machine& owner, const Ledger::Activity& run, const std::string& topic) const;
 
   Surroundings world_;
+  const std::vector<std::unique_ptr<Machine>>& machines_;
   std::map<MachineNumber, Owner> owners_;
-  std::map<std::string, std::uint64_t> excuses_;
 };
 
 }  // namespace headrace::sim

@@ -12,6 +12,7 @@ namespace headrace::sim {
 inline void check_store_format(Ledger& ledger, const Machine& machine, bool run_has_workflows) {
   const auto rows = machine.snapshot();
   if (!rows) return;
+  ledger.evaluated({Check::kStoreFormat});
   const auto format = meta::format_version(*rows).value().value_or(meta::kFormatVersion);
   const bool has_workflow =
       std::ranges::any_of(machine.shadow().written().jobs, [](const auto& row) {

@@ -124,19 +124,10 @@ void ClientDriver::count_adds(BytesView frame) {
     in.array(UINT32_MAX);
     if (in.u64() != wire::number(call::AddJobs::kKind)) continue;
     const auto [sent, is_first] = sent_to_.try_emplace(in.u64(), link_->node);
-    record_sends(in);
+    world_.ledger.add_sent(link_->node, in);
     if (is_first) continue;
     const bool same_node = std::exchange(sent->second, link_->node) == link_->node;
     ++counts_[same_node ? "client calls repeated" : "client calls repeated at another node"];
-  }
-}
-
-void ClientDriver::record_sends(wire::Reader& add) {
-  const call::Join skip_payload = [](std::uint64_t) { return Bytes{}; };
-  const call::Any decoded = call::decode(add, call::AddJobs::kKind, skip_payload).value();
-  for (const NewJob& job : std::get<call::AddJobs>(decoded).jobs) {
-    Ledger::Tracked& tracked = world_.ledger.job(tag_of(job.params));
-    tracked.sent_to.insert(link_->node);
   }
 }
 

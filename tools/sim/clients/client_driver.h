@@ -64,7 +64,6 @@ class ClientDriver final {
   void carry_out();
   void flush();
   void count_adds(BytesView frame);
-  void record_sends(wire::Reader& add);
   MonoTime advance_search();
   void end_attempt(std::size_t attempt, Result<Greeting> outcome);
   client::Failover::SearchResult take_search_result();

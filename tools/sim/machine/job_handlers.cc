@@ -156,8 +156,10 @@ JobEnd JobHandlers::end_of(const job::HeldJob& job, bool stopped) const {
     if (plan.tag % 3 == 0) end.retry_after = Millis{200 + plan.tag % 7 * 100};
   } else {
     end.kind = plan.end;
-    if (end.kind == JobEnd::Kind::kOk && plan.result_bytes > 0)
-      wire::Writer(end.result).bin(Bytes(plan.result_bytes, 'r'));
+    if (end.kind == JobEnd::Kind::kOk && plan.result_bytes > 0) {
+      wire::Writer(end.result).bin(result_of(plan));
+      if (world_.plant == Plant::kSpoilsResults) ++end.result.back();
+    }
     if (end.kind != JobEnd::Kind::kOk) end.error = "it can never be";
   }
   return end;

@@ -115,6 +115,7 @@ void Machine::begin_process() {
   config.owner = plan_.owner;
   // Some nodes count as release 0.2, which gets no joined adds.
   if (counts_as_older_release()) config.advertised_level = 2;
+  if (world_.plant == Plant::kOwesNothing && store_) config.advertised_level = 5;
   config.has_store = store_ != nullptr;
   config.jobs = plan_.jobs;
   // In some incarnations, even small adds are staged.
@@ -379,6 +380,7 @@ void Machine::check_invariants() {
     auto& owner = const_cast<job::JobOwner&>(*process_->peer->owner());
     ++const_cast<job::Queue&>(owner.queue(owner.queues().all().begin()->second)).lane_sets;
   }
+  world_.ledger.evaluated({Check::kInvariants, Check::kProtocol});
   try {
     process_->peer->invariants();
     event_program().plane().invariants();

@@ -98,6 +98,9 @@ enum class Plant : std::uint8_t {
   kProbesOvertake,        // The probes of Receipts take the control lane.
   kHidesSecondMoves,      // No search reports the jobs that have arrived and left again.
   kHidesParents,          // No search shows which jobs have parts.
+  kSpoilsResults,         // The last byte of each result is wrong.
+  kOwesNothing,           // As in release 0.5, only the hosts of a new set hold back their callers.
+  kForgetsHandedKeys,     // No owner knows of a unique key when another owner asks.
 };
 
 // Ways in which work stands still although all processes run: see stall_faults.h.
@@ -248,6 +251,7 @@ class Machine final {
   };
   void open_at(const Site& site, Incarnation incarnation);
   void close() { end_process(false); }
+  void become_next_set();  // The set has retired, and a new set takes its machine number.
   void committed(CommitNumber number);
   const Machine* host() const { return host_; }  // where it runs or last ran
   Bytes place() const { return std::to_string(place_); }  // of its store

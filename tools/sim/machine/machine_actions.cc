@@ -1,4 +1,5 @@
 // What a turn of the Peer asks for, carried out.
+#include "core/engine/store_parts.h"
 #include "core/wire/kinds.h"
 #include "core/wire/leaf.h"
 #include "headrace/limits/jobs.h"
@@ -42,6 +43,12 @@ void Machine::carry_out(TurnOutput output) {
     process_->disk.submit(std::move(commit));
   }
   process_->disk.add_reads(std::move(output.reads));
+  if (world_.trace.written() && store_) {
+    const auto records = describe(process_->peer->store()->job_transfer->where(), [this](const NodeId& node) {
+      return "m" + std::to_string(world_.ledger.machine_of(node));
+    });
+    if (std::exchange(process_->traced_records, records) != records) tell("knows" + records);
+  }
   const auto life = life_;
   for (auto& action : output.actions) {
     std::visit([this](auto& what) { act(what); }, action);
@@ -79,8 +86,12 @@ void Machine::watch(const NodeId& to, BytesView message) {
     wire::JobDone done;
     if (decode(in, done) && done.error.starts_with("it ran longer")) world_.ledger.run_was_late(done.token);
     const bool is_slow = world_.network.weather().rate > 0 && (done.blob != 0 || !done.result.empty());
+    if (is_slow) world_.ledger.evaluated({Check::kNoCopies});
     if (is_slow && !process_->results_sent.insert(done.token).second)
       world_.ledger.broken(Check::kNoCopies, named() + " repeats a result over a link that loses nothing");
+  } else if (kind == call::AddJobs::kKind && !store_ && world_.ledger.times_warnings) {
+    in.u64();
+    world_.ledger.add_sent(world_.ledger.machine_of(to), in);
   } else if (kind == wire::Kind::kStreamRows) {
     world_.ledger.rows_sent(in);
   } else if (kind == wire::Kind::kJobDoneAck) {
@@ -97,6 +108,9 @@ void Machine::act(Send& action) {
   if (world_.plant == Plant::kHidesRecords && is_of_records(kind)) return;
   if (world_.plant == Plant::kEchoesLeaves && kind == wire::Kind::kLeave) return;
   if (world_.plant == Plant::kKeepsOldSessions && is_from_new_sender(kind, in)) return;
+  if (world_.plant == Plant::kForgetsHandedKeys && kind == call::FindAdds::kKind) {
+    if (const auto key = action.message.find("open"); key != Bytes::npos) ++action.message[key];
+  }
   if (world_.plant == Plant::kProbesOvertake && kind == call::Hello::kKind) action.lane = wire::Lane::kControl;
   if (action.to == id_) {
     watch(action.to, action.message);
@@ -175,8 +189,15 @@ void Machine::act(IncarnationNeeded& action) {
 void Machine::act(Note& action) {
   if (std::string_view(action.code.name()) == "job.worker_paused") world_.ledger.worker_paused(action.text);
   if (std::string_view(action.code.name()) == "job.worker_resumed") world_.ledger.worker_resumed();
-  if (std::string_view(action.code.name()) == "job.order_abandoned") world_.ledger.order_abandoned(plan_.number);
-  if (std::string_view(action.code.name()) == "job.duplicates_possible") world_.ledger.successor_given_up(plan_.number);
+  if (std::string_view(action.code.name()) == "job.order_abandoned") {
+    world_.ledger.order_abandoned(plan_.number, action.text);
+    world_.ledger.check_warning(world_.events.now(), action.text, job::place_is_kept_for(job::kLease));
+  }
+  if (std::string_view(action.code.name()) == "job.duplicates_possible") {
+    world_.ledger.successor_given_up(plan_.number);
+    world_.ledger.check_warning(world_.events.now(), action.text, kSilentOwnerWait);
+  }
+  if (std::string_view(action.code.name()) == "job.results_dropped") world_.ledger.drops_results.insert(plan_.number);
   if (std::string_view(action.code.name()) == "workflow.stuck") world_.ledger.broken(Check::kNotStuck, action.text);
   if (std::string_view(action.code.name()) == "workflow.root_lost") world_.ledger.broken(Check::kNotStuck, action.text);
   if (world_.trace.written()) {

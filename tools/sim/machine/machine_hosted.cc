@@ -29,6 +29,14 @@ void Machine::open_at(const Site& site, Incarnation incarnation) {
   begin_process();
 }
 
+void Machine::become_next_set() {
+  HEADRACE_CHECK(!up());
+  id_ = NodeId::from_halves(id_.high() + 1, world_.random.next());
+  world_.ledger.replace_machine(plan_.number, id_);
+  store_ = std::make_shared<MemoryStore>();
+  shadow_.rebuild(*snapshot());
+}
+
 void Machine::committed(CommitNumber number) { process_->disk.committed(number); }
 
 }  // namespace headrace::sim

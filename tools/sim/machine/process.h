@@ -32,6 +32,7 @@ struct Machine::Process {
   std::map<job::ConsumerNumber, Consumer> consumers;
   std::map<CallNumber, Answered> calls;
   std::set<wire::Token> results_sent;  // Over a slow data lane.
+  std::string traced_records{};
 
   // The loop.
   std::deque<Input> inputs;

@@ -28,9 +28,12 @@ std::map<Bytes, Bytes> replicated_rows(MemoryStore& store) {
 }  // namespace
 
 void ReplicaSet::watch() {
-  if (scenario_.dissolves && (has_retired_ || has_retired(node()))) return;
-  check_service();
-  check_workers();
+  const bool is_gone = scenario_.has_dissolutions() && (has_retired_ || has_retired(node()));
+  if (is_gone && scenario_.dissolves) return;
+  if (has_opened_ && !is_gone) {
+    check_service();
+    check_workers();
+  }
   world_.events.after(std::chrono::seconds{1}, [this] { watch(); });
 }
 
@@ -57,6 +60,7 @@ bool ReplicaSet::has_quorum() const {
 
 void ReplicaSet::check_service() {
   const bool serves = node().up() && !node().paused();
+  if (has_quorum()) world_.ledger.evaluated({Check::kSetServes});
   seconds_unserved_ = !serves && has_quorum() ? seconds_unserved_ + 1 : 0;
   if (!serves) ++seen_["seconds without the set's node"];
   if (seconds_unserved_ == kServesWithinSeconds) {
@@ -70,6 +74,7 @@ void ReplicaSet::check_workers() {
   const auto before = std::exchange(seconds_unheld_, {});
   if (!node().up() || node().paused()) return;
   for (const auto& [number, token] : node().shadow().synced().active) {
+    world_.ledger.evaluated({Check::kHasWorker});
     const auto worker = world_.ledger.worker_of(token);
     if (worker && !holds_no_job(*machines_[*worker])) continue;
     const auto known = before.find(token);
@@ -103,6 +108,7 @@ void ReplicaSet::finish() {
   const MonoTime latest = world_.events.now() + std::chrono::seconds{10};
   while (!difference().empty() && world_.events.now() < latest)
     world_.events.run_until(world_.events.now() + Millis{130});
+  world_.ledger.evaluated({Check::kReplicasEqual});
   if (const auto what = difference(); !what.empty())
     world_.ledger.broken(Check::kReplicasEqual, what);
 }

@@ -1,4 +1,4 @@
-// An operator dissolves the set while jobs are added and run. Machine 1 inherits.
+// An operator dissolves the set while jobs are added and run.
 #include <algorithm>
 
 #include "tools/sim/replica_set/replica_set.h"
@@ -12,13 +12,18 @@ void ReplicaSet::dissolve() {
     for (const auto& host : hosts_) host->expect_retirement();
     world_.ledger.dissolution_begins();
     asked->command([&](replica::Replica& replica, const Now& now) {
-      begun = replica.set_phase(now, replica::Phase::kDissolving, machines_[1]->id());
+      begun = replica.set_phase(now, replica::Phase::kDissolving, machines_[heir_]->id());
     });
     if (begun) world_.trace.line(world_.events.now(), "the set is being dissolved");
   }
   // The operator repeats the command if the dissolution has failed.
   if (!is_dissolved())
-    world_.events.after(Millis{world_.random.between(10, 4000)}, [this] { dissolve(); });
+    return world_.events.after(Millis{world_.random.between(10, scenario_.dissolves ? 4000 : 500)},
+                               [this] { dissolve(); });
+  if (created_ == scenario_.creations) return;
+  world_.ledger.retired.insert(node().id());
+  hooks_.on_change();
+  world_.events.after(Millis{world_.random.between(1, 1500)}, [this] { create(); });
 }
 
 bool ReplicaSet::is_dissolved() const {

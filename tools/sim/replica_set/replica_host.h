@@ -29,9 +29,10 @@ class ReplicaHost final : public HostedReplica, public SetNodeHost {
   void found(std::vector<replica::Member> hosts);
   // The process must be down.
   void lose_replica();
+  void forget_set();  // Deletes all that is left of a dissolved set.
   // Ends the set's node, if that runs here.
   void close_node(bool power = false);
-  void expect_retirement() { may_retire_ = true; }
+  void expect_retirement(bool expects = true) { may_retire_ = expects; }
   // Gives an operator's command to the Replica.
   void command(const std::function<void(replica::Replica& replica, const Now& now)>& what);
 

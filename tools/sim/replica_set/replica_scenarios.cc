@@ -106,6 +106,30 @@ Scenario set_dissolved() {
   s.keyed = 0.9;
   s.slow = 0.3;
   s.dissolves = true;
+  s.results = 0.03;
+  s.unique = 0.2;
+  return s;
+}
+
+// A client that moves between single disks has no order, so only nodes add jobs.
+Scenario sets_created() {
+  Scenario s = with_hosts(3, 3, 4);
+  s.name = "replicas-recreate";
+  s.line =
+      "sets are created and dissolved over stores with a backlog, and keys stay in force while "
+      "hosts crash";
+  s.weather = {Micros{100}, Millis{3}, 0.01, Millis{80}, 0.03};
+  s.span = std::chrono::seconds{20};
+  s.creations = 3;
+  s.clients = 0;
+  s.moves = s.owner_kills = s.cuts = 1;
+  s.power_cuts = 0;
+  s.disk.stall = 0.01;
+  s.jobs = 40;
+  s.keyed = 0.8;
+  s.unique = 0.3;
+  s.slow = 0.2;
+  s.results = 0.03;
   return s;
 }
 
@@ -126,7 +150,7 @@ Scenario farm() {
 
 std::vector<Scenario> replica_set_scenarios() {
   return {set_of_one(),    set_of_several(), set_failover(), set_durable(),
-          set_schedules(), set_dissolved(),  farm()};
+          set_schedules(), set_dissolved(),  sets_created(), farm()};
 }
 
 }  // namespace headrace::sim

@@ -6,21 +6,21 @@
 namespace headrace::sim {
 
 ReplicaSet::ReplicaSet(const Surroundings& world, const Scenario& scenario,
-                       const std::vector<std::unique_ptr<Machine>>& machines, Crash crash)
-    : world_(world), scenario_(scenario), machines_(machines), crash_(std::move(crash)) {
+                       const std::vector<std::unique_ptr<Machine>>& machines, Hooks hooks)
+    : world_(world), scenario_(scenario), machines_(machines), hooks_(std::move(hooks)) {
   for (MachineNumber at = 1; at < scenario_.owners; ++at) {
-    ReplicaHost::Hooks hooks{.crash = [this, at](bool power) { crash_(at, power); },
-                             .before_open = [this, at] { on_open(*hosts_[at - 1]); },
-                             .closed = [this](bool power) { on_closed(power); },
-                             .found_retired = [this] { has_retired_ = true; },
-                             .count = [this](const std::string& what) { ++seen_[what]; }};
-    hosts_.push_back(
-        std::make_unique<ReplicaHost>(world_, *machines_[at], node(), std::move(hooks)));
+    ReplicaHost::Hooks its{.crash = [this, at](bool power) { hooks_.crash(at, power); },
+                           .before_open = [this, at] { on_open(*hosts_[at - 1]); },
+                           .closed = [this](bool power) { on_closed(power); },
+                           .found_retired = [this] { has_retired_ = true; },
+                           .count = [this](const std::string& what) { ++seen_[what]; }};
+    hosts_.push_back(std::make_unique<ReplicaHost>(world_, *machines_[at], node(), std::move(its)));
   }
 }
 
 MachineNumber ReplicaSet::site_of(MachineNumber number) const {
-  return number == 0 ? node().host()->plan().number : number;
+  if (number != 0) return number;
+  return node().host() != nullptr ? node().host()->plan().number : 1;
 }
 
 ReplicaHost& ReplicaSet::host_of(const replica::Member& member) const {
@@ -56,6 +56,7 @@ bool ReplicaSet::run_until(const std::function<bool()>& holds) {
 
 void ReplicaSet::form() {
   world_.events.run_until(world_.events.now() + Millis{400});
+  if (scenario_.creations > 0) return watch();
   std::vector<replica::Member> first;
   const auto count = world_.random.between(scenario_.least_hosts, scenario_.most_hosts);
   for (MachineNumber at = 1; at <= count; ++at)
@@ -70,6 +71,9 @@ void ReplicaSet::plan() {
   sometimes(scenario_.lost_replicas, [this] { return lose_a_replica(); });
   sometimes(scenario_.member_changes, [this] { return change_members(); });
   sometimes(scenario_.promotions, [this] { return promote(); });
+  if (scenario_.creations > 0) {
+    world_.events.after(Millis{world_.random.between(500, 4000)}, [this] { create(); });
+  }
   if (!scenario_.dissolves) return;
   const auto span = Millis{scenario_.span}.count();
   world_.events.after(Millis{world_.random.between(span / 4, span * 3 / 4)},
@@ -81,15 +85,19 @@ void ReplicaSet::settle() {
     if (run_until([this] { return is_dissolved(); })) return;
     return world_.ledger.broken(Check::kSetServes, "the set is not dissolved after minutes");
   }
-  if (run_until([this] { return is_whole(); })) return;
+  if (run_until([this] { return created_ == scenario_.creations && is_whole(); })) return;
   world_.ledger.broken(Check::kSetServes, "the set is not whole after minutes without faults");
 }
 
 // --- The set's node.
 
 void ReplicaSet::on_open(const ReplicaHost& host) {
-  if (node().host() != nullptr)
+  world_.ledger.evaluated({Check::kOnePrimary});
+  if (!std::exchange(has_opened_, true)) {
+    if (scenario_.creations > 0) on_first_open();
+  } else {
     ++seen_[node().host() == &host.machine() ? "reopenings" : "failovers"];
+  }
   for (const auto& other : hosts_) {
     if (other->runs_node() && other->has_lease())
       world_.ledger.broken(Check::kOnePrimary, "the set's node opens while it runs elsewhere");

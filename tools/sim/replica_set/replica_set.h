@@ -14,15 +14,18 @@ namespace headrace::sim {
 
 class ReplicaSet final {
  public:
-  // Ends the process of a machine, which starts again later.
-  using Crash = std::function<void(MachineNumber at, bool power)>;
+  struct Hooks {
+    // Ends the process of a machine, which starts again later.
+    std::function<void(MachineNumber at, bool power)> crash;
+    std::function<void()> on_change;  // With `creations`: a set is created, opens or is dissolved.
+  };
   // Machines 1 to this one stay hosts.
   static MachineNumber last_permanent(const Scenario& scenario) {
     return std::min(scenario.least_hosts, 2U);
   }
 
   ReplicaSet(const Surroundings& world, const Scenario& scenario,
-             const std::vector<std::unique_ptr<Machine>>& machines, Crash crash);
+             const std::vector<std::unique_ptr<Machine>>& machines, Hooks hooks);
 
   void form();  // Runs until the set's node is open and all first hosts use it.
   void plan();
@@ -49,6 +52,10 @@ class ReplicaSet final {
   bool change_members();
   bool promote();
 
+  // replica_creations.cc
+  void create();
+  void on_first_open();
+
   // replica_dissolution.cc
   void dissolve();  // Goes on until the set is gone.
   bool is_dissolved() const;
@@ -63,11 +70,14 @@ class ReplicaSet final {
   Surroundings world_;
   const Scenario& scenario_;
   const std::vector<std::unique_ptr<Machine>>& machines_;
-  const Crash crash_;
+  const Hooks hooks_;
   std::vector<std::unique_ptr<ReplicaHost>> hosts_;  // The first host is machine 1.
   std::map<std::string, std::uint64_t> seen_;
   const Machine* leaving_ = nullptr;  // The operator has to repeat the request to remove this host.
 
+  unsigned created_ = 0;
+  MachineNumber heir_ = 1;
+  bool has_opened_ = false;
   bool has_retired_ = false;  // The last host of the set's node may lose this with its power.
   unsigned seconds_unserved_ = 0;
   // For each stored dispatch, how long no worker has held the job.

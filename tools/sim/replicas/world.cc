@@ -29,7 +29,8 @@ World::World(Stage& stage)
     host.condition.sync_time = stage.one_of({Micros{500}, Micros{5'000}, Micros{40'000}});
     if (i < count) members.push_back({host.id(), host.name()});
   }
-  ledgers_.try_emplace(1, hosts_.front().found(members), Rows{});
+  const replica::Config config = hosts_.front().found(members);
+  ledgers_.try_emplace(1, config, hosts_.front().rows());
   for (Host& host : hosts_) host.start();
   work();
 }

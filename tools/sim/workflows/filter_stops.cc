@@ -69,6 +69,7 @@ void FilterStops::run(Stop& stop, const JobId& root, const JobFilter& filter) {
   ++seen_["stops by filter complete"];
   seen_["jobs stopped by filter"] += tally->count;
   for (const auto& [tag, id] : stop.selected) {
+    world_.ledger.evaluated({Check::kFiltersReach});
     if (std::ranges::none_of(copies_of(stop, tag), is_ending))
       world_.ledger.broken(Check::kFiltersReach, "a stop has missed job " + std::to_string(tag));
   }
@@ -134,6 +135,7 @@ void FilterStops::finish() {
     for (const Tag tag : stop.exposed) {
       for (const StoredCopy& copy : copies_of(stop, tag)) {
         const JobState state = copy.standing.state;
+        world_.ledger.evaluated({Check::kParentsSpared});
         if (state != JobState::kError && copy.standing.deliveries == 0 && !copy.standing.started)
           continue;
         world_.ledger.broken(Check::kParentsSpared, "job " + std::to_string(tag) +

@@ -73,6 +73,7 @@ void WorkflowLedger::dispatched(const Machine& owner, std::uint64_t number) {
   const auto root = workflow.root_stored.find(job.run());
   created = std::clamp(root != workflow.root_stored.end() ? root->second : kNever, created,
                        created + skew);
+  ledger_.evaluated({Check::kStopsHold});
   if (created < workflow.confirmed) broken(" starts after a confirmed stop");
   if (job.link->deadline && job.link->deadline < owner.now().wall) broken(" starts too late");
   for (const WorkflowFact& fact : stored_facts(owner)) {
@@ -100,6 +101,7 @@ void WorkflowLedger::check_add(Tag tag, const JobId& add) {
 void WorkflowLedger::run_begins(const Machine& worker, const job::HeldJob& held) {
   const WorkflowJob& job = plans_.at(tag_of(held.params));
   for (const Tag part : job.parts) {
+    ledger_.evaluated({Check::kParentsWait});
     if (!releases_parent(copies(part), job.mode))
       ledger_.broken(Check::kParentsWait, job_name(job.tag) + " starts despite " + job_name(part));
   }
@@ -119,6 +121,7 @@ void WorkflowLedger::parts_read(const job::HeldJob& held,
     const bool succeeded = outcome.state == JobState::kSucceeded;
     auto wrong = outcome.index == i ? difference(job.parts[i], outcome) : "another index";
     if (job.mode == PartsMode::kFail && !succeeded) wrong = "a failure";
+    ledger_.evaluated({Check::kPartsSeen});
     ++seen_[succeeded ? "results read" : "failures read"];
     if (wrong.empty()) continue;
     ledger_.broken(Check::kPartsSeen,
@@ -173,6 +176,7 @@ bool WorkflowLedger::has_failed_copy(Tag tag) const {
 void WorkflowLedger::check_workflow(Tag root, bool must_exist) {
   if (repeated_.contains(root)) return;
   const bool exists = !copies(root).empty();
+  if (exists) ledger_.evaluated({Check::kWorkflowsFinish, Check::kNotStuck, Check::kAllOrNone});
   if (must_exist && !exists)
     ledger_.broken(Check::kNothingLost, "the workflow of " + job_name(root) + " is gone");
   for (const Tag tag : plans_.members(root)) {

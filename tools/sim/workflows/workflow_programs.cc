@@ -246,6 +246,7 @@ void WorkflowPrograms::finish() {
     leftovers = outcomes_.find_leftovers();
     return leftovers.faults.empty();
   });
+  world_.ledger.evaluated({Check::kOutcomesErased});
   for (const auto& fault : leftovers.faults) world_.ledger.broken(Check::kOutcomesErased, fault);
   seen_["outcomes unclaimed"] += leftovers.unclaimed;
   // The wait takes several times as long as the rest of a run.

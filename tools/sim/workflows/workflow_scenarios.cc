@@ -15,6 +15,7 @@ Scenario with_workflows(const std::vector<Scenario>& others, std::string_view ba
   // These plain jobs would only make the run longer.
   s.failing = s.hopeless = s.hanging = s.poison = 0;
   s.clock_jumps = s.hand_backs = 0;
+  s.results = 0;
   return s;
 }
 

@@ -126,7 +126,9 @@ void DurablePrograms::restore(MachineNumber at) {
   const bool moved = world_.random.chance(0.6);
   machine(at).restore(site.copy->first, moved);
   ledger_.restored(at, site.copy->second, *machine(at).snapshot(), !moved);
-  for (Bundle& bundle : plan_.bundles) bundle.may_be_lost |= bundle.owner == at;
+  for (Bundle& bundle : plan_.bundles)
+    bundle.may_be_lost |=
+        bundle.owner == at && !site.copy->second.taken.contains(bundle.events.front());
   if (world_.random.chance(0.5)) site.no_records_until = world_.events.now() + up_to(8000);
   machine(at).start();
   if (world_.random.chance(0.5)) return;

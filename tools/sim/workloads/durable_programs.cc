@@ -77,6 +77,7 @@ void DurablePrograms::prepare() {
     world_.events.run_until(world_.events.now() + Millis{500});
   }
   prepared_ = true;
+  world_.ledger.evaluated({Check::kRecordsAgree});
 }
 
 void DurablePrograms::plan() {
@@ -136,10 +137,13 @@ void DurablePrograms::started(MachineNumber at) {
 
 void DurablePrograms::ended(MachineNumber at, bool power) {
   ++sites_[at].life;
+  for (Bundle& bundle : plan_.bundles) {
+    bundle.may_be_lost |= power && bundle.owner == at && bundle.level == Level::kOs &&
+                          !ledger_.story(at).taken.contains(bundle.events.front());
+  }
   if (at < scenario_.owners) ledger_.ended(at, *machine(at).snapshot());
   for (std::size_t i = 0; i < plan_.bundles.size(); ++i) {
     Bundle& bundle = plan_.bundles[i];
-    bundle.may_be_lost |= power && bundle.owner == at && bundle.level == Level::kOs;
     if (bundle.caller == at && std::exchange(bundle.open, false)) ask_soon(i);
   }
 }

@@ -25,6 +25,15 @@ Bytes payload_of(const JobPlan& plan) {
   return Bytes(plan.payload_bytes, static_cast<char>('a' + plan.tag % 26));
 }
 
+Bytes result_of(const JobPlan& plan) {
+  Bytes result;
+  result.reserve(plan.result_bytes + 1024);
+  for (std::size_t part = 0; result.size() < plan.result_bytes; ++part)
+    result.append(std::to_string(plan.tag) + '/' + std::to_string(part)).append(997, 'r');
+  result.resize(plan.result_bytes);
+  return result;
+}
+
 NewJob new_job(const JobPlan& plan, WallTime now) {
   NewJob job;
   job.id = plan.id;
@@ -38,7 +47,7 @@ NewJob new_job(const JobPlan& plan, WallTime now) {
   job.payload = payload_of(plan);
   if (!plan.unique.empty()) {
     job.extras.edit().unique = plan.unique;
-    job.extras.edit().unique_for = std::chrono::hours{24};
+    if (plan.has_window()) job.extras.edit().unique_for = std::chrono::hours{24};
   }
   return job;
 }

@@ -34,6 +34,8 @@ struct JobPlan {
   bool hangs = false;  // its first run ends only when it is told to stop, or the faults are over
   bool repeats = false;  // stands for all jobs of a schedule, or for all copies of a workflow's job
 
+  // Any other unique key ends with its job.
+  bool has_window() const { return !unique.starts_with("open"); }
   // So many of its first runs hand it back of their own accord.
   unsigned hand_backs() const { return tag % 13 == 5 && !repeats ? 2 : 0; }
 };
@@ -41,6 +43,7 @@ struct JobPlan {
 Bytes params_of(Tag tag);
 Tag tag_of(BytesView params);  // 0 if there is none
 Bytes payload_of(const JobPlan& plan);
+Bytes result_of(const JobPlan& plan);  // No two parts of a result are alike.
 NewJob new_job(const JobPlan& plan, WallTime now);
 
 }  // namespace headrace::sim

@@ -58,6 +58,7 @@ void SharedRecords::answered(Number number, const Result<Answer>& answer) {
 bool SharedRecords::agree(const std::vector<SettingsTable>& tables, bool tell) {
   bool agree = true;
   for (const auto& table : tables) {
+    if (tell) ledger_.evaluated({Check::kRecordsAgree});
     const bool equal = table.hash(0) == tables.front().hash(0);
     if (equal && table.removed() == 0) continue;
     agree = false;
@@ -77,6 +78,7 @@ void SharedRecords::check(const SettingsTable& table) {
     if (at->second->stamp < change.stamp) at->second = &change;
   }
   for (const auto& [name, change] : highest) {
+    ledger_.evaluated({Check::kChangesKept});
     const auto* stored = table.find(name);
     const std::string value = stored != nullptr && stored->value ? *stored->value : "";
     if (value == change->value) continue;

@@ -109,7 +109,7 @@ void StallFaults::look() {
     auto report = machine->peer()->progress();
     if (world_.plant == Plant::kHidesStalls)
       std::erase_if(report.waits, [](const auto& work) { return !work.topic.empty(); });
-    is_unknown ? rule_.forget(*machine) : rule_.check(*machine, report);
+    rule_.check(*machine, report, is_unknown);
     for (const auto& stall : progress::find_stalls(report, progress::kShortestStall)) {
       seen_.insert(stall.work.cause);
       reported_.insert(stall.part);

@@ -28,7 +28,6 @@ class StallFaults final {
   void plan();
   // The causes of all stalls that any node has reported in this run.
   const std::set<call::WaitingWork::Cause>& seen() const { return seen_; }
-  const StallRule& rule() const { return rule_; }
 
  private:
   void set(Standstill kind, bool on);
@@ -37,9 +36,9 @@ class StallFaults final {
   bool follows_failures(const Machine& owner, const call::WaitingWork& work);
 
   Surroundings world_;
-  StallRule rule_{world_};
   const Scenario& scenario_;
   const std::vector<std::unique_ptr<Machine>>& machines_;
+  StallRule rule_{world_, machines_};
   Standstill current_ = Standstill::kNone;  // It stays for a while after the fault has ended.
   std::set<progress::Part> reported_;       // The parts that have stalled during `current_`.
   std::set<call::WaitingWork::Cause> seen_;

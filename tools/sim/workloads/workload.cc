@@ -25,7 +25,8 @@ JobPlan World::plan_job() {
     plan.payload_bytes = 4000 + random_.below(9000);
   else
     plan.payload_bytes = random_.below(300);
-  if (scenario_.weather.rate > 0 && random_.chance(0.2)) plan.result_bytes = 1000 << random_.below(12);
+  const double results = scenario_.weather.rate > 0 ? 0.2 : scenario_.results;
+  if (results > 0 && random_.chance(results)) plan.result_bytes = 1000 << random_.below(12);
   if (random_.chance(scenario_.delayed)) plan.not_before = Millis{random_.between(1, 8000)};
   if (random_.chance(scenario_.own_ids)) {
     plan.id = random_id<JobId>(random_);
@@ -56,7 +57,29 @@ JobPlan World::plan_job() {
   }
   if (random_.chance(scenario_.expiring)) plan.expires = Millis{random_.between(1, 20'000)};
   if (travels() && scenario_.quick == 0 && random_.chance(0.15)) plan.unique = std::to_string(random_.below(2));
+  if (scenario_.unique > 0 && random_.chance(scenario_.unique)) give_own_key(plan);
   return plan;
+}
+
+// The topic is outside the cluster queue, so each owner has its own order and its own unique keys.
+void World::give_own_key(JobPlan& plan) {
+  plan.topic = "work.b.c";
+  plan.key = plan.key.empty() ? "" : plan.topic + std::to_string(random_.below(2));
+  plan.unique = (random_.chance(0.7) ? "open" : "window") + std::to_string(random_.below(2));
+  if (plan.key.empty()) plan.not_before = Millis{random_.between(1000, 15'000)};
+}
+
+// Every program adds a few jobs with keys within the next seconds.
+void World::add_keyed_burst() {
+  for (MachineNumber adder = 1; adder < scenario_.nodes; ++adder) {
+    for (auto left = random_.below(4); left > 0; --left) {
+      JobPlan plan = plan_job();
+      if (plan.topic != "work.b.c" && !plan.key.empty()) plan.key = "work.b.c" + std::to_string(random_.below(2));
+      plan.topic = "work.b.c";
+      if (!machine(adder).plan().has_store) plan.id = random_id<JobId>(random_);
+      add_soon({ledger_.track(std::move(plan)).plan.tag}, adder, false, Millis{random_.between(0, 1500)});
+    }
+  }
 }
 
 void World::plan_inherited() {
@@ -148,7 +171,7 @@ void World::answered(const std::vector<Tag>& tags, MachineNumber adder, bool loo
         continue;
       }
       if (added.existed(i)) {
-        ledger_.refused(tags[i]);
+        ledger_.duplicate(tags[i]);
         continue;
       }
       ledger_.added(tags[i], added.ids[i], added.level, set_ || !machine(adder).plan().has_store);
@@ -180,6 +203,7 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
         if (!is_terminal(info.state)) {
           ledger_.broken(Check::kAnswers, "waiting for " + name + " ends before it has");
         }
+        ledger_.check_result(tracked, info);
         if (info.id != *tracked.id) {
           ledger_.broken(Check::kAnswers, "waiting for " + name + " ends with another job");
         }

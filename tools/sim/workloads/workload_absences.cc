@@ -1,4 +1,6 @@
 // Absences that outlast the other nodes' memory, and the check that each worker works after faults.
+#include "core/job/limited.h"
+#include "core/job/owner/job_owner.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
@@ -21,6 +23,7 @@ void World::be_absent(MachineNumber number) {
   const auto kind = random_.below(3);
   if (kind == 0) machine(number).pause();
   if (kind == 1) machine(number).suspend();
+  ledger_.long_absence_begins(number);
   // A machine that wakes has no network at first.
   if (kind != 0) isolate(number, time + Millis{random_.between(0, 5'000)});
   events_.after(time, [this, number] { machine(number).resume(true); });
@@ -39,15 +42,39 @@ void World::isolate(MachineNumber number, Nanos duration) {
   }
 }
 
-// The check keeps the working consumers busy, which a queue with a limit would not allow. The
-// workloads of other subjects expect only their own jobs.
 void World::check_each_worker() {
-  if (travels() || scenario_.operations > 0 || scenario_.is_farm || scenario_.standstills) return;
-  if (durable_ || schedules_ || workflows_ || !ledger_.holds_all()) return;
+  if (!ledger_.holds_all()) return;
+  lift_limits();
   for (MachineNumber store = scenario_.first_program(); store < scenario_.owners; ++store) {
+    if (gone_[store]) continue;
     check_workers_of(store);
-    settle();
+    const MonoTime latest = events_.now() + std::chrono::seconds{5};
+    while (!settled() && events_.now() < latest) events_.run_until(events_.now() + Millis{100});
   }
+  settle();
+}
+
+// The check keeps the working consumers busy, which a queue with a limit would not allow. The queues
+// keep their names, and so their windows.
+void World::lift_limits() {
+  if (!travels() && scenario_.operations == 0) return;
+  const std::string name = travels() ? kSharedQueue : "second";
+  const ParamSet options{{"scope", travels() ? "cluster" : "owner"}, {"topics", "work.*"}};
+  if (travels()) ledger_.expect_travel({UINT64_MAX});
+  const auto lacks_change = [&](const auto& one) {
+    const job::JobOwner* owner = one->up() ? one->peer()->owner() : nullptr;
+    const job::QueueSpec* queue = owner != nullptr ? owner->queues().find(name) : nullptr;
+    return queue != nullptr && (job::is_limited(*queue, false) || queue->interval != Nanos{} ||
+                                queue->max_length != job::kNoLimit);
+  };
+  const MonoTime latest = events_.now() + std::chrono::minutes{1};
+  do {
+    Machine& at = machine(some(scenario_.first_program(), scenario_.owners - 1));
+    if (at.up())
+      at.request(call::ChangeQueue{{}, call::ChangeQueue::How::kReplace, name, options},
+                 [](const auto&) {});
+    events_.run_until(events_.now() + Millis{500});
+  } while (std::ranges::any_of(machines_, lacks_change) && events_.now() < latest);
 }
 
 void World::check_workers_of(MachineNumber store) {
@@ -56,8 +83,9 @@ void World::check_workers_of(MachineNumber store) {
     if (!one->up() || !one->consumes() || one->plan().broken) continue;
     job::ConsumerNumber number = 0;
     for (const ConsumerPlan& consumer : one->plan().consumers) {
-      waiting[{one->plan().number, ++number}] =
-          consumer.topics == "work.b.c" ? consumer.topics : "work.a";
+      const bool is_pattern = consumer.topics.find_first_of("*>") != std::string::npos;
+      waiting[{one->plan().number, ++number}] = is_pattern ? "work.a" : consumer.topics;
+      ledger_.evaluated({Check::kEachWorkerWorks});
     }
   }
   const auto holds_job = [this](const auto& entry) {

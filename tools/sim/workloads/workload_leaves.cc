@@ -43,6 +43,7 @@ void World::plan_farm() {
   }
   events_.after(fails_after, [this, tags] {
     end(0, random_.chance(0.5));
+    ledger_.evaluated({Check::kFarmResumes});
     await_farm(tags, events_.now());
   });
 }

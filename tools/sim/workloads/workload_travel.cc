@@ -26,11 +26,13 @@ void World::prepare_travel() {
                          {"type", kTypes.at(random_.below(kTypes.size()))},
                          {"concurrency", concurrency},
                          {"lease", 2 + random_.below(4)}};
-  const auto knows = [](const auto& one) {
-    return !one->plan().has_store ||
+  const auto knows = [this](const auto& one) {
+    return !one->plan().has_store || (one->plan().is_set && scenario_.creations > 0) ||
            (one->up() && one->peer()->owner()->queues().find(kSharedQueue) != nullptr);
   };
-  Machine& first = machine(set_ && random_.chance(0.7) ? 0 : some(0, scenario_.owners - 1));
+  Machine& first = scenario_.creations > 0
+                       ? machine(some(1, scenario_.owners - 1))
+                       : machine(set_ && random_.chance(0.7) ? 0 : some(0, scenario_.owners - 1));
   while (!std::ranges::all_of(machines_, knows)) {
     if (first.up())
       first.request(call::ChangeQueue{{}, {}, kSharedQueue, options}, [](const auto&) {});
@@ -123,13 +125,15 @@ void World::move_queue(MachineNumber asked, MachineNumber to, bool force) {
       return *is_answered || !machine(asked).up() || machine(asked).incarnation() != life;
     });
   }
-  machine(asked).request(call::MoveQueue{{}, kSharedQueue, machine(to).id(), force},
-                         [this, asked, to, is_answered](const Result<Answer>& answer) {
-                           *is_answered = true;
-                           const auto home = headway_in(answer).value_or(Headway{}).node;
-                           if (asked == to && !home.is_zero() && home != machine(to).id())
-                             move_queue(ledger_.machine_of(home), to, false);
-                         });
+  machine(asked).request(
+      call::MoveQueue{{}, kSharedQueue, machine(to).id(), force},
+      [this, asked, to, is_answered](const Result<Answer>& answer) {
+        *is_answered = true;
+        const auto home = headway_in(answer).value_or(Headway{}).node;
+        // The home may be a set that has been dissolved.
+        if (asked == to && home != machine(to).id() && ledger_.machine_of(home) < scenario_.owners)
+          move_queue(ledger_.machine_of(home), to, false);
+      });
 }
 
 void World::await_force(const std::function<bool()>& is_made) {
@@ -175,13 +179,14 @@ void World::depart(MachineNumber number, bool retire, unsigned asked) {
   if (asked == kForEver) ledger_.broken(Check::kAllDone, "a node cannot retire");
 }
 
-// Results stay with an owner that retires.
+// An owner that retires keeps the results that its successor cannot take.
 bool World::ended_at_retired(const JobId& id) {
   const bool has_ended = std::ranges::any_of(machines_, [&](const auto& one) {
     const auto* row = one->shadow().written().find(id);
-    return row != nullptr && !row->moved && is_terminal(row->state) && is_retiring(*one);
+    return row != nullptr && !row->moved && is_terminal(row->state) && is_retiring(*one) &&
+           ledger_.drops_results.contains(one->plan().number);
   });
-  return ledger_.excuses(Exemption::kRetiredOwner, has_ended);
+  return ledger_.excuses(Exemption::kOlderSuccessor, has_ended);
 }
 
 }  // namespace headrace::sim
