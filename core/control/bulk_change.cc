@@ -18,6 +18,15 @@ bool names_delayed_jobs(const JobFilter& filter) {
          std::ranges::count(filter.states, JobState::kDelayed) > 0;
 }
 
+bool selects_delayed_jobs(const JobFilter& filter) {
+  return names_delayed_jobs(filter) || (!filter.state && filter.states.empty() && !filter.failed);
+}
+
+// The jobs of a workflow that have one topic or one queue also have one owner.
+bool selects_parents_elsewhere(const JobFilter& filter) {
+  return selects_delayed_jobs(filter) && filter.queue.empty() && !Topic::parse(filter.topic);
+}
+
 // Stops those `open` workflows again whose roots an earlier call with `filter` may have ended.
 // That call may have left a stop unconfirmed, or a sweep unfinished.
 Result<void> resume_stops(CallChannel& ask, JobFilter filter, const std::set<JobId>& open,
@@ -111,8 +120,7 @@ class ChangePasses final {
   }
 
   Result<void> list_parents() {
-    const bool has_states = filter_.state || !filter_.states.empty() || filter_.failed;
-    if (follows_moves_ || (has_states && !names_delayed_jobs(filter_))) return {};
+    if (follows_moves_ || !selects_delayed_jobs(filter_)) return {};
     JobFilter waiting = filter_;
     waiting.state = JobState::kDelayed;
     waiting.states.clear();
@@ -197,8 +205,11 @@ class ChangePasses final {
   const ChangeOptions& options_;
   JobTally tally_;
   PageChanger changer_{ask_, options_};
-  SelectedParents parents_{ask_, changer_, tally_, [this] { return list_parents(); },
-                           whole_workflow_of(filter_)};
+  SelectedParents parents_{ask_,
+                           changer_,
+                           tally_,
+                           [this] { return list_parents(); },
+                           {whole_workflow_of(filter_), selects_parents_elsewhere(filter_)}};
   bool follows_moves_ = false, may_have_missed_jobs_ = false;
   std::unordered_map<JobId, Chosen> chosen_;
   std::vector<NodeId> answered_;

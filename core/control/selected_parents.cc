@@ -9,11 +9,10 @@ namespace headrace::control {
 namespace {
 
 constexpr Millis kWaitForMovingParents{2'000}, kLookAtMovingParentsEvery{20};
-// A parent ends last if one of its ancestors has left the history.
-constexpr std::size_t kUnknownDepth = 1U << 30U;
 
-bool is_waiting_parent(const JobInfo& job) {
-  return job.state == JobState::kDelayed && job.workflow && job.parts && !job.stopping;
+// Only a finished job can have a result that is too large for a lookup.
+bool has_ended(const Error& of_lookup) {
+  return of_lookup.code == Code::kNotFound || of_lookup.reason == Reason::kResultTooLarge;
 }
 
 }  // namespace
@@ -23,9 +22,10 @@ void SelectedParents::note(const Choice& choice) {
   if (!choice.ends_job() || !is_waiting_parent(job) || ended_.contains(job.id)) return;
   const Parent parent{job.id, job.workflow.value_or(job.id), job.parent, choice.how, job.added};
   Workflow& workflow = waiting_[parent.workflow];
+  if (job.is_error_handler) error_handlers_.insert(job.id);
   if (!job.parent) return void(workflow.root = parent);
   (job.retry_of ? workflow.copies : workflow.originals).emplace(job.id, parent);
-  parent_of_[job.id] = *job.parent;
+  ancestry_.note(job.id, *job.parent);
 }
 
 void SelectedParents::forget(const Parent& parent) {
@@ -43,8 +43,14 @@ bool SelectedParents::is_exposed(const Choice& choice) const {
 }
 
 Result<void> SelectedParents::end_before(std::vector<Choice>& page) {
-  if (std::ranges::any_of(page, [this](const Choice& one) { return is_exposed(one); })) {
-    if (auto good = end_ancestors(page); !good) return good;
+  if (std::ranges::any_of(page,
+                          [](const Choice& one) { return one.ends_job() && one.job->workflow; })) {
+    auto good = list_ ? std::exchange(list_, {})() : Result<void>{};
+    for (const Choice& choice : page) note(choice);
+    good = good.and_then([&] { return end_error_handlers(page); }).and_then([&] {
+      return end_ancestors(page);
+    });
+    if (!good) return good;
   }
   std::erase_if(page, [this](const Choice& choice) {
     if (ended_.contains(choice.job->id)) return true;
@@ -53,7 +59,8 @@ Result<void> SelectedParents::end_before(std::vector<Choice>& page) {
     ++tally_.refused;
     if (tally_.why.empty()) {
       tally_.why = "the end of job " + choice.job->id.hex() +
-                   " could start or fail a selected parent, which has to end first, but " +
+                   " could start or fail a parent that the filter may select too; that parent has "
+                   "to end first, but " +
                    obstacle->second;
     }
     return true;
@@ -61,20 +68,53 @@ Result<void> SelectedParents::end_before(std::vector<Choice>& page) {
   return {};
 }
 
-// Usually the page has the roots too, and their stops make the listing needless.
+Result<void> SelectedParents::end_error_handlers(const std::vector<Choice>& page) {
+  Level handlers;
+  for (const JobId& id : std::exchange(error_handlers_, {})) {
+    if (const auto workflow = waiting_.find(id);
+        workflow != waiting_.end() && workflow->second.root)
+      handlers.push_back(*workflow->second.root);
+  }
+  return end_level(handlers, page);
+}
+
 Result<void> SelectedParents::end_ancestors(const std::vector<Choice>& page) {
   const auto exposed = [this](const Choice& one) { return is_exposed(one); };
-  for (const Choice& choice : page) note(choice);
   auto good = end_level(roots_above(page), page);
-  if (good && list_ && std::ranges::any_of(page, exposed)) {
-    good = std::exchange(list_, {})().and_then([&] { return end_level(roots_above(page), page); });
-  }
-  if (good && whole_workflow_ && std::ranges::any_of(page, exposed))
-    good = changer_.stops().store_for_tag(*whole_workflow_, page.front().job->owner,
+  if (good && reach_.whole_workflow && std::ranges::any_of(page, exposed))
+    good = changer_.stops().store_for_tag(*reach_.whole_workflow, page.front().job->owner,
                                           /*only_stores=*/true);
+  if (good && reach_.has_parents_elsewhere && !tally_.away.empty())
+    good = find_offline_ancestors(page);
   if (!good) return good;
   for (const auto& [depth, level] : inner_parents_above(page)) {
     if (good) good = end_level(level, page);
+  }
+  return good;
+}
+
+// The listing lacks the jobs of an offline owner, so any ancestor there may be a selected one.
+Result<void> SelectedParents::find_offline_ancestors(const std::vector<Choice>& page) {
+  std::map<JobId, JobId> workflow_of;  // The ancestors of one level.
+  for (const Choice& choice : page) {
+    const JobInfo& job = *choice.job;
+    if (is_exposed(choice) && job.parent && job.workflow) workflow_of[*job.parent] = *job.workflow;
+  }
+  Result<void> good;
+  while (good && !workflow_of.empty()) {
+    for (const auto& [id, root] : std::exchange(workflow_of, {})) {
+      if (obstacles_.contains(root) || !looked_up_.insert(id).second) continue;
+      ask_.ask_in_round({}, call::GetJob{id, 0}, [&, workflow = root](Result<Answer> answer) {
+        if (answer) {
+          const JobInfo& job = std::get<JobInfo>(*answer);
+          if (is_waiting_parent(job) && job.parent) workflow_of[*job.parent] = workflow;
+        } else if (!has_ended(answer.error())) {
+          if (!is_unanswered(ask_, answer.error())) good = fail(answer.error());
+          obstacles_[workflow] = answer.error().message;
+        }
+      });
+    }
+    ask_.wait();
   }
   return good;
 }
@@ -102,35 +142,17 @@ std::map<std::size_t, SelectedParents::Level> SelectedParents::inner_parents_abo
     if (workflow.originals.empty() && workflow.copies.empty()) continue;
     if (seen_workflows.insert(root).second) {
       for (const auto& [id, copy] : workflow.copies)
-        levels[depth_of(copy.parent.value_or(root), root) + 1].push_back(copy);
+        levels[ancestry_.depth_of(copy.parent.value_or(root), root) + 1].push_back(copy);
     }
     for (JobId id = choice.job->parent.value_or(root); id != root;) {
       if (!seen_ancestors.insert(id).second) break;
-      const std::size_t depth = depth_of(id, root);
+      const std::size_t depth = ancestry_.depth_of(id, root);
       if (const auto one = workflow.originals.find(id); one != workflow.originals.end())
         levels[depth].push_back(one->second);
-      const auto above = parent_of_.find(id);
-      id = above != parent_of_.end() ? above->second : root;
+      id = ancestry_.known_parent_of(id).value_or(root);
     }
   }
   return levels;
-}
-
-// Looks up the ancestors that the change does not select. The root has the depth 0.
-std::size_t SelectedParents::depth_of(const JobId& ancestor, const JobId& workflow) {
-  std::vector<JobId> path;
-  JobId id = ancestor;
-  while (id != workflow && depths_.try_emplace(id, kUnknownDepth).second) {
-    if (!parent_of_.contains(id)) {
-      const auto job = ask_(call::GetJob{id, 0});
-      if (!job || !job->parent) break;
-      parent_of_[id] = job->parent.value_or(workflow);
-    }
-    path.push_back(std::exchange(id, parent_of_.at(id)));
-  }
-  std::size_t depth = id == workflow ? 0 : depths_.at(id);
-  for (; !path.empty(); path.pop_back()) depths_[path.back()] = ++depth;
-  return depth;
 }
 
 Result<void> SelectedParents::end_level(const Level& level, const std::vector<Choice>& page) {
@@ -193,9 +215,7 @@ Result<std::vector<JobInfo>> SelectedParents::look_up(Level& parents,
     ask_.ask_in_round({}, call::GetJob{parent.id, 0}, [&](Result<Answer> answer) {
       if (answer) return use(parent, std::get<JobInfo>(std::move(*answer)));
       const Error& error = answer.error();
-      // Only a finished job can have a result that is too large for the call.
-      if (error.code == Code::kNotFound || error.reason == Reason::kResultTooLarge)
-        return forget(parent);
+      if (has_ended(error)) return forget(parent);
       if (!is_unanswered(ask_, error)) good = fail(error);
       obstacles_[parent.workflow] = error.message;
     });

@@ -15,6 +15,7 @@ void tell_workflow(JobInfo& info, const Job& job) {
   if (!job.link->key.is_zero())
     info.parent = job.link->parent.is_zero() ? job.root() : job.link->parent;
   if (job.wait) info.parts = {job.wait->parts, job.wait->succeeded, job.wait->unsuccessful};
+  info.is_error_handler = job.wait && job.wait->mode == PartsMode::kOnError;
 }
 
 void tell_extended(JobInfo& info, const Job& job, const ViewContext& from) {

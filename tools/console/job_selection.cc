@@ -6,6 +6,7 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/control/workflow_ancestry.h"
 #include "core/control/workflow_changes.h"
 #include "headrace/limits/console.h"
 #include "headrace/limits/fields.h"
@@ -78,7 +79,16 @@ Result<std::vector<JobInfo>> read_jobs_between(const control::Line& ask, JobFilt
   return jobs;
 }
 
-void add_to_selection(JobSelection& selection, const JobAction& action, const JobInfo& job) {
+struct SelectedParent {
+  JobId id, workflow;
+  std::optional<JobId> parent;
+  NodeId owner;
+  std::uint64_t number;
+  bool is_error_handler;
+};
+
+void add_to_selection(JobSelection& selection, std::vector<SelectedParent>& parents,
+                      const JobAction& action, const JobInfo& job) {
   const auto how = action.states.contains(job.state) ? action.choose(job) : std::nullopt;
   if (!how) return;
   if (selection.tally.count == limits::kConsoleSelectedJobs) {
@@ -95,6 +105,38 @@ void add_to_selection(JobSelection& selection, const JobAction& action, const Jo
   if (*how == How::kAmend) return;
   if (*how == How::kRetry ? job.parts.has_value() : control::is_root_with_open_parts(job))
     ++selection.parents;
+  if (control::Choice{&job, *how}.ends_job() && control::is_waiting_parent(job))
+    parents.push_back({job.id, job.workflow.value_or(job.id), job.parent, job.owner, job.number,
+                       job.is_error_handler});
+}
+
+// A parent would start or fail if an earlier batch ended its parts. So the parents get the first
+// batches: the error handlers, and then each level from the roots downwards. Within one batch, change_page() keeps that order.
+void put_parents_first(control::FanOut& nodes, JobSelection& selection,
+                       const std::vector<SelectedParent>& parents) {
+  if (selection.batches.size() < 2) return;
+  control::WorkflowAncestry ancestry(nodes);
+  std::map<NodeId, std::set<std::uint64_t>> moved;
+  for (const SelectedParent& one : parents) {
+    if (one.parent) ancestry.note(one.id, *one.parent);
+    moved[one.owner].insert(one.number);
+  }
+  std::map<std::pair<std::size_t, NodeId>, std::vector<JobBatch>> levels;
+  for (const SelectedParent& one : parents) {
+    const auto depth = one.parent ? ancestry.depth_of(*one.parent, one.workflow) + 1 : 0;
+    auto& batches = levels[{one.is_error_handler ? 0 : depth + 1, one.owner}];
+    if (batches.empty() || batches.back().numbers.size() == limits::kChangedJobs)
+      batches.push_back({.owner = one.owner, .precedes_others = true});
+    batches.back().numbers.insert(one.number);
+  }
+  auto others = std::exchange(selection.batches, {});
+  for (auto& [level, batches] : levels)
+    std::ranges::move(batches, std::back_inserter(selection.batches));
+  for (JobBatch& batch : others) {
+    std::erase_if(batch.numbers,
+                  [&](std::uint64_t number) { return moved[batch.owner].contains(number); });
+    if (!batch.numbers.empty()) selection.batches.push_back(std::move(batch));
+  }
 }
 
 }  // namespace
@@ -136,6 +178,7 @@ Result<JobBatch> JobBatch::parse(std::string_view text) {
 
 Result<JobSelection> select_jobs(control::FanOut nodes, const JobAction& action, JobFilter filter) {
   JobSelection selection;
+  std::vector<SelectedParent> parents;
   if (!filter.state && filter.states.empty())
     filter.states.assign(action.usual_states.begin(), action.usual_states.end());
   if (!narrow_to_action(filter, action)) return selection;
@@ -144,7 +187,7 @@ Result<JobSelection> select_jobs(control::FanOut nodes, const JobAction& action,
   // `end` leaves out the jobs that are added meanwhile, so a fast producer cannot prolong the loop.
   const auto read_all = [&](const JobQuery& query, FoundJobs first) -> Result<void> {
     for (auto jobs = std::move(first.jobs);;) {
-      for (const JobInfo& job : jobs) add_to_selection(selection, action, job);
+      for (const JobInfo& job : jobs) add_to_selection(selection, parents, action, job);
       if (jobs.size() < filter.limit || selection.more) return {};
       auto next =
           read_jobs_between(nodes.line(), filter, query.owner, jobs.back().number, first.end);
@@ -155,6 +198,7 @@ Result<JobSelection> select_jobs(control::FanOut nodes, const JobAction& action,
   auto uncovered = control::search_owners(nodes, {filter, prepare, read_all});
   if (!uncovered) return fail(uncovered.error());
   selection.tally.away = std::move(uncovered->away);
+  put_parents_first(nodes, selection, parents);
   return selection;
 }
 
@@ -174,13 +218,15 @@ JobSelection select_jobs(control::FanOut nodes, const JobAction& action,
   }
   nodes.wait();
   std::ranges::sort(jobs, {}, &JobInfo::owner);
+  std::vector<SelectedParent> parents;
   for (const JobInfo& job : jobs) {
     if (job.added_by) {
-      add_to_selection(selection, action, job);
+      add_to_selection(selection, parents, action, job);
     } else if (selection.tally.refused++ == 0) {
       selection.tally.why = "the owner node of job " + job.id.hex() + " runs release 0.1";
     }
   }
+  put_parents_first(nodes, selection, parents);
   return selection;
 }
 

@@ -33,6 +33,8 @@ Result<JobAction> job_action_named(const std::string& name);  // kInvalid.
 struct JobBatch {
   NodeId owner{};
   std::set<std::uint64_t> numbers{};
+  // The jobs are parents, which the change of a later batch could start or fail. Not part of text().
+  bool precedes_others = false;
 
   std::string text() const;
   static Result<JobBatch> parse(std::string_view text);  // kInvalid.

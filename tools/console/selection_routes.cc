@@ -45,7 +45,8 @@ Result<Json> select_requested_jobs(const Request& request) {
   for (const JobBatch& batch : selection.batches) {
     json["batches"].push_back({{"batch", batch.text()},
                                {"count", batch.numbers.size()},
-                               {"owner", names.of(batch.owner)}});
+                               {"owner", names.of(batch.owner)},
+                               {"precedes_others", batch.precedes_others}});
   }
   return json;
 }

@@ -58,6 +58,7 @@ struct InfoContents {
                [&] { f.map(of.headers, limits::kHeaders, limits::kHeadersBytes); });
     f.later(of.id_from_tenant, false);
     f.later_if(of.deadline.has_value(), [&] { f.time(of.deadline); });
+    f.later(of.is_error_handler, false);
     if constexpr (!std::is_const_v<Info>) {
       if (!named.empty()) decode_options(named, of);
     }

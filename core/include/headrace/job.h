@@ -245,6 +245,8 @@ struct JobInfo {
   // A credential with topic limits chose the ID, which therefore yields to any other job's ID.
   bool id_from_tenant = false;
   std::optional<WallTime> deadline{};  // The job's own deadline, or an earlier one of a parent.
+  bool is_error_handler =
+      false;  // The job waits to run if the job that it watches is unsuccessful.
 };
 
 // The options of JobControl::stop() and stop_all().

@@ -163,6 +163,40 @@ def test_limits_are_set_and_reset_and_create_no_queue(anvil: headrace.Node, serv
     assert server.refusal("/api/queue/limits", '{"name": "imagse", "hwm": 2}')[0] == 404
 
 
+def test_a_selection_ends_parents_before_their_parts_at_another_store(tmp_path):
+    with (
+        headrace.Node(name="left", data=tmp_path / "left") as left,
+        headrace.Node(name="right", data=tmp_path / "right", join=left.endpoint) as right,
+        Server(left) as server,
+    ):
+        ran, roots = [], []
+        wait_for(lambda: len(left.members()) > 1 and len(right.members()) > 1, PATIENCE)
+        for node in left, right:
+            node.queues[node.name].set(topics=f"{node.name}.>", scope="cluster")
+            node.consume(f"{node.name}.publish", lambda job: ran.append(job.id))
+        wait_for(lambda: all(len(list(node.queues)) == 3 for node in (left, right)), PATIENCE)
+        for here, there in (left, right), (right, left):
+            part = headrace.WorkflowSpec({"topic": f"{here.name}.render"})
+            inner = headrace.WorkflowSpec(
+                {"topic": f"{there.name}.publish"}, [part], on_failure="run"
+            )
+            root = headrace.WorkflowSpec(
+                {"topic": f"{here.name}.publish"}, [inner], on_failure="run"
+            )
+            roots.append(here.jobs.add_workflow(root))
+            wait_for(
+                lambda: there.jobs.count(topic=f"{there.name}.publish") >= len(roots), PATIENCE
+            )  # noqa: B023
+        wait_for(lambda: left.jobs.count(topic="left.publish") == 2, PATIENCE)
+
+        batches = server.post("jobs/select", action="stop")["batches"]
+        assert [one["precedes_others"] for one in batches] == [True] * 4 + [False] * 2
+        for one in batches:
+            server.post("jobs/change", batch=one["batch"], action="stop")
+        wait_for(lambda: all(root.info().state == "STOPPED" for root in roots), PATIENCE)
+        assert ran == []
+
+
 @pytest.mark.ci
 def test_a_selection_outlasts_a_failover_and_a_restart_of_the_console(tmp_path: Path) -> None:
     with Cluster(tmp_path) as cluster:

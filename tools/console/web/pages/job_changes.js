@@ -12,7 +12,7 @@ import { FAILED_STATES, JOB_STATES, UNFINISHED_STATES, named } from "./job_parts
 
 /** @typedef {import("../lib/dom.js").Child} Child */
 /** @typedef {{filter: Record<string, string>} | {ids: string[], name?: Child}} Scope */
-/** @typedef {{batch: string, count: number, owner: string}} Batch */
+/** @typedef {{batch: string, count: number, owner: string, precedes_others: boolean}} Batch */
 /**
  * The answer of /api/jobs/select.
  * @typedef {{
@@ -149,7 +149,8 @@ function description(change, scope, selection) {
 
 /**
  * Sends the batches, until the user cancels. After an error, the owner's other batches are skipped,
- * because each would wait for the same timeout.
+ * because each would wait for the same timeout. After an error about parents, all other batches are
+ * skipped, because they could start those parents.
  * @param {Change} change
  * @param {object} parameters
  * @param {Selection} selection
@@ -165,7 +166,7 @@ async function sendBatches(change, parameters, selection) {
     rest.length > 0 && !cancelled && button("Cancel the rest", () => (cancelled = true)));
   await withProgress(report, async () => {
     for (; rest.length > 0 && !cancelled; redraw()) {
-      const [{ batch, count: size, owner }, ...others] = rest;
+      const [{ batch, count: size, owner, precedes_others: hasParents }, ...others] = rest;
       rest = others;
       const more = rest.length > 0;
       try {
@@ -177,8 +178,9 @@ async function sendBatches(change, parameters, selection) {
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         const unknown = error.status === 0 || error.code === "OutcomeUnknown" ? size : 0;
-        const left = size - unknown + jobsIn(rest.filter((one) => one.owner === owner));
-        rest = rest.filter((one) => one.owner !== owner);
+        const remaining = rest.filter((one) => one.owner !== owner && !hasParents);
+        const left = size - unknown + jobsIn(rest) - jobsIn(remaining);
+        rest = remaining;
         sum.problems.push(["At ", text(owner), ", ", [
           unknown > 0 && `${plural(unknown, "job")} may have changed`,
           left > 0 && `${plural(left, "job")} did not change`,
