@@ -346,6 +346,27 @@ TEST_CASE("The kill of a workflow reaches a part whose worker was lost before th
   CHECK(consumer.orders[0].kill_in.has_value());
 }
 
+TEST_CASE("A lost worker gets the kill of a job with an ordering key") {
+  OwnerWorld w;
+  auto& consumer = consumer_of_this_release(w, 2);
+  NewJob ordered = spec();
+  ordered.extras.edit().key = "account";
+  const auto id = w.add(ordered);
+  const wire::JobClaim run{consumer.job().item.job_number, consumer.job().item.token};
+  w.owner->reports().on_report(w.now, consumer.node, {run.job_number, run.token});
+  w.settle();
+  consumer.deaf = true;
+  w.owner->on_dead(w.now, consumer.node);
+  w.advance(40s);
+  REQUIRE(w.state(id) == JobState::kQueued);
+  CHECK(stop_with_kill(w, id, 0).count == 1);
+
+  consumer.deaf = false;
+  w.owner->reports().on_report(w.now, consumer.node, {run.job_number, run.token});
+  w.settle();
+  CHECK(consumer.orders.back().kill_in == 0U);
+}
+
 TEST_CASE("The owner refuses a kill that the worker is not known to carry out") {
   OwnerWorld w;
   const bool is_offline = GENERATE(false, true);

@@ -64,7 +64,8 @@ void LostRuns::lose(Turn& turn, std::uint64_t number, LossProof proof) {
   // The job finishes now, but its worker may have missed the order. See RunReports::end_run().
   if (may_still_run && job->extended->kill_at) job->extended.edit().lapsed = dispatch;
   is_free ? requeuer_.requeue(turn, number) : count_loss(turn, job);
-  if (!may_still_run || limited || !reports || !waiting_.contains(*job)) return;
+  // A run under a limit cannot be resumed, but a later kill needs its token.
+  if (!may_still_run || !reports || !waiting_.contains(*job)) return;
   job->extended.edit().lapsed = dispatch;
   storage_.write(turn, *job);
   active_.leases().remember_lapsed(job);
