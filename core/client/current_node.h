@@ -18,6 +18,7 @@ struct CurrentNode {
   bool online = false;        // The node has answered, and the connection has not broken since.
   bool is_leaving = false;    // The client moves to a better node when its open changes have ended.
   bool awaits_owner = false;  // Calls are parked until the node names its owner.
+  std::string refusal{};      // Why the node has refused the latest hello. See hello_refusal.h.
 
   const std::string& endpoint() const { return endpoints[at]; }
   bool has_fallbacks() const { return endpoints.size() > 1; }

@@ -147,10 +147,13 @@ Failover::Decision Failover::leave_when_quiet(MonoTime now, const CallTable& cal
 void Failover::move_to(std::size_t endpoint) {
   node_.online = false;
   node_.at = endpoint;
+  node_.refusal.clear();
   unheard_since_.reset();
 }
 
 std::string Failover::why_late() const {
+  if (!node_.refusal.empty())
+    return "the node at " + node_.endpoint() + " cannot work: " + node_.refusal;
   const bool has_lost_node =
       !node_.online || (is_searching_ && (unheard_since_ || owner_away_since_));
   if (node_.has_fallbacks() && has_lost_node)

@@ -47,6 +47,7 @@ class Failover final {
   // Another node has answered, or another incarnation, or the same node after a break.
   void on_online(MonoTime now, const Greeting& greeting);
   void on_offline() { node_.online = false; }
+  void set_refusal(std::string why) { node_.refusal = std::move(why); }
   void set_awaits_owner(bool awaits) { node_.awaits_owner = awaits; }
 
   // For a client with several endpoints. Call decide() after every input, and at next_decision().

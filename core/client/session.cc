@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/reason.h"
+#include "core/base/utf8.h"
 #include "core/client/repeat_rules.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/messages.h"
@@ -81,6 +82,7 @@ void Session::on_answer(const Now& now, const wire::AnswerMessage& reply, bool f
   if (const auto hello = std::ranges::find(hellos_, reply.call); hello != hellos_.end()) {
     hellos_.erase(hellos_.begin(), hello + 1);
     if (hellos_.empty()) sender_.transfers().on_greeted();
+    failover_.set_refusal(printable(reply.message));
     if (Greeting greeting; reply.code == 0 && call::from_body(*body, {}, greeting))
       on_greeting(now.mono, std::move(greeting), out);
   } else if (from_node) {

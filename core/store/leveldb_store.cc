@@ -110,6 +110,7 @@ Result<void> LevelDbStore::open_database() {
   if (const auto space = options_.space(directory_);
       status.IsIOError() && space && space->free < kLargestCompaction * options_.write_buffer) {
     remove_leftovers(database_);
+    space_.give_up_ballast();
     status = leveldb::DB::Open(options, database_.string(), &db);
   }
   db_.reset(db);

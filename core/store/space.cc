@@ -138,6 +138,11 @@ void SpaceGuard::lay_ballast() {
   if (error == EOPNOTSUPP) ballast_ = 0;
 }
 
+void SpaceGuard::give_up_ballast() {
+  const std::lock_guard lock(mutex_);
+  drop_ballast();
+}
+
 void SpaceGuard::drop_ballast() {
   ::unlink(ballast_file_.c_str());
   ballast_laid_ = false;

@@ -48,6 +48,7 @@ class SpaceGuard final {
   Result<DiskSpace> look();  // kStore if the file system does not answer; room() stays as it was
   bool room() const { return room_.load(std::memory_order_relaxed); }
   std::uint64_t spare_bytes() const { return spare_.load(std::memory_order_relaxed); }  // Above the reserve.
+  void give_up_ballast();  // For a store that cannot open. look() lays it down again once there is room.
   void metrics(MetricList& out) const;  // as of the last look()
 
  private:

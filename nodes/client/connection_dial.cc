@@ -68,6 +68,8 @@ Error Connection::nobody_there() const {
 
 // The connection was not refused, so starting another node would not help.
 Error Connection::silent_node() const {
+  if (const std::string& cause = session_.node().refusal; !cause.empty())
+    return {Code::kUnreachable, "the node at " + node().text() + " cannot work: " + cause};
   return {Code::kUnreachable,
           "no answer from " + node().text() +
               ": the node may be frozen or overloaded, or its host may be down or behind a "

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/router/hello_refusal.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/thread.h"
@@ -204,7 +205,12 @@ void Loop::woke_up() {
 void Loop::on_frame(wire::Lane lane, const transport::RoutingId& from, transport::Frame frame,
                     const transport::Origin& origin) {
   woke_up();
-  if (!peer_) return;
+  if (!peer_) {
+    const bool tells_cause = from.is_client() && down_.code == Code::kStore;
+    if (auto refusal = tells_cause ? refuse_hello(frame.bytes(), down_) : std::nullopt)
+      static_cast<void>(parts_.transport.reply(from, *refusal));
+    return;
+  }
   const auto client = from.is_client() ? from.raw() : BytesView{};
   const auto& identity = identities_.of(origin);
   if (lane == wire::Lane::kData && frame.size() < kReadAtOnce / 2) {

@@ -120,7 +120,7 @@ def test_an_add_beyond_the_free_space_is_refused_before_it_fills_the_disk(elsewh
             return metrics["headrace_store_written_bytes_total"].value
 
         before = written()
-        for count, size in (4, 12_000_000), (5_000, 10_000):
+        for count, size in (4, 12_000_000), (5_000, 10_000), (2, 12_000_000):
             with pytest.raises(headrace.Full, match="left for jobs"):
                 node.jobs.add_many([{"topic": "large", "payload": bytes(size)}] * count)
         assert written() - before < 100_000

@@ -41,6 +41,20 @@ def test_no_job_is_acknowledged_after_the_loss(tmp_path, lose, caplog):
         assert CAUSE in refusal(node)
 
 
+def test_clients_learn_the_cause(tmp_path, caplog):
+    with (
+        headrace.Node(data=tmp_path / "data", beacon=False) as node,
+        headrace.connect(node.endpoint) as client,
+    ):
+        client.jobs.add("work")
+        shutil.rmtree(tmp_path / "data")
+        wait_for(lambda: "put the directory back" in caplog.text)
+        with pytest.raises(headrace.OutcomeUnknown, match=CAUSE):
+            client.jobs.add("work", timeout=3)
+        with pytest.raises(headrace.Unreachable, match=CAUSE):
+            headrace.connect(node.endpoint, timeout=1).members()
+
+
 def test_the_node_goes_on_when_the_directory_is_back(tmp_path, caplog):
     with headrace.Node(data=tmp_path / "data", beacon=False) as node:
         job = node.jobs.add("earlier")

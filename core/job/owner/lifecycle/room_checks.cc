@@ -12,9 +12,13 @@ namespace headrace::job {
 // An add that fills the disk would be refused in the end, after the full disk has hurt other callers.
 Result<void> check_disk_space(std::uint64_t bytes, std::uint64_t spare_bytes) {
   constexpr std::uint64_t kFitsIntoReserve = 128 << 10;
-  if (bytes <= std::max(spare_bytes, kFitsIntoReserve)) return {};
-  return fail(Code::kFull, "the add needs " + format_size(bytes) +
-                               ", but the owner's disk has only " + format_size(spare_bytes) +
+  // The store keeps its last two logs until it has written the same data into tables.
+  constexpr std::uint64_t kLargestLogs = 16 << 20;
+  const std::uint64_t needed = bytes + std::min(bytes, kLargestLogs);
+  if (bytes <= kFitsIntoReserve || needed <= spare_bytes) return {};
+  return fail(Code::kFull, "the add needs " + format_size(needed) +
+                               " while it is written, but the owner's disk has only " +
+                               format_size(spare_bytes) +
                                " left for jobs; free some space, or add less at once");
 }
 
