@@ -40,12 +40,13 @@ struct ViewDaemon {
 
     Bytes data{};  // The absolute path of the data directory.
     Retirement retirement = Retirement::kNone;
-    std::uint64_t jobs = 0;  // kDone: the jobs that were handed over.
-    std::string error{};     // kFailed: the reason.
+    std::uint64_t jobs = 0;          // kDone: the jobs that were handed over.
+    std::string error{};             // kFailed: the reason.
+    std::uint64_t lost_results = 0;  // kDone: the finished jobs that did not move.
 
     void fields(auto& f) {
       f.bin(data, kPathBytes).number(retirement, static_cast<std::uint64_t>(Retirement::kFailed));
-      f.number(jobs).text(error, limits::kErrorBytes);
+      f.number(jobs).text(error, limits::kErrorBytes).later(lost_results, std::uint64_t{0});
     }
   };
 

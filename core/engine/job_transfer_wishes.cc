@@ -317,12 +317,12 @@ Result<std::string> JobTransfer::leave_on(Turn& turn, const call::HandOver& call
   leaving.begun = true;
   if (call.step == call::HandOver::Step::kPress) parts_.owner.exporter().revoke_runs(turn);
   if (!left.empty() || !call.retire) return left;
-  if (const auto lost = parts_.owner.exporter().finished(turn).kept;
-      lost > 0 && !where().takes_results(leaving.heir) &&
+  const auto lost = parts_.owner.exporter().finished(turn).kept;
+  if (lost > 0 && !where().takes_results(leaving.heir) &&
       !std::exchange(attempt_->has_warned, true))
     warn_of_dropped_results(turn, lost,
                             "node " + where().name_of(leaving.heir) + " runs a release before 0.6");
-  return parts_.where.retire(leaving.heir, parts_.relay.receipts()).map([] {
+  return parts_.where.retire(leaving.heir, parts_.relay.receipts(), lost).map([] {
     return std::string("it is retiring");
   });
 }

@@ -3,6 +3,7 @@
 #include "core/base/random_id.h"
 #include "core/base/words.h"
 #include "core/context/node_advert.h"
+#include "core/settings/retirement_record.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
@@ -287,10 +288,11 @@ Result<void> PlacementTable::set_heir(const NodeId& heir, bool leaving) {
   return write(kHeirRecords, self_.hex(), record);
 }
 
-Result<void> PlacementTable::retire(const NodeId& heir,
-                                    const std::vector<std::uint64_t>& receipts) {
-  return write(kStoreNames, self_.hex(),
-               {{"heir", heir.hex()}, {"took", Value::Array(receipts.begin(), receipts.end())}});
+Result<void> PlacementTable::retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts,
+                                    std::uint64_t lost_results) {
+  ParamSet record{{"heir", heir.hex()}, {"took", Value::Array(receipts.begin(), receipts.end())}};
+  if (lost_results > 0) record.set(kLostResults, lost_results);
+  return write(kStoreNames, self_.hex(), record);
 }
 
 NodeId PlacementTable::successor(NodeId node) const {

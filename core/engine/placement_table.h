@@ -197,7 +197,8 @@ class PlacementTable final {
   Result<void> set_full(bool full);
   Result<void> set_home(const std::string& queue, const Home& home);
   Result<void> set_heir(const NodeId& heir, bool leaving);
-  Result<void> retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts);
+  Result<void> retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts,
+                      std::uint64_t lost_results);
 
   // Follows the chain of successors of a retired node to its end. Any other node maps to itself.
   NodeId successor(NodeId node) const;

@@ -328,6 +328,10 @@ Result<ReplicaSetInfo> ReplicaChange::create(const std::string& name,
     }
     return set_.has_primary() ? waiting_for("the set to start") : no_primary_error(set_.info);
   });
+  if (!formed && !set_.info.id.is_zero() && set_.view.phase == call::SetPhase::kForming) {
+    formed.error().message +=
+        ". Until the set has started, each host keeps its own jobs, orders and unique keys";
+  }
   if (!formed) return formed;
   // A repeated call does not wait for a host that has failed since the first call.
   std::vector<NodeId> ids;
@@ -461,13 +465,14 @@ Result<ReplicaSetInfo> ReplicaChange::recover(const std::string& name, const std
   return set;
 }
 
-Result<void> ReplicaChange::dissolve(const std::string& name, const std::string& heir) {
+Result<NodeId> ReplicaChange::dissolve(const std::string& name, const std::string& heir) {
   const auto member = begin(name).and_then([&] { return find_running_store(survey_, heir); });
   if (!member) return fail(member.error());
   if (member->id == set_.info.id) {
     return fail(Code::kInvalid,
                 "a replica set cannot be its own successor; choose a node, such as a host");
   }
+  const NodeId set = set_.info.id;
   const std::vector<ReplicaInfo> hosts = set_.info.hosts;
   const auto answers = [&](const ReplicaInfo& host) { return survey_.view(host.id) != nullptr; };
   const auto stays = [&](const ReplicaInfo& host) {
@@ -485,7 +490,7 @@ Result<void> ReplicaChange::dissolve(const std::string& name, const std::string&
     }
     return ask_primary(How::kDissolve, {member->id, member->name}, "the jobs to move");
   };
-  return repeat(step).map([](const ReplicaSetInfo&) {});
+  return repeat(step).map([set](const ReplicaSetInfo&) { return set; });
 }
 
 }  // namespace headrace::control

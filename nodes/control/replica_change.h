@@ -32,7 +32,8 @@ class ReplicaChange final {
   Result<ReplicaSetInfo> remove(const std::string& name, const std::string& host, bool force);
   Result<ReplicaSetInfo> promote(const std::string& name, const std::string& host);
   Result<ReplicaSetInfo> recover(const std::string& name, const std::string& host);
-  Result<void> dissolve(const std::string& name, const std::string& heir);
+  // Returns the ID that the set has had.
+  Result<NodeId> dissolve(const std::string& name, const std::string& heir);
 
  private:
   using How = call::ChangeReplicas::How;

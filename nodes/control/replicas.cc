@@ -45,7 +45,7 @@ Result<ReplicaSetInfo> Replicas::recover(const std::string& name, const std::str
 }
 
 Result<void> Replicas::dissolve(const std::string& name, const std::string& heir, Millis timeout) {
-  return control::ReplicaChange(target_, timeout).dissolve(name, heir);
+  return control::ReplicaChange(target_, timeout).dissolve(name, heir).map([](const NodeId&) {});
 }
 
 }  // namespace headrace

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/words.h"
+#include "core/settings/retirement_record.h"
 #include "nodes/threads/clock.h"
 
 namespace headrace::daemon {
@@ -108,10 +109,12 @@ void HostService::retire(Node& node, const HandOverOptions& options) {
   } else {
     log_(LogCode::warning("daemon.not_retired"), "cannot retire: " + jobs.error().message);
   }
+  const auto record = node.settings().get(retirement_record_of(node.id()));
   const transport::MutexLock lock(mutex_);
   view_.retirement = jobs ? View::Retirement::kDone : View::Retirement::kFailed;
   if (jobs) {
     view_.jobs = *jobs;
+    view_.lost_results = record ? lost_results_in(*record) : 0;
     exit_at_ = runtime::mono_now() + kCallerAsksWithin;
   } else {
     view_.error = fit_text(jobs.error().message, limits::kErrorBytes);

@@ -64,6 +64,7 @@ def test_a_retirement_warns_if_its_successor_cannot_take_the_results(tmp_path, r
         command = [TODAY.program, "host", "retire", "new", "--yes", "--node", new.endpoint]
         retired = subprocess.run(command, capture_output=True, text=True, check=True)
         assert "node old runs a release before 0.6" in retired.stderr
+        assert "the successor did not get 1 finished job" in retired.stderr
         new.stderr.wait_for_match("job.results_dropped")
         with headrace.connect(old.endpoint, timeout=DEADLINE) as successor:
             assert [job.topic for job in successor.jobs.find()] == ["waiting"]

@@ -15,6 +15,7 @@
 #include "nodes/control/member_survey.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_survey.h"
+#include "tools/cli/command.h"
 
 namespace headrace::cli {
 namespace {
@@ -237,6 +238,13 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
   return await_retirement(name, [&] { return view_daemon(daemon); });
 }
 
+void warn_of_lost_results(std::uint64_t jobs) {
+  if (jobs == 0) return;
+  print_warning("the successor did not get " + count_of(jobs, "finished job") +
+                ", because it has too little disk space or runs a release before 0.6; those "
+                "results can no longer be read");
+}
+
 Result<std::uint64_t> await_retirement(const std::string& name,
                                        const std::function<Result<DaemonView>()>& ask) {
   constexpr Millis kAskEvery{100};
@@ -255,7 +263,10 @@ Result<std::uint64_t> await_retirement(const std::string& name,
                                              " has restarted while it was retiring; its "
                                              "log says whether it has retired");
     }
-    if (view->retirement == DaemonView::Retirement::kDone) return view->jobs;
+    if (view->retirement == DaemonView::Retirement::kDone) {
+      warn_of_lost_results(view->lost_results);
+      return view->jobs;
+    }
     if (view->retirement == DaemonView::Retirement::kFailed) {
       return fail(Code::kUnreachable,
                   "daemon " + name + " has not retired, and keeps running: " + view->error);

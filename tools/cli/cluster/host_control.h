@@ -51,6 +51,8 @@ Result<std::filesystem::path> data_directory_of(const Client& daemon);
 // jobs. An empty `drain` means the daemon's own drain time.
 Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
                                     std::optional<Millis> drain);
+// Prints a warning unless `jobs` is 0.
+void warn_of_lost_results(std::uint64_t jobs);
 // The last step of retire_daemon(). Calls `ask` until the retirement of the daemon `name` has ended.
 Result<std::uint64_t> await_retirement(const std::string& name,
                                        const std::function<Result<call::ViewDaemon::View>()>& ask);

@@ -6,6 +6,7 @@
 #include <iostream>
 
 #include "core/rows/hosts.h"
+#include "core/settings/retirement_record.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/replica_change.h"
 #include "nodes/control/replica_checks.h"
@@ -111,10 +112,10 @@ void declare_replica_change(Options& options, const char* timeout) {
 
 // Connects, and passes the change to `use`, which returns the exit code.
 int with_replica_change(const Options& options,
-                        const std::function<int(ReplicaChange&, const Client&)>& use) {
+                        const std::function<int(ReplicaChange&, Client&)>& use) {
   const auto timeout = options.duration("timeout");
   if (!timeout) return options.wrong(timeout.error().message);
-  const auto client = reach(options);
+  auto client = reach(options);
   if (!client) return ended(options, client.error());
   ChangeDisplay display;
   const auto show = [&](const ReplicaChange::Waiting& waiting) {
@@ -348,14 +349,17 @@ int run_replicas_dissolve(const Arguments& arguments) {
     return options.wrong("name the node that receives the set's jobs with --heir NODE");
   const auto name = options.text("name");
   const auto heir = options.text("heir");
-  return with_replica_change(options, [&](ReplicaChange& change, const Client& client) -> int {
+  return with_replica_change(options, [&](ReplicaChange& change, Client& client) -> int {
     const auto members = members_and_leaves(client).value_or(std::vector<Member>{});
     if (const auto successor = find_member(members, heir)) warn_of_older_successor(*successor);
     if (!options.has("yes")) {
       const auto deed = "dissolve " + cell(name) + ", and keep its jobs on a single disk";
       if (const auto code = confirm(options, deed)) return *code;
     }
-    if (auto done = change.dissolve(name, heir); !done) return failure(done.error());
+    const auto set = change.dissolve(name, heir);
+    if (!set) return failure(set.error());
+    if (const auto record = client.get_setting(retirement_record_of(*set)))
+      warn_of_lost_results(lost_results_in(record->value));
     std::cout << (options.json() ? line(Json{{"name", name}, {"heir", heir}, {"dissolved", true}})
                                  : "dissolved " + cell(name))
               << '\n';

@@ -1,4 +1,5 @@
 // Finished jobs follow an owner that retires, and unique keys stay in force through a hand-over.
+#include "core/settings/retirement_record.h"
 #include "core/value/value_codec.h"
 #include "tests/unit/peer/set_world.h"
 
@@ -74,6 +75,8 @@ TEST_CASE_METHOD(Retirement, "A successor without room gets the failures and the
   other.peer->set_room(true, 500'000);
   hand_over(true);
   CHECK(has_warned("retiring loses 3 finished jobs, because node node-2 has disk space only"));
+  const auto records = call_at(other, call::ReadSettings{retirement_record_of(host.id())}).value();
+  CHECK(lost_results_in(records.at(0).value) == 3);
   CHECK(at_successor(failed).value().owner == other.id());
   for (std::size_t i = 0; i < ids.size(); ++i)
     CHECK((at_successor(ids[i]).value_or(JobInfo{}).owner == other.id()) == (i >= 3));
