@@ -184,10 +184,8 @@ def test_a_selection_ends_parents_before_their_parts_at_another_store(tmp_path):
                 {"topic": f"{here.name}.publish"}, [inner], on_failure="run"
             )
             roots.append(here.jobs.add_workflow(root))
-            wait_for(
-                lambda: there.jobs.count(topic=f"{there.name}.publish") >= len(roots), PATIENCE
-            )  # noqa: B023
         wait_for(lambda: left.jobs.count(topic="left.publish") == 2, PATIENCE)
+        wait_for(lambda: right.jobs.count(topic="right.publish") == 2, PATIENCE)
 
         batches = server.post("jobs/select", action="stop")["batches"]
         assert [one["precedes_others"] for one in batches] == [True] * 4 + [False] * 2
