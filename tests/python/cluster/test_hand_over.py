@@ -236,16 +236,15 @@ def test_a_retired_node_is_missed_by_nobody_and_its_jobs_are_found_at_its_last_h
     owners.queue(type="ordered")
     consume(c, "done")
     done = a.jobs.add("done")
-    done.result(DEADLINE)
+    result = done.result(DEADLINE)
     jobs = add(a, 5) + add(a, 5, "plain")
     future = c.jobs.handle(jobs[-1].id).future()
     a.close(retire=True)
-    assert b.jobs.count() == 10
+    assert b.jobs.count() == 11
     b.close(retire=True)
     wait_for(lambda: not c.queues.info().away)
     assert c.queues["work"].info().home == "c"
-    with pytest.raises(headrace.NotFound):
-        c.jobs.get(done.id)
+    assert (c.jobs.get(done.id).owner, c.jobs.handle(done.id).result(DEADLINE)) == (c.id, result)
     consume(c, "plain")
     consume(c).expect(jobs[:5])
     with joined(c) as late:
