@@ -9,7 +9,7 @@ import pytest
 
 sys.path.append(str(Path(__file__).parents[1] / "python" / "support"))
 
-from farm import FarmMachines
+from farm import HOSTS, FarmMachines
 from machines import Machines, Unavailable
 from page import ROOT
 from reader import Reader
@@ -38,12 +38,12 @@ def installed(programs, tmp_path_factory):
     shutil.rmtree(prefix)
 
 
-def open_reader(kind_of_machines, programs, tmp_path):
+def open_reader(kind_of_machines, count, programs, tmp_path):
     """A reader in an empty folder, with Headrace on the PATH and no settings."""
     if not shutil.which("ip"):
         pytest.exit("skipped, because there is no ip: install iproute2", SKIPPED)
     try:
-        machines = kind_of_machines()
+        machines = kind_of_machines(count)
     except Unavailable as error:
         pytest.exit(f"skipped, because this system allows no namespaces: {error}", SKIPPED)
     folder = tmp_path / "home"
@@ -60,12 +60,14 @@ def open_reader(kind_of_machines, programs, tmp_path):
 
 
 @pytest.fixture
-def reader(programs, tmp_path):
-    with closing(open_reader(Machines, programs, tmp_path)) as reader:
+def reader(programs, tmp_path, request):
+    """A reader with two machines, unless the test's parameter gives another number."""
+    count = getattr(request, "param", 2)
+    with closing(open_reader(Machines, count, programs, tmp_path)) as reader:
         yield reader
 
 
 @pytest.fixture
 def farm_reader(programs, tmp_path):
-    with closing(open_reader(FarmMachines, programs, tmp_path)) as reader:
+    with closing(open_reader(FarmMachines, len(HOSTS), programs, tmp_path)) as reader:
         yield reader

@@ -33,17 +33,8 @@ echo "$HEADRACE_PARAM_frame" >> ~/rendered
 class FarmMachines(Machines):
     addresses = HOSTS
 
-    def connect(self):
-        first, *others = HOSTS
-        self.run(first, "ip link add eth0 type bridge")
-        for host in others:
-            self.run(
-                first,
-                f"ip link add {host} type veth peer name eth0 netns {self.inner_pids[host]} && "
-                f"ip link set {host} master eth0 up",
-            )
-        for host, address in HOSTS.items():
-            self.configure(host, host, address)
+    def host_name(self, machine):
+        return machine
 
     def cover(self, host, folder, hidden):
         """Puts a tmpfs over a folder on one host, with links to the folder's real entries."""

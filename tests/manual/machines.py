@@ -1,4 +1,4 @@
-"""Two simulated machines on a private network, on which the commands of one page run.
+"""Simulated machines on a private network, on which the commands of one page run.
 
 The machines are namespaces. A page can therefore use the default port, the beacon and `--lan`, and
 meets no node of another test. When the first process ends, the kernel ends all the others.
@@ -11,7 +11,7 @@ from pathlib import Path
 
 from processes import Process, run_command
 
-ADDRESSES = {"1": "192.168.1.10", "2": "192.168.1.11"}
+ADDRESSES = {"1": "192.168.1.10", "2": "192.168.1.11", "3": "192.168.1.12"}
 USER = [] if os.geteuid() == 0 else ["--user"]
 
 
@@ -22,7 +22,8 @@ class Unavailable(Exception):
 class Machines:
     addresses = ADDRESSES
 
-    def __init__(self):
+    def __init__(self, count=2):
+        self.addresses = dict(list(self.addresses.items())[:count])
         as_root = [*USER, "--map-root-user"] if USER else []
         self.holders = []
         self.namespaces = {}
@@ -52,9 +53,22 @@ class Machines:
         self.namespaces[machine] = str(pid)
 
     def connect(self):
-        self.run("1", f"ip link add eth0 type veth peer name eth0 netns {self.inner_pids['2']}")
-        for machine, address in ADDRESSES.items():
-            self.configure(machine, f"machine{machine}", address)
+        """Joins two machines with a cable, and more with a bridge on the first machine."""
+        first, *others = self.addresses
+        cable = "ip link add {} type veth peer name eth0 netns {}".format
+        if len(others) == 1:
+            self.run(first, cable("eth0", self.inner_pids[others[0]]))
+        else:
+            self.run(first, "ip link add eth0 type bridge")
+            for other in others:
+                port = f"to-{other}"
+                plug = f"ip link set {port} master eth0 up"
+                self.run(first, f"{cable(port, self.inner_pids[other])} && {plug}")
+        for machine, address in self.addresses.items():
+            self.configure(machine, self.host_name(machine), address)
+
+    def host_name(self, machine):
+        return f"machine{machine}"
 
     def configure(self, machine, name, address):
         self.run(

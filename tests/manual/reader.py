@@ -129,8 +129,8 @@ class Reader:
         assert failures or "fails" not in directives, "no command failed"
 
     def pairing_code(self):
-        """The code that the page's `headrace pair` has printed."""
-        return re.findall(output.PAIRING_CODE, self.transcripts())[0]
+        """The last code of `headrace pair`. A page must print all its codes in one terminal."""
+        return re.findall(output.PAIRING_CODE, self.transcripts())[-1]
 
     def transcripts(self):
         return "".join(terminal.transcript for terminal in self.terminals.values())

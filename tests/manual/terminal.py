@@ -20,12 +20,14 @@ PASSPHRASE_PROMPTS = (
     b"The same passphrase again: ",
     b"Passphrase of the authority: ",
 )
+QUESTION = b"? [Y/n] "
 
 
 class Terminal:
     """Runs a program that reads commands, and prints PS1 with the exit code after each.
 
     The terminal answers each prompt for the authority's passphrase, as soon as it reads the prompt.
+    It also answers "y" to each question that proposes yes, and shows that answer.
     """
 
     def __init__(self, prefix, program, environment):
@@ -67,6 +69,9 @@ class Terminal:
             self.transcript += text
             if self.unfinished_line in PASSPHRASE_PROMPTS:
                 self.type(PASSPHRASE + "\n")
+            elif self.unfinished_line.endswith(QUESTION):
+                self.type("y\n")
+                self.unfinished_line += b"y\n"  # The terminal's own echo is off.
         return True
 
     def wait_until(self, holds, wanted):

@@ -22,11 +22,16 @@ MARKS = {
 }
 # Most examples take several seconds, and the guides show the same features.
 MARKS = {folder.name: pytest.mark.slow for folder in EXAMPLES} | MARKS
-CASES = [pytest.param(page, marks=MARKS.get(page.parent.name, ())) for page in PAGES]
+
+
+def case(page):
+    machines = max(2, *(int(b.directives.get("machine", 1)) for b in blocks(page.read_text())))
+    marks = MARKS.get(page.parent.name, ())
+    return pytest.param(page, machines, marks=marks, id=str(page.relative_to(ROOT)))
 
 
 @pytest.mark.timeout(900)  # Each command has a shorter limit, whose error shows the terminal.
-@pytest.mark.parametrize("page", CASES, ids=lambda page: str(page.relative_to(ROOT)))
+@pytest.mark.parametrize(("page", "reader"), [case(page) for page in PAGES], indirect=["reader"])
 def test_a_page_does_what_it_shows(page, reader, request):
     text = page.read_text()
     if page.parent in EXAMPLES:

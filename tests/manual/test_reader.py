@@ -44,6 +44,11 @@ Passphrase of the authority:
 Wrote the credential 'yard' ...
 ...
 ```
+```console
+$ read -p 'Continue? [Y/n] ' answer; echo "got $answer"
+Continue? [Y/n] y
+got y
+```
 ```python
 number = 6
 ```
