@@ -168,7 +168,7 @@ def test_a_running_daemon_retires_and_exits(farm):
     assert farm.birch.wait() == 0
     assert farm.job(job)["owner"] == farm.members()["anvil"].id
     wait_for(lambda: farm.state("birch") == "left")
-    assert "no other node" in farm.run("host", "retire", "anvil", "-y", code=1).stderr
+    assert "no other store" in farm.run("host", "retire", "anvil", "-y", code=1).stderr
 
 
 def test_a_daemon_that_is_stopped_while_it_retires_finishes_retiring(machine):  # noqa: F811

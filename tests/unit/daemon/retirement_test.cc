@@ -8,7 +8,7 @@ namespace {
 
 using RetiringDaemon = call::ViewDaemon::View;
 
-Result<std::uint64_t> after_late_answers(int late, RetiringDaemon::Retirement then) {
+Result<RetiringDaemon> after_late_answers(int late, RetiringDaemon::Retirement then) {
   return await_retirement("anvil", [&]() -> Result<RetiringDaemon> {
     if (late-- > 0) return fail(Code::kTimeout, "no answer in time");
     RetiringDaemon view;
@@ -20,7 +20,7 @@ Result<std::uint64_t> after_late_answers(int late, RetiringDaemon::Retirement th
 
 TEST_CASE("The wait for a retirement tells a silent daemon from one that has restarted") {
   using enum RetiringDaemon::Retirement;
-  CHECK(after_late_answers(6, kDone).value() == 3);
+  CHECK(after_late_answers(6, kDone).value().jobs == 3);
   const Error silent = after_late_answers(7, kDone).error();
   CHECK(silent.code == Code::kOutcomeUnknown);
   CHECK_THAT(silent.message, Catch::Contains("may still be retiring"));

@@ -179,10 +179,11 @@ int run_host_retire(const Arguments& arguments) {
     const auto deed = "retire " + cell(member->name) + " permanently";
     if (const auto code = confirm(options, deed)) return *code;
   }
-  const auto jobs = retire_daemon(*client, options.has("heir") ? heir->id.hex() : "",
-                                  options.has("drain") ? std::optional(*drain) : std::nullopt);
-  if (!jobs) return failure(jobs.error());
-  print_handed_over(options, *jobs, true);
+  const auto retired = retire_daemon(*client, options.has("heir") ? heir->id.hex() : "",
+                                     options.has("drain") ? std::optional(*drain) : std::nullopt);
+  if (!retired) return failure(retired.error());
+  warn_of_lost_results(retired->lost_results);
+  print_handed_over(options, retired->jobs, true);
   if (const auto workers = workers_of(*members, member->name); !workers.empty()) {
     print_warning(cell(member->name) + " still has " + count_of(workers.size(), "worker") +
                   "; stop the workers before you switch the machine off");

@@ -15,7 +15,6 @@
 #include "nodes/control/member_survey.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status/status_survey.h"
-#include "tools/cli/command.h"
 
 namespace headrace::cli {
 namespace {
@@ -111,7 +110,7 @@ Result<OwnerInfo> find_offline_owner(Client& client, const std::string& name) {
   if (found.empty()) {
     const auto hint = did_you_mean(name, names);
     return fail(Code::kNotFound,
-                "no node with a data directory has the name or ID " + shown(name) +
+                "no store has the name or ID " + shown(name) +
                     (hint.empty() ? "; other nodes own no jobs, and the cluster forgets them by "
                                     "itself"
                                   : hint));
@@ -218,18 +217,17 @@ Result<std::filesystem::path> data_directory_of(const Client& daemon) {
       [](const DaemonView& view) { return std::filesystem::path(view.data); });
 }
 
-Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
-                                    std::optional<Millis> drain) {
+Result<DaemonView> retire_daemon(Client& daemon, const std::string& heir,
+                                 std::optional<Millis> drain) {
   const auto name = printable(daemon.node_name());
   const auto members = members_with_hosts(daemon, call::RetireDaemon::kNeeds);
   if (!members) return fail(members.error());
   if (std::ranges::none_of(*members, [&](const Member& member) {
         return member.id != daemon.node() && member.has_store && is_live(member);
       })) {
-    return fail(Code::kUnreachable,
-                "daemon " + name +
-                    " cannot retire, because no other node with a data directory is online to take "
-                    "its jobs; start another daemon first");
+    return fail(Code::kUnreachable, "daemon " + name +
+                                        " cannot retire, because no other store is online to take "
+                                        "its jobs; start another daemon first");
   }
   if (auto free = check_no_replica_set_needs(daemon, daemon.node()); !free)
     return fail(free.error());
@@ -238,15 +236,8 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
   return await_retirement(name, [&] { return view_daemon(daemon); });
 }
 
-void warn_of_lost_results(std::uint64_t jobs) {
-  if (jobs == 0) return;
-  print_warning("the successor did not get " + count_of(jobs, "finished job") +
-                ", because it has too little disk space or runs a release before 0.6; those "
-                "results can no longer be read");
-}
-
-Result<std::uint64_t> await_retirement(const std::string& name,
-                                       const std::function<Result<DaemonView>()>& ask) {
+Result<DaemonView> await_retirement(const std::string& name,
+                                    const std::function<Result<DaemonView>()>& ask) {
   constexpr Millis kAskEvery{100};
   constexpr unsigned kMostLateAnswers = 6;  // In a row.
   for (unsigned late = 0;; std::this_thread::sleep_for(kAskEvery)) {
@@ -263,10 +254,7 @@ Result<std::uint64_t> await_retirement(const std::string& name,
                                              " has restarted while it was retiring; its "
                                              "log says whether it has retired");
     }
-    if (view->retirement == DaemonView::Retirement::kDone) {
-      warn_of_lost_results(view->lost_results);
-      return view->jobs;
-    }
+    if (view->retirement == DaemonView::Retirement::kDone) return view;
     if (view->retirement == DaemonView::Retirement::kFailed) {
       return fail(Code::kUnreachable,
                   "daemon " + name + " has not retired, and keeps running: " + view->error);

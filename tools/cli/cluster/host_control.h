@@ -47,15 +47,13 @@ Result<Resumed> resume_host(Client& client, const std::string& host);
 // The absolute path of the daemon's data directory, on the daemon's machine.
 Result<std::filesystem::path> data_directory_of(const Client& daemon);
 
-// Makes the daemon hand its jobs over to the successor node `heir` and exit. Returns the number of
-// jobs. An empty `drain` means the daemon's own drain time.
-Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
-                                    std::optional<Millis> drain);
-// Prints a warning unless `jobs` is 0.
-void warn_of_lost_results(std::uint64_t jobs);
+// Makes the daemon hand its jobs over to the successor node `heir` and exit. Returns the daemon's last
+// report. An empty `drain` means the daemon's own drain time.
+Result<call::ViewDaemon::View> retire_daemon(Client& daemon, const std::string& heir,
+                                             std::optional<Millis> drain);
 // The last step of retire_daemon(). Calls `ask` until the retirement of the daemon `name` has ended.
-Result<std::uint64_t> await_retirement(const std::string& name,
-                                       const std::function<Result<call::ViewDaemon::View>()>& ask);
+Result<call::ViewDaemon::View> await_retirement(
+    const std::string& name, const std::function<Result<call::ViewDaemon::View>()>& ask);
 
 // What the cluster loses if it forgets an offline owner.
 struct HostLosses {

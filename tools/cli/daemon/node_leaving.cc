@@ -63,11 +63,12 @@ std::optional<int> retire_running_daemon(const NodePlan& plan, const Options& op
       !std::filesystem::equivalent(data_directory_of(*daemon).value_or(""), plan.data, unknown)) {
     return {};
   }
-  const auto jobs =
+  const auto retired =
       retire_daemon(*daemon, options.text_or_empty("heir"),
                     options.given("drain") ? std::optional(plan.drain) : std::nullopt);
-  if (!jobs) return failure(jobs.error());
-  print_handed_over(options, *jobs, true);
+  if (!retired) return failure(retired.error());
+  warn_of_lost_results(retired->lost_results);
+  print_handed_over(options, retired->jobs, true);
   return kDone;
 }
 
@@ -89,6 +90,13 @@ void warn_of_older_successor(const Member& successor) {
   print_warning("node " + printable(successor.name) +
                 " runs a release before 0.6, so the results of the finished jobs are lost if that "
                 "node is the successor");
+}
+
+void warn_of_lost_results(std::uint64_t jobs) {
+  if (jobs == 0) return;
+  print_warning("the successor did not get " + count_of(jobs, "finished job") +
+                ", because it has too little disk space or runs a release before 0.6; those "
+                "results can no longer be read");
 }
 
 void print_handed_over(const Options& options, std::uint64_t jobs, bool retired) {

@@ -10,6 +10,8 @@ int hand_over(Node& node, const Options& options, Millis drain);
 
 // Warns if `successor` is a store of a release that cannot take finished jobs.
 void warn_of_older_successor(const Member& successor);
+// Prints a warning unless `jobs` is 0.
+void warn_of_lost_results(std::uint64_t jobs);
 void print_handed_over(const Options& options, std::uint64_t jobs, bool retired);
 
 // Retires the node of a data directory. If its daemon runs, asks the daemon. Otherwise opens the
