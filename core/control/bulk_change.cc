@@ -66,7 +66,7 @@ class ChangePasses final {
     if (good && scope_ == Scope::kWorkflows) good = stop_workflows();
     if (!good || !may_have_missed_jobs_) return good;
     return fail(Code::kTimeout,
-                "jobs kept moving between the owner nodes, so the call may have missed some of "
+                "jobs kept moving between the stores, so the call may have missed some of "
                 "them; repeat the call");
   }
   JobTally& tally() { return tally_; }
@@ -205,11 +205,12 @@ class ChangePasses final {
   const ChangeOptions& options_;
   JobTally tally_;
   PageChanger changer_{ask_, options_};
-  SelectedParents parents_{ask_,
-                           changer_,
-                           tally_,
-                           [this] { return list_parents(); },
-                           {whole_workflow_of(filter_), selects_parents_elsewhere(filter_)}};
+  SelectedParents parents_{
+      ask_,
+      changer_,
+      tally_,
+      [this] { return list_parents(); },
+      {whole_workflow_of(filter_), selects_parents_elsewhere(filter_), filter_.tag}};
   bool follows_moves_ = false, may_have_missed_jobs_ = false;
   std::unordered_map<JobId, Chosen> chosen_;
   std::vector<NodeId> answered_;

@@ -168,7 +168,7 @@ Result<FoundJobs> find_at(CallChannel& ask, JobFilter filter, JobQuery& query,
 Result<void> ask_owners(CallChannel& ask, std::vector<OwnerInfo>& owners,
                         const std::function<call::Any(const OwnerInfo&)>& call_for,
                         const std::function<Result<void>(const OwnerInfo&, Result<Answer>)>& use) {
-  Error last{Code::kUnreachable, "no node with a data directory is reachable"};
+  Error last{Code::kUnreachable, "no store is reachable"};
   bool failed = false;
   for (OwnerInfo& owner : owners) {
     if (owner.away) continue;

@@ -90,7 +90,26 @@ Result<void> SelectedParents::end_ancestors(const std::vector<Choice>& page) {
   for (const auto& [depth, level] : inner_parents_above(page)) {
     if (good) good = end_level(level, page);
   }
+  if (good && reach_.has_parents_elsewhere && tally_.partial) find_unsearched_parent(page);
   return good;
+}
+
+// The caller has limited the change to some owners, so a parent at another owner only causes a
+// warning.
+void SelectedParents::find_unsearched_parent(const std::vector<Choice>& page) {
+  for (const Choice& choice : page) {
+    const JobInfo& part = *choice.job;
+    if (tally_.parent_elsewhere || !part.parent || !is_exposed(choice) ||
+        ended_.contains(*part.parent) || !located_.insert(*part.parent).second)
+      continue;
+    ask_.ask_in_round({}, call::GetJob{*part.parent, 0}, [&](const Result<Answer>& answer) {
+      const JobInfo* parent = answer ? &std::get<JobInfo>(*answer) : nullptr;
+      if (parent != nullptr && parent->owner != part.owner && is_waiting_parent(*parent) &&
+          (reach_.tag.empty() || std::ranges::count(parent->tags, reach_.tag) > 0))
+        tally_.parent_elsewhere = parent->id;
+    });
+  }
+  ask_.wait();
 }
 
 // The listing lacks the jobs of an offline owner, so any ancestor there may be a selected one.
@@ -185,7 +204,7 @@ Result<void> SelectedParents::end_parents(Level parents, const std::vector<Choic
     });
   }
   for (const Parent& parent : parents)
-    obstacles_[parent.workflow] = "job " + parent.id.hex() + " is moving to another owner node";
+    obstacles_[parent.workflow] = "job " + parent.id.hex() + " is moving to another store";
   return {};
 }
 

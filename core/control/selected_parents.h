@@ -23,12 +23,17 @@ class SelectedParents final {
   struct Reach {
     std::optional<JobId> whole_workflow;  // Set if the filter selects that workflow by its tag.
     bool has_parents_elsewhere;  // The filter can select a parent at another owner than its parts.
+    std::string tag;             // Of the filter.
   };
 
   // `list` calls note() for all selected jobs. It is called at most once, for the first page with a workflow.
   SelectedParents(CallChannel& ask, PageChanger& changer, JobTally& tally,
                   std::function<Result<void>()> list = {}, Reach reach = {})
-      : ask_(ask), changer_(changer), tally_(tally), list_(std::move(list)), reach_(reach) {}
+      : ask_(ask),
+        changer_(changer),
+        tally_(tally),
+        list_(std::move(list)),
+        reach_(std::move(reach)) {}
 
   void note(const Choice& choice);
   // Ends the selected ancestors of a page's jobs. Then removes from the page the jobs that this class
@@ -58,6 +63,7 @@ class SelectedParents final {
   Result<void> end_error_handlers(const std::vector<Choice>& page);
   Result<void> end_ancestors(const std::vector<Choice>& page);
   Result<void> find_offline_ancestors(const std::vector<Choice>& page);
+  void find_unsearched_parent(const std::vector<Choice>& page);
   bool is_exposed(const Choice& choice) const;
   Level roots_above(const std::vector<Choice>& page);
   std::map<std::size_t, Level> inner_parents_above(const std::vector<Choice>& page);
@@ -77,6 +83,7 @@ class SelectedParents final {
   WorkflowAncestry ancestry_{ask_};
   std::set<JobId> ended_;
   std::set<JobId> looked_up_;  // By find_offline_ancestors(), since the last take_refusals().
+  std::set<JobId> located_;    // By find_unsearched_parent().
   std::map<JobId, std::string> obstacles_;  // Why the parts of a workflow are refused.
   MonoTime waits_until_ = kNever;           // For moving parents, in the whole change.
 };

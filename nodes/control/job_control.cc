@@ -152,12 +152,20 @@ Result<JobTally> change_by_filter(FanOut ask, const JobFilter& filter,
                                   const control::ChangeOptions& options = {}) {
   auto tally = control::change_all(ask, filter, choose, scope, options);
   const auto target = ask.line().target.lock();
-  if (tally && target && !tally->queue_elsewhere.empty()) {
+  if (!tally || !target) return tally;
+  const auto warn = [&](const std::string& what) {
     target->warn(LogCode::warning("job.filter_incomplete"),
-                 "a change by filter has left out the cluster queue " +
-                     shown(tally->queue_elsewhere) +
-                     ", whose home is another node and may have matching jobs; to include them, "
-                     "repeat the change with the option `everywhere`");
+                 "a change by filter has left out " + what +
+                     "; to include the jobs of other nodes, repeat the change with the option "
+                     "`everywhere`");
+  };
+  if (!tally->queue_elsewhere.empty()) {
+    warn("the cluster queue " + shown(tally->queue_elsewhere) +
+         ", whose home is another node and may have matching jobs");
+  }
+  if (const auto& parent = tally->parent_elsewhere) {
+    warn("job " + parent->hex() +
+         " at another node, but has ended parts of that job, which may therefore start or fail");
   }
   return tally;
 }

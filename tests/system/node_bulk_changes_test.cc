@@ -319,6 +319,20 @@ TEST_CASE_METHOD(TwoOwners, "A change at one owner says what it has left out") {
   CHECK((all.count == 1 && !all.partial && all.queue_elsewhere.empty()));
 }
 
+TEST_CASE_METHOD(TwoOwners, "A change at one owner names a parent that it has left out") {
+  must(node.queues().set("here", {{"topics", "part"}, {"scope", "cluster"}}));
+  REQUIRE(eventually([&] { return other.queues().show("here").has_value(); }));
+  const bool is_tagged = GENERATE(true, false);
+  JobSpec top = spec("top"), part = spec("part");
+  part.tags = {"batch"};
+  if (is_tagged) top.tags = part.tags;
+  const auto root = must(other.jobs().add_workflow({top, {{part}}}));
+  REQUIRE(eventually([&] { return must(node.jobs().count({})).count == 1; }));
+  const auto tally = must(node.jobs().stop_all({.tag = "batch"}));
+  CHECK(tally.count == 1);
+  CHECK(tally.parent_elsewhere == (is_tagged ? std::optional(root.id()) : std::nullopt));
+}
+
 TEST_CASE_METHOD(TwoOwners,
                  "A stop, a removal and a purge reach a moving job, and spare new jobs") {
   Interceptor caller(node);

@@ -326,6 +326,8 @@ struct JobTally {
   bool partial = false;           // See JobPage::partial.
   // A cluster queue that may have matching jobs, but whose home a change has not searched.
   std::string queue_elsewhere{};
+  // A parent that a change has left out, because another owner node has it, but whose parts it has ended.
+  std::optional<JobId> parent_elsewhere{};
 };
 
 // How one run of a handler ended. Handlers do not fill this in: they return a JobOutcome.

@@ -82,7 +82,7 @@ void declare_filter(Options& options) {
   origin("tenant", text_value("NAME"),
          "Jobs that this credential with topic limits has added, and their follow-up jobs and "
          "retried copies.");
-  options.group("Scope")("everywhere", "Cover all jobs of all owner nodes in the cluster.");
+  options.group("Scope")("everywhere", "Cover all jobs of all stores in the cluster.");
 }
 
 bool narrows(const Options& options) {
@@ -169,7 +169,7 @@ std::optional<int> confirm(const Options& options, const std::string& deed) {
 
 void tell_away(const std::vector<OwnerInfo>& away) {
   for (const auto& owner : away) {
-    std::cerr << "headrace: owner " << cell(owner.name) << " (" << owner.id.hex()
+    std::cerr << "headrace: store " << cell(owner.name) << " (" << owner.id.hex()
               << ") is offline or does not answer";
     if (owner.unfinished) std::cerr << "; it last had " << *owner.unfinished << " unfinished jobs";
     if (owner.oldest)
@@ -179,8 +179,7 @@ void tell_away(const std::vector<OwnerInfo>& away) {
 }
 
 void tell_partial(bool partial) {
-  if (partial)
-    print_hint("jobs at other owner nodes were left out; pass --everywhere to include them");
+  if (partial) print_hint("jobs in other stores were left out; pass --everywhere to include them");
 }
 
 void explain_no_match(Client& client, const JobFilter& filter) {
@@ -199,7 +198,8 @@ Json tally_json(const JobTally& tally, bool with_ids) {
   Json json{{"count", tally.count},
             {"refused", tally.refused},
             {"why", tally.why},
-            {"away", cli::to_json(to_value(tally.away))}};
+            {"away", cli::to_json(to_value(tally.away))},
+            {"partial", tally.partial}};
   if (with_ids) json["ids"] = Json::array();
   for (const auto& id : tally.ids) json["ids"].push_back(id.hex());
   return json;
