@@ -285,7 +285,8 @@ bool StoreLinks::should_dial(const MemberRecord& record) const {
   if (ticks_ / kTicksOfLongProbe % shared_.table.all().size() == shared_.table.place(record))
     return true;
   const bool is_alone = shared_.table.live() == 1;
-  if (store.reported == MemberState::kLeft) return store.was_connected && is_alone;
+  // At its start, a leaf is alone only until a live store has admitted it.
+  if (store.reported == MemberState::kLeft) return is_alone && (ready_ || ticks_ > 0);
   const bool is_recent = shared_.now - record.since < shared_.profile.dead_kept;
   return is_alone || (is_recent && ticks_ % kTicksPerProbe < kTicksOfProbe);
 }
