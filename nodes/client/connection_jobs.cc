@@ -6,7 +6,7 @@
 #include "core/base/answer_time.h"
 #include "headrace/limits/clients.h"
 #include "nodes/client/connection.h"
-#include "nodes/control/job_failure.h"
+#include "nodes/control/failing_jobs.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/handlers/job_rounds.h"
 #include "nodes/threads/interrupt.h"
@@ -33,7 +33,7 @@ Result<void> Connection::add_async(NewJob job, Then<JobHandle> done) {
 }
 
 Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
-                                 std::optional<Millis> timeout) {
+                                 std::optional<Millis> timeout, WaitObserver observer) {
   const auto end = timeout ? end_of(*timeout) : kNever;
   for (bool first = true;; first = false) {
     const auto left = std::chrono::ceil<Millis>(std::max(end - runtime::mono_now(), Nanos{0}));
@@ -42,6 +42,7 @@ Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
     auto info = runtime::to_info(ask(Request{call::WaitJob{id, patience, result_bytes},
                                              timeout ? end + kAnswerTime : end, patience}));
     if (info && is_terminal(info->state)) return info;
+    if (info && observer && !observer(*info)) observer = {};
     const bool unreachable = !info && info.error().code == Code::kUnreachable;
     if (!info && !unreachable && info.error().code != Code::kTimeout) return info;
     if (unreachable && first && dialing_.on_demand && !is_online()) return info;
@@ -50,7 +51,7 @@ Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
       std::this_thread::sleep_for(kAskAgain);
     if (runtime::mono_now() < end) continue;
     if (!info) return info;
-    return fail(timeout_of_wait(*info));
+    return fail(control::timeout_after(*timeout, weak_from_this(), *info));
   }
 }
 

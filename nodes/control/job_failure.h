@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "headrace/error.h"
 #include "headrace/job.h"
 
@@ -21,11 +23,29 @@ inline Result<Value> result_or_failure(Result<JobInfo> info) {
   return fail(failure_of(*info));
 }
 
+// For an unfinished job, for example "DELAYED after attempt 2 of 10; the last error was: ...".
+inline std::string describe_unfinished(const JobInfo& job) {
+  constexpr std::size_t kErrorBytes = 500;
+  std::string text(to_string(job.state));
+  if (job.attempt > 0) {
+    text += (job.state == JobState::kActive ? " in attempt " : " after attempt ") +
+            std::to_string(job.attempt) +
+            (job.max_attempts == kUnlimited ? "" : " of " + std::to_string(job.max_attempts));
+  }
+  if (!job.why.empty()) text += "; " + job.why;
+  if (job.error.empty()) return text;
+  return text + "; the last error was: " + printable(fit_text(job.error, kErrorBytes));
+}
+
+// The end of a message about a wait that `job` holds up.
+inline std::string name_failing_job(const JobInfo& job) {
+  return "; job " + job.id.hex() + " (" + job.topic + ") is still " + describe_unfinished(job);
+}
+
 // For a job that is unfinished at the end of a wait.
 inline Error timeout_of_wait(const JobInfo& job) {
   return {Code::kTimeout, "job " + job.id.hex() + " did not finish in time and is still " +
-                              std::string(to_string(job.state)) +
-                              (job.why.empty() ? "" : "; " + job.why)};
+                              describe_unfinished(job)};
 }
 
 // Fails if an owner is missing from the page, because a plain list cannot show that.
@@ -33,8 +53,8 @@ inline Result<std::vector<JobInfo>> whole_list(Result<JobPage> page) {
   if (!page) return fail(page.error());
   if (page->away.empty()) return std::move(page->jobs);
   return fail(Code::kUnreachable,
-              "owner " + page->away.front().name +
-                  " is offline; use search() to list the jobs of the other owner nodes");
+              "store " + page->away.front().name +
+                  " is offline; use search() to list the jobs of the other stores");
 }
 
 }  // namespace headrace

@@ -7,6 +7,7 @@
 #include "core/base/answer_time.h"
 #include "core/router/authorize.h"
 #include "headrace/limits/node.h"
+#include "nodes/control/failing_jobs.h"
 #include "nodes/control/on_stop.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/handlers/job_rounds.h"
@@ -154,15 +155,16 @@ Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer
 }
 
 Result<JobInfo> Runtime::wait(const JobId& id, std::uint64_t result_bytes,
-                              std::optional<Millis> timeout) {
+                              std::optional<Millis> timeout, WaitObserver observer) {
   const auto deadline = timeout ? deadline_after(mono_now(), *timeout) : kNever;
+  auto observe_at = observer ? mono_now() + kObserveWaitEvery : kNever;
   HandlerWait absence;
   const bool in_handler = absence.possible();
   // A handler of another node in this process has a run too, but this node knows nothing of that run.
   const auto own_run = jobs_.on_worker() ? HandlerWait::run() : nullptr;
   const Millis before_lending = in_handler && HandlerWait::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
   for (Millis patience = in_handler ? before_lending : kRound;;) {
-    const auto round = std::min(deadline, mono_now() + patience);
+    const auto round = std::min({deadline, observe_at, mono_now() + patience});
     auto info = to_info(ask_until(call::WaitJob{.id = id, .result_bytes = result_bytes}, round,
                                   DeadlineKind::kFixed, own_run));
     const auto next = call::next_round(info);
@@ -172,10 +174,13 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::uint64_t result_bytes,
       // It may have ended all the same: a time-out of 0 leaves no time for the question alone.
       auto last = headrace::ask(*this, call::GetJob{id, result_bytes}, Millis{0});
       if (last && is_terminal(last->state)) return last;
-      const auto why = last && !last->why.empty() ? ": " + last->why : "";
-      return fail(Code::kTimeout,
-                  (info ? "job " + id.hex() + " did not finish in time" : info.error().message) +
-                      why);
+      if (last || info) return fail(control::timeout_after(*timeout, weak_from_this(), last ? *last : *info));
+      return fail(Code::kTimeout, info.error().message);
+    }
+    if (mono_now() >= observe_at) {
+      const auto job = headrace::ask(*this, call::GetJob{id, 0}, Millis{0});
+      const bool goes_on = !job || is_terminal(job->state) || observer(*job);
+      observe_at = goes_on ? mono_now() + kObserveWaitEvery : kNever;
     }
     if (*next > Millis{0}) board_.pause(*next);
     if (!in_handler) continue;

@@ -225,6 +225,7 @@ class JobInfo:
     def headers(self) -> dict[str, str]:
         """The job's headers. Empty in lists."""
 
+    def _describe_unfinished(self) -> str: ...
     def to_dict(self) -> dict[str, Any]:
         """Returns all attributes as a dict, in the form of `headrace job show --json`.
 

@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "headrace/limits/fields.h"
+#include "nodes/control/job_failure.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/jobs/job_filter.h"
 #include "tools/cli/json.h"
@@ -94,7 +95,9 @@ int follow_job_log(const Options& options, Client& client, JobInfo first, Millis
     was_reached = job.has_value();
     if (std::chrono::steady_clock::now() >= deadline) {
       failure({Code::kTimeout, "job " + id.hex() + " has not finished within " +
-                                   format_duration(timeout) + "; the job is not affected"});
+                                   format_duration(timeout) +
+                                   (job ? ", and is still " + describe_unfinished(*job) : "") +
+                                   "; the job is not affected"});
       return kNotInTime;
     }
     std::this_thread::sleep_for(kLogPollInterval);

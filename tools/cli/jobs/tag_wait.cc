@@ -8,6 +8,9 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "nodes/client/connection.h"
+#include "nodes/control/failing_jobs.h"
+#include "nodes/control/job_failure.h"
 #include "nodes/control/replica_survey.h"
 #include "tools/cli/command.h"
 #include "tools/cli/jobs/job_filter.h"
@@ -137,7 +140,7 @@ Result<TagCounts> count_tag(control::FanOut& nodes, const std::string& tag,
 std::string why_tag_waits(control::FanOut& nodes, const std::string& tag, const TagCounts& counts,
                           const TagTenant& tenant) {
   if (!counts.offline.empty()) {
-    return "owner " + counts.offline + " is offline, and may have jobs with this tag";
+    return "store " + counts.offline + " is offline, and may have jobs with this tag";
   }
   if (counts.active > 0) return {};
   JobFilter filter{.state = JobState::kQueued, .limit = 1, .tag = tag, .everywhere = true};
@@ -187,7 +190,12 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
   }
   display.clear();
   report_tag(wait, *last);
-  failure({Code::kTimeout, "the jobs with the tag " + shown(wait.tag) + " did not finish in time"});
+  JobFilter filter{.tag = wait.tag};
+  filter.tenant = counter.tenant().value_or("");
+  const auto failing =
+      control::find_failing_job(client::connection_of(client), filter, counter.tenant() == "");
+  failure({Code::kTimeout, "the jobs with the tag " + shown(wait.tag) + " did not finish in time" +
+                               (failing ? name_failing_job(*failing) : "")});
   return kNotInTime;
 }
 

@@ -8,6 +8,7 @@ from contextlib import closing
 from time import monotonic
 from typing import Any, Generic, TypeVar
 
+from .. import _failing_jobs
 from .._headrace import Invalid, Timeout, _on_callback_thread, _to_seconds
 from .._job_context import job_of_async_task
 from .._types import Seconds
@@ -83,4 +84,5 @@ class CompletedHandles(Generic[R_co]):
         if self._remaining:
             count, first = len(self._remaining), next(iter(self._remaining))
             others = f" and {count - 1} more" if count > 1 else ""
-            raise Timeout(f"job {first.id}{others} did not finish in time")
+            state = _failing_jobs.name(watch.unfinished)
+            raise Timeout(f"job {first.id}{others} did not finish in time{state}")

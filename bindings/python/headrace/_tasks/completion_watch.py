@@ -15,8 +15,8 @@ from time import monotonic, sleep
 from typing import Any, NamedTuple
 from weakref import ref
 
-from .. import _headrace
-from .._headrace import Full, JobFailed, JobHandle, NotFound, Timeout, Unreachable
+from .. import _failing_jobs, _headrace
+from .._headrace import Error, Full, JobFailed, JobHandle, JobInfo, NotFound, Timeout, Unreachable
 from .handle import TaskHandle
 from .jobs import JobRef, StoredJob
 from .read_ahead import MOST_JOBS, Freshness, read_ahead
@@ -28,6 +28,7 @@ _MOST_WAITS = 256  # Each wait takes one of the node's calls in progress.
 _POLL_EVERY = 0.1
 _LONGEST_FETCH = 1.0
 _MOST_MISSES = 8  # The jobs that one poll may look for in vain, because they are not stored yet.
+_JOBS_IN_LOOK = 8  # The unfinished jobs among which one look searches for a failed attempt.
 _RELAY_TIME = 0.3  # A running relay usually stores a job within this time.
 
 
@@ -62,6 +63,10 @@ class CompletionWatch:
         self._unswept: deque[TaskHandle[Any]] = deque()  # The rest of one pass over `_polled`.
         self._waits: dict[TaskHandle[Any], tuple[StoredJob, Future[Any]]] = {}
         self._waits_at = 0.0  # After a failed wait, the next waits start at this time.
+        # A wait without a timeout logs the first failed attempt that it finds.
+        self._look_at = self._began + _failing_jobs.LOOK_EVERY if deadline == math.inf else math.inf
+        self._looks = 0
+        self.unfinished: JobInfo | None = None  # At the deadline: a failing job, or else the first.
         # The futures' callbacks use these two members on another thread.
         self._ended: deque[tuple[TaskHandle[Any], Freshness]] = deque()
         self._wakeup: Future[None] = Future()
@@ -83,6 +88,8 @@ class CompletionWatch:
             self._forget_parents_waits()
             if self._ended:
                 yield from self._take_ended()
+            elif monotonic() >= self._look_at:
+                yield from self._log_first_failure()
             elif monotonic() >= poll_at:
                 misses = yield from self._locate(MOST_JOBS, _MOST_MISSES)
                 yield from self._start_waits()
@@ -91,8 +98,33 @@ class CompletionWatch:
                 poll_at = 0.0 if is_locating else monotonic() + _POLL_EVERY
             elif not (yield from self._start_waits()):
                 has_polls = self._unlocated or self._polled or self._is_handler
-                yield from self._wait(min(poll_at, deadline) if has_polls else deadline)
+                yield from self._wait(
+                    min(poll_at if has_polls else math.inf, self._look_at, deadline)
+                )
         yield from self._last_look()
+
+    def _log_first_failure(self) -> _Steps:
+        jobs = [job for job, _ in self._waits.values()] if _failing_jobs.may_look() else []
+        is_logged = _failing_jobs.report((yield from self._look_for_failure(jobs)))
+        pause = _failing_jobs.next_pause((monotonic() - self._began) / 2)
+        self._look_at = math.inf if is_logged else monotonic() + pause
+
+    def _look_for_failure(
+        self, jobs: list[StoredJob]
+    ) -> Generator[BlockingCall, None, JobInfo | None]:
+        """Looks up the next few unfinished jobs. Returns one that has failed, or else the first."""
+        start = self._looks * _JOBS_IN_LOOK % max(len(jobs), 1)
+        self._looks += 1
+        found: list[JobInfo | None] = []
+        for job in (jobs[start:] + jobs[:start])[:_JOBS_IN_LOOK]:
+            native = job.unchecked()
+            yield BlockingCall(
+                partial(_failing_job, native), partial(_afailing_job, native), found.append
+            )
+            # The search among the parts of a workflow is too expensive to repeat.
+            if (info := found[-1]) is None or info.parts or (info.error and not info.finished):
+                return info or found[0]
+        return next(iter(found), None)
 
     def _forget_parents_waits(self) -> None:
         if self._pid != os.getpid():
@@ -221,6 +253,7 @@ class CompletionWatch:
             yield from self._fetch(handles[first : first + MOST_JOBS], is_last=True)
             if len(self._polled) == count and monotonic() - began >= _LONGEST_FETCH:
                 return  # The node does not answer.
+        self.unfinished = yield from self._look_for_failure(list(self._polled.values()))
 
 
 def _locate(job: JobRef, is_late: bool) -> StoredJob | bool:
@@ -235,6 +268,20 @@ async def _alocate(job: JobRef, is_late: bool) -> StoredJob | bool:
         return await job.alocate(is_late) or False
     except (JobFailed, NotFound):
         return True
+
+
+def _failing_job(job: JobHandle) -> JobInfo | None:
+    """The blocking form of `failing_job()` in aio/_waits.py."""
+    with suppress(Error):
+        info = job.info(_LONGEST_FETCH)
+        return job._failing_part(info) or info
+    return None
+
+
+async def _afailing_job(job: JobHandle) -> JobInfo | None:
+    from ..aio._waits import failing_job  # noqa: PLC0415 - asyncio is slow to import
+
+    return await failing_job(job)
 
 
 async def _afetch(jobs: list[JobHandle], seconds: float, poll: object) -> dict[int, Any]:

@@ -186,6 +186,7 @@ class Deadline:
     def __init__(self, timeout: Seconds | None, what: str = "timeout") -> None:
         seconds = math.inf if timeout is None else _to_seconds(timeout, what)
         self._now = asyncio.get_running_loop().time
+        self.seconds = seconds
         self._at = self._now() + seconds
         self._pause = _FIRST_PAUSE
 
