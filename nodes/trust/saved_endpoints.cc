@@ -31,6 +31,11 @@ std::filesystem::path saved_endpoints_path() {
   return folder.empty() ? folder : folder / "endpoints";
 }
 
+std::filesystem::path paired_endpoints_path() {
+  const auto folder = config_folder();
+  return folder.empty() ? folder : folder / "paired-endpoints";
+}
+
 Result<void> save_endpoints(const std::filesystem::path& path, const trust::Key& key,
                             std::span<const transport::Endpoint> nodes) {
   if (std::error_code ignored; nodes.empty()) {

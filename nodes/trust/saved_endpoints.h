@@ -1,4 +1,4 @@
-// The file in which `headrace pair` saves the cluster's endpoints. The file names its credential,
+// The files in which `headrace pair` saves the cluster's endpoints. Each file names its credential,
 // so the endpoints never apply to a later credential. Any thread. The functions block on the disk.
 #pragma once
 
@@ -11,8 +11,10 @@
 
 namespace headrace::runtime {
 
-// Empty if the user has no home.
+// The endpoints that programs use by default. Both paths are empty if the user has no home.
 std::filesystem::path saved_endpoints_path();
+// The endpoints of the last pairing, which only messages and `pair --make-default` use.
+std::filesystem::path paired_endpoints_path();
 
 // Replaces the file, or deletes the file if `nodes` is empty. `key` is the credential's public key.
 Result<void> save_endpoints(const std::filesystem::path& path, const trust::Key& key,

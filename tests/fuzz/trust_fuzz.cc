@@ -288,6 +288,7 @@ void fuzz_pairing_message(BytesView bytes) {
   HEADRACE_CHECK(again->text == message->text && again->certificate == message->certificate);
   HEADRACE_CHECK(again->revocations == message->revocations);
   HEADRACE_CHECK(again->second_authority == message->second_authority);
+  HEADRACE_CHECK(again->proof == message->proof);
 }
 
 }  // namespace

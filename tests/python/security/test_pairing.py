@@ -38,7 +38,10 @@ def test_the_printed_line_joins_a_machine_that_can_then_use_the_cluster(tmp_path
         assert invitation.line() == "Paired with 'second' (role node) at 127.0.0.1."
         assert invitation.wait() == 0
     credential = config_folder(second) / "credential"
-    assert list(credential.parent.iterdir()) == [credential]
+    assert sorted(credential.parent.iterdir()) == [
+        credential,
+        credential.with_name("paired-endpoints"),
+    ]
     assert (mode(credential.parent), mode(credential)) == (0o700, 0o600)
     assert joined.stdout.startswith("Paired as 'second' (role node).")
     assert not quotes_a_secret(joined.stdout + joined.stderr, credential)

@@ -135,14 +135,13 @@ def test_a_damaged_file_is_an_error(paired, address):
     ("role", "advice"),
     [
         ("client", "job add TOPIC"),
-        ("viewer", "status --node 127.0.0.1"),
+        ("viewer", "status"),
         ("node", "node --data DIR --lan"),
     ],
 )
-def test_pairing_again_without_a_node_keeps_endpoints_that_the_role_uses(paired, role, advice):
+def test_pairing_again_without_a_node_keeps_the_endpoints(paired, role, advice):
     assert pair(paired, role, "--replace").endswith(f"headrace {advice}\n")
-    assert (config_folder(paired) / "endpoints").exists() == (role == "client")
-    assert chosen(paired) == (SAVED if role == "client" else DEFAULT)
+    assert chosen(paired) == SAVED
 
 
 def test_pairing_with_another_cluster_keeps_no_endpoints(paired, tmp_path):

@@ -114,6 +114,12 @@ const trust::Certificate* AuthorityFolder::newest(
   return found;
 }
 
+bool AuthorityFolder::is_valid(const trust::Key& key) const {
+  return !revocations_.contains(key) && std::ranges::any_of(issued_, [&](const auto& one) {
+    return one.certificate.key == key && one.authority == public_key();
+  });
+}
+
 Result<void> AuthorityFolder::check_name_is_free(const std::string& name) const {
   for (const IssuedCertificate& one : issued_) {
     if (one.certificate.name == name && one.authority == public_key() &&
@@ -127,9 +133,10 @@ Result<void> AuthorityFolder::check_name_is_free(const std::string& name) const 
 }
 
 Result<Bytes> AuthorityFolder::certify(const trust::Authority& signer,
-                                       const trust::Certificate& certificate) {
+                                       const trust::Certificate& certificate, bool keeps_name) {
   if (const auto same = check_is_current(signer.public_key()); !same) return fail(same.error());
-  if (const auto free = check_name_is_free(certificate.name); !free) return fail(free.error());
+  if (const auto free = check_name_is_free(certificate.name); !free && !keeps_name)
+    return fail(free.error());
   for (const auto& earlier : issued_) {
     if (earlier.certificate.key == certificate.key)
       return fail(Code::kInUse, "the key has a certificate already; use a new key");

@@ -32,13 +32,16 @@ class AuthorityFolder final {
   // The newest certificate with this name from this authority, or null.
   const trust::Certificate* newest(const std::string& name,
                                    const std::optional<trust::Key>& authority) const;
+  // Whether the current authority has issued a certificate for this key, and has not revoked it.
+  bool is_valid(const trust::Key& key) const;
   // kInUse: a credential of the current authority that is not revoked has this name.
   Result<void> check_name_is_free(const std::string& name) const;
 
   // The next three functions fail with kInUse if `signer` is no longer the folder's authority.
   // Records the certificate on disk, and returns it with its signature. kInvalid. kInUse: the name
-  // or the key is taken.
-  Result<Bytes> certify(const trust::Authority& signer, const trust::Certificate& certificate);
+  // or the key is taken. With `keeps_name`, the holder of the name has asked for the certificate.
+  Result<Bytes> certify(const trust::Authority& signer, const trust::Certificate& certificate,
+                        bool keeps_name = false);
   // Certifies a new key in place of the key of `certificate`. The credential carries the
   // revocations so far, and trusts the previous authority too.
   Result<trust::Credential> issue(const trust::Authority& signer, trust::Certificate certificate);

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "core/base/words.h"
+#include "core/trust/pairing_advice.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
 #include "tools/cli/commands.h"
@@ -71,7 +72,10 @@ std::string keys_as_json(const std::vector<ListedKey>& keys) {
 }
 
 std::string keys_as_table(const std::vector<ListedKey>& keys, bool wide) {
-  if (keys.empty()) return "This machine has no credential. To get one, run \"headrace pair\".\n";
+  if (keys.empty()) {
+    return "This machine has no credential. To join a cluster, " + trust::how_to_pair() +
+           ".\nTo create a cluster, run `headrace pair` here.\n";
+  }
   const bool any_bound = std::ranges::any_of(
       keys, [](const ListedKey& key) { return !key.certificate.cluster.empty(); });
   std::vector<Column> columns{

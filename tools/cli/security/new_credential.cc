@@ -103,8 +103,7 @@ Result<void> check_can_write_credential(const std::filesystem::path& path, bool 
 void tell_needed_release(const trust::Certificate& certificate, bool has_two_authorities) {
   if (certificate.cluster.empty() && !has_two_authorities) {
     if (certificate.role == trust::Role::kWorker)
-      std::cerr
-          << "The role worker needs release 0.4 or later at each node with a data directory.\n";
+      std::cerr << "The role worker needs release 0.4 or later at each store.\n";
     return;
   }
   std::cerr << "This credential "

@@ -99,8 +99,9 @@ class PairingListener final {
 
   PairingMessage answer_request(const PairingMessage& request, const std::string& address) {
     if (!grant_) {
-      auto granted = offer_.grant(request, address);
+      auto granted = offer_.answer(request, address);
       if (!granted) return {PairingMessage::Kind::kRefusal, request.key, granted.error().message};
+      if (granted->kind != PairingMessage::Kind::kGrant) return *granted;
       grant_ = std::move(*granted);
       granted_key_ = request.key;
       deadline_ = time_since_boot() + kConfirmationTime;

@@ -15,10 +15,10 @@ struct PairingOffer {
   transport::Endpoint at{};  // Port 0 takes a free port.
   Millis lifetime{};         // Of the code.
   std::function<void(std::uint16_t port)> on_listening{};
-  // Returns the grant for a request from `address`. An error goes to the newcomer as a refusal, and
-  // leaves the code valid. The function is not called again after a grant.
+  // Returns the grant or a challenge for a request from `address`. An error goes to the newcomer as
+  // a refusal, and leaves the code valid. The function is not called again after a grant.
   std::function<Result<PairingMessage>(const PairingMessage& request, const std::string& address)>
-      grant{};
+      answer{};
 };
 
 // Blocks until one newcomer with the code has confirmed that it has stored its credential.

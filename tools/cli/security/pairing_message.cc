@@ -1,5 +1,7 @@
 #include "tools/cli/security/pairing_message.h"
 
+#include <sodium.h>
+
 #include "core/trust/revocations.h"
 #include "core/wire/codec.h"
 #include "headrace/limits/clients.h"
@@ -22,12 +24,14 @@ static_assert(limits::kCertificateBytes + limits::kAllRevocations * (trust::kRev
 Bytes encode_pairing(const PairingMessage& message) {
   Bytes bytes;
   wire::Writer out(bytes);
-  out.array(kPairingFields + (message.second_authority ? 1 : 0))
-      .u64(static_cast<std::uint64_t>(message.kind));
+  const std::size_t optional = !message.proof.empty() ? 2 : message.second_authority ? 1 : 0;
+  out.array(kPairingFields + optional).u64(static_cast<std::uint64_t>(message.kind));
   out.bin(trust::bytes_of(message.key)).text(message.text).bin(message.certificate);
   out.array(message.revocations.size());
   for (const auto& revocation : message.revocations) out.bin(revocation);
-  if (message.second_authority) out.bin(trust::bytes_of(*message.second_authority));
+  if (optional > 0)
+    out.bin(message.second_authority ? trust::bytes_of(*message.second_authority) : "");
+  if (optional > 1) out.bin(message.proof);
   return bytes;
 }
 
@@ -45,9 +49,33 @@ std::optional<PairingMessage> decode_pairing(BytesView bytes) {
   for (auto& revocation : message.revocations) revocation = in.bin(trust::kRevocationBytes);
   if (fields > kPairingFields)
     message.second_authority = trust::key_from(in.bin(sizeof(trust::Key)));
+  if (fields > kPairingFields + 1) message.proof = in.bin(crypto_generichash_BYTES);
   if (!in.ok() || !key) return std::nullopt;
   message.key = *key;
   return message;
+}
+
+Bytes proof_of_key(const trust::Key& replaced_secret, const trust::Key& challenge,
+                   const trust::Key& new_key) {
+  trust::start_sodium();
+  trust::Key shared{};
+  if (crypto_box_beforenm(shared.data(), challenge.data(), replaced_secret.data()) != 0) return {};
+  const Bytes text = "hrpair01 replace" + Bytes(trust::bytes_of(new_key));
+  Bytes proof(crypto_generichash_BYTES, '\0');
+  crypto_generichash(reinterpret_cast<unsigned char*>(proof.data()), proof.size(),
+                     reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+                     shared.data(), shared.size());
+  sodium_memzero(shared.data(), shared.size());
+  return proof;
+}
+
+// Either secret key gives the same shared key with the other side's public key.
+bool is_proof_of_key(BytesView proof, const trust::Key& challenge_secret,
+                     const trust::Key& replaced_key, const trust::Key& new_key) {
+  // NOLINTNEXTLINE(readability-suspicious-call-argument): see the comment above.
+  const Bytes expected = proof_of_key(challenge_secret, replaced_key, new_key);
+  return !expected.empty() && proof.size() == expected.size() &&
+         sodium_memcmp(proof.data(), expected.data(), expected.size()) == 0;
 }
 
 GrantedEndpoints granted_endpoints(const std::string& text, const std::string& host) {

@@ -146,8 +146,22 @@ tl::unexpected<Error> pairing_failed(const transport::Endpoint& at, PairingLink:
                   "\"headrace pair\" there, and pair again with a new code");
 }
 
+// Returns the listener's last answer, or nothing if an answer is lost.
+std::optional<Bytes> send_request(PairingLink& link, const PairingRequest& request,
+                                  const trust::Key& key) {
+  PairingMessage message{PairingMessage::Kind::kRequest, key, request.name, request.replaced};
+  if (!request.replaced_secret) return link.exchange(message);
+  message.proof = kOfferOfProof;
+  auto answer = link.exchange(message);
+  const auto challenge = answer ? decode_pairing(*answer) : std::nullopt;
+  if (!challenge || challenge->kind != PairingMessage::Kind::kChallenge) return answer;
+  message.text = request.name_after_proof;
+  message.proof = proof_of_key(*request.replaced_secret, challenge->key, key);
+  return link.exchange(message);
+}
+
 Result<trust::Credential> ask_for_credential(const PairingCode& code, const transport::Endpoint& at,
-                                             const std::string& name, const Bytes& replaced,
+                                             const PairingRequest& request,
                                              const StoreCredential& store) {
   const auto addresses = pairing_addresses(at);
   if (!addresses) return fail(addresses.error());
@@ -157,8 +171,7 @@ Result<trust::Credential> ask_for_credential(const PairingCode& code, const tran
   for (const auto& address : *addresses) {
     for (int attempt = 0; attempt < kPairingAttempts; ++attempt) {
       PairingLink link(code, address);
-      if (const auto answer =
-              link.exchange({PairingMessage::Kind::kRequest, key, name, replaced})) {
+      if (const auto answer = send_request(link, request, key)) {
         const auto grant = decode_pairing(*answer);
         auto credential = credential_from_answer(secret, grant);
         if (!credential) return credential;
@@ -179,10 +192,10 @@ Result<trust::Credential> ask_for_credential(const PairingCode& code, const tran
 }  // namespace
 
 Result<trust::Credential> join_by_code(const PairingCode& code, const transport::Endpoint& at,
-                                       const std::string& name, const Bytes& replaced,
+                                       const PairingRequest& request,
                                        const StoreCredential& store) {
   try {
-    return ask_for_credential(code, at, name, replaced, store);
+    return ask_for_credential(code, at, request, store);
   } catch (const zmq::error_t& error) {
     return fail(Code::kUnreachable, "cannot connect to " + at.text() + ": " + error.what());
   }

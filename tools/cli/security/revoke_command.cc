@@ -72,9 +72,10 @@ Result<RecordedRevocation> record_revocation(const Options& options, const std::
     if (const auto saved = folder->revoke(*signer, one.key); !saved) return fail(saved.error());
   }
   const trust::Certificate& newest = certificates->back();
-  const auto label = newest.name.empty()
-                         ? "the key " + trust::to_base64(trust::bytes_of(newest.key))
-                         : shown(newest.name);
+  const auto key_label = "the key " + trust::to_base64(trust::bytes_of(newest.key));
+  auto label = newest.name.empty() ? key_label : shown(newest.name);
+  if (!folder->check_name_is_free(newest.name))
+    label = key_label + " of " + label + ", which has another valid key";
   if (newest.name.empty()) {
     print_warning(label +
                   " is not in the list of issued credentials, so a mistyped key would go "
@@ -145,7 +146,7 @@ Json confirmation_json(const RecordedRevocation& recorded,
 
 void print_next_steps(const RecordedRevocation& recorded) {
   if (recorded.label.empty() || recorded.certificates.back().role != trust::Role::kNode) return;
-  std::cerr << "If a node with a data directory used this credential, its jobs now wait.\n"
+  std::cerr << "If a store used this credential, its jobs now wait.\n"
                "Retire that node with a new credential: headrace node --retire\n"
                "If the machine is lost, give up its jobs: headrace host forget NAME\n";
 }
@@ -196,7 +197,8 @@ int run_revoke(const Arguments& arguments) {
   Options options(
       "revoke", "[NAME] [OPTION...]",
       "Revoke a credential permanently. NAME is its name, its file, or its key from \"headrace "
-      "members --json\". Put -- before a key that begins with a dash. Run this command on the "
+      "keys --json\". A name stands for all valid credentials that have it. Put -- before a key "
+      "that begins with a dash. Run this command on the "
       "machine with the authority. \n\n"
       "The command sends the revocation to one node, which passes it on. It then prints which "
       "members have confirmed. The exit code is 1 if a running member, or a node with a data "

@@ -7,12 +7,16 @@
 namespace headrace::cli {
 namespace {
 
-// A name is free again after a revocation, so only an authority's newest credential can be valid.
-std::vector<trust::Certificate> newest_with_name(const AuthorityFolder& folder,
-                                                 const std::string& name) {
+// After `pair --replace`, several valid credentials have one name. An authority's newest credential
+// counts even if it is revoked, so that a repeated command sends that revocation again.
+std::vector<trust::Certificate> all_with_name(const AuthorityFolder& folder,
+                                              const std::string& name) {
   std::vector<trust::Certificate> found;
-  for (const auto& authority : {folder.file().previous(), std::optional(folder.public_key())}) {
-    if (const auto* newest = folder.newest(name, authority)) found.push_back(*newest);
+  for (const IssuedCertificate& one : folder.issued()) {
+    if (one.certificate.name != name) continue;
+    if (!folder.revocations().contains(one.certificate.key) ||
+        folder.newest(name, one.authority) == &one.certificate)
+      found.push_back(one.certificate);
   }
   return found;
 }
@@ -40,7 +44,7 @@ trust::Certificate certificate_with_key(const AuthorityFolder& folder, const tru
 
 Result<std::vector<trust::Certificate>> certificates_to_revoke(const AuthorityFolder& folder,
                                                                const std::string& word) {
-  if (auto named = newest_with_name(folder, word); !named.empty()) return named;
+  if (auto named = all_with_name(folder, word); !named.empty()) return named;
   if (const auto path = runtime::expand_path(word); !word.empty() && runtime::is_visible(path)) {
     return certificate_in_file(folder, path).map([](const trust::Certificate& one) {
       return std::vector{one};
