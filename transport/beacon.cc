@@ -209,12 +209,11 @@ std::optional<Beacon::Datagram> Beacon::take() {
     const auto got = ::recvfrom(fd_, bytes.data(), bytes.size(), 0, source, &size);
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return {};
+    Datagram datagram{Bytes(bytes.data(), static_cast<std::size_t>(got)), numeric_host(source)};
     // The kernel lets no loopback address in from outside, so it is one of ours.
-    if (is_loopback(from) != (reach_ == BeaconReach::kLoopback)) {
-      ++stats_.strangers;
-      continue;
-    }
-    return Datagram{Bytes(bytes.data(), static_cast<std::size_t>(got)), numeric_host(source)};
+    if (is_loopback(from) == (reach_ == BeaconReach::kLoopback)) return datagram;
+    ++stats_.strangers;
+    stranger_ = std::move(datagram);
   }
   return {};
 }

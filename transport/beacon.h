@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/base/metric_list.h"
@@ -56,6 +57,8 @@ class Beacon final {
   };
   // The next one that waits; nothing if none does.
   std::optional<Datagram> take();
+  // The last datagram that take() has dropped for being out of reach, since the last call.
+  std::optional<Datagram> take_stranger() { return std::exchange(stranger_, std::nullopt); }
 
   const std::vector<Interface>& reached() const { return interfaces_; }
   const BeaconStats& stats() const { return stats_; }
@@ -79,6 +82,7 @@ class Beacon final {
   BeaconReach reach_;
   std::vector<Interface> interfaces_;
   BeaconStats stats_;
+  std::optional<Datagram> stranger_;
 };
 
 }  // namespace headrace::transport

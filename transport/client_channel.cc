@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "core/trust/pairing_advice.h"
 #include "transport/system/forks.h"
 #include "transport/dialling/redial_watch.h"
 #include "transport/sockets.h"
@@ -228,9 +229,8 @@ std::optional<Error> ClientChannel::Impl::look_for_certificate_server() {
   }
   if (!outcome || *outcome || outcome->error().code != Code::kForbidden) return std::nullopt;
   return Error{Code::kForbidden,
-               outcome->error().message +
-                   "; run `headrace pair` to get one, or name one with --credential or "
-                   "$HEADRACE_CREDENTIAL"};
+               outcome->error().message + "; to get one, " + trust::how_to_pair() +
+                   "; or name a credential with --credential or $HEADRACE_CREDENTIAL"};
 }
 
 // Returns 0 if the time has passed.

@@ -25,6 +25,8 @@ struct Security {
   // In the mode kSecure, a client still accepts a plain node of this machine if is_trusted_user()
   // holds for the node's user.
   bool trusts_local_users = false;
+  // For a node without a credential: the end of the warning that another node is secure.
+  std::string how_to_join{};
 };
 
 // What has been verified about the connection over which a frame came.

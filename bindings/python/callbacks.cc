@@ -229,9 +229,7 @@ JobOutcome outcome_of_exception(const py::object& exception, const RunningJob& j
   return failed_now(job);
 }
 
-void log_note(const NodeNote& note) {
-  const CallbackGil gil;
-  if (!gil) throw std::runtime_error("the interpreter is ending");
+static void write_to_logger(const NodeNote& note) {
   try {
     const auto logging = py::module_::import("logging");
     const auto level = logging.attr(note.level == NoteLevel::kWarning ? "WARNING" : "INFO");
@@ -241,6 +239,20 @@ void log_note(const NodeNote& note) {
   } catch (py::error_already_set& error) {  // the program's own filters and handlers of the log
     error.discard_as_unraisable("the log of headrace");
   }
+}
+
+void log_note(const NodeNote& note) {
+  const CallbackGil gil;
+  if (!gil) throw std::runtime_error("the interpreter is ending");
+  write_to_logger(note);
+}
+
+bool log_for_client(LogCode code, const std::string& text) {
+  if (exiting()) return false;
+  const AnyThreadGil gil;
+  const py::error_scope pending;  // Ctrl-C may have ended the call that warns.
+  write_to_logger({code.level(), {}, text, code.name()});
+  return true;
 }
 
 }  // namespace headrace::python

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "bindings/python/interpreter.h"
+#include "core/base/log.h"
 #include "headrace/node.h"
 
 namespace headrace::python {
@@ -32,5 +33,7 @@ JobOutcome outcome_of_exception(const py::object& exception, const RunningJob& j
 
 // NodeOptions::note: to the logger "headrace".
 void log_note(const NodeNote& note);
+// The same for a client, on any thread. Returns false if the interpreter is ending.
+bool log_for_client(LogCode code, const std::string& text);
 
 }  // namespace headrace::python

@@ -3,6 +3,7 @@
 #include <new>
 #include <vector>
 
+#include "bindings/python/callbacks.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/greenlets.h"
 #include "nodes/client/connection.h"
@@ -43,6 +44,7 @@ std::shared_ptr<Client> OpenClient::get() {
   forget_parents_client();
   if (client_) return client_;
   client_ = std::make_shared<Client>(take(client::connect_on_demand(options_, is_default_)));
+  client::connection_of(*client_)->set_log(log_for_client);
   forks_ = forks();
   std::erase_if(used_clients(), [](const auto& one) { return one.expired(); });
   used_clients().push_back(weak_from_this());

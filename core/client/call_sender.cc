@@ -18,8 +18,8 @@ constexpr Millis kGreetingFollowsWithin{100};  // On a fast link. See TransferWa
 std::string why_held(const CurrentNode& node) {
   if (node.is_refused()) return node.rule.why_refused(node.greeting);
   return "node " + node.greeting.name +
-         " has not found the owner that stores its jobs; check that the owner is running, and that "
-         "this node can reach the owner";
+         " has not found the store for its jobs; check that the store is running, and that "
+         "this node can reach the store";
 }
 
 // Empty if `answer` ends the wait.

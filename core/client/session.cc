@@ -58,8 +58,18 @@ void Session::on_frame(const Now& now, BytesView frame, Actions& out) {
     } else if (kind == wire::number(wire::Kind::kClientEvent)) {
       if (wire::ClientEventMessage event; decode(in, event))
         out.events.push_back({event, whole(event.payload)});
+    } else if (kind == wire::number(wire::Kind::kClientWarning)) {
+      if (wire::ClientWarning warning; decode(in, warning)) on_warning(warning, out);
     }
   }
+}
+
+void Session::on_warning(const wire::ClientWarning& warning, Actions& out) const {
+  const auto wanted = subscriptions_.find(warning.subscription);
+  if (wanted == subscriptions_.end()) return;
+  out.warnings.push_back("node " + printable(node().greeting.name) +
+                         " reports for the subscription to " + shown(wanted->second.topic) + ": " +
+                         printable(warning.text));
 }
 
 void Session::on_counts(MonoTime now, const TransferWatch::Counts& counts) {

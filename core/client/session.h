@@ -41,6 +41,7 @@ struct Actions {
   std::optional<Error> refusal;                // All subscriptions have ended for this reason.
   std::map<std::uint64_t, Error> unsupported;  // These subscriptions have ended at an older node.
   std::vector<Event> events;
+  std::vector<std::string> warnings;   // The node's warnings about the evaluators of subscriptions.
   std::optional<std::size_t> move_to;  // Use the search's connection to this endpoint from now on.
   std::vector<Bytes> revocations;      // Keep them, and call set_revocations() if they are new.
   Completions completions;
@@ -108,6 +109,7 @@ class Session final {
 
  private:
   void on_answer(const Now& now, const wire::AnswerMessage& reply, bool from_node, Actions& out);
+  void on_warning(const wire::ClientWarning& warning, Actions& out) const;
   void on_greeting(MonoTime now, Greeting greeting, Actions& out);
   void take_revocations(Greeting& greeting, Actions& out);
   MonoTime next_revocation_check() const;

@@ -28,7 +28,7 @@ Result<void> check_store_record(const call::ChangeSetting& call, const SharedSet
   const auto* member = members.find(*id);
   if (settings.table().find(call.name) == nullptr &&
       (member == nullptr || !member->about().has_store)) {
-    return refuse("no node with a data directory has this ID");
+    return refuse("no store has this ID");
   }
   const auto value = decode_value(*call.value).value_or(Value{});
   if (value == Value(false) || value == Value(true)) return {};

@@ -48,7 +48,7 @@ void LeafSeeds::tick() {
                   "no node answers there; check the address, that the node runs and listens on "
                   "this network, and that its release is newer than 0.3");
     } else if (shared_.table.all().size() == 1) {
-      log_failure(seed, "the node there knows no node with a data directory");
+      log_failure(seed, "the node there knows no store");
     }
   }
 }

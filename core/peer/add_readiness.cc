@@ -27,12 +27,12 @@ std::string refusal_of_store(const StoreParts& store) {
 
 std::string refusal_on_the_way(const NodeContext& node, const Greeting& way,
                                const StoreParts* store) {
-  if (way.owner.is_zero()) return "the node has not found the owner node that stores its jobs";
+  if (way.owner.is_zero()) return "the node has not found the store for its jobs";
   if (way.owner_away) {
     const auto trouble = node.owners.trouble_of(way.owner);
     return trouble.empty() ? "the replica set " + way.owner_name + " has no primary" : trouble;
   }
-  if (!node.is_live(way.owner)) return "the owner node " + way.owner_name + " is offline";
+  if (!node.is_live(way.owner)) return "the store " + way.owner_name + " is offline";
   if (way.hands_over && store != nullptr) {
     return "the node must first hand its earlier jobs over to " + way.owner_name + ": " +
            store->job_transfer->why_not_handed_over();

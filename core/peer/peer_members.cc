@@ -148,6 +148,7 @@ void Peer::follow(const AdvertChanged& change) {
   router_.on_advert(change.id, *advert);
   if (engine_) engine_->on_advert(change.id, *advert);
   if (node_.config.is_leaf() || node_.membership.is_leaf(change.id)) return;
+  if (member->about().has_store && supports(advert->level(), Feature::kNamesakes)) tell_of_namesake(node_, *member);
   node_.events.set_member(change.id, member->life->incarnation, advert->level(),
                           advert->registrations);
 }

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <array>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/schedule/firing.h"
+#include "core/trust/pairing_advice.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/jobs.h"
@@ -119,8 +121,14 @@ Result<void> check_role(const CallerIdentity& identity, call::Action action,
                       std::string(rule.deed) + "; use a credential with the role " + role);
 }
 
-constexpr const char* kTopicAdvice =
-    "; make a new credential that has this --topic too, with `headrace pair` or `headrace keygen`";
+// The identity has limits on its topics.
+std::string how_to_add_topic(const CallerIdentity& identity) {
+  std::string options = " --role " + std::string(trust::role_name(identity.role));
+  for (const auto& topic : identity.topics) options += " --topic " + shell_word(topic);
+  return "; to add a topic, " +
+         trust::how_to_pair_again(options + " --topic TOPIC", "the refused machine") +
+         "; `headrace keygen` issues a credential as a file";
+}
 
 // `topic` may be a pattern, whose wildcards must then all stand below one of the identity's topics.
 bool covers(const CallerIdentity& identity, std::string_view topic) {
@@ -264,7 +272,7 @@ class ContentCheck final {
 
   Result<void> check_topic(std::string_view topic) const {
     if (covers(identity_, topic)) return {};
-    return refuse("use the topic " + shown(topic) + kTopicAdvice);
+    return refuse("use the topic " + shown(topic) + how_to_add_topic(identity_));
   }
 
   Result<void> check_schedule_name(std::string_view name) const {
@@ -277,8 +285,14 @@ class ContentCheck final {
     if (queue.empty() || facts_.queues == nullptr ||
         is_own_queue(identity_, *facts_.queues, queue, topic))
       return {};
-    return refuse("use the queue " + shown(queue) +
-                  "; name a queue of the credential's topics, or none");
+    // The queue's other topics may be another tenant's, so the message does not list them.
+    const job::QueueSpec* spec = facts_.queues->find(queue);
+    const bool has_topics = spec != nullptr && !spec->shape.topics.empty();
+    return refuse("use the queue " + shown(queue) + " for the topic " + shown(topic) +
+                  "; to allow that, run `headrace queue set " + shell_word(queue) +
+                  " topics=" + shell_word(topic) + "` with the role node" +
+                  (has_topics ? ", and list the queue's present topics too" : "") +
+                  "; or name a queue of the credential's topics, or none");
   }
 
   // Owners take a task's topic from the record, and not from the record's name.
@@ -376,7 +390,8 @@ Result<void> authorize_job(const Caller& caller, const JobInfo& job) {
 
 Result<void> authorize_consumer(const CallerIdentity& identity, std::string_view pattern) {
   if (covers(identity, pattern)) return {};
-  return role_refusal(identity, "consume the jobs at " + shown(pattern) + kTopicAdvice);
+  return role_refusal(identity,
+                      "consume the jobs at " + shown(pattern) + how_to_add_topic(identity));
 }
 
 Result<std::vector<JobId>> authorize_outputs(const CallerIdentity& identity, BytesView outputs,

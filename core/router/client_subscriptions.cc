@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "core/base/words.h"
 #include "core/event/registration/registration.h"
 #include "core/router/call_actions.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/events.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
@@ -113,6 +115,15 @@ void ClientSubscriptions::send(std::uint64_t subscription, const wire::ClientEve
   }
   Bytes message;
   encode(message, copy);
+  turn_.act(SendClient{client, std::move(message)});
+}
+
+void ClientSubscriptions::warn(std::uint64_t subscription, std::string_view text) {
+  const auto at = subscriptions_.find(subscription);
+  if (at == subscriptions_.end()) return;
+  const auto& [client, theirs] = at->second;
+  Bytes message;
+  encode(message, wire::ClientWarning{theirs, fit_text(text, limits::kErrorBytes)});
   turn_.act(SendClient{client, std::move(message)});
 }
 

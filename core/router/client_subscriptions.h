@@ -28,6 +28,7 @@ class ClientSubscriptions final {
   void unsubscribe(const Bytes& routing_id, const call::Unsubscribe& call);
   // `subscription` is the number that ClientSubscribe has given.
   void send(std::uint64_t subscription, const wire::ClientEventMessage& event);
+  void warn(std::uint64_t subscription, std::string_view text);
 
   void heard(const Bytes& routing_id);
   void on_client_gone(const Bytes& routing_id);

@@ -65,7 +65,7 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
             (record.failover_withheld || port_.is_set(info.home)
                  ? " is a replica set without a primary; `headrace replicas list` shows its hosts"
              : record.definition.failover
-                 ? " is offline; another node with a data directory takes over in a few seconds"
+                 ? " is offline; another store takes over in a few seconds"
                  : " is offline; if that node will not return, remove the schedule and then resume "
                    "it"));
   if (entry.role != Role::kNone && conditions_.view && !conditions_.open)

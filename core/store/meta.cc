@@ -14,6 +14,7 @@ constexpr std::string_view kFormat = "format";
 constexpr std::string_view kIncarnation = "incarnation";
 constexpr std::string_view kCommits = "commits";
 constexpr std::string_view kIdentity = "identity";
+constexpr std::string_view kGivenName = "name";
 constexpr std::string_view kPeers = "peers";
 constexpr std::string_view kPlace = "place";
 constexpr std::string_view kGeneration = "generation";
@@ -99,6 +100,8 @@ void set_commits(WriteBatch& batch, std::uint64_t number) { put_number(batch, kC
 
 Result<Bytes> identity(const Snapshot& snapshot) { return get_or_empty(snapshot, kIdentity); }
 void set_identity(WriteBatch& batch, BytesView identity) { put(batch, kIdentity, identity); }
+Result<Bytes> given_name(const Snapshot& snapshot) { return get_or_empty(snapshot, kGivenName); }
+void set_given_name(WriteBatch& batch, BytesView name) { put(batch, kGivenName, name); }
 Result<Bytes> peers(const Snapshot& snapshot) { return get_or_empty(snapshot, kPeers); }
 void set_peers(WriteBatch& batch, BytesView peers) { put(batch, kPeers, peers); }
 Result<Bytes> place(const Snapshot& snapshot) { return get_or_empty(snapshot, kPlace); }

@@ -42,6 +42,9 @@ void set_commits(WriteBatch& batch, std::uint64_t number);
 // set.
 Result<Bytes> identity(const Snapshot& snapshot);
 void set_identity(WriteBatch& batch, BytesView identity);
+// The name that the node's options gave it at its last start with a name.
+Result<Bytes> given_name(const Snapshot& snapshot);
+void set_given_name(WriteBatch& batch, BytesView name);
 Result<Bytes> peers(const Snapshot& snapshot);
 void set_peers(WriteBatch& batch, BytesView peers);
 // Likewise: where its directory lay.

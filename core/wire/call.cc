@@ -37,6 +37,16 @@ bool decode(Reader& in, WaitCause& cause) {
   return in.ok();
 }
 
+void encode(Bytes& bytes, const ClientWarning& warning) {
+  Writer(bytes).array(3).u64(number(Kind::kClientWarning)).u64(warning.subscription).bin(warning.text);
+}
+
+bool decode(Reader& in, ClientWarning& warning) {
+  warning.subscription = in.u64();
+  warning.text = in.bin(limits::kErrorBytes);
+  return in.ok();
+}
+
 void encode(Bytes& bytes, const AnswerMessage& reply) {
   Writer out(bytes);
   const bool has_reason = reply.reason != Reason::kNone;

@@ -42,6 +42,12 @@ struct WaitCause {
   bool advances = false;  // The call or its answer is in transit between two nodes.
 };
 
+// The evaluator of a client's subscription is missing or has failed.
+struct ClientWarning {
+  std::uint64_t subscription = 0;
+  BytesView text;
+};
+
 struct ClientEventMessage {
   std::uint64_t subscription = 0;
   NodeId node;
@@ -60,6 +66,8 @@ void encode(Bytes& out, const AnswerMessage& reply);
 bool decode(Reader& in, AnswerMessage& reply);
 void encode(Bytes& out, const WaitCause& cause);
 bool decode(Reader& in, WaitCause& cause);
+void encode(Bytes& out, const ClientWarning& warning);
+bool decode(Reader& in, ClientWarning& warning);
 void encode(Bytes& out, const ClientEventMessage& event);
 bool decode(Reader& in, ClientEventMessage& event);
 

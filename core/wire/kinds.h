@@ -30,6 +30,9 @@ enum class Kind : std::uint8_t {
   // Between the hosts of a replica set: core/replica/messages.h.
   kReplica = 17,
 
+  // To a store, control lane: core/engine/namesake_watch.h.
+  kNamesake = 18,
+
   // Windows of job queues.
   kAnnounce = 20,     // owner to consumer, control
   kWindowState = 21,  // consumer to owner, control
@@ -84,6 +87,7 @@ enum class Kind : std::uint8_t {
   kWaitCause = 199,
   kCallOnBehalf = 200,  // a forwarded call with the identity of its caller: core/router/caller_identity.h
   kCancelCall = 201,
+  kClientWarning = 202,
 
   // Shared records, between nodes with a store.
   kSettingDigest = 120,      // control

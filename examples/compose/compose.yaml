@@ -24,7 +24,7 @@ services:
   worker:
     <<: *service
     build: {context: ., dockerfile: Containerfile}
-    command: worker shop:app --processes 1 --http 9420
+    command: worker shop:app --processes 1 --http 9420 --wait unlimited
     environment: *environment
     volumes: [worker-keys:/keys:ro]
     depends_on: [store]

@@ -1,4 +1,6 @@
 // Renders frames for movie.py, until you press Ctrl-C. The optional argument is the node to join.
+// By default, that is the store of the machine's pairing, or else the store on this machine.
+#include <headrace/client.h>
 #include <headrace/typed.h>
 
 #include <iostream>
@@ -36,7 +38,8 @@ hr::Outcome<Frame> render(const Render& args, hr::RunningJob& job) {
 }
 
 int main(int argc, char** argv) try {
-  auto node = hr::Node::open({.join = {argc > 1 ? argv[1] : "tcp://127.0.0.1:7420"}}).value();
+  const std::string store(argc > 1 ? argv[1] : hr::kUnnamedEndpoint);
+  auto node = hr::options_to_join(store).and_then(hr::Node::open).value();
   const auto worker = kRender.consume(node, render, {.parallel = 4}).value();
   std::cout << "waiting for jobs\n" << std::flush;
   node.run().value();

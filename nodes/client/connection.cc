@@ -216,9 +216,10 @@ Result<Answer> Connection::ask(Request request) {
   return fail(changes ? Code::kOutcomeUnknown : Code::kTimeout, "the wait was interrupted");
 }
 
-void Connection::warn(LogCode, const std::string& text) {
+void Connection::warn(LogCode code, const std::string& text) {
   const std::size_t hash = std::hash<std::string>{}(text);
-  if (last_warning_.exchange(hash) != hash)
+  if (last_warning_.exchange(hash) == hash) return;
+  if (const auto log = log_.load(); log == nullptr || !log(code, text))
     std::fputs(("headrace: warning: " + text + '\n').c_str(), stderr);
 }
 

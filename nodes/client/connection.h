@@ -72,6 +72,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
     return marks_timeouts_ ? from_progress(time_to_answer(timeout)) : timeout;
   }
   void warn(LogCode code, const std::string& text) override;  // Leaves out an immediate repeat.
+  // Replaces standard error for warn(). `log` runs on any thread, and returns false if it cannot log.
+  void set_log(bool (*log)(LogCode code, const std::string& text)) { log_ = log; }
   // When the backlog of calls last advanced.
   MonoTime sent_at();
   Request request_for(call::Any call, Millis timeout, Request::Done done = {}) const;
@@ -179,6 +181,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   const Dialing dialing_;
   std::atomic<std::size_t> at_{0};  // The index of node().
   std::atomic<std::uint64_t> last_subscription_{0};
+  std::atomic<bool (*)(LogCode, const std::string&)> log_{nullptr};
   std::atomic<std::size_t> last_warning_{0};  // A hash of its text.
   Greeting first_;
   bool marks_timeouts_ = false;

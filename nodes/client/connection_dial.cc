@@ -57,6 +57,14 @@ Error Connection::nobody_there() const {
                                     ": is a node running there? Start the daemon or the worker on "
                                     "that machine with --lan, or else it listens only on loopback"};
   }
+  if (node == kDefaultEndpoint && security_.credential) {
+    if (const auto paired = unused_paired_endpoints(*security_.credential); !paired.empty()) {
+      return {Code::kUnreachable,
+              "no answer from " + node + ", which is the default address; this machine is paired " +
+                  "with the store at " + paired +
+                  "; to let its programs use that store, run `headrace pair --make-default`"};
+    }
+  }
   const auto advice =
       dialing_.on_demand
           ? "`headrace node --data DIR --listen " + node +

@@ -158,6 +158,8 @@ void Connection::carry_out() {
   }
   for (Actions::Event& event : actions_.events) deliver(event);
   actions_.events.clear();
+  for (const auto& text : std::exchange(actions_.warnings, {}))
+    warn(LogCode::warning("event.client_evaluator_failed"), text);
   const auto move_to = std::exchange(actions_.move_to, std::nullopt);
   Channel previous;  // Closing it can block, so it lives until the calls have left.
   if (move_to) {

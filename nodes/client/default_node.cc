@@ -6,6 +6,7 @@
 #include <string>
 
 #include "core/base/utf8.h"
+#include "core/trust/pairing_advice.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/private_file.h"
 #include "nodes/trust/saved_endpoints.h"
@@ -20,7 +21,8 @@ void warn_of_unused_endpoints(const std::filesystem::path& path) {
   if (warned.exchange(true)) return;
   const auto line = "headrace: warning: the endpoints in " + printable(path.native()) +
                     " are for a credential that this program does not have, so it uses " +
-                    std::string(kDefaultEndpoint) + "; pair again, or delete that file\n";
+                    std::string(kDefaultEndpoint) + "; delete that file, or " +
+                    trust::how_to_pair_again() + '\n';
   std::fputs(line.c_str(), stderr);
 }
 
@@ -54,6 +56,14 @@ Result<ClientOptions> with_default_node(ClientOptions options) {
   options.endpoint = *saved;
   if (!runtime::names_credential(options.credential)) options.credential = found->path.string();
   return options;
+}
+
+std::string unused_paired_endpoints(const trust::Credential& credential) {
+  const auto load = [&](const std::filesystem::path& path) {
+    return runtime::load_endpoints(path, credential.certificate.key).value_or("");
+  };
+  const auto paired = load(runtime::paired_endpoints_path());
+  return paired != kDefaultEndpoint && load(runtime::saved_endpoints_path()).empty() ? paired : "";
 }
 
 void warn_of_another_users_node(const transport::Endpoint& node, std::string_view option) {

@@ -1,8 +1,10 @@
 // The node of a program that names none. docs/reference/security.md has the rules.
 #pragma once
 
+#include <string>
 #include <string_view>
 
+#include "core/trust/credential.h"
 #include "headrace/client.h"
 #include "transport/endpoint.h"
 
@@ -11,6 +13,10 @@ namespace headrace::client {
 // Replaces kUnnamedEndpoint by the saved endpoints, or else by kDefaultEndpoint. With saved
 // endpoints, the result names its credential, and so accepts no plain node. Any thread. kInvalid.
 Result<ClientOptions> with_default_node(ClientOptions options);
+
+// The endpoints of the pairing that has issued `credential`, if programs do not use them by
+// default. Otherwise empty. Any thread.
+std::string unused_paired_endpoints(const trust::Credential& credential);
 
 // Warns on standard error if the program that listens at `node` belongs to another ordinary user.
 // A process warns only once. `option` is the flag or the argument that names a node. Any thread.

@@ -140,7 +140,7 @@ std::optional<Note> recommend_leaf(const std::vector<Member>& members) {
   return Note{LogCode::warning("worker.leaf_recommended"),
               "the cluster has " + std::to_string(count) +
                   " members, and each connects to all the others; start the workers with --leaf, "
-                  "so that they connect only to the nodes that have a data directory"};
+                  "so that they connect only to the stores"};
 }
 
 }  // namespace headrace::client

@@ -1,6 +1,4 @@
 // options_to_join(): gathers the facts about a running node that follow_node() decides from.
-#include <netdb.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -23,34 +21,6 @@
 namespace headrace {
 namespace {
 
-bool is_own_address(const std::string& host) {
-  return transport::Endpoint{host}.is_loopback() ||
-         std::ranges::any_of(transport::interfaces(),
-                             [&](const auto& one) { return one.host == host; });
-}
-
-// The address of this machine from which the kernel would reach `to`. Connecting a UDP socket only
-// looks up the route, and sends nothing.
-Result<std::string> own_address_towards(const transport::Endpoint& to) {
-  addrinfo hints{};
-  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
-  hints.ai_socktype = SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  std::string own;
-  if (::getaddrinfo(to.host.c_str(), std::to_string(to.port).c_str(), &hints, &found) == 0) {
-    if (const int fd = ::socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0); fd >= 0) {
-      if (::connect(fd, found->ai_addr, found->ai_addrlen) == 0) {
-        own = transport::socket_end(fd, ::getsockname).host;
-      }
-      ::close(fd);
-    }
-    ::freeaddrinfo(found);
-  }
-  if (!own.empty()) return own;
-  return fail(Code::kUnreachable, "this machine has no route to the node's address " + to.text() +
-                                      "; choose the worker's address with --listen or --lan");
-}
-
 // What the node tells the other members about itself.
 Result<Member> own_member_row(Client& client, Millis timeout) {
   const auto members = client.members(timeout);
@@ -70,7 +40,7 @@ Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& 
   if (!announced) return fail(announced.error());
   client::FollowedNode node{.name = client.node_name(),
                             .listening = client.listening(),
-                            .on_this_machine = is_own_address(announced->host),
+                            .on_this_machine = transport::is_own_address(announced->host),
                             .own_user = ::geteuid(),
                             .level = client::connection_of(client)->greeting().level()};
   node.host = node.on_this_machine ? member->host : client::short_machine_name();
@@ -83,10 +53,11 @@ Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& 
   }
   // A link-local address is usable only with the name of this machine's interface.
   const auto& dialled = client::connection_of(client)->node();
-  auto own = own_address_towards(dialled.is_link_local() ? dialled : *announced);
-  if (!own) return fail(own.error());
-  host = std::move(*own);
-  return node;
+  const auto& to = dialled.is_link_local() ? dialled : *announced;
+  host = transport::own_address_towards(to);
+  if (!host.empty()) return node;
+  return fail(Code::kUnreachable, "this machine has no route to the node's address " + to.text() +
+                                      "; choose the worker's address with --listen or --lan");
 }
 
 // Whether the credential that the worker will use has the role worker. kForbidden: the role can run

@@ -14,6 +14,7 @@
 #include "nodes/client/default_node.h"
 #include "nodes/client/endpoint_list.h"
 #include "nodes/threads/clock.h"
+#include "nodes/trust/credential_files.h"
 #include "nodes/trust/private_file.h"
 #include "transport/address.h"
 
@@ -96,6 +97,9 @@ Result<NodeOptions> StoreList::join(NodeOptions options) {
   if (auto good = choose_default_node(seeds_, options); !good) return fail(good.error());
   if (given_ == kUnnamedEndpoint && seeds_ == kDefaultEndpoint)
     warn_of_another_users_node(transport::Endpoint::parse(seeds_).value(), "--node");
+  const auto own = runtime::find_credential(options.credential);
+  ignores_pairing_ = seeds_ == kDefaultEndpoint && own && own->credential &&
+                     !unused_paired_endpoints(*own->credential).empty();
   const auto began = runtime::mono_now();
   auto named = ask_how_to_join(seeds_, options, [this](FollowedNode& node) { seed_ = node; });
   time_to_reach_ = std::chrono::ceil<Millis>(runtime::mono_now() - began);

@@ -11,7 +11,7 @@ Result<NodeId> owner_named(const Line& ask, const std::string& name) {
   std::erase_if(owners,
                 [&](const auto& one) { return one.name != name && NodeId::parse(name) != one.id; });
   if (owners.empty()) {
-    return fail(Code::kNotFound, "no node with a data directory has the name or id " + shown(name) +
+    return fail(Code::kNotFound, "no store has the name or id " + shown(name) +
                                      "; `headrace members` lists the nodes");
   }
   std::erase_if(owners, [](const auto& one) { return one.away; });

@@ -63,8 +63,7 @@ Result<PartPage> PartReader::page(std::size_t from, Millis timeout) const {
   if (!answer) return fail(answer.error());
   call::ReadParts::Page& read = *answer;
   if (parent_.complete && (read.total != size() || read.outcomes.size() != read.next - from))
-    return fail(Code::kNotFound,
-                "the job's owner node no longer has the outcomes of all its parts");
+    return fail(Code::kNotFound, "the job's store no longer has the outcomes of all its parts");
   if (read.next < size()) page.next = read.next;
   page.parts.reserve(read.outcomes.size());
   for (PartOutcome& outcome : read.outcomes) {

@@ -104,7 +104,12 @@ Result<void> Clients::subscribe(const ClientSubscribe& wanted) {
           [&](Peer& peer) { peer.client_event(shared->subscription, to_wire(*shared)); });
     });
   };
-  const auto added = plane_.add_registration(wanted.wanted, deliver);
+  const auto warn = [inner = inner_, subscription = wanted.subscription](const std::string& text) {
+    inner->post([inner, subscription, text] {
+      inner->with_peer([&](Peer& peer) { peer.warn_client(subscription, text); });
+    });
+  };
+  const auto added = plane_.add_registration(wanted.wanted, deliver, {}, {}, warn);
   if (!added) return fail(added.error());
   registrations_.emplace(wanted.subscription, *added);
   return {};

@@ -87,14 +87,23 @@ Bytes Evaluators::verdicts(const Route& route, const NodeId& self, const Selecto
 }
 
 std::function<bool(const Event&)> Evaluators::for_registration(NamedFilter::Shared question,
-                                                               bool phase) {
-  return [this, question = std::move(question), phase,
-          known_at = mono_now() + kBecomesKnown](const Event& event) {
-    if (const auto code = find(question->name())) return ask(*code, *question, event);
-    if (mono_now() < known_at) return !phase;
-    complain(*question, "is not offered on this node, and the publisher " + event.node.hex() +
-                            " did not evaluate it for an event at " + std::string(event.topic) +
-                            "; such events are skipped; call offer_evaluator() on either node");
+                                                               bool phase, Warn warn) {
+  return [this, question = std::move(question), phase, warn = std::move(warn),
+          known_at = mono_now() + kBecomesKnown,
+          quiet_until = MonoTime{}](const Event& event) mutable {
+    try {
+      if (const auto code = find(question->name())) return ask(*code, *question, event);
+      if (mono_now() < known_at) return !phase;
+      complain(*question, "is not offered on this node, and the publisher " + event.node.hex() +
+                              " did not evaluate it for an event at " + std::string(event.topic) +
+                              "; such events are skipped; call offer_evaluator() on either node");
+    } catch (const AlreadyReported& trouble) {
+      if (warn && mono_now() >= quiet_until) {
+        quiet_until = mono_now() + kComplainEvery;
+        warn(trouble.what());
+      }
+      throw;
+    }
   };
 }
 

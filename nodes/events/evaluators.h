@@ -21,6 +21,9 @@ namespace headrace::runtime {
 
 class Evaluators final {
  public:
+  // Receives the warnings of one registration, besides the node's log.
+  using Warn = std::function<void(const std::string& text)>;
+
   explicit Evaluators(Log note) : note_(std::move(note)) {}
 
   Result<void> offer(const std::string& name, EvaluatorCode code);  // kInvalid, kClosed
@@ -31,7 +34,8 @@ class Evaluators final {
   Bytes verdicts(const Route& route, const NodeId& self, const SelectorInput& event,
                  BytesView payload);
   // Returns the `evaluate` function for a registration, which must end before this object.
-  std::function<bool(const Event&)> for_registration(NamedFilter::Shared question, bool phase);
+  std::function<bool(const Event&)> for_registration(NamedFilter::Shared question, bool phase,
+                                                     Warn warn);
 
  private:
   using Offered = std::shared_ptr<const EvaluatorCode>;

@@ -135,7 +135,8 @@ class EventPlane final : public EventPort {
   // callback starts while the buffer asks for a pause.
   Result<RegistrationId> add_registration(const Wanted& wanted, Callback callback,
                                           Evaluate evaluate = {},
-                                          std::shared_ptr<EventQueue> buffer = {});
+                                          std::shared_ptr<EventQueue> buffer = {},
+                                          Evaluators::Warn warn = {});
   // For a registration with a buffer. See Feeder.
   void resume(RegistrationId id) { hooks_.schedule(id); }
   void drain(RegistrationId id);

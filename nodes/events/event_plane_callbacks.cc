@@ -41,11 +41,12 @@ EventIntake::Progress EventPlane::progress(RegistrationId id) const {
 
 Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callback callback,
                                                     Evaluate evaluate,
-                                                    std::shared_ptr<EventQueue> buffer) {
+                                                    std::shared_ptr<EventQueue> buffer,
+                                                    Evaluators::Warn warn) {
   auto registration = to_registration(wanted, evaluate != nullptr);
   if (!registration) return fail(registration.error());
   auto question = registration->question;
-  if (question) evaluate = evaluators_.for_registration(question, wanted.phase);
+  if (question) evaluate = evaluators_.for_registration(question, wanted.phase, std::move(warn));
   Lock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
   const auto id = machine_.add(std::move(*registration), hooks_.mono());

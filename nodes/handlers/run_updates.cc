@@ -47,7 +47,7 @@ RunUpdates::RunUpdates(std::shared_ptr<const job::HeldJob> job, MonoTime began,
 Result<void> RunUpdates::usable() const {
   if (!job_->added)
     return fail(Code::kInvalid,
-                "the job's owner node runs release 0.1, which accepts only a result from a "
+                "the job's store runs release 0.1, which accepts only a result from a "
                 "handler; upgrade that node");
   if (!call_loop_) return fail(Code::kClosed, "this attempt at job " + job_->id.hex() + " is over");
   return {};
@@ -108,7 +108,7 @@ Result<void> RunUpdates::keep(const ParamSet& values, MonoTime deadline) {
              [&]() HEADRACE_REQUIRES(mutex_) { return noted_ >= serial || !call_loop_; });
   if (noted_ >= serial) return {};
   return call_loop_ ? fail(Code::kTimeout,
-                           "the job's owner node has not confirmed the checkpoint yet; delivery "
+                           "the job's store has not confirmed the checkpoint yet; delivery "
                            "continues in the background")
                     : usable();
 }
@@ -150,14 +150,14 @@ Result<void> RunUpdates::add_workflow_item(BytesView item, std::size_t jobs) {
   if (job_->takes_large_outputs) return add_outputs(item, jobs);
   return fail(
       Code::kUnreachable,
-      "the job's owner node runs a release before 0.4, which has no workflows; upgrade that node");
+      "the job's store runs a release before 0.4, which has no workflows; upgrade that node");
 }
 
 Result<EventId> RunUpdates::publish(const DurableEvent& event) {
   if (event.id || event.local)
     return fail(Code::kInvalid,
                 "an event published by a running job takes neither `id` nor `local`, because the "
-                "job's owner node publishes it, and only once");
+                "job's store publishes it, and only once");
   EventId id;
   randombytes_buf(id.bytes.data(), id.bytes.size());
   Bytes item;
@@ -170,9 +170,8 @@ Result<void> RunUpdates::add_outputs(BytesView items, std::size_t count) {
   const transport::MutexLock lock(mutex_);
   if (auto good = usable(); !good) return fail(good.error());
   if (!job_->takes_stop_options && items_need_stored_stops(items)) {
-    return fail(Code::kUnreachable,
-                std::string("the job's owner node runs an older release, which ") +
-                    call::kNeedsStopOptions.lack + "; upgrade that node");
+    return fail(Code::kUnreachable, std::string("the job's store runs an older release, which ") +
+                                        call::kNeedsStopOptions.lack + "; upgrade that node");
   }
   const bool is_old = !job_->takes_large_outputs;
   const auto most_jobs = is_old ? limits::kOldOutputJobs : limits::kOutputJobs;
@@ -181,7 +180,7 @@ Result<void> RunUpdates::add_outputs(BytesView items, std::size_t count) {
     return fail(Code::kFull, Reason::kCommitTooLarge,
                 "a job can add at most " + std::to_string(most_jobs) + " jobs and events, and " +
                     std::to_string(most_bytes >> 20) + " MiB in total" +
-                    (is_old ? ", because its owner node runs a release before 0.4" : "") +
+                    (is_old ? ", because its store runs a release before 0.4" : "") +
                     "; let one of the added jobs add the rest");
   }
   output_jobs_ += count;

@@ -89,6 +89,11 @@ void Discovery::listen(MonoTime now, std::size_t live) {
       take(*datagram, beacon);
       if (pause > Millis{0}) deaf_until_ = now + pause;
     }
+    const auto stranger = beacon.take_stranger();
+    const auto packet = stranger ? wire::decode_beacon(stranger->bytes) : std::nullopt;
+    if (packet && packet->cluster == options_.self.cluster &&
+        options_.reach == transport::BeaconReach::kLoopback)
+      on_lan_ = {stranger->source, packet->port};
   }
   if (tokens_ < 1) deaf_until_ = now + kDeafFor;
 }
@@ -126,6 +131,17 @@ void Discovery::take(const transport::Beacon::Datagram& datagram, const transpor
   hooks_.heard(packet->node, at);
 }
 
+// The nodes of this machine have answered the first beacons by now.
+void Discovery::warn_if_alone(std::size_t live) {
+  if (!on_lan_ || said_ < kFirst) return;
+  const auto node = *std::exchange(on_lan_, std::nullopt);
+  if (live > 1 || std::exchange(has_warned_of_lan_, true)) return;
+  hooks_.note(LogCode::warning("network.alone_on_loopback"),
+              "this node is alone, because it listens only on loopback, but a node with the same "
+              "cluster name runs on the network, at " +
+                  node.text() + options_.how_to_join);
+}
+
 void Discovery::ended(const NodeId& node, const transport::Endpoint& endpoint, MonoTime now) {
   knocker_.knock(node, endpoint, now);
 }
@@ -141,6 +157,7 @@ void Discovery::tick(MonoTime now, std::size_t live) {
   if (say_at_ <= now) say(now, live);
   const bool listens = deaf_until_ ? now >= *deaf_until_ : std::exchange(ready_, false);
   if (!beacons_.empty() && listens) listen(now, live);
+  warn_if_alone(live);
 }
 
 MonoTime Discovery::next() const {

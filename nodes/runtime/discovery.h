@@ -29,6 +29,7 @@ struct DiscoveryOptions {
   wire::BeaconPacket self;        // what it says
   std::uint16_t beacon_port = 0;  // 0: says and hears nothing
   transport::BeaconReach reach = transport::BeaconReach::kLoopback;
+  std::string how_to_join{};  // The end of the warning that a node on loopback is alone.
 };
 
 struct DiscoveryHooks {
@@ -72,6 +73,7 @@ class Discovery final {
   void say(MonoTime now, std::size_t live);
   void listen(MonoTime now, std::size_t live);
   void take(const transport::Beacon::Datagram& datagram, const transport::Beacon& beacon);
+  void warn_if_alone(std::size_t live);
 
   const DiscoveryOptions options_;
   const DiscoveryHooks hooks_;
@@ -79,6 +81,8 @@ class Discovery final {
   transport::Knocker knocker_;
   std::vector<transport::Beacon> beacons_;  // empty until one can be opened
   bool noted_ = false;                      // that it can't be opened
+  bool has_warned_of_lan_ = false;
+  std::optional<transport::Endpoint> on_lan_;  // A node of this cluster that loopback cannot reach.
   unsigned said_ = 0;
   MonoTime say_at_ = kNever;   // also: try to open it
   MonoTime look_at_ = kNever;  // at the interfaces

@@ -75,6 +75,7 @@ class Loop final : private transport::TransportEvents {
 
   // The first life of the Peer, on `storage` if the node keeps anything. kStore.
   Result<void> open(std::unique_ptr<Storage> storage, Incarnation incarnation);
+  std::uint64_t unfinished_jobs() const;  // For a node with a store, between open() and start().
   Result<void> start();
   bool started() const { return threads_[0].joinable(); }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/context/remembered_peers.h"
+#include "core/job/owner/job_owner.h"
 #include "core/store/backup_mark.h"
 #include "core/job_store/numbering.h"
 #include "core/job_store/upgrade.h"
@@ -79,6 +80,9 @@ DiscoveryOptions discovery_options(const LoopParts& parts) {
     options.reach = transport::BeaconReach::kLan;
   } else {
     options.self.user = ::geteuid();
+    const auto& security = setup.protection.security;
+    options.how_to_join =
+        security.credential ? "; to join that node, start this node with lan=True (commands: --lan)" : security.how_to_join;
   }
   return options;
 }
@@ -184,6 +188,8 @@ Storage::Reports Loop::reports() {
 }
 
 // On storage_, if the node keeps anything.
+std::uint64_t Loop::unfinished_jobs() const { return peer_->owner()->counts().unfinished; }
+
 Result<void> Loop::begin_life(Incarnation incarnation) {
   ++era_;
   auto config = peer_config(incarnation);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/trust/pairing_advice.h"
 #include "nodes/trust/revocation_file.h"
 
 namespace headrace::runtime {
@@ -48,9 +49,10 @@ std::optional<Error> RevocationKeeper::own_revocation() const {
   if (revocations_ == nullptr) return std::nullopt;
   const auto& own = setup_.protection.security.credential->certificate;
   if (!revocations_->contains(own.key)) return std::nullopt;
-  return Error{Code::kForbidden, "this node's credential " + shown(own.name) +
-                                     " has been revoked, so the node has stopped; get a new "
-                                     "credential with `headrace pair`, and start the node again"};
+  return Error{Code::kForbidden,
+               "this node's credential " + shown(own.name) +
+                   " has been revoked, so the node has stopped; to get a new one, " +
+                   trust::how_to_pair_again()};
 }
 
 }  // namespace headrace::runtime

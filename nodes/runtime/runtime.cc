@@ -14,6 +14,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
+#include "core/store/meta.h"
 #include "core/trust/authority.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/messages.h"
@@ -26,6 +27,7 @@
 #include "nodes/threads/thread.h"
 #include "nodes/trust/adopted_users.h"
 #include "nodes/trust/credential_files.h"
+#include "nodes/trust/secure_seed.h"
 #include "transport/system/interfaces.h"
 #include "transport/system/standard_streams.h"
 #include "transport/sockets.h"
@@ -42,6 +44,14 @@ constexpr Millis kResignWithin{2'000};  // of the primary of a replica set
 constexpr Millis kFlushWithin{5'000};  // of a disk, or of subscribers, that answer at all
 constexpr Millis kConfirmedWithin{1'000};  // after the last bytes have left
 
+// Beside a daemon on its usual port, a node prefers the ports that the firewall rules of
+// docs/operations/network.md admit. Each node takes three. That page leaves 7430 to the user.
+// The highest ports come first, because users tend to number their own nodes upwards.
+std::vector<std::uint16_t> ports_to_try(const Setup& setup) {
+  if (!setup.internal.is_beside_daemon) return {setup.listen.port};
+  return {7445, 7442, 7439, 7436, 7433, 7426, 7423, setup.listen.port};
+}
+
 }  // namespace
 
 Runtime::Runtime(Setup setup)
@@ -54,8 +64,11 @@ Runtime::Runtime(Setup setup)
 
 Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOptions internal) {
   transport::fill_standard_streams();
+  const auto seed = internal.set || internal.supervisor ? FollowedSeed{} : follow_secure_seed(options);
+  internal.is_beside_daemon |= seed.is_beside_daemon;
   auto setup = make_setup(std::move(options), std::move(internal));
   if (!setup) return fail(setup.error());
+  if (seed.warning) setup->protection.warnings.push_back(*seed.warning);
   // In a child made by fork there are none of the threads: what is here is the parent's, and is
   // never ended.
   std::shared_ptr<Runtime> runtime(new Runtime(std::move(*setup)), [](Runtime* ended) {
@@ -113,13 +126,41 @@ Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
                                   identity->key_bytes());
   }
   setup_.identity = std::move(*identity);
+  WriteBatch name_row;
+  if (storage != nullptr && !set) {
+    if (auto read = recall_last_start(storage->store(), name_row); !read) return fail(read.error());
+  }
   if (setup_.options.name.empty()) {
     const auto words = name_of(setup_.identity.id);
     const auto name = display_name(host_of(words, setup_.options.tags), words);
     setup_.options.name = name.size() <= limits::kNameBytes ? name : words;
   }
   if (storage == nullptr) return begin_incarnation(wall_now());
-  return begin_incarnation(storage->store(), wall_now());
+  return begin_incarnation(storage->store(), wall_now(), 0, std::move(name_row));
+}
+
+// Commands and other nodes refer to a store by its name, so a start without a name keeps the last one.
+Result<void> Runtime::recall_last_start(Store& store, WriteBatch& name_row) {
+  const auto snapshot = store.snapshot();
+  if (!snapshot) return fail(snapshot.error());
+  setup_.is_new_store = meta::last_incarnation(**snapshot).value_or(1) == 0;
+  std::string& name = setup_.options.name;
+  if (!name.empty()) {
+    meta::set_given_name(name_row, name);
+  } else if (const auto last = meta::given_name(**snapshot).value_or(""); check_node_name(last)) {
+    name = last;
+  }
+  return {};
+}
+
+void Runtime::describe_opened_store() {
+  const auto place = printable(setup_.options.data.native());
+  setup_.opened_store =
+      setup_.is_new_store
+          ? Note{LogCode::info("store.created"), "created a new store in " + place}
+          : Note{LogCode::info("store.opened"),
+                 "opened the store in " + place + ", with " + count_of(loop_->unfinished_jobs(), "unfinished job")};
+  if (setup_.internal.logs_opened_store) log()(setup_.opened_store->code, setup_.opened_store->text);
 }
 
 // Beacons on loopback and beacons on the LAN do not reach each other.
@@ -159,14 +200,19 @@ void Runtime::warn_of_unprotected_authority() {
 }
 
 Result<void> Runtime::open_sockets() {
-  auto transport = transport::Transport::open({.node = setup_.identity.id,
-                                               .listen = setup_.listen,
-                                               .traffic = setup_.internal.traffic,
-                                               .security = setup_.protection.security,
-                                               .unix_sockets = setup_.options.unix_sockets,
-                                               .leaf = setup_.options.leaf});
-  if (!transport) return fail(transport.error());
-  transport_.emplace(std::move(*transport));
+  for (const auto port : ports_to_try(setup_)) {
+    auto transport = transport::Transport::open({.node = setup_.identity.id,
+                                                 .listen = {setup_.listen.host, port},
+                                                 .traffic = setup_.internal.traffic,
+                                                 .security = setup_.protection.security,
+                                                 .unix_sockets = setup_.options.unix_sockets,
+                                                 .leaf = setup_.options.leaf});
+    if (transport) {
+      transport_.emplace(std::move(*transport));
+      break;
+    }
+    if (port == setup_.listen.port || transport.error().code != Code::kInUse) return fail(transport.error());
+  }
   const auto& security = setup_.protection.security;
   if (!security.admitted_users.empty() && !trust::listens_securely(security.mode))
     private_name_.emplace(as_private_node());
@@ -217,6 +263,7 @@ Result<void> Runtime::start_threads(std::unique_ptr<Storage> storage, Incarnatio
         callbacks_.push([this] { plane_->shut(); });
       }});
   if (auto opened = loop_->open(std::move(storage), incarnation); !opened) return opened;
+  if (setup_.keeps() && !setup_.internal.set) describe_opened_store();
   auto started = loop_->start();
   has_started_ = loop_->started();
   return started;

@@ -269,6 +269,8 @@ const std::filesystem::path& credential_path(const Node& node) {
   return setup_of(node).protection.credential_path;
 }
 
+std::optional<Note> opened_store(const Node& node) { return setup_of(node).opened_store; }
+
 trust::Mode security_mode(const Node& node) { return setup_of(node).protection.security.mode; }
 
 wire::Description place_of(transport::Endpoint control, transport::Endpoint data) {

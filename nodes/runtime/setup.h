@@ -40,6 +40,8 @@ struct InternalOptions {
   std::unique_ptr<Hosting> (*make_hosting)(HostParts parts) = nullptr;
   std::shared_ptr<const SetNodeOptions> set{};  // of the node of a replica set
   bool logs_abandoned_jobs = false;  // Otherwise the program reports abandoned_jobs() itself.
+  bool is_beside_daemon = false;     // The node prefers the ports that a daemon's firewall admits.
+  bool logs_opened_store = true;     // Otherwise the program logs opened_store() itself.
   bool awaits_late_runs = false;     // For all consumers. See job::ConsumerConfig.
 };
 
@@ -49,6 +51,8 @@ Result<Node> open_node(NodeOptions options, InternalOptions internal);
 bool in_callback(const Node& node);
 // Names the deferred jobs that were requeued because they were unfinished when the node closed.
 std::vector<std::string> abandoned_jobs(const Node& node);
+// Says whether the node's store is new, or how many jobs it had at the start. Empty without a store.
+std::optional<Note> opened_store(const Node& node);
 // Empty if the node has no credential, or was given the credential as text.
 const std::filesystem::path& credential_path(const Node& node);
 trust::Mode security_mode(const Node& node);
@@ -67,6 +71,8 @@ struct Setup {
   std::uint64_t cluster = 0;      // wire::cluster_hash
   std::uint16_t beacon_port = 0;  // 0: none
   Protection protection;
+  bool is_new_store = false;
+  std::optional<Note> opened_store;
 
   bool keeps() const { return !options.data.empty(); }
 };

@@ -10,7 +10,7 @@ Incarnation begin_incarnation(WallTime now, Incarnation above) {
   return meta::next_incarnation(above, now);
 }
 
-Result<Incarnation> begin_incarnation(Store& store, WallTime now, Incarnation above) {
+Result<Incarnation> begin_incarnation(Store& store, WallTime now, Incarnation above, WriteBatch batch) {
   Result<Incarnation> last;
   {
     const auto snapshot = store.snapshot();
@@ -19,7 +19,6 @@ Result<Incarnation> begin_incarnation(Store& store, WallTime now, Incarnation ab
   }
   if (!last) return last;
   const auto incarnation = meta::next_incarnation(std::max(*last, above), now);
-  WriteBatch batch;
   meta::set_last_incarnation(batch, incarnation);
   if (auto written = store.write(batch, true); !written) return fail(written.error());
   return incarnation;

@@ -8,8 +8,9 @@
 
 namespace headrace::runtime {
 
-// Above the last one that `store` knows and above `above`, and on disk when it returns. kStore.
-Result<Incarnation> begin_incarnation(Store& store, WallTime now, Incarnation above = 0);
+// Above the last one that `store` knows and above `above`, and on disk when it returns, together
+// with `batch`. kStore.
+Result<Incarnation> begin_incarnation(Store& store, WallTime now, Incarnation above = 0, WriteBatch batch = {});
 // Of a node that keeps nothing: the milliseconds of the wall clock.
 Incarnation begin_incarnation(WallTime now, Incarnation above = 0);
 

@@ -6,12 +6,10 @@
 #include <set>
 #include <utility>
 
-#include "core/client/node_search.h"
 #include "core/wire/frame.h"
 #include "headrace/limits/security.h"
-#include "transport/client_channel.h"
+#include "nodes/trust/first_greeting.h"
 #include "transport/listening/local_users.h"
-#include "transport/system/steady_time.h"
 
 namespace headrace::runtime {
 namespace {
@@ -31,26 +29,9 @@ bool is_among_seeds(const transport::Endpoint& node, uid_t owner,
   });
 }
 
-Result<Greeting> greeting_of_private_node(const transport::Endpoint& node) {
-  const client::NodeSearch search(transport::steady_now(),
-                                  {{}, {}, {}, {}, kPrivateNodeAnswers, {{}, false}});
-  auto channel = transport::ClientChannel::open(node);
-  if (!channel) return fail(channel.error());
-  if (auto there = channel->connect(kPrivateNodeAnswers); !there) return fail(there.error());
-  Bytes hello = search.hello_frame();
-  if (auto sent = channel->send(wire::Lane::kControl, hello, Millis{0}); !sent)
-    return fail(sent.error());
-  const auto frame =
-      channel->recv(std::chrono::ceil<Millis>(search.deadline() - transport::steady_now()));
-  if (!frame) return fail(frame.error());
-  auto greeting = *frame ? client::NodeSearch::greeting_in((*frame)->bytes()) : std::nullopt;
-  if (!greeting) return fail(Code::kTimeout, "no answer to the hello");
-  return std::move(*greeting);
-}
-
 // A node that is slow or frozen is joined later, so only its own user is admitted.
 std::vector<uid_t> users_of_private_node(const transport::PrivateNode& node, uid_t owner) {
-  const auto greeting = greeting_of_private_node(node.endpoint);
+  const auto greeting = ask_for_greeting(node.endpoint, {}, kPrivateNodeAnswers);
   if (!greeting)
     return greeting.error().code == Code::kTimeout ? std::vector{owner} : std::vector<uid_t>();
   if (wire::cluster_hash(greeting->cluster) != node.cluster) return {};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/trust/pairing_advice.h"
 #include "headrace/limits/security.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
@@ -51,16 +52,29 @@ Result<Mode> mode_of(const NodeOptions& options, const transport::Endpoint& list
 }
 
 Error lacks_credential(Mode mode, const NodeOptions& options, const transport::Endpoint& listen) {
-  if (mode == Mode::kPlainMigrating) {
-    return {Code::kForbidden,
-            "--migrate needs a credential, and this machine has none; run `headrace pair`, or "
-            "name one with --credential or $HEADRACE_CREDENTIAL"};
-  }
-  return {Code::kForbidden,
-          "cannot listen on " + (options.lan ? "the network" : listen.text()) +
-              " without a credential; run `headrace pair` once, or name a credential with "
-              "--credential or $HEADRACE_CREDENTIAL; to do without encryption and authentication "
-              "on a trusted network, pass --insecure (Python: insecure=True)"};
+  const auto advice = "; to join a cluster, " + trust::how_to_pair() +
+                      "; to create a cluster, run `headrace pair` here; or name a credential with "
+                      "--credential or $HEADRACE_CREDENTIAL";
+  if (mode == Mode::kPlainMigrating)
+    return {Code::kForbidden, "--migrate needs a credential, and this machine has none" + advice};
+  return {Code::kForbidden, "cannot listen on " + (options.lan ? "the network" : listen.text()) +
+                                " without a credential" + advice +
+                                "; to do without encryption and authentication on a trusted "
+                                "network, pass --insecure (Python: insecure=True)"};
+}
+
+// What a plain node needs in order to join a secure node.
+std::string how_to_join(const NodeOptions& options) {
+  const std::string restart = std::string("start this node with lan=True (commands: --lan)") +
+                              (options.insecure ? " and without --insecure" : "");
+  const auto found = find_credential("");
+  if (!found || !found->credential)
+    return "; to join that node, " + trust::how_to_pair() + "; then " + restart;
+  const trust::Role role = found->credential->certificate.role;
+  if (role == trust::Role::kNode) return "; to join that node, " + restart;
+  return "; this machine has the role " + std::string(role_name(role)) +
+         ", so use a client (Python: headrace.connect()); for a node, " +
+         trust::how_to_pair_again(" --role node") + "; then " + restart;
 }
 
 // An empty `cluster` stands for the one that the credential is bound to, or else for any cluster.
@@ -76,7 +90,9 @@ Result<void> choose_cluster(transport::Security& security, const std::string& cl
 
 tl::unexpected<Error> has_wrong_role(const trust::Certificate& certificate, const char* need) {
   return fail(Code::kForbidden, "the credential " + shown(certificate.name) + " has the role " +
-                                    std::string(role_name(certificate.role)) + ", but " + need);
+                                    std::string(role_name(certificate.role)) + ", but " + need +
+                                    "; to raise the role, " +
+                                    trust::how_to_pair_again(" --role node"));
 }
 
 Result<void> check_may_be_node(const Protection& protection, bool is_leaf) {
@@ -84,7 +100,8 @@ Result<void> check_may_be_node(const Protection& protection, bool is_leaf) {
   if (auto good = is_leaf ? check_worker_role(own) : check_node_role(own); !good) return good;
   if (!protection.revocations->contains(own.key)) return {};
   return fail(Code::kForbidden, "the credential " + shown(own.name) +
-                                    " has been revoked; get a new one with `headrace pair`");
+                                    " has been revoked; to get a new one, " +
+                                    trust::how_to_pair_again());
 }
 
 Result<std::vector<uid_t>> admitted_users(const NodeOptions& options) {
@@ -113,7 +130,7 @@ void warn_of_mode(Protection& protection, const transport::Endpoint& listen) {
     protection.warnings.push_back(
         {LogCode::warning("security.insecure"),
          "--insecure is set, so anyone who can reach this node can read "
-         "and change all data; `headrace pair` sets up encryption and authentication"});
+         "and change all data; `headrace pair --help` explains encryption and authentication"});
   }
 }
 
@@ -123,13 +140,14 @@ void warn_of_local_store(Protection& protection, const transport::Endpoint& list
   const auto found = find_credential("");
   if (!found || !found->credential) return;
   const auto& own = found->credential->certificate;
+  const auto saved = load_endpoints(saved_endpoints_path(), own.key).value_or("");
   if (own.role == trust::Role::kNode) {
     protection.warnings.push_back(
         {LogCode::warning("node.store_on_loopback"),
-         "this store listens only on loopback, so paired machines cannot connect; start it with "
-         "--lan (Python: lan=True)"});
-  } else if (const auto saved = load_endpoints(saved_endpoints_path(), own.key).value_or("");
-             !saved.empty()) {
+         "this store listens only on loopback, so paired machines cannot connect" +
+             (saved.empty() ? "" : ", and programs on this machine use " + saved + " instead") +
+             "; start it with --lan (Python: lan=True)"});
+  } else if (!saved.empty()) {
     protection.warnings.push_back(
         {LogCode::warning("node.separate_store"),
          "this store is separate from the paired cluster at " + saved +
@@ -166,8 +184,9 @@ Result<Protection> protect_node(const NodeOptions& options, const transport::End
     if (auto good = check_may_be_node(*protection, false); !good) return fail(good.error());
     if (auto good = choose_cluster(protection->security, options.cluster); !good)
       return fail(good.error());
-  } else if (!options.data.empty()) {
-    warn_of_local_store(*protection, listen);
+  } else {
+    protection->security.how_to_join = how_to_join(options);
+    if (!options.data.empty()) warn_of_local_store(*protection, listen);
   }
   auto users = admitted_users(options);
   if (!users) return fail(users.error());
@@ -180,11 +199,13 @@ Result<Protection> protect_leaf(const NodeOptions& options) {
   const transport::Endpoint anywhere{"*"};
   const auto mode = mode_of(options, anywhere);
   if (!mode) return fail(mode.error());
-  if (*mode == Mode::kPlain) return Protection{};
+  if (*mode == Mode::kPlain)
+    return Protection{{.how_to_join = "; to join that node, leave out --insecure"}};
   auto protection = with_credential(options.credential, *mode, {});
   if (!protection) return protection;
   auto& security = protection->security;
   if (!security.credential) {
+    security.how_to_join = "; to join that node, " + trust::how_to_pair();
     if (*mode != Mode::kPlainMigrating) return protection;
     return fail(lacks_credential(*mode, options, anywhere));
   }

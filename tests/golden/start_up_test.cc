@@ -1,5 +1,6 @@
 // The bytes by which nodes tell each other whether their shared records are up to date.
 #include "core/context/node_advert.h"
+#include "core/engine/namesake_watch.h"
 #include "core/router/caller_identity.h"
 #include "core/wire/call.h"
 #include "core/wire/settings.h"
@@ -27,6 +28,20 @@ TEST_CASE("The cause of a call's wait has the bytes of the specification") {
   auto advancing = check_bytes("wait_cause_advances", Kind::kWaitCause, WaitCause{5, "", true});
   REQUIRE(decode(advancing, read));
   CHECK(read.advances);
+}
+
+TEST_CASE("A warning for a client has the bytes of the specification") {
+  auto in = check_bytes("client_warning", Kind::kClientWarning, ClientWarning{8, "no"});
+  ClientWarning read;
+  REQUIRE(decode(in, read));
+  CHECK((read.subscription == 8 && read.text == "no"));
+}
+
+TEST_CASE("The report of a namesake has the bytes of the specification") {
+  auto in = check_bytes("namesake", Kind::kNamesake, Namesake{kOne, true});
+  Namesake read;
+  REQUIRE(decode(in, read));
+  CHECK((read.store == kOne && read.has_name));
 }
 
 TEST_CASE("A call on behalf of a client has the bytes of the specification") {

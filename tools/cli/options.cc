@@ -262,8 +262,12 @@ Result<std::uint64_t> Options::number(const std::string& name, std::uint64_t low
 }
 
 Result<Millis> Options::duration(const std::string& name) const {
-  if (has(name) && plain_name(text(name)) == "unlimited") return kLongestDuration;
-  auto span = has(name) ? parse_duration(text(name)) : Millis{0};
+  return has(name) ? option_duration(name, text(name)) : Millis{0};
+}
+
+Result<Millis> option_duration(const std::string& name, const std::string& text) {
+  if (plain_name(text) == "unlimited") return kLongestDuration;
+  auto span = parse_duration(text);
   if (!span) span.error().message.insert(0, "option --" + name + ": ");
   return span;
 }

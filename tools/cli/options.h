@@ -107,6 +107,9 @@ class Options final {
   po::variables_map values_;
 };
 
+// Reads one value of the option `name`, like Options::duration().
+Result<Millis> option_duration(const std::string& name, const std::string& text);
+
 po::typed_value<std::string>* text_value(const char* name);
 po::typed_value<std::vector<std::string>>* texts_value(const char* name);  // may be repeated
 // For an option that number() reads.

@@ -55,7 +55,7 @@ Result<Node*> Token::leaf() {
   if (node.wait_ready()) return &node;
   if (!runtime::check_credential(node)) return needs_worker_credential("has been revoked");
   return fail(Code::kUnreachable,
-              "no node with a data directory has admitted the gateway's worker yet; check that "
+              "no store has admitted the gateway's worker yet; check that "
               "such a node runs, and that the gateway's machine reaches all its ports");
 }
 

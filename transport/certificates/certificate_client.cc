@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/trust/pairing_advice.h"
 #include "transport/certificates/certificate_exchange.h"
 #include "transport/listening/local_users.h"
 #include "transport/sockets.h"
@@ -32,7 +33,7 @@ std::optional<Result<Listener>> CertificateClient::step(MonoTime now) {
     return std::nullopt;
   if (awaits_revocation_) {  // A server of release 0.3 closes the connection instead.
     revocation_ = item.contents;
-    return fail(own_refusal("has been revoked; get a new one with `headrace pair`"));
+    return fail(own_refusal("has been revoked; to get a new one, " + trust::how_to_pair_again()));
   }
   if (item.state != ExchangeItem::State::kComplete) return fail(no_answer());
   if (offered_) return take_verdict(item.contents);

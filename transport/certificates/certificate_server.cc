@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/trust/pairing_advice.h"
 #include "headrace/limits/security.h"
 #include "transport/sockets.h"
 #include "transport/system/file_limit.h"
@@ -88,7 +89,8 @@ bool CertificateServer::attend(Visitor& visitor) {
     visitor.received.clear();
     return !visitor.revocation.empty();
   } else if (visitor.received.front() == kZeroMqSignature) {
-    refuse(visitor, "it uses no credential; run `headrace pair` to give that machine one");
+    refuse(visitor, "it uses no credential; if that machine is not paired, " +
+                        trust::how_to_pair("that machine"));
   } else {
     refuse(visitor, "it does not speak Headrace's protocol");
   }

@@ -290,9 +290,7 @@ void Dealers::go_on_looking() {
       if (outcome && *outcome) warn_of_shared_authority(look.at(), **outcome);
     } else if (outcome && !*outcome && outcome->error().code == Code::kForbidden) {
       news_.note_once(LogCode::warning("security.dial_refused"),
-                      outcome->error().message +
-                          "; to join that node, run `headrace pair` once, and start this node with "
-                          "--lan and without --insecure (Python: lan=True)");
+                      outcome->error().message + options_.security.how_to_join);
     }
     return outcome.has_value();
   });

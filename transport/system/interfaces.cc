@@ -5,6 +5,7 @@
 #include <net/if.h>
 #include <netdb.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -63,10 +64,14 @@ Addresses addresses() {
   return {first, ::freeifaddrs};
 }
 
-// Loopback has none by flag, and answers at the last address of its net all the same.
+// Loopback has none by flag, and answers at the last address of its net all the same. So does an
+// address that was added without `brd`, for which getifaddrs() reports the address itself.
 in_addr_t broadcast_of(const ifaddrs& at) {
-  if ((at.ifa_flags & IFF_LOOPBACK) != 0) return ipv4(at.ifa_addr) | ~ipv4(at.ifa_netmask);
-  return (at.ifa_flags & IFF_BROADCAST) != 0 ? ipv4(at.ifa_broadaddr) : 0;
+  const in_addr_t own = ipv4(at.ifa_addr), hosts = ~ipv4(at.ifa_netmask);
+  if ((at.ifa_flags & IFF_LOOPBACK) != 0) return own | hosts;
+  if ((at.ifa_flags & IFF_BROADCAST) == 0) return 0;
+  if (ipv4(at.ifa_broadaddr) != own) return ipv4(at.ifa_broadaddr);
+  return ntohl(hosts) > 1 ? own | hosts : 0;
 }
 
 // The interfaces with a default route, as the kernel lists its routes: text in columns.
@@ -197,6 +202,27 @@ std::uint64_t loopback_id() {
   struct stat network {};
   if (boot.empty() || ::stat("/proc/self/ns/net", &network) != 0) return 0;
   return wire::cluster_hash(boot + " " + std::to_string(network.st_ino));
+}
+
+bool is_own_address(const std::string& host) {
+  return Endpoint{host}.is_loopback() ||
+         std::ranges::any_of(interfaces(), [&](const auto& one) { return one.host == host; });
+}
+
+// Connecting a UDP socket only looks up the route, and sends nothing.
+std::string own_address_towards(const Endpoint& to) {
+  addrinfo hints{};
+  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(to.host.c_str(), std::to_string(to.port).c_str(), &hints, &found) != 0) return {};
+  std::string own;
+  if (const int fd = ::socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0); fd >= 0) {
+    if (::connect(fd, found->ai_addr, found->ai_addrlen) == 0) own = socket_end(fd, ::getsockname).host;
+    ::close(fd);
+  }
+  ::freeaddrinfo(found);
+  return own;
 }
 
 }  // namespace headrace::transport

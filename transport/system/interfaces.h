@@ -44,6 +44,12 @@ std::optional<std::string> nearest(const std::vector<std::string>& hosts);
 // addresses. Empty while there is only loopback.
 std::vector<std::string> hosts_here();
 
+// Whether `host` stands for loopback, or is the numeric address of an interface.
+bool is_own_address(const std::string& host);
+// The address of this machine from which the kernel would reach `to`. Empty if there is no route, or
+// if `to` is not numeric.
+std::string own_address_towards(const Endpoint& to);
+
 // Equal where 127.0.0.1 is the same place: on one machine, in one network namespace. 0: not known.
 std::uint64_t loopback_id();
 

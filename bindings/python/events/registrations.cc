@@ -200,24 +200,43 @@ SubscriptionObject listen_on_loop(const NodeObject& self, const py::object& topi
           })};
 }
 
+SubscriptionObject listen_as_client(OpenClient& self, const py::object& topic,
+                                    const py::object& function, const Wishes& wishes, bool claims) {
+  if (!function.is_none()) {
+    raise_invalid(std::string("fn: a client runs no callbacks; iterate over ") +
+                  (claims ? "on" : "subscribe") + "(topic), or open a headrace.Node");
+  }
+  const auto open = self.get();
+  std::string text(to_text(topic, "topic"));
+  auto options = to_options({}, wishes);
+  return {self.shared_from_this(), client::to_shared(waiting([&] {
+            const auto timeout = from_progress(Millis{5000});
+            return claims ? open->on(std::move(text), std::move(options), timeout)
+                          : open->subscribe(std::move(text), std::move(options), timeout);
+          }))};
+}
+
 SubscriptionObject subscribe_client(OpenClient& self, const py::object& topic,
                                     const py::object& function, const py::object& where,
                                     const py::object& every, bool phase, const py::object& group,
                                     bool latest, const py::object& overflow,
-                                    const py::object& queue, const py::object& evaluate) {
-  if (!function.is_none()) {
-    raise_invalid(
-        "fn: a client runs no callbacks; iterate over subscribe(topic), or open a headrace.Node");
-  }
-  const auto open = self.get();
-  std::string text(to_text(topic, "topic"));
-  const py::none none;
-  auto options = to_options(
-      {}, {false, where, every, evaluate, phase, none, group, latest, overflow, queue, none});
-  return {self.shared_from_this(), client::to_shared(waiting([&] {
-            return open->subscribe(std::move(text), std::move(options),
-                                   from_progress(Millis{5000}));
-          }))};
+                                    const py::object& queue, const py::object& evaluate,
+                                    const py::object& count) {
+  return listen_as_client(
+      self, topic, function,
+      {false, where, every, evaluate, phase, count, group, latest, overflow, queue, py::none()},
+      false);
+}
+
+SubscriptionObject claim_as_client(OpenClient& self, const py::object& topic,
+                                   const py::object& function, bool sink, const py::object& where,
+                                   const py::object& every, bool phase, const py::object& group,
+                                   bool latest, const py::object& overflow, const py::object& queue,
+                                   const py::object& evaluate, const py::object& count) {
+  return listen_as_client(
+      self, topic, function,
+      {sink, where, every, evaluate, phase, count, group, latest, overflow, queue, py::none()},
+      true);
 }
 
 constexpr Millis kEver = std::chrono::hours(24 * 365);
@@ -301,7 +320,12 @@ void bind_client_subscribe(ClientClass& client) {
              py::kw_only(), py::arg("where") = py::none(), py::arg("every") = 0,
              py::arg("phase") = true, py::arg("group") = py::none(), py::arg("latest") = false,
              py::arg("overflow") = "newest", py::arg("queue") = py::none(),
-             py::arg("evaluate") = py::none());
+             py::arg("evaluate") = py::none(), py::arg("count") = py::none());
+  client.def("on", claim_as_client, py::arg("topic"), py::arg("fn") = py::none(), py::kw_only(),
+             py::arg("sink") = false, py::arg("where") = py::none(), py::arg("every") = 0,
+             py::arg("phase") = true, py::arg("group") = py::none(), py::arg("latest") = false,
+             py::arg("overflow") = "newest", py::arg("queue") = py::none(),
+             py::arg("evaluate") = py::none(), py::arg("count") = py::none());
 }
 
 void bind_registrations(py::module_& module, NodeClass& node) {

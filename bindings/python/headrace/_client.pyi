@@ -158,6 +158,7 @@ class Client:
         overflow: Overflow = "newest",
         queue: int | None = None,
         evaluate: Evaluator | str | None = None,
+        count: int | None = None,
     ) -> Subscription:
         """Receives all events at `topic` and below, with the options of `Node.register()`.
 
@@ -165,6 +166,27 @@ class Client:
         restart of the node, without the events in between. A forked child must subscribe again.
         A client runs no callbacks, so `fn` must be `None`, and `evaluate` must name an evaluator.
         With a limited credential, `evaluate` raises `Forbidden`.
+        """
+
+    def on(
+        self,
+        topic: str,
+        fn: None = None,
+        *,
+        sink: bool = False,
+        where: str | None = None,
+        every: Seconds = 0,
+        phase: bool = True,
+        group: str | None = None,
+        latest: bool = False,
+        overflow: Overflow = "newest",
+        queue: int | None = None,
+        evaluate: Evaluator | str | None = None,
+        count: int | None = None,
+    ) -> Subscription:
+        """Works like `subscribe()`, but claims the events, as `Node.register()` does.
+
+        Unlike `Node.on()`, it is no decorator. Iterate over the subscription that it returns.
         """
 
     # The methods named `_..._later`, here and in Node, Jobs and JobHandle, never block. Each

@@ -28,8 +28,8 @@ _native: Any = _headrace
 _Method = Callable[..., Any]
 
 _WAITING_METHODS = {
-    "Client": "__exit__ close members metrics publish request request_all subscribe",
-    "JobHandle": "_outcomes change info latest result retry stop workflow_counts",
+    "Client": "__exit__ close members metrics on publish request request_all subscribe",
+    "JobHandle": "_failing_part _outcomes change info latest result retry stop workflow_counts",
     "Jobs": "add add_workflow change count find get handle parts payload remove retry stop",
     "Node": "__exit__ close hand_over metrics request request_all wait_listener wait_ready",
     "Outbox": "discard drop forward info is_running nudge pause purge_once relay_once remove "

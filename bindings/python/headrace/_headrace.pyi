@@ -72,7 +72,7 @@ class Node:
     where noted. A call that waits releases the GIL, and Ctrl-C interrupts it.
 
     Args:
-        name: The display name. By default, two words derived from the ID.
+        name: The display name. By default, the store's last name, or two words from the ID.
         data: The data directory, with a leading `~` or `$HOME` expanded. Without one, the owner
             node stores this node's jobs and durable events.
         listen: The address to listen on. By default, a free port on loopback.
@@ -92,8 +92,8 @@ class Node:
         moved: Skips the start-up hold of a moved or restored data directory. Pass it only if no
             other copy runs.
         credential: The path or the text of a credential. By default, `HEADRACE_CREDENTIAL`, or else
-            the credential that `headrace pair` has stored. A node on loopback uses only a
-            credential that this argument or the variable names.
+            the credential that `headrace pair` has stored. A node on loopback uses the latter only
+            if a seed in `join` is secure, and then listens where that seed can reach it.
         migrate: Also connects to nodes that listen in plain text, during a rolling upgrade.
         private: Makes a node that listens in plain text refuse the other users of this machine,
             except root and `allow_users`.

@@ -76,7 +76,7 @@ class SecurityFinder final : Finder {
                       survey_.cluster,
                       "The cluster uses plain text on the network, so anyone who can reach a node "
                       "can read and change all data.",
-                      {{"To begin making it secure", "headrace pair"}}});
+                      {{"To begin making it secure, on one of its machines", "headrace pair"}}});
   }
 
   void check_authorities() {

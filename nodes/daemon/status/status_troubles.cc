@@ -120,7 +120,9 @@ class TroubleFinder final : Finder {
           {"To see whether it runs and what it logs, on that host", "systemctl status headrace"});
     } else if (namesake == nullptr && revoked) {
       remedies.push_back(
-          {"If you trust that host again, to give it a new credential", "headrace pair"});
+          {"If you trust that host again, to give it a new credential, on the machine that has "
+           "created the cluster",
+           "headrace pair"});
     } else if (namesake == nullptr) {
       remedies.push_back({"To start its service, on that host", "systemctl start headrace"});
     } else {

@@ -79,7 +79,8 @@ struct NodeNote {
 
 // The options of Node::open(). docs/operations/network.md explains the network options.
 struct NodeOptions {
-  std::string name{};  // Display name. Empty: two words derived from the node's ID.
+  // Display name. Empty: the name of the store's last start, or else two words derived from the ID.
+  std::string name{};
   // The data directory, which holds the node's store. A leading `~` or `$HOME` is the user's home.
   // Empty: the node has no store, and its owner node stores its jobs and durable events.
   std::filesystem::path data{};
@@ -124,7 +125,8 @@ struct NodeOptions {
 
   // docs/operations/security.md explains the following options.
   // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that
-  // `headrace pair` has stored. A node on loopback uses only a credential that is named.
+  // `headrace pair` has stored. A node on loopback uses only a credential that is named, unless
+  // a seed in `join` is secure. The node then also listens where that seed can reach it.
   std::string credential{};
   // Also connect to nodes that listen in plain text, during a rolling upgrade. $HEADRACE_MIGRATE=1
   // has the same effect.

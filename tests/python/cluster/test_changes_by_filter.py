@@ -76,7 +76,7 @@ def test_a_stop_spares_the_parts_of_a_parent_at_an_offline_owner(owners):
     assert c.jobs.stop(topic="b.render", everywhere=True) == 2
 
 
-def test_a_change_at_one_owner_says_that_it_has_left_jobs_out(owners, caplog, capfd):
+def test_a_change_at_one_owner_says_that_it_has_left_jobs_out(owners, caplog):
     owners.queue()
     add(owners.b, 3)
     holds(owners.a, 3)
@@ -89,11 +89,12 @@ def test_a_change_at_one_owner_says_that_it_has_left_jobs_out(owners, caplog, ca
             wait_for(lambda: "left out the cluster queue" in caplog.text)
             assert node.jobs.count().partial and node.jobs.find().partial
     with headrace.connect(owners.b.endpoint) as client:
+        caplog.clear()
         assert client.jobs.stop(topic="other").partial
-        assert "warning" not in capfd.readouterr().err
+        assert "left out" not in caplog.text
         for _ in range(2):
             assert client.jobs.stop(topic="work.a").partial
-        assert capfd.readouterr().err.count("left out the cluster queue") == 1
+        assert caplog.text.count("left out the cluster queue") == 1
         tally = client.jobs.stop(topic="work.a", everywhere=True)
         assert (tally, tally.partial) == (3, False)
 

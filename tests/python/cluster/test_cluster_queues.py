@@ -575,7 +575,7 @@ def test_a_move_that_cannot_be_says_why_and_changes_nothing(owners):
             ("typo", "b", headrace.NotFound, "typo"),
             ("default", "b", headrace.Invalid, "scope"),
             ("work", "nobody", headrace.NotFound, "nobody"),
-            ("work", "storeless", headrace.NotFound, "with a data directory"),
+            ("work", "storeless", headrace.NotFound, "no store has the name"),
             ("work", "", (headrace.NotFound, headrace.Invalid), "name"),
             ("work", "c", headrace.Unreachable, "offline"),
             ("work", None, headrace.Invalid, "to"),

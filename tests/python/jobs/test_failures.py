@@ -122,8 +122,8 @@ def test_what_a_handler_asks_for_is_no_warning(
 
     with pytest.raises(headrace.JobFailed, match="not a picture"):
         node.jobs.add("work").result(30)
-    (record,) = [one for one in caplog.records if one.name == "headrace"]
-    assert record.levelno == logging.INFO
+    (record,) = [one for one in caplog.records if "not a picture" in one.getMessage()]
+    assert max(one.levelno for one in caplog.records) == record.levelno == logging.INFO
 
 
 @pytest.mark.parametrize(

@@ -26,4 +26,4 @@ def test_a_tag_does_not_wait_for_an_offline_host_of_a_working_set(cluster):
 
     # An owner outside the set may have accepted jobs since its last report.
     cluster["single"].stop()
-    assert "owner single is offline" in cluster.run(*wait, "1", at=primary, code=3).stderr
+    assert "store single is offline" in cluster.run(*wait, "1", at=primary, code=3).stderr

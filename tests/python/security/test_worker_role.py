@@ -181,3 +181,13 @@ def test_the_relay_of_a_worker_lets_events_pass_a_full_queue(machines, daemon, f
         with pytest.raises(headrace.Full, match="rows for all queues"):
             outbox.Relay(node, f"sqlite:{tmp_path}/shop.db", order="destination").once()
         assert db.execute("SELECT seq FROM headrace_outbox").fetchall() == [(2,)]
+
+
+def test_the_refusal_of_a_queue_has_the_command_that_allows_it(machines, daemon, farm):
+    with headrace.connect(daemon.endpoint, credential=farm) as client:
+        with pytest.raises(headrace.Forbidden) as refusal:
+            client.jobs.add("shop.receipt", queue="mail")
+        command = str(refusal.value).split("`")[1]
+        assert command == "headrace queue set mail topics=shop.receipt"
+        machines.follow(f"{command} --node {daemon.endpoint}")
+        assert client.jobs.add("shop.receipt", queue="mail").info().queue == "mail"

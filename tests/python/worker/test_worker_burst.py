@@ -75,7 +75,7 @@ def test_blocked_jobs_and_offline_owners_are_named_after_max_wait(site, owner):
     done = burst(site, owner, "--max-wait=1s")
     assert done.returncode == 1
     assert "excluded by the `nodes` option of queue gpu" in done.stderr
-    assert "the owner node birch is offline" in done.stderr
+    assert "the store birch is offline" in done.stderr
 
 
 @pytest.mark.ci
@@ -89,7 +89,7 @@ def test_an_offline_host_counts_if_its_replica_set_does_not_work(site):
             wait_for(lambda: survey.measure([]).open_work == [], DEADLINE)
             wait_for(lambda: len(node.queues["default"].info().owners) == 4, DEADLINE)
             cluster["b"].kill()
-            offline = "the owner node b is offline or does not answer"
+            offline = "the store b is offline or does not answer"
             wait_for(lambda: offline in survey.measure([]).open_work, DEADLINE, interval=0.2)
 
 

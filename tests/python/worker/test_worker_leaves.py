@@ -6,12 +6,22 @@ import resource
 import signal
 import sqlite3
 import urllib.request
+from pathlib import Path
 
 import credentials
 import headrace
 import pytest
 from headrace import outbox
-from processes import PROGRAM, Daemon, Program, closed_port, run, run_command
+from processes import (
+    PROGRAM,
+    Daemon,
+    Process,
+    Program,
+    closed_port,
+    reserved_endpoint,
+    run,
+    run_command,
+)
 from waiting import wait_for
 from worker_site import COMMAND, DEADLINE, site  # noqa: F401 - fixture
 
@@ -268,3 +278,16 @@ def test_a_worker_with_the_role_worker_restarts_without_its_seed(site, tmp_path)
             first.stop()
         site.start(*options, **how)
         assert hub.jobs.add("farm.nothing").result(DEADLINE) == "done"
+
+
+def test_a_worker_waits_for_its_first_store_only_if_asked(site):
+    address = reserved_endpoint()
+    command = [*COMMAND, "leaf_app:app", "--json", "--leaf", "--processes=1", "--node", address]
+    options = {"cwd": Path(__file__).parent}
+    assert "waiting" not in run_command(command, code=1, **options).stderr
+    assert "for up to 0.3 s" in run_command([*command, "--wait=300ms"], code=1, **options).stderr
+    with Process([*command, "--wait=unlimited"], **options) as worker:
+        worker.wait_for_log("waiting (--wait)")
+        with headrace.Node(data=site.folder / "hub", listen=address):
+            worker.line()
+            assert worker.stop() == 0

@@ -316,7 +316,7 @@ TEST_CASE("An add that times out at a restarted node says that the node has no o
   CHECK(error_of(client.out.completions[0]).code == Code::kOutcomeUnknown);
   CHECK(error_of(client.out.completions[1]).code == Code::kUnreachable);
   for (const auto& completion : client.out.completions)
-    CHECK_THAT(error_of(completion).message, Catch::Contains("node n1 has not found the owner"));
+    CHECK_THAT(error_of(completion).message, Catch::Contains("node n1 has not found the store"));
 }
 
 TEST_CASE("An add that waits at a restarted node moves to a node that names the add's owner") {

@@ -250,7 +250,7 @@ TEST_CASE("each step of an upgrade reaches the listeners that the next step has"
         sender.send(link, Lane::kControl, "hello");
         sender.transport.look_for_certificate_server(link);
         CHECK(turn_all({&sender, &receiver}, [&] {
-          return sender.has_logged("security.dial_refused", "headrace pair") &&
+          return sender.has_logged("security.dial_refused", "is secure") &&
                  receiver.has_logged("security.visitor_refused", "uses no credential");
         }));
         CHECK(receiver.inbox.mail.empty());

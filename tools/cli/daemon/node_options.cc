@@ -36,7 +36,8 @@ void declare_node(Options& options) {
   add("check",
       "Validate the options and the file, and start nothing. If the daemon is running, "
       "also print what a reload would change.");
-  add("name", text_value("NAME"), "Display name. Default: two words from the node's ID.");
+  add("name", text_value("NAME"),
+      "Display name. Default: the last name, or else two words from the node's ID.");
 
   auto storage = options.group("Storage");
   storage("data", text_value("DIR"), kDataHelp);

@@ -125,7 +125,8 @@ Result<std::vector<std::string>> check_actions(const daemon::NodeFile& file,
 }
 
 Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {
-  const runtime::InternalOptions internal{.service = std::move(service), .log = plan.log};
+  const runtime::InternalOptions internal{
+      .service = std::move(service), .log = plan.log, .logs_opened_store = false};
   auto node = plan.node;
   auto opened = runtime::open_node(node, internal);
   if (opened || !plan.any_port || opened.error().code != Code::kInUse) return opened;

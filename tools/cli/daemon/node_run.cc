@@ -1,4 +1,5 @@
 #include "tools/cli/daemon/node_run.h"
+#include "nodes/client/default_node.h"
 #include "nodes/daemon/service_manager.h"
 
 #include <cstdlib>
@@ -45,8 +46,19 @@ void warn_at_start(const Options& options, const Node& node, const Log& log) {
   if (options.has("insecure") && options.has("allow-exec")) {
     log(LogCode::warning("daemon.insecure_exec"),
         "with --insecure and --allow-exec, anyone who can reach this daemon over the network "
-        "can run commands as its user; run `headrace pair`, and leave out --insecure");
+        "can run commands as its user; pair the machines, as `headrace pair --help` explains, and "
+        "leave out --insecure");
   }
+}
+
+void tell_default_node(const Node& node, const Log& log) {
+  const auto chosen = client::with_default_node({.endpoint = std::string(kUnnamedEndpoint)});
+  if (!chosen || chosen->endpoint == kDefaultEndpoint ||
+      chosen->endpoint.starts_with(node.endpoint()))
+    return;
+  log(LogCode::info("daemon.not_default"),
+      "programs and commands on this machine use " + chosen->endpoint +
+          "; to reach this daemon, give them --node " + node.endpoint());
 }
 
 // `http` is empty without --http.
@@ -123,6 +135,9 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   record_last_start(plan, *node);
   host.start(*node, plan.drain);
   print_ready(*node, plan.data.string(), monitor.url(), options.json());
+  // This comes after `ready`, which scripts read as the first line, also with 2>&1.
+  if (const auto store = runtime::opened_store(*node)) log(store->code, store->text);
+  tell_default_node(*node, log);
   Reloader reloader(arguments, plan, {*node, *daemon, consumers, writer});
   const auto status = node->name() + " listens on " + node->endpoint();
   const auto reload = [&](bool preview) {

@@ -151,7 +151,7 @@ int run_outbox_list(const Arguments& arguments) {
           kDestinations);
   options.example("headrace outbox list --everywhere");
   options.rest("destination");
-  options.add()("everywhere", "List the outboxes of all nodes that have a data directory.");
+  options.add()("everywhere", "List the outboxes of all stores.");
   options.prints_table();
   return with_outbox(options, arguments, [&](Client& client, const RowFilter& filter) -> int {
     if (options.has("everywhere")) return list_all_outboxes(options, client, filter.destination);

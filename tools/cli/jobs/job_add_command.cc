@@ -245,7 +245,7 @@ int run_job_add(const Arguments& arguments) {
 int run_job_wait(const Arguments& arguments) {
   Options options("job wait", "ID | --tag TAG [OPTION...]",
                   "Wait until a job has finished, and print its result. With --tag, wait for all "
-                  "jobs with that tag on all owner nodes. For a tag or a workflow, a terminal shows "
+                  "jobs with that tag in all stores. For a tag or a workflow, a terminal shows "
                   "a progress bar.\n\n"
                   "The exit code is 0 if every job succeeded, 1 for any other outcome, and 3 if the "
                   "timeout passes first. A job that was retried counts with its copy's outcome "

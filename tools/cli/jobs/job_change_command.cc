@@ -162,7 +162,7 @@ int run_job_stop(const Arguments& arguments) {
        "stopped",
        "Stop jobs. A waiting job becomes STOPPED at once. A running job is asked to stop, and "
        "becomes STOPPED when its handler returns. Stopping the root of a workflow stops all "
-       "unfinished jobs of the workflow, on all owner nodes, also after a retry.\n\n"
+       "unfinished jobs of the workflow, in all stores, also after a retry.\n\n"
        "The options select among the jobs that this node owns, unless you pass --everywhere.",
        [&how](Client& client, JobId id) { return stop_one(client, id, how); },
        [&how](JobControl jobs, const JobFilter& filter) {

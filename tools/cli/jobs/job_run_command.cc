@@ -34,19 +34,18 @@ void declare_run(Options& options) {
   options.rest("command");
   options.add()("parallel", number_value(1), "The number of commands that run at once.")(
       "name", text_value("NAME"), "The worker's name. Default: its host's name and two words.")(
-      "wait", text_value("DURATION")->default_value("10s"),
+      "wait", texts_value("DURATION"),
       "Wait this long for the daemon to answer, and then exit with code 1. Also takes 0 or "
-      "\"unlimited\".");
+      "\"unlimited\". The last --wait counts. Default: 10s.");
   declare_worker(options);
   options.group("Failures")(
       "retry-on", text_value("CODES"),
       "More exit codes that only fail the attempt, as 75 does: for example 1,3-5, or \"any\".")(
       "no-pause", "Keep receiving jobs after 10 failures in a row, even if other workers succeed.");
-  options.group("Network")(
-      "leaf",
-      "Listen nowhere, and connect only to the nodes that have a data directory. A credential with "
-      "the role worker implies this.")("lan",
-                                       "Listen on all interfaces, and discover nodes on the LAN.")(
+  options.group("Network")("leaf",
+                           "Listen nowhere, and connect only to the stores. A credential with "
+                           "the role worker implies this.")(
+      "lan", "Listen on all interfaces, and discover nodes on the LAN.")(
       "listen", text_value("ENDPOINT"),
       "The address or interface to listen on. Without --listen and --lan, the worker listens as "
       "its --node does.");
@@ -121,30 +120,17 @@ void tell_followed_address(const Node& node, const NodeOptions& chosen) {
                    "; --listen chooses another address\n";
 }
 
-// Beside a daemon on its usual port, a worker prefers the ports that the firewall rules of
-// docs/operations/network.md admit. Each node takes three. That page leaves 7430 to the user.
-// The highest ports come first, because users tend to number their own nodes upwards.
-Result<Node> open_beside_daemon(NodeOptions chosen, const runtime::InternalOptions& internal) {
-  constexpr std::array<std::uint16_t, 7> kWorkerPorts{7445, 7442, 7439, 7436, 7433, 7426, 7423};
-  const auto daemon = transport::Endpoint::parse(chosen.join.front());
-  auto own = transport::Endpoint::parse(chosen.listen);
-  if (daemon && own && daemon->port == transport::kDefaultPort) {
-    NodeOptions fixed = chosen;
-    for (const auto port : kWorkerPorts) {
-      own->port = port;
-      fixed.listen = own->text();
-      auto node = runtime::open_node(fixed, internal);
-      if (node || node.error().code != Code::kInUse) return node;
-    }
-  }
-  return runtime::open_node(std::move(chosen), internal);
+// A systemd unit gives --wait before the options of its user.
+Result<Millis> time_to_wait(const Options& options) {
+  const auto given = options.all("wait");
+  return option_duration("wait", given.empty() ? "10s" : given.back());
 }
 
 // Asks the daemon how to join it, until it answers. kClosed: a signal has ended the wait.
 Result<NodeOptions> wait_for_daemon(const Options& options, const NodeOptions& given,
                                     client::StoreList& stores, DaemonSignals& signals,
                                     const Log& log) {
-  const auto wait = options.duration("wait");
+  const auto wait = time_to_wait(options);
   if (!wait) return fail(wait.error());
   const auto deadline = std::chrono::steady_clock::now() + *wait;
   const std::string& endpoint = stores.seeds();
@@ -180,18 +166,19 @@ Result<Node> join_as_worker(const Options& options, NodeOptions& given, client::
   if (!chosen) return fail(chosen.error());
   const bool follows = chosen->listen != given.listen;
   given = *chosen;
-  const runtime::InternalOptions internal{.log = writer.sink()};
-  auto node =
-      follows ? open_beside_daemon(*chosen, internal) : runtime::open_node(*chosen, internal);
+  const auto daemon = transport::Endpoint::parse(chosen->join.front());
+  auto node = runtime::open_node(
+      *chosen, {.log = writer.sink(),
+                .is_beside_daemon = follows && daemon && daemon->port == transport::kDefaultPort});
   if (!node) return node;
   if (follows) tell_followed_address(*node, *chosen);
   if (node->wait_ready(Millis{30'000} + 4 * stores.time_to_reach())) return node;
   if (const auto valid = runtime::check_credential(*node); !valid) return fail(valid.error());
   if (chosen->leaf) {
     return fail(Code::kUnreachable,
-                "no node with a data directory has admitted this leaf, which has joined through " +
+                "no store has admitted this leaf, which has joined through " +
                     chosen->join.front() +
-                    "; check that such a node runs, and that this machine reaches all its ports "
+                    "; check that a store runs, and that this machine reaches all its ports "
                     "at the address that `headrace members` shows");
   }
   return fail(

@@ -51,7 +51,7 @@ int tell_report(const Options& options, const Result<QueueReport>& report, bool 
 constexpr const char* kQueueColumnsHelp =
     "\n\nQUEUED, DELAYED and ACTIVE count the jobs that are in these states now, and OLDEST is the "
     "longest wait. "
-    "The other columns count since each owner node started. RETRIED counts failed attempts that "
+    "The other columns count since each store started. RETRIED counts failed attempts that "
     "led to another attempt. "
     "FAILED counts jobs that failed permanently (GIVEN_UP, ERROR or EXPIRED). STOPPED counts jobs "
     "that were stopped or dropped. "
@@ -60,7 +60,7 @@ constexpr const char* kQueueColumnsHelp =
 int run_queue_list(const Arguments& arguments) {
   Options options(
       "queue list", "[OPTION...]",
-      std::string("List the queues, with their jobs on all owner nodes.") + kQueueColumnsHelp);
+      std::string("List the queues, with their jobs in all stores.") + kQueueColumnsHelp);
   options.prints_table();
   options.example("headrace queue list");
   return with_queues(options, arguments,
@@ -70,8 +70,7 @@ int run_queue_list(const Arguments& arguments) {
 int run_queue_show(const Arguments& arguments) {
   Options options(
       "queue show", "NAME [OPTION...]",
-      std::string(
-          "Show a queue's options, owner nodes, topics and consumers, and why its jobs wait.") +
+      std::string("Show a queue's options, stores, topics and consumers, and why its jobs wait.") +
           kQueueColumnsHelp +
           "\n\nFor a consumer, FAILED counts failed attempts. HELD counts the jobs that it runs or "
           "has prefetched, and PREFETCH is the limit for HELD.");

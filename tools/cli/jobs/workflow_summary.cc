@@ -44,7 +44,7 @@ std::string why_no_part_was_found(const std::vector<OwnerInfo>& away) {
   names.reserve(away.size());
   for (const OwnerInfo& owner : away) names.push_back(owner.name);
   if (names.empty()) return {};
-  return "no reachable owner node has an unfinished part; the missing parts or their outcomes may "
+  return "no reachable store has an unfinished part; the missing parts or their outcomes may "
          "be at " +
          join_texts(names) + (names.size() == 1 ? ", which is offline" : ", which are offline");
 }

@@ -61,7 +61,7 @@ def _catch_up(
             break
     if offline:
         _warn_of_missed_failures(
-            f"these owner nodes are offline: {', '.join(sorted(offline))}; when they are back, "
+            f"these stores are offline: {', '.join(sorted(offline))}; when they are back, "
             f"look for such jobs with `headrace job list --state failed --everywhere`"
         )
     tasks = sorted(known.union(map(_checksum, new)))

@@ -6,6 +6,7 @@ that differ from that declaration, so an operator's change outlasts a restart of
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -43,8 +44,13 @@ def declare(app_name: str, wanted: Queues, node: Node) -> None:
     keep_checking(subject, lambda: _apply(name, wanted, node, overrule=False), _CHECK_EVERY)
 
 
-def create_missing(names: Collection[str], node: Node) -> list[str]:
-    """Creates the queues that do not exist, with the default options. Returns their names."""
+def create_missing(
+    names: Collection[str], node: Node, topics: Mapping[str, Collection[str]] | None = None
+) -> list[str]:
+    """Creates the queues that do not exist, with the default options. Returns their names.
+
+    `topics` has the topics of the tasks that name each queue.
+    """
     missing = sorted(names)
     try:
         missing = sorted(set(names) - set(node.queues)) if names else []
@@ -53,12 +59,21 @@ def create_missing(names: Collection[str], node: Node) -> list[str]:
     except Forbidden:
         _log.warning(
             "task.queues_not_created",
-            "the role worker cannot make sure that these queues exist: %s; create each with "
-            "`headrace queue set NAME`, because a job cannot be added to a missing queue",
+            "the role worker cannot make sure that these queues exist: %s; a job cannot be added "
+            "to a missing queue, so create any that is missing with the role node: %s",
             ", ".join(missing),
+            ", ".join(_command(name, (topics or {}).get(name, ())) for name in missing),
         )
         return []
     return missing
+
+
+def _command(queue: str, topics: Collection[str]) -> str:
+    """With the topics, the queue admits a credential whose own topics do not cover its name."""
+    words = ["headrace", "queue", "set", queue]
+    if topics:
+        words.append("topics=" + ",".join(sorted(topics)))
+    return f"`{shlex.join(words)}`"
 
 
 def _apply(name: str, wanted: Queues, node: Node, *, overrule: bool) -> bool:

@@ -57,7 +57,7 @@ class BacklogSurvey:
             offline |= {owner.id: owner for owner in queue.away}
             delayed_topics |= self._add_queue(backlog, queue, own_nodes)
         for name in _owners_with_hidden_jobs(self._node.replicas, list(offline.values())):
-            backlog.open_work.append(f"the owner node {name} is offline or does not answer")
+            backlog.open_work.append(f"the store {name} is offline or does not answer")
         if delayed_topics:
             backlog.open_work += self._find_ready_parent(delayed_topics, offline)
         return backlog

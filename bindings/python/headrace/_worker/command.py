@@ -263,10 +263,11 @@ def _check_may_count_jobs(node: Node) -> None:
 
 def _create_queues(options: Options, app: App, node: Node) -> None:
     """Creates the missing queues that a task or an option names, because a job needs its queue."""
-    named = {task.options.get("queue") or "default" for task in app.tasks.values()}
-    named.update(options.queues, options.limit)
-    named -= {"default", *app.queues}  # The app creates its own.
-    for name in create_missing(named, node):
+    topics: dict[str, list[str]] = {name: [] for name in (*options.queues, *options.limit)}
+    for topic, task in app.tasks.items():
+        topics.setdefault(task.options.get("queue") or "default", []).append(topic)
+    named = topics.keys() - {"default", *app.queues}  # The app creates its own.
+    for name in create_missing(named, node, topics):
         _log.info("worker.queue_created", "created the queue %s with the default options", name)
 
 

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import os
 import re
+import time
 from typing import Any
 
+from .. import _log
 from .._connect import connect
 from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _StoreList
 from .._tasks.app import App
@@ -20,6 +23,7 @@ _DEFAULT_ENDPOINT = "tcp://127.0.0.1:7420"
 _LOOPBACK = re.compile(r"tcp://(localhost|127(\.\d+){3}|\[::1\]):\d+")
 _QUEUES_TAG = "headrace.queues"  # kQueuesTag in core/queue/queue_spec.h
 _JOIN_WITHIN = 30.0
+_ASK_AGAIN = 0.25
 
 
 def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any], _StoreList | None]:
@@ -35,13 +39,28 @@ def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any], _StoreL
     return *_open_store(options, _complete_address(first), cluster), None
 
 
+def _wait_for_node(options: Options, stores: _StoreList) -> dict[str, Any]:
+    """Asks the node how to join it, until the node answers or `--wait` is over."""
+    given = {"leaf": options.leaf, **_shared_keywords(options), **_own_keywords(options)}
+    deadline, has_told = time.monotonic() + options.wait, False
+    while True:
+        try:
+            return stores.options_to_join(**given)
+        except (Unreachable, Timeout) as error:
+            if time.monotonic() >= deadline:
+                raise
+            if not has_told:
+                has_told = True
+                limit = "" if options.wait == math.inf else f" for up to {options.wait:g} s"
+                _log.warning("worker.waiting_for_node", "waiting%s (--wait): %s", limit, error)
+        time.sleep(_ASK_AGAIN)
+
+
 def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[Node, dict[str, Any]]:
     try:
-        keywords = stores.options_to_join(
-            leaf=options.leaf, **_shared_keywords(options), **_own_keywords(options)
-        )
+        keywords = _wait_for_node(options, stores)
     except (Unreachable, Timeout) as error:
-        if not _LOOPBACK.match(stores.seeds):
+        if not _LOOPBACK.match(stores.seeds) or stores.ignores_pairing:
             # The advice to pass --data would lead to a second store.
             raise WorkerError(f"cannot join the cluster: {error}") from None
         raise WorkerError(
@@ -82,8 +101,8 @@ def _open_leaf(keywords: dict[str, Any], patience: float, runs_jobs: bool) -> No
     except Timeout:
         node.close()
         raise WorkerError(
-            "no node with a data directory has admitted this leaf, which has joined through "
-            f"{keywords['join'][0]}; check that such a node runs, and that this machine reaches "
+            "no store has admitted this leaf, which has joined through "
+            f"{keywords['join'][0]}; check that a store runs, and that this machine reaches "
             "all its ports at the address that `headrace members` shows"
         ) from None
     return node

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import math
 import os
 import re
 from collections.abc import Callable, Mapping
@@ -42,6 +43,7 @@ class Options:
     drain: float
     log_level: str | None
     node: str | None
+    wait: float
     owner: str | None
     data: str | None
     database: list[str]
@@ -100,6 +102,8 @@ def from_values(values: Mapping[str, Any]) -> Options:
         given["max_wait"] = _DEFAULT_MAX_WAIT
     try:
         given["drain"] = _to_seconds(given["drain"], "argument --drain")
+        is_unlimited = str(given["wait"]).strip().lower() == "unlimited"
+        given["wait"] = math.inf if is_unlimited else _to_seconds(given["wait"], "argument --wait")
         given["max_wait"] = _to_seconds(given["max_wait"], "argument --max-wait")
     except Invalid as error:
         raise UsageError(str(error)) from None
@@ -269,7 +273,7 @@ def _add_mode_options(add: Callable[..., object]) -> None:
     add(
         "--max-wait",
         metavar="DURATION",
-        help="With --burst, exit with code 1 if waiting jobs do not start, or an owner node does "
+        help="With --burst, exit with code 1 if waiting jobs do not start, or a store does "
         f"not answer, for this long. Default: {_DEFAULT_MAX_WAIT}.",
     )
     flag("--reload", help="Restart the worker when a Python file of the project changes.")
@@ -290,6 +294,13 @@ def _add_node_options(add: Callable[..., object]) -> None:
         "Default: the app's node, $HEADRACE_NODE, the endpoints that pairing has saved, "
         "or tcp://127.0.0.1:7420.",
     )
+    add(
+        "--wait",
+        default=0.0,
+        metavar="DURATION",
+        help="Wait this long for the node to answer, and then exit with code 1. Also takes "
+        '"unlimited". Default: 0.',
+    )
     add("--owner", metavar="NAME", help="The replica set or node that stores the added jobs.")
     add("--data", type=_path, metavar="DIR", help="Store the jobs here, so no daemon is needed.")
     repeated("--database", metavar="URL", help="Relay an outbox: sqlite:FILE or postgresql://...")
@@ -308,7 +319,7 @@ def _add_node_options(add: Callable[..., object]) -> None:
     add("--name", help="Display name. The processes are called NAME-1, NAME-2 and so on.")
     flag(
         "--leaf",
-        help="Listen nowhere, and connect only to the nodes that have a data directory. With "
+        help="Listen nowhere, and connect only to the stores. With "
         "--data, this applies to the processes that run jobs. A credential with the role worker "
         "implies this.",
     )

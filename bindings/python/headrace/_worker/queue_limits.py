@@ -41,6 +41,6 @@ def check_owners(node: Node) -> None:
         is_older = 0 < member.protocol_level < _LEVEL_WITH_LIMITS
         if member.has_store and member.state == "alive" and is_older:
             raise WorkerError(
-                f"--limit needs release 0.5 at each node with a data directory, but {member.name} "
+                f"--limit needs release 0.5 at each store, but {member.name} "
                 f"runs {member.version}; upgrade that node first"
             )

@@ -36,6 +36,7 @@ class _CommonOptions(TypedDict, total=False):
     latest: bool
     overflow: Overflow
     queue: int | None
+    count: int | None
 
 
 class ClientSubscribeOptions(_CommonOptions, total=False):
@@ -44,11 +45,16 @@ class ClientSubscribeOptions(_CommonOptions, total=False):
     evaluate: Evaluator | str | None
 
 
+class ClientRegisterOptions(ClientSubscribeOptions, total=False):
+    """The options of a client's subscription that claims its events."""
+
+    sink: bool
+
+
 class SubscribeOptions(_CommonOptions, total=False):
     """The options of a node's subscription, as for `headrace.Node.register()`."""
 
     evaluate: Callable[[Event], object] | Evaluator | str | None
-    count: int | None
     durable: str | Durable | None
 
 
@@ -359,7 +365,30 @@ class ClientEvents(_Events):
         events when it is full.
         """
         _check_options("subscribe", options, ClientSubscribeOptions)
-        subscribe = partial(blocking, partial(self._sync.subscribe, topic, **options))
+        return self._listen(topic, fn, partial(self._sync.subscribe, topic, **options))
+
+    @overload
+    def on(
+        self, topic: str, fn: None = None, **options: Unpack[ClientRegisterOptions]
+    ) -> Subscription: ...
+    @overload
+    def on(
+        self, topic: str, fn: _Handler, **options: Unpack[ClientRegisterOptions]
+    ) -> Coroutine[Any, Any, Registration]: ...
+    def on(
+        self, topic: str, fn: _Handler | None = None, **options: Unpack[ClientRegisterOptions]
+    ) -> Subscription | Awaitable[Registration]:
+        """Works like `subscribe()`, but claims the events, as `Node.register()` does.
+
+        Unlike `Node.on()`, it is no decorator.
+        """
+        _check_options("on", options, ClientRegisterOptions)
+        return self._listen(topic, fn, partial(self._sync.on, topic, **options))
+
+    def _listen(
+        self, topic: str, fn: _Handler | None, call: Callable[[], _headrace.Subscription]
+    ) -> Subscription | Awaitable[Registration]:
+        subscribe = partial(blocking, call)
         if fn is None:
             return Subscription(subscribe)
         return self._register(self._prepare_handler(topic, fn, durable=False), subscribe)

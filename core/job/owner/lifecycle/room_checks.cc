@@ -17,7 +17,7 @@ Result<void> check_disk_space(std::uint64_t bytes, std::uint64_t spare_bytes) {
   const std::uint64_t needed = bytes + std::min(bytes, kLargestLogs);
   if (bytes <= kFitsIntoReserve || needed <= spare_bytes) return {};
   return fail(Code::kFull, "the add needs " + format_size(needed) +
-                               " while it is written, but the owner's disk has only " +
+                               " while it is written, but the store's disk has only " +
                                format_size(spare_bytes) +
                                " left for jobs; free some space, or add less at once");
 }

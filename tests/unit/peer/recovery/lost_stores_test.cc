@@ -191,6 +191,34 @@ TEST_CASE_METHOD(SeedWorld, "A worker finds a store that has left, and returns a
   CHECK(meet_again(one, other));
 }
 
+TEST_CASE_METHOD(SeedWorld, "A leaf finds a store that had left before the leaf started") {
+  shut_down(other);
+  TestPeer& leaf = join_worker(3, true);
+  shut_down(owner);
+  other.cut = false;
+  start_again(other);
+  advance(5s);
+  CHECK(state(leaf, other) == "alive");
+}
+
+TEST_CASE_METHOD(SeedWorld,
+                 "A store warns of an offline store with its name, unless that has retired") {
+  const bool has_retired = GENERATE(false, true), is_forgotten = GENERATE(false, true);
+  advance(5s);
+  has_retired ? retire_seed() : shut_down(owner);
+  if (is_forgotten) REQUIRE(restart(other));  // Only the shared records have the name then.
+  configure = [&](PeerConfig& config) {
+    config.name = owner.peer->config().name;
+    config.seeds = {"c2"};
+  };
+  const TestPeer& newcomer = add(3, true);
+  advance(20s);
+  const auto warnings = std::ranges::count_if(newcomer.notes, [&](const std::string& note) {
+    return note.find("store's name, which has the ID " + owner.id().hex()) != std::string::npos;
+  });
+  CHECK(warnings == (has_retired ? 0 : 1));
+}
+
 TEST_CASE_METHOD(SeedWorld, "A worker abandons the jobs of a store that is away for a day") {
   TestPeer& one = join_worker(3, GENERATE(false, true));
   add_at(other);
