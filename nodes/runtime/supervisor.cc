@@ -1,7 +1,11 @@
 #include "nodes/runtime/supervisor.h"
 
 #include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <csignal>
 
 #include "core/job/consumer/job_intake.h"
@@ -28,18 +32,37 @@ void raise_here(int signal) {
   ::sigemptyset(&only);
   ::sigaddset(&only, signal);
   ::pthread_sigmask(SIG_UNBLOCK, &only, &before);
-  static_cast<void>(std::raise(signal));
+  ::syscall(SYS_tgkill, ::getpid(), ::gettid(), signal);
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
 }  // namespace
+
+// Unlike fork(), clone() without flags runs no fork handlers and sends no SIGCHLD.
+void raise_in_copy(int signal) {
+  const auto copy = static_cast<pid_t>(::syscall(SYS_clone, 0, nullptr, nullptr, nullptr, nullptr));
+  if (copy < 0) return raise_here(signal);
+  if (copy == 0) {
+    sigset_t faults{};
+    ::sigemptyset(&faults);
+    for (const int fault : {SIGSEGV, SIGBUS}) {
+      static_cast<void>(std::signal(fault, [](int) { ::_exit(1); }));
+      ::sigaddset(&faults, fault);
+    }
+    ::pthread_sigmask(SIG_UNBLOCK, &faults, nullptr);
+    raise_here(signal);
+    ::_exit(0);
+  }
+  while (::waitpid(copy, nullptr, __WALL) < 0 && errno == EINTR) {
+  }
+}
 
 job::Supervision Supervisor::connected_rules(const NodeId& self) const {
   job::Supervision connected = rules;
   connected.notify = [to = socket, signal = stack_signal, self](job::Notice notice,
                                                                 const job::HeldJob& job) {
     const bool hangs = notice == job::Notice::kLate || notice == job::Notice::kKilled;
-    if (hangs && signal != 0) raise_here(signal);
+    if (hangs && signal != 0) raise_in_copy(signal);
     const auto line = word_for(notice) + ' ' + job.id.hex() + ' ' + job.topic + ' ' +
                       std::to_string(job.deliveries) + ' ' + self.hex() + '\n';
     ::send(to, line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);

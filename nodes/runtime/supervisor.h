@@ -23,4 +23,8 @@ struct Supervisor {
   job::Supervision connected_rules(const NodeId& self) const;
 };
 
+// Runs the signal's handler in a copy of this process, and waits for that copy. Python's faulthandler
+// reads the stacks of running threads without a lock, and can crash if a stack changes meanwhile.
+void raise_in_copy(int signal);
+
 }  // namespace headrace::runtime
