@@ -168,7 +168,7 @@ void bind_client(py::module_& module) {
   py::class_<client::StoreList>(module, "_StoreList")
       .def(py::init(&store_list_of))
       .def_property_readonly("seeds", &client::StoreList::seeds)
-      .def_property_readonly("ignores_pairing", &client::StoreList::ignores_pairing)
+      .def_property_readonly("knows_other_store", &client::StoreList::knows_other_store)
       .def_property_readonly("time_to_reach", seconds_to_reach)
       .def("options_to_join", keywords_to_join)
       .def("save", [](client::StoreList& self, NodeObject& node) { self.save(node.node->get()); });

@@ -71,8 +71,8 @@ void NamesakeWatch::end_turn() {
         LogCode::warning("store.namesake_offline"),
         "the cluster knows another store with this store's " + shared + ", which has the ID " +
             store.hex() +
-            " and is offline; this store does not have its jobs; if you meant to restart that "
-            "store, stop this one, and check the data directory and the current folder");
+            " and is offline; one of the two may have been started in the wrong folder, so check "
+            "that this store has the data directory with your jobs");
   }
 }
 

@@ -142,6 +142,9 @@ void ChangeLog::end(Ticket ticket, const Result<Answer>& answer, const After& af
   const auto log = [&](LogCode code, std::string message) {
     node_.turn.act(Note{code, std::move(message)}, after);
   };
+  // A caller repeats a refused change of jobs many times a second while the job moves.
+  const auto* jobs = answer ? std::get_if<ChangedJobs>(&*answer) : nullptr;
+  if (jobs != nullptr && jobs->count == 0 && jobs->refused > 0) return;
   if (answer) {
     return log(routine ? LogCode::debug("change.made_by_program") : LogCode::info("change.made"),
                text);

@@ -22,4 +22,10 @@ inline std::string how_to_pair_again(std::string_view options = "",
   return how_to_pair(machine, options) + ", with --replace";
 }
 
+// For a program whose credential has been revoked. A program reads its credential only at its start.
+inline std::string how_to_replace_revoked() {
+  return "if this machine has a new credential, restart the program; otherwise " +
+         how_to_pair_again();
+}
+
 }  // namespace headrace::trust

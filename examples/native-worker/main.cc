@@ -38,8 +38,9 @@ hr::Outcome<Frame> render(const Render& args, hr::RunningJob& job) {
 }
 
 int main(int argc, char** argv) try {
-  const std::string store(argc > 1 ? argv[1] : hr::kUnnamedEndpoint);
-  auto node = hr::options_to_join(store).and_then(hr::Node::open).value();
+  auto options = argc > 1 ? hr::NodeOptions{.join = {argv[1]}}
+                          : hr::options_to_join(std::string(hr::kUnnamedEndpoint)).value();
+  auto node = hr::Node::open(std::move(options)).value();
   const auto worker = kRender.consume(node, render, {.parallel = 4}).value();
   std::cout << "waiting for jobs\n" << std::flush;
   node.run().value();

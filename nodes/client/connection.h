@@ -97,7 +97,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Result<bool> try_publish(const OutgoingEvent& event, Then<Published> done);
 
   Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
-                       std::optional<Millis> timeout, WaitObserver observer = {}) override;
+                       std::optional<Millis> timeout) override;
   Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) override;
   Result<Published> publish(const OutgoingEvent& event);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/trust/pairing_advice.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/default_node.h"
 #include "nodes/threads/interrupt.h"
@@ -57,19 +58,20 @@ Error Connection::nobody_there() const {
                                     ": is a node running there? Start the daemon or the worker on "
                                     "that machine with --lan, or else it listens only on loopback"};
   }
-  if (node == kDefaultEndpoint && security_.credential) {
-    if (const auto paired = unused_paired_endpoints(*security_.credential); !paired.empty()) {
-      return {Code::kUnreachable,
-              "no answer from " + node + ", which is the default address; this machine is paired " +
-                  "with the store at " + paired +
-                  "; to let its programs use that store, run `headrace pair --make-default`"};
-    }
-  }
-  const auto advice =
-      dialing_.on_demand
-          ? "`headrace node --data DIR --listen " + node +
-                "`, or name another node with node=, --node or $HEADRACE_NODE"
-          : "`headrace node --listen " + node + "`, or name another node with --node";
+  const bool is_default = node == kDefaultEndpoint, is_paired = security_.credential != nullptr;
+  const auto known =
+      is_default && is_paired ? advice_for_default_address(*security_.credential) : "";
+  if (!known.empty())
+    return {Code::kUnreachable,
+            "no answer from " + node + ", which is the default address; " + known};
+  // Other machines could not reach a store on loopback.
+  const auto listen = is_default && is_paired ? "--lan" : "--listen " + node;
+  auto advice = dialing_.on_demand
+                    ? "`headrace node --data DIR " + listen +
+                          "`, or name another node with node=, --node or $HEADRACE_NODE"
+                    : "`headrace node " + listen + "`, or name another node with --node";
+  if (is_default && !is_paired)
+    advice += "; to use a cluster of other machines, " + trust::how_to_pair();
   return {Code::kUnreachable,
           "no answer from " + node + ": is a node running there? Start one with " + advice};
 }

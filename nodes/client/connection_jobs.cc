@@ -33,7 +33,8 @@ Result<void> Connection::add_async(NewJob job, Then<JobHandle> done) {
 }
 
 Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
-                                 std::optional<Millis> timeout, WaitObserver observer) {
+                                 std::optional<Millis> timeout) {
+  control::FailureWatch failures(weak_from_this(), timeout.has_value());
   const auto end = timeout ? end_of(*timeout) : kNever;
   for (bool first = true;; first = false) {
     const auto left = std::chrono::ceil<Millis>(std::max(end - runtime::mono_now(), Nanos{0}));
@@ -42,7 +43,7 @@ Result<JobInfo> Connection::wait(const JobId& id, std::uint64_t result_bytes,
     auto info = runtime::to_info(ask(Request{call::WaitJob{id, patience, result_bytes},
                                              timeout ? end + kAnswerTime : end, patience}));
     if (info && is_terminal(info->state)) return info;
-    if (info && observer && !observer(*info)) observer = {};
+    if (info && runtime::mono_now() >= failures.look_at()) failures.look(info);
     const bool unreachable = !info && info.error().code == Code::kUnreachable;
     if (!info && !unreachable && info.error().code != Code::kTimeout) return info;
     if (unreachable && first && dialing_.on_demand && !is_online()) return info;

@@ -5,12 +5,15 @@
 #include <cstdlib>
 #include <string>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/trust/pairing_advice.h"
 #include "nodes/trust/credential_files.h"
+#include "nodes/trust/last_store.h"
 #include "nodes/trust/private_file.h"
 #include "nodes/trust/saved_endpoints.h"
 #include "nodes/trust/user_names.h"
+#include "transport/address.h"
 #include "transport/listening/local_users.h"
 
 namespace headrace::client {
@@ -58,12 +61,21 @@ Result<ClientOptions> with_default_node(ClientOptions options) {
   return options;
 }
 
-std::string unused_paired_endpoints(const trust::Credential& credential) {
+std::string advice_for_default_address(const trust::Credential& credential) {
+  if (const auto data = runtime::last_secure_store(transport::kDefaultPort); !data.empty()) {
+    return "this machine's store is not running; start it as before, or with `headrace node --lan "
+           "--data " +
+           printable(shell_word(data.native())) + "`";
+  }
   const auto load = [&](const std::filesystem::path& path) {
     return runtime::load_endpoints(path, credential.certificate.key).value_or("");
   };
   const auto paired = load(runtime::paired_endpoints_path());
-  return paired != kDefaultEndpoint && load(runtime::saved_endpoints_path()).empty() ? paired : "";
+  if (paired.empty() || paired == kDefaultEndpoint ||
+      !load(runtime::saved_endpoints_path()).empty())
+    return "";
+  return "this machine is paired with the store at " + paired +
+         "; to let its programs use that store, run `headrace pair --make-default`";
 }
 
 void warn_of_another_users_node(const transport::Endpoint& node, std::string_view option) {

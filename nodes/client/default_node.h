@@ -14,9 +14,9 @@ namespace headrace::client {
 // endpoints, the result names its credential, and so accepts no plain node. Any thread. kInvalid.
 Result<ClientOptions> with_default_node(ClientOptions options);
 
-// The endpoints of the pairing that has issued `credential`, if programs do not use them by
-// default. Otherwise empty. Any thread.
-std::string unused_paired_endpoints(const trust::Credential& credential);
+// What to do on a paired machine if no node runs at the default address. Empty if the machine knows
+// no store. Any thread.
+std::string advice_for_default_address(const trust::Credential& credential);
 
 // Warns on standard error if the program that listens at `node` belongs to another ordinary user.
 // A process warns only once. `option` is the flag or the argument that names a node. Any thread.

@@ -98,8 +98,8 @@ Result<NodeOptions> StoreList::join(NodeOptions options) {
   if (given_ == kUnnamedEndpoint && seeds_ == kDefaultEndpoint)
     warn_of_another_users_node(transport::Endpoint::parse(seeds_).value(), "--node");
   const auto own = runtime::find_credential(options.credential);
-  ignores_pairing_ = seeds_ == kDefaultEndpoint && own && own->credential &&
-                     !unused_paired_endpoints(*own->credential).empty();
+  knows_other_store_ = seeds_ == kDefaultEndpoint && own && own->credential &&
+                       !advice_for_default_address(*own->credential).empty();
   const auto began = runtime::mono_now();
   auto named = ask_how_to_join(seeds_, options, [this](FollowedNode& node) { seed_ = node; });
   time_to_reach_ = std::chrono::ceil<Millis>(runtime::mono_now() - began);

@@ -26,8 +26,8 @@ class StoreList final {
   const std::string& seeds() const { return seeds_; }
   // Like options_to_join(). If no seed answers, a leaf asks the stores in the file.
   Result<NodeOptions> join(NodeOptions options);
-  // Whether the last join() has used the default address, although the machine is paired elsewhere.
-  bool ignores_pairing() const { return ignores_pairing_; }
+  // Whether the last join() has used the default address, and its error names the right store.
+  bool knows_other_store() const { return knows_other_store_; }
   // What the last join() took. That shows how slow the link is, and a node needs more connections.
   Millis time_to_reach() const { return time_to_reach_; }
   // Call this after join(). Writes only a changed list, and ignores a folder that is not writable.
@@ -43,7 +43,7 @@ class StoreList final {
   FollowedNode seed_;  // The file keeps its host and tags, which the worker takes.
   Bytes saved_;
   Millis time_to_reach_{};
-  bool ignores_pairing_ = false;
+  bool knows_other_store_ = false;
 };
 
 }  // namespace headrace::client

@@ -25,11 +25,6 @@ struct Reply;
 template <typename T>
 using Then = std::function<void(Result<T>)>;
 
-// Receives the unfinished job on the waiting thread, at least every kObserveWaitEvery, until the
-// function returns false.
-using WaitObserver = std::function<bool(const JobInfo&)>;
-inline constexpr Millis kObserveWaitEvery{3'000};
-
 // The arguments of a publish or a request. They need to live only until that function returns.
 struct OutgoingEvent {
   std::string_view topic;
@@ -59,7 +54,7 @@ class CallTarget {
   // A wait may fail with Reason::kResultTooLarge if the result exceeds `result_bytes`.
   virtual Result<void> add_async(NewJob job, Then<JobHandle> done) = 0;
   virtual Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
-                               std::optional<Millis> timeout, WaitObserver observer = {}) = 0;
+                               std::optional<Millis> timeout) = 0;
   // At `deadline`, `done` gets the unfinished job or the last error. After a stop, it gets kClosed.
   virtual Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
                                   MonoTime deadline, std::stop_token given_up) = 0;
@@ -82,6 +77,11 @@ class CallTarget {
     return event.id ? *event.id
                     : EventId::from_halves(first_event_.high(), first_event_.low() + events_++);
   }
+  // Counts the warnings of waits in the present minute. See warn_of_failure().
+  struct {
+    std::atomic<MonoTime> ends_at{};
+    std::atomic<unsigned> count{0};
+  } failure_warnings;
 
  private:
   EventId first_event_;

@@ -132,13 +132,14 @@ void Discovery::take(const transport::Beacon::Datagram& datagram, const transpor
 }
 
 // The nodes of this machine have answered the first beacons by now.
-void Discovery::warn_if_alone(std::size_t live) {
+void Discovery::warn_if_alone() {
   if (!on_lan_ || said_ < kFirst) return;
   const auto node = *std::exchange(on_lan_, std::nullopt);
-  if (live > 1 || std::exchange(has_warned_of_lan_, true)) return;
+  if (has_warned_of_lan_ || !hooks_.has_met_store || hooks_.has_met_store()) return;
+  has_warned_of_lan_ = true;
   hooks_.note(LogCode::warning("network.alone_on_loopback"),
-              "this node is alone, because it listens only on loopback, but a node with the same "
-              "cluster name runs on the network, at " +
+              "this node listens only on loopback, so it does not meet the node with the same "
+              "cluster name at " +
                   node.text() + options_.how_to_join);
 }
 
@@ -157,7 +158,7 @@ void Discovery::tick(MonoTime now, std::size_t live) {
   if (say_at_ <= now) say(now, live);
   const bool listens = deaf_until_ ? now >= *deaf_until_ : std::exchange(ready_, false);
   if (!beacons_.empty() && listens) listen(now, live);
-  warn_if_alone(live);
+  warn_if_alone();
 }
 
 MonoTime Discovery::next() const {

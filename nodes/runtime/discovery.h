@@ -40,6 +40,8 @@ struct DiscoveryHooks {
   Log note;
   // A node of another cluster says that it is there. Called once for each of the first 16 clusters.
   std::function<void(const transport::Endpoint& at)> other_cluster{};
+  // Whether this node has met another node with a store, and so has a cluster of its own.
+  std::function<bool()> has_met_store{};
 };
 
 struct DiscoveryStats {
@@ -73,7 +75,7 @@ class Discovery final {
   void say(MonoTime now, std::size_t live);
   void listen(MonoTime now, std::size_t live);
   void take(const transport::Beacon::Datagram& datagram, const transport::Beacon& beacon);
-  void warn_if_alone(std::size_t live);
+  void warn_if_alone();
 
   const DiscoveryOptions options_;
   const DiscoveryHooks hooks_;

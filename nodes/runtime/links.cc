@@ -21,6 +21,7 @@ constexpr std::size_t kDialFrames = 8;  // the newest frames wait during the cer
 constexpr Millis kUnanswered{400};      // a dial that is used after this time has had no answer
 // Longer than it takes until each of a few hundred members was pinged: otherwise each ping is a
 // dial.
+constexpr Millis kLookAgain{5'000};     // A secure node may start at that address later.
 constexpr std::chrono::seconds kIdleKept{300};
 constexpr std::chrono::seconds kSweepEvery{5};
 
@@ -246,7 +247,7 @@ void Links::append_dial(const std::string& key, const Result<transport::Endpoint
   }
   if (now >= found->second.look_at) {
     transport_.look_for_certificate_server(found->second.id);
-    found->second.look_at = now + kIdleKept;
+    found->second.look_at = now + kLookAgain;
   }
   found->second.used = now;
   found->second.frames.set_head(head(to, 0));

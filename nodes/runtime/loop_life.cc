@@ -96,7 +96,12 @@ DiscoveryHooks Loop::discovery_hooks() {
             if (peer_) peer_->on_refused(now_, node);
           },
           parts_.note,
-          [this](const transport::Endpoint& at) { parts_.transport.look_at_other_cluster(at); }};
+          [this](const transport::Endpoint& at) { parts_.transport.look_at_other_cluster(at); },
+          [this] {
+            return !peer_ || std::ranges::any_of(peer_->members(now_), [this](const Member& one) {
+              return one.has_store && one.id != parts_.setup.identity.id;
+            });
+          }};
 }
 
 PeerConfig Loop::peer_config(Incarnation incarnation) {

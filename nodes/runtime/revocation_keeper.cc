@@ -49,10 +49,9 @@ std::optional<Error> RevocationKeeper::own_revocation() const {
   if (revocations_ == nullptr) return std::nullopt;
   const auto& own = setup_.protection.security.credential->certificate;
   if (!revocations_->contains(own.key)) return std::nullopt;
-  return Error{Code::kForbidden,
-               "this node's credential " + shown(own.name) +
-                   " has been revoked, so the node has stopped; to get a new one, " +
-                   trust::how_to_pair_again()};
+  return Error{Code::kForbidden, "this node's credential " + shown(own.name) +
+                                     " has been revoked, so the node has stopped; " +
+                                     trust::how_to_replace_revoked()};
 }
 
 }  // namespace headrace::runtime

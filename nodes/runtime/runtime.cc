@@ -27,6 +27,7 @@
 #include "nodes/threads/thread.h"
 #include "nodes/trust/adopted_users.h"
 #include "nodes/trust/credential_files.h"
+#include "nodes/trust/last_store.h"
 #include "nodes/trust/secure_seed.h"
 #include "transport/system/interfaces.h"
 #include "transport/system/standard_streams.h"
@@ -86,7 +87,8 @@ Result<void> Runtime::inherited() {
 Result<void> Runtime::has_no_events() {
   return fail(Code::kInvalid,
               "a leaf cannot subscribe, publish best-effort events or send requests; use a client "
-              "for those, publish the event as durable, or open the node without `leaf`");
+              "for those, or publish the event as durable; a node is a leaf because of the option `leaf`, "
+              "or because its credential has the role worker");
 }
 
 Result<void> Runtime::bring_up() {
@@ -153,6 +155,20 @@ Result<void> Runtime::recall_last_start(Store& store, WriteBatch& name_row) {
   return {};
 }
 
+// After a restart of all machines, no other node remembers the store that belongs at this port.
+void Runtime::compare_with_last_store() {
+  const auto port = setup_.listen.port;
+  if (port == 0) return;
+  const auto& data = setup_.options.data;
+  if (const auto last = last_secure_store(port); setup_.is_new_store && !last.empty() && last != data) {
+    log()(LogCode::warning("store.other_folder"),
+          "this store in " + printable(data.native()) + " is new, but the last store on port " + std::to_string(port) +
+              " of this machine is in " + printable(last.native()) +
+              "; to go on with that store's jobs, stop this store, and start it with that data directory");
+  }
+  set_last_secure_store(port, trust::listens_securely(setup_.protection.security.mode) ? data : "");
+}
+
 void Runtime::describe_opened_store() {
   const auto place = printable(setup_.options.data.native());
   setup_.opened_store =
@@ -160,6 +176,7 @@ void Runtime::describe_opened_store() {
           ? Note{LogCode::info("store.created"), "created a new store in " + place}
           : Note{LogCode::info("store.opened"),
                  "opened the store in " + place + ", with " + count_of(loop_->unfinished_jobs(), "unfinished job")};
+  compare_with_last_store();
   if (setup_.internal.logs_opened_store) log()(setup_.opened_store->code, setup_.opened_store->text);
 }
 

@@ -82,7 +82,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
                          Then<Answer> done, const std::stop_token& given_up) override;
   Result<void> add_async(NewJob job, Then<JobHandle> done) override;
   Result<JobInfo> wait(const JobId& id, std::uint64_t result_bytes,
-                       std::optional<Millis> timeout, WaitObserver observer = {}) override;
+                       std::optional<Millis> timeout) override;
   Result<void> wait_async(const JobId& id, std::uint64_t result_bytes, Then<JobInfo> done,
                           MonoTime deadline, std::stop_token given_up) override;
   Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) override;
@@ -112,6 +112,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<Incarnation> make_identity_and_name(Storage* storage);
   transport::PrivateNode as_private_node() const;
   Result<void> recall_last_start(Store& store, WriteBatch& name_row);
+  void compare_with_last_store();
   void describe_opened_store();
   void adopt_admitted_users();
   Result<void> open_sockets();

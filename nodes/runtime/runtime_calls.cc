@@ -155,16 +155,16 @@ Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer
 }
 
 Result<JobInfo> Runtime::wait(const JobId& id, std::uint64_t result_bytes,
-                              std::optional<Millis> timeout, WaitObserver observer) {
+                              std::optional<Millis> timeout) {
   const auto deadline = timeout ? deadline_after(mono_now(), *timeout) : kNever;
-  auto observe_at = observer ? mono_now() + kObserveWaitEvery : kNever;
+  control::FailureWatch failures(weak_from_this(), timeout.has_value());
   HandlerWait absence;
   const bool in_handler = absence.possible();
   // A handler of another node in this process has a run too, but this node knows nothing of that run.
   const auto own_run = jobs_.on_worker() ? HandlerWait::run() : nullptr;
   const Millis before_lending = in_handler && HandlerWait::run()->has_waited ? kBeforeLendingAgain : kBeforeLending;
   for (Millis patience = in_handler ? before_lending : kRound;;) {
-    const auto round = std::min({deadline, observe_at, mono_now() + patience});
+    const auto round = std::min({deadline, failures.look_at(), mono_now() + patience});
     auto info = to_info(ask_until(call::WaitJob{.id = id, .result_bytes = result_bytes}, round,
                                   DeadlineKind::kFixed, own_run));
     const auto next = call::next_round(info);
@@ -177,11 +177,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::uint64_t result_bytes,
       if (last || info) return fail(control::timeout_after(*timeout, weak_from_this(), last ? *last : *info));
       return fail(Code::kTimeout, info.error().message);
     }
-    if (mono_now() >= observe_at) {
-      const auto job = headrace::ask(*this, call::GetJob{id, 0}, Millis{0});
-      const bool goes_on = !job || is_terminal(job->state) || observer(*job);
-      observe_at = goes_on ? mono_now() + kObserveWaitEvery : kNever;
-    }
+    if (mono_now() >= failures.look_at()) failures.look(headrace::ask(*this, call::GetJob{id, 0}, Millis{0}));
     if (*next > Millis{0}) board_.pause(*next);
     if (!in_handler) continue;
     const bool first = std::exchange(patience, kHandlerRound) == before_lending;

@@ -11,6 +11,7 @@
 #include "nodes/threads/clock.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/first_greeting.h"
+#include "nodes/trust/last_store.h"
 #include "nodes/trust/protection.h"
 #include "transport/address.h"
 #include "transport/system/interfaces.h"
@@ -56,8 +57,12 @@ bool is_plain_by_default(const NodeOptions& options) {
   return listen && listen->is_loopback();
 }
 
-// Returns the first seed that answers. If none does, a seed on another machine counts as secure,
-// because a plain node on loopback could never join that seed.
+// A paired machine runs plain nodes on loopback too, but seldom at an address of the network.
+bool is_likely_secure(const transport::Endpoint& seed) {
+  return !seed.is_loopback() || !last_secure_store(seed.port).empty();
+}
+
+// Returns the first seed that answers, or else the first that is likely to be secure.
 std::optional<Seed> find_deciding_seed(const std::vector<transport::Endpoint>& seeds,
                                        const transport::Security& security) {
   const auto deadline = mono_now() + kAskAllSeeds;
@@ -67,12 +72,12 @@ std::optional<Seed> find_deciding_seed(const std::vector<transport::Endpoint>& s
     auto greeting = ask_for_greeting(at, security, std::min(left, kAskOneSeed));
     if (greeting || greeting.error().code == Code::kForbidden) return Seed{at, std::move(greeting)};
   }
-  const auto remote = std::ranges::find_if_not(seeds, is_on_this_machine);
-  if (remote == seeds.end()) return std::nullopt;
+  const auto secure = std::ranges::find_if(seeds, is_likely_secure);
+  if (secure == seeds.end()) return std::nullopt;
   Greeting assumed;
   assumed.security = trust::mode_name(trust::Mode::kSecure);
   assumed.listen_host = "*";
-  return Seed{*remote, assumed};
+  return Seed{*secure, assumed};
 }
 
 // The same rule as for a worker: all interfaces if the seed uses all, and otherwise the address

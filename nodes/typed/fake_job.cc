@@ -40,7 +40,7 @@ class FakeOwner final : public CallTarget {
     return no_node();
   }
   Result<void> add_async(NewJob, Then<JobHandle>) override { return no_node(); }
-  Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>, WaitObserver) override {
+  Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>) override {
     return no_node();
   }
   Result<void> wait_async(const JobId&, std::uint64_t, Then<JobInfo>, MonoTime,

@@ -31,7 +31,7 @@ class ScriptedTarget final : public CallTarget {
 
   Result<bool> try_ask(call::Any, Millis, Then<Answer>) override { return unused(); }
   Result<void> add_async(NewJob, Then<JobHandle>) override { return unused(); }
-  Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>, WaitObserver) override {
+  Result<JobInfo> wait(const JobId&, std::uint64_t, std::optional<Millis>) override {
     return unused();
   }
   Result<void> wait_async(const JobId&, std::uint64_t, Then<JobInfo>, MonoTime,

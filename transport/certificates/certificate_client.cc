@@ -33,7 +33,7 @@ std::optional<Result<Listener>> CertificateClient::step(MonoTime now) {
     return std::nullopt;
   if (awaits_revocation_) {  // A server of release 0.3 closes the connection instead.
     revocation_ = item.contents;
-    return fail(own_refusal("has been revoked; to get a new one, " + trust::how_to_pair_again()));
+    return fail(own_refusal("has been revoked; " + trust::how_to_replace_revoked()));
   }
   if (item.state != ExchangeItem::State::kComplete) return fail(no_answer());
   if (offered_) return take_verdict(item.contents);

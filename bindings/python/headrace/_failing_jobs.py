@@ -1,38 +1,31 @@
-"""Logs that a wait without a timeout is for a job that has failed, and is being retried.
+"""Names the failing job that holds up an async wait, or a wait for many jobs.
 
-Many waits cause only a few lookups and messages. The limits need no lock, because a race changes
-only the number of those.
+nodes/control/failing_jobs.h does the same for the blocking wait for one job.
 """
 
 from __future__ import annotations
 
 from time import monotonic
 
-from ._headrace import JobInfo
+from ._headrace import JobHandle, JobInfo
 
-LOOK_EVERY = 3.0  # kObserveWaitEvery in nodes/control/call_target.h
-
-
-class _Allowance:
-    """Allows something a number of times in each period."""
-
-    def __init__(self, most: int, period: float) -> None:
-        self._most, self._period = most, period
-        self._left, self._ends_at = 0, 0.0
-
-    def take(self) -> bool:
-        if (now := monotonic()) >= self._ends_at:
-            self._left, self._ends_at = self._most, now + self._period
-        self._left -= 1
-        return self._left >= 0
-
-    @property
-    def is_used_up(self) -> bool:
-        return self._left <= 0
+LOOK_EVERY = 3.0  # kFirstLook in nodes/control/failing_jobs.cc
+_MOST_LOOKUPS = 16  # In each such period, by all waits of the process together.
 
 
-_lookups = _Allowance(16, LOOK_EVERY)
-_messages = _Allowance(5, 60.0)
+class _Lookups:
+    """The counter needs no lock, because a race changes only the number of lookups."""
+
+    left = 0
+    renewed_at = -LOOK_EVERY
+
+
+def may_look() -> bool:
+    """Returns whether a wait may look its job up now."""
+    if (now := monotonic()) >= _Lookups.renewed_at + LOOK_EVERY:
+        _Lookups.left, _Lookups.renewed_at = _MOST_LOOKUPS, now
+    _Lookups.left -= 1
+    return _Lookups.left >= 0
 
 
 def next_pause(pause: float) -> float:
@@ -47,24 +40,9 @@ def name(job: JobInfo | None) -> str:
     return f"; job {job.id} ({job.topic}) is still {job._describe_unfinished()}"
 
 
-def may_look() -> bool:
-    """Returns whether a wait may look its job up now."""
-    return _lookups.take()
-
-
-def report(job: JobInfo | None) -> bool:
+def report(handle: JobHandle, job: JobInfo | None) -> bool:
     """Logs the last error of an unfinished job, and returns whether the job has one."""
     if job is None or not job.error or job.finished is not None:
         return False
-    if _messages.take():
-        from . import _log  # noqa: PLC0415 - logging is slow to import
-
-        _log.warning(
-            "job.wait_for_retry",
-            "still waiting for job %s (%s), which is %s%s",
-            job.id,
-            job.topic,
-            job._describe_unfinished(),
-            "; further such jobs are not logged for up to a minute" if _messages.is_used_up else "",
-        )
+    handle._warn_of_failure(job)
     return True

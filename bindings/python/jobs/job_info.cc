@@ -9,7 +9,6 @@
 #include "nodes/control/call_target.h"
 #include "nodes/control/failing_jobs.h"
 #include "nodes/control/job_failure.h"
-#include "nodes/threads/clock.h"
 
 namespace headrace::python {
 
@@ -35,20 +34,8 @@ py::object info_of(const HandleObject& object, const py::object& timeout) {
   return to_job_info(waiting([&] { return handle.info(wait); }));
 }
 
-// A wait without a timeout would otherwise hide the errors of a job that is being retried.
-// A search among the parts of a workflow costs the stores more, so its pause doubles.
-WaitObserver log_first_failure(std::weak_ptr<CallTarget> target) {
-  return [target = std::move(target), began = runtime::mono_now(),
-          look_after = Nanos{kObserveWaitEvery}](const JobInfo& job) mutable {
-    if (runtime::mono_now() - began < look_after) return true;
-    if (job.parts) look_after = 2 * (runtime::mono_now() - began);
-    auto failing = job.error.empty() ? control::find_failing_part(target, job) : job;
-    if (!failing || exiting()) return true;
-    const AnyThreadGil gil;
-    if (PyErr_Occurred() == nullptr)
-      py::module_::import("headrace._failing_jobs").attr("report")(to_job_info(std::move(*failing)));
-    return false;
-  };
+void warn_of_failure(const HandleObject& object, const JobInfo& job) {
+  control::warn_of_failure(*object.host->target(), job);
 }
 
 py::object failing_part_of(const HandleObject& object, const JobInfo& job) {
@@ -58,10 +45,9 @@ py::object failing_part_of(const HandleObject& object, const JobInfo& job) {
 }
 
 py::object result_of(const HandleObject& object, const py::object& timeout) {
-  const auto target = object.host->target();
+  const auto handle = object.get();
   const auto wait = to_millis_or_none(timeout, "timeout");
-  const auto observer = wait ? WaitObserver() : log_first_failure(target);
-  return to_result(waiting([&] { return target->wait(object.id, limits::kResultBytes, wait, observer); }));
+  return to_result(waiting([&] { return handle.wait(wait); }));
 }
 
 // Cancelling the future ends the wait, and the job goes on.
@@ -156,6 +142,7 @@ void bind_handle(py::module_& module) {
       .def("latest", handle_of_copy<&JobHandle::latest>, py::arg("timeout") = 30.0)
       .def("workflow_counts", workflow_counts_of, py::arg("timeout") = 30.0)
       .def("_info_later", info_later, py::arg("timeout") = 5.0)
+      .def("_warn_of_failure", warn_of_failure)
       .def("_failing_part", failing_part_of)
       .def("_outcome_future", outcome_future_of)
       .def("_wait", wait_for_end, py::arg("timeout"))

@@ -165,11 +165,13 @@ struct CountWorkflow {
     // The owners that have not answered. For `jobs`, these are the partners as in FactProgress.
     std::vector<NodeId> owners{};
     std::vector<std::string> names{};  // Of the owners that have not answered.
+    std::vector<JobId> failing{};      // At most one unfinished job that has a failed attempt.
 
     void fields(auto& f) {
       f.numbers(counts, static_cast<std::size_t>(kLastJobState) + 1, UINT64_MAX);
       f.ids(owners, limits::kValueElements);
       f.texts(names, limits::kValueElements, limits::kNameBytes);
+      f.later_if(!failing.empty(), [&] { f.ids(failing, 1); });
     }
   };
   struct Selection {

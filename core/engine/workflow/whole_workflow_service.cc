@@ -223,6 +223,7 @@ void WholeWorkflowService::count_at(const std::shared_ptr<Count>& count,
       call::CountWorkflow::Reply reply;
       if (!call::from_bytes(std::get<Bytes>(answer), reply)) return failed({});
       for (std::size_t i = 0; i < reply.counts.size(); ++i) count->sum.counts[i] += reply.counts[i];
+      if (count->sum.failing.empty()) count->sum.failing = reply.failing;
       count_at(count, reply.owners);
     };
     ++count->unanswered;
@@ -236,17 +237,21 @@ void WholeWorkflowService::count_at(const std::shared_ptr<Count>& count,
 }
 
 void WholeWorkflowService::count_here(Ticket ticket, const call::CountWorkflow::Selection& jobs) {
-  const auto counts = std::make_shared<std::vector<std::uint64_t>>(kCountedStates);
-  const auto visit = [counts, jobs](const job::Job& job, JobState state) {
+  const auto reply = std::make_shared<call::CountWorkflow::Reply>();
+  reply->counts.resize(kCountedStates);
+  const auto visit = [reply, jobs](const job::Job& job, JobState state) {
     const bool is_same_add = job.add().is_zero() || jobs.add.is_zero()
                                  ? job.adder.names->tenant == jobs.tenant
                                  : job.add() == jobs.add;
-    if (job.in_workflow() && is_same_add) ++counts->at(static_cast<std::size_t>(state));
+    if (!job.in_workflow() || !is_same_add) return;
+    ++reply->counts.at(static_cast<std::size_t>(state));
+    if (job.attempts > 0 && !is_terminal(state) && reply->failing.empty())
+      reply->failing = {job.id};
   };
-  const auto done = [this, ticket, counts, jobs](Turn& later, const Result<FoundJobs>& found) {
+  const auto done = [this, ticket, reply, jobs](Turn& later, const Result<FoundJobs>& found) {
     if (!found) return router_.close_call(ticket, fail(found.error()));
-    const call::CountWorkflow::Reply reply{*counts, facts().partners(jobs.root, jobs.since)};
-    router_.close_call(ticket, call::to_bytes(reply), later.visible());
+    reply->owners = facts().partners(jobs.root, jobs.since);
+    router_.close_call(ticket, call::to_bytes(*reply), later.visible());
   };
   parts_.owner->queries().find(
       turn_, {.filter = *job::Filter::make({.tag = workflow_tag(jobs.root), .retried = false},

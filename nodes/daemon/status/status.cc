@@ -80,9 +80,8 @@ HostStatus& row_of(const Survey& survey, const SurveyedNode& node, std::vector<H
     return !one.member.leaf && one.member.name == name && is_live(one.member);
   });
   if (daemon != survey.nodes.end()) return hosts.emplace_back(host_of_node(*daemon, survey.time));
-  // Leaves need no daemon on their machine.
-  if (member.leaf) return hosts.emplace_back(HostStatus{name, {}, "up", {}, member.version});
-  return hosts.emplace_back(HostStatus{name, {}, "offline"});
+  // Workers need no daemon on their machine.
+  return hosts.emplace_back(HostStatus{name, {}, "up", {}, member.version});
 }
 
 // Programs that neither store nor consume jobs are left out, so that the hosts fit on a screen.

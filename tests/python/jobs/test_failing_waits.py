@@ -9,8 +9,8 @@ import pytest
 from commands import at
 from expectations import records
 from headrace import WorkflowSpec as Spec
-from headrace import _failing_jobs, aio
-from processes import DEADLINE, run
+from headrace import aio
+from processes import DEADLINE, Program, run
 from waiting import wait_for
 
 STATE = "is still DELAYED after attempt 1 of 10; the last error was: ZeroDivisionError"
@@ -90,8 +90,7 @@ def wait_in_threads(waits):
 
 
 @pytest.fixture
-def warnings(caplog, monkeypatch):
-    monkeypatch.setattr(_failing_jobs._messages, "_ends_at", 0)
+def warnings(caplog):
     return lambda: [one for one in records(caplog, logging.WARNING) if "still waiting" in one]
 
 
@@ -106,6 +105,8 @@ def test_a_wait_without_a_timeout_logs_the_first_failed_attempt(node, app, warni
         ]
     )
     try:
+        with Program("job", "wait", jobs[0].id, *at(node)) as command:
+            command.wait_for_log("ZeroDivisionError")
         wait_for(lambda: len(warnings()) == len(jobs))
     finally:
         node.jobs.stop(topic="shop.divide")

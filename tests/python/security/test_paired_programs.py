@@ -132,11 +132,49 @@ def test_a_node_joins_a_seed_that_starts_later(machines):
     first.runs_a_job("work")
 
 
-def test_a_node_joins_the_secure_store_of_its_own_machine(machines):
+@pytest.mark.parametrize("seed", ["127.0.0.1", "10.93.0.1"])
+@pytest.mark.parametrize("is_running", [True, False])
+def test_a_node_joins_the_secure_store_of_its_own_machine(machines, seed, is_running):
     first, _ = machines
-    first.daemon("anvil", "--lan")
-    start_node(first, join="127.0.0.1")
+    store = first.daemon("anvil", "--lan")
+    if not is_running:
+        store.stop()
+    start_node(first, join=seed).line()
+    if not is_running:
+        first.daemon("anvil", "--lan")
     first.runs_a_job("work")
+
+
+def test_a_plain_node_says_that_a_seed_which_has_started_later_is_secure(machines):
+    first, _ = machines
+    node = start_node(first, join="127.0.0.1")
+    node.wait_for_log("no node answers there")
+    first.daemon("anvil", "--lan")
+    node.wait_for_log("start this node with lan=True")
+
+
+def test_the_store_s_machine_knows_the_folder_of_its_stopped_store(machines):
+    first, _ = machines
+    assert "`headrace node --data DIR --lan`" in error_of(first, ADD)
+    first.daemon("anvil", "--lan").stop()
+    folder = first.home() / "anvil"
+    assert f"`headrace node --lan --data {folder}`" in error_of(first, ADD)
+    wrong = first.daemon("elsewhere", "--lan")
+    wrong.wait_for_log(f"is new, but the last store on port 7420 of this machine is in {folder}")
+    wrong.stop()
+    right = first.daemon("anvil", "--lan")
+    right.wait_for_log("opened the store")
+    assert "WARNING" not in right.log()
+
+
+def test_status_shows_the_machine_of_a_member_worker_as_up(machines):
+    first, second = machines
+    first.daemon("anvil", "--lan")
+    second.run(*invite(first), "--make-default")
+    second.worker("work")
+    first.runs_a_job("work")
+    hosts = json.loads(first.run("status", "--json").stdout)["hosts"]
+    assert [host["state"] for host in hosts] == ["up", "up"]
 
 
 def test_a_node_beside_a_plain_seed_stays_plain_and_on_loopback(machines):
@@ -173,8 +211,9 @@ def test_a_plain_node_that_is_alone_beside_its_cluster_warns_once(machines):
         start_node(second),
         start_node(first, cluster="test"),
     )
+    start_node(first)  # Two such nodes meet only each other.
     paired.wait_for_log("to join that node, start this node with lan=True")
     unpaired.wait_for_log("on the machine that has created the cluster")
     assert paired.log().count(STORE) == 1
-    assert "alone" not in other.log()
+    assert "lan=True" not in other.log()
     assert list(first.members()) == ["anvil"]

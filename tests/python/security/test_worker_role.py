@@ -191,3 +191,18 @@ def test_the_refusal_of_a_queue_has_the_command_that_allows_it(machines, daemon,
         assert command == "headrace queue set mail topics=shop.receipt"
         machines.follow(f"{command} --node {daemon.endpoint}")
         assert client.jobs.add("shop.receipt", queue="mail").info().queue == "mail"
+
+
+def test_a_limited_wait_for_a_workflow_names_the_failing_part(daemon, farm):
+    spec = headrace.WorkflowSpec
+    with headrace.Node(join=daemon.endpoint, credential=farm) as node:
+        node.consume("shop.divide", lambda job: 1 / 0)
+        node.wait_ready(DEADLINE)
+        root = node.jobs.add_workflow(spec({"topic": "shop.sum"}, [spec({"topic": "shop.divide"})]))
+
+        def timeout():
+            with pytest.raises(headrace.Timeout) as raised:
+                root.result(1)
+            return str(raised.value)
+
+        wait_for(lambda: "ZeroDivisionError" in timeout())

@@ -217,10 +217,10 @@ def test_a_task_outside_the_topics_of_the_credential_gets_one_message(site, secu
     done = site.run("mixed:app", "--processes=2", "--node", hub.endpoint, "--credential", limited)
     assert done.returncode == 1
     assert "Traceback" not in done.stderr and done.stderr.count("pay.out") == 1
-    assert done.stderr.endswith(
+    assert done.stderr.splitlines()[-1].startswith(
         "headrace worker: the credential 'farm' has the role worker for 'farm', so it may not "
-        "consume the jobs at 'pay.out'; make a new credential that has this --topic too, with "
-        "`headrace pair` or `headrace keygen`\n"
+        "consume the jobs at 'pay.out'; to add a topic, run "
+        "`headrace pair --role worker --topic farm --topic TOPIC` on the machine that has created"
     )
     assert "farm.feed" not in hub.schedules
 

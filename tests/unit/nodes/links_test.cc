@@ -317,6 +317,6 @@ TEST_CASE("a plain node whose dial stays unanswered logs that the seed is secure
   for (const auto at : {now, now + Millis{400}})
     a.links.append_endpoint(b.transport.control_endpoint().text(), message(1), at);
   REQUIRE(turn_until(a, b, [&] { return !a.notes.empty(); }));
-  CHECK_THAT(a.notes.front().text, Catch::Contains("is secure") && Catch::Contains("headrace pair"));
+  CHECK_THAT(a.notes.front().text, Catch::Contains("is secure"));
   CHECK(b.received.empty());
 }

@@ -241,7 +241,7 @@ Result<DaemonView> await_retirement(const std::string& name,
   constexpr Millis kAskEvery{100};
   constexpr unsigned kMostLateAnswers = 6;  // In a row.
   for (unsigned late = 0;; std::this_thread::sleep_for(kAskEvery)) {
-    const auto view = ask();
+    auto view = ask();
     late = !view && view.error().code == Code::kTimeout ? late + 1 : 0;
     if (late > 0 && late <= kMostLateAnswers) continue;
     if (!view) {

@@ -105,7 +105,8 @@ class CompletionWatch:
 
     def _log_first_failure(self) -> _Steps:
         jobs = [job for job, _ in self._waits.values()] if _failing_jobs.may_look() else []
-        is_logged = _failing_jobs.report((yield from self._look_for_failure(jobs)))
+        failing = yield from self._look_for_failure(jobs)
+        is_logged = bool(jobs) and _failing_jobs.report(jobs[0].unchecked(), failing)
         pause = _failing_jobs.next_pause((monotonic() - self._began) / 2)
         self._look_at = math.inf if is_logged else monotonic() + pause
 

@@ -60,7 +60,8 @@ def create_missing(
         _log.warning(
             "task.queues_not_created",
             "the role worker cannot make sure that these queues exist: %s; a job cannot be added "
-            "to a missing queue, so create any that is missing with the role node: %s",
+            "to a missing queue, so create any that is missing with the role node: %s; `topics=` "
+            "would replace the topics of a queue that exists",
             ", ".join(missing),
             ", ".join(_command(name, (topics or {}).get(name, ())) for name in missing),
         )

@@ -60,7 +60,7 @@ def _join(options: Options, stores: _StoreList, cluster: str | None) -> tuple[No
     try:
         keywords = _wait_for_node(options, stores)
     except (Unreachable, Timeout) as error:
-        if not _LOOPBACK.match(stores.seeds) or stores.ignores_pairing:
+        if not _LOOPBACK.match(stores.seeds) or stores.knows_other_store:
             # The advice to pass --data would lead to a second store.
             raise WorkerError(f"cannot join the cluster: {error}") from None
         raise WorkerError(

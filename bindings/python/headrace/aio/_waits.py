@@ -53,7 +53,9 @@ async def job_result(
 
     async def log_first_failure() -> None:
         pause = _failing_jobs.LOOK_EVERY
-        while not (_failing_jobs.may_look() and _failing_jobs.report(await failing_job(handle))):
+        while not (
+            _failing_jobs.may_look() and _failing_jobs.report(handle, await failing_job(handle))
+        ):
             await asyncio.sleep(pause)
             pause = _failing_jobs.next_pause(pause)
 
