@@ -200,8 +200,10 @@ TEST_CASE("A refusal names the credential, its role and what was refused") {
         "the role client");
   CHECK(verdict(sensor_client(), call::Publish{"a"}).error().message ==
         "the credential 'hall' has the role client for 'sensor', 'hall.door', so it may not use "
-        "the topic 'a'; make a new credential that has this --topic too, with `headrace pair` or "
-        "`headrace keygen`");
+        "the topic 'a'; to add a topic, run `headrace pair --role client --topic sensor --topic "
+        "hall.door --topic TOPIC` on the machine that has created the cluster, and then type the "
+        "command that it prints on the refused machine, with --replace; `headrace keygen` issues a "
+        "credential as a file");
   CHECK_THAT(verdict(identity_of_other_user("bob", false), add({"a"})).error().message,
              Contains("the user 'bob'") && Contains("--allow-user bob"));
 }
