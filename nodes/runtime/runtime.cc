@@ -145,7 +145,8 @@ Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
 Result<void> Runtime::recall_last_start(Store& store, WriteBatch& name_row) {
   const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
-  setup_.is_new_store = meta::last_incarnation(**snapshot).value_or(1) == 0;
+  // A start that has failed, for example at a taken port, leaves a store without commits. Format 1 has no count of commits.
+  setup_.is_new_store = meta::commits(**snapshot).value_or(1) == 0 && meta::format_version(**snapshot).value_or(1U) != 1U;
   std::string& name = setup_.options.name;
   if (!name.empty()) {
     meta::set_given_name(name_row, name);

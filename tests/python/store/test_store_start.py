@@ -20,6 +20,13 @@ def test_a_daemon_says_after_ready_whether_its_store_is_new(tmp_path):
         assert "created" not in second.log()
 
 
+def test_a_store_is_still_new_after_a_start_that_has_failed(node, tmp_path):
+    data = str(tmp_path / "data")
+    run("node", "--data", data, "--listen", node.endpoint, code=1)
+    with Daemon("--data", data) as daemon:
+        daemon.wait_for_log("created a new store")
+
+
 def test_a_store_keeps_the_name_of_its_last_start(tmp_path, caplog):
     caplog.set_level(logging.INFO, "headrace")
     names = []
