@@ -15,7 +15,7 @@ SPECIAL = re.compile("|".join(f"({kind})" for kind in [*VARYING, r"\.\.\."]))
 # reported deaths at the end of a page.
 BACKGROUND_LOG = re.compile(
     r"^.*(?:Z INFO (?:member\.\w+|change\.made): | is dead: it has crashed"
-    r"|: no node answers there; | is nearly full \().*\n",
+    r"|: no node answers there; | is nearly full \(|still waiting for job ).*\n",
     re.MULTILINE,
 )
 DEATH = re.compile(r"(\S+) \([0-9a-f]{32}\) at \S+ is dead")
