@@ -20,7 +20,7 @@ Result<void> JobTransfer::open(Turn& turn, const Snapshot& store) {
     auto transfer = job::read_transfer(row).value_or(job::TransferBatch{});
     UnderWay& sent = under_way_[to] = {transfer.label};
     if (StoreMover::has_packed(sent.label)) {
-      mover_.restore(std::move(transfer), reader);
+      mover_.restore(to, std::move(transfer), reader);
       continue;
     }
     for (job::Job& job : transfer.jobs) {

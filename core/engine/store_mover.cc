@@ -96,12 +96,12 @@ bool StoreMover::has_packed(const job::TransferLabel& label) {
          (label.purpose == Purpose::kBequest && !label.keys.empty());
 }
 
-void StoreMover::restore(job::TransferBatch transfer, job::JobReader& reader) {
+void StoreMover::restore(const NodeId& to, job::TransferBatch transfer, job::JobReader& reader) {
   if (transfer.label.purpose == Purpose::kEvents) {
     events_ = std::move(transfer.events);
     relay_.send_events(events_);
   }
-  history_.restore(transfer.jobs, reader);
+  history_.restore(to, transfer.jobs, reader);
 }
 
 void StoreMover::settled(Turn& turn, const NodeId& to, const job::TransferLabel& label,
@@ -113,7 +113,7 @@ void StoreMover::settled(Turn& turn, const NodeId& to, const job::TransferLabel&
     if (!refusal) relay_.part_with_events(turn, events);
     if (refusal || to != target_.node) relay_.keep_events();
   } else if (label.purpose == Purpose::kFinished) {
-    history_.settled(turn, refusal ? NodeId{} : to);
+    history_.settled(turn, to, !refusal);
   } else if (refusal) {
     restart_keys();
   } else {

@@ -49,7 +49,7 @@ class StoreMover final {
 
   static bool has_packed(const job::TransferLabel& label);
   // Call at start-up for a batch that is still in flight.
-  void restore(job::TransferBatch transfer, job::JobReader& reader);
+  void restore(const NodeId& to, job::TransferBatch transfer, job::JobReader& reader);
   void settled(Turn& turn, const NodeId& to, const job::TransferLabel& label,
                const std::optional<std::string>& refusal);
 

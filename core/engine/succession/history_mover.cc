@@ -26,9 +26,12 @@ job::JobExporter::Finished HistoryMover::count(const Now& now) {
 std::uint64_t HistoryMover::left(const Now& now) {
   if (move_->target.scope == Scope::kNothing) return 0;
   const auto jobs = count(now);
-  const bool passed =
-      move_->pass_from >= move_->pass_end && move_->finished_before_pass == jobs.so_far;
-  return passed ? in_flight_.size() : jobs.kept;
+  const bool passed = move_->pass_from >= move_->pass_end &&
+                      move_->pass_end == owner_.next_number() &&
+                      move_->finished_before_pass == jobs.so_far;
+  std::uint64_t unanswered = 0;
+  for (const auto& [to, sent] : in_flight_) unanswered += sent.size();
+  return passed ? unanswered : jobs.kept;
 }
 
 void HistoryMover::advance(Turn& turn, const Packed& packed) {
@@ -87,7 +90,7 @@ void HistoryMover::pack(Turn& turn, const Packed& packed) {
     move->pass_from = packing->end;
     for (const job::PackedJob& one : packing->jobs) {
       owner_.exporter().on_finished_sent(*one.job);
-      in_flight_.push_back(one.job);
+      in_flight_[move->target.node].push_back(one.job);
     }
     packed(later, std::move(packing));
   };
@@ -100,18 +103,20 @@ void HistoryMover::pack(Turn& turn, const Packed& packed) {
                          read);
 }
 
-void HistoryMover::restore(const std::vector<job::Job>& sent, job::JobReader& reader) {
+void HistoryMover::restore(const NodeId& to, const std::vector<job::Job>& sent,
+                           job::JobReader& reader) {
   for (const job::Job& job : sent) {
     const auto here = reader.standing(job.number).value_or(nullptr);
     if (!here || here->purged || !is_terminal(here->state) || here->extended->removed) continue;
     owner_.exporter().on_finished_sent(*here);
-    in_flight_.push_back(here);
+    in_flight_[to].push_back(here);
   }
 }
 
-void HistoryMover::settled(Turn& turn, const NodeId& taker) {
-  owner_.exporter().settle_finished(turn, std::exchange(in_flight_, {}), taker);
-  taker.is_zero() ? void(move_->pass_from = 0) : void(++steps_);
+void HistoryMover::settled(Turn& turn, const NodeId& to, bool is_accepted) {
+  if (const auto sent = in_flight_.extract(to))
+    owner_.exporter().settle_finished(turn, sent.mapped(), is_accepted ? to : NodeId{});
+  is_accepted ? void(++steps_) : void(move_->pass_from = 0);
 }
 
 }  // namespace headrace

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -43,8 +44,8 @@ class HistoryMover final {
   // Call while jobs are left and no batch is in flight. `packed` is called once, in a later turn.
   void advance(Turn& turn, const Packed& packed);
   // Call at start-up for the jobs of a batch that is still in flight.
-  void restore(const std::vector<job::Job>& sent, job::JobReader& reader);
-  void settled(Turn& turn, const NodeId& taker);  // `taker` is zero if the jobs were refused.
+  void restore(const NodeId& to, const std::vector<job::Job>& sent, job::JobReader& reader);
+  void settled(Turn& turn, const NodeId& to, bool is_accepted);
 
  private:
   // The state for one target. A late answer changes only the move that has asked.
@@ -53,7 +54,7 @@ class HistoryMover final {
     std::optional<std::uint64_t> room{};  // The bytes that the results may take at the target.
     job::HistorySizes sizes{};
     std::optional<job::StoreTime> results_after{};  // Known once the jobs are measured.
-    // A pass over all jobs looks for finished jobs. The next such job starts another pass.
+    // A pass over all jobs looks for finished jobs. Each new or finished job starts another pass.
     std::uint64_t pass_from = 0, pass_end = 0;
     std::optional<std::uint64_t> finished_before_pass{};
   };
@@ -67,7 +68,8 @@ class HistoryMover final {
   const PlacementTable& where_;
   const AskOwner ask_;
   std::shared_ptr<Move> move_ = std::make_shared<Move>();
-  std::vector<job::JobPtr> in_flight_;
+  // By receiver, because an earlier target may not have answered yet.
+  std::map<NodeId, std::vector<job::JobPtr>> in_flight_;
   std::uint64_t steps_ = 0;
 };
 
