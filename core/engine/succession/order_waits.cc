@@ -195,7 +195,10 @@ void OrderWaits::review_own(Turn& turn, OrderWait wait, Watch& watch,
 std::string OrderWaits::why_hopeless(const Now& now, const OrderWait& wait, Watch& watch,
                                      const Conditions& conditions) const {
   const NodeId owner = where_.successor(wait.owner), &used_owner = conditions.used_owner;
-  if (!used_owner.is_zero() && where_.successor(used_owner) != owner &&
+  // The wait follows jobs that have moved on, but only once their new owner has the record.
+  const NodeId holder = wait.moved_to.is_zero() ? owner : where_.successor(wait.moved_to);
+  const NodeId receiver = where_.successor(used_owner);
+  if (!used_owner.is_zero() && receiver != owner && receiver != holder &&
       !(conditions.is_owed && may_pass_to_set(wait, used_owner)))
     return "this node now stores its jobs at " + where_.name_of(used_owner);
   for (const std::string& name : wait.queues) {
