@@ -36,6 +36,7 @@ struct Books {
     job::Job job;
     job.number = kNumber;
     job.id = id;
+    job.params = params_of(tag);
     job.state = state;
     job.answered = answered;
     job.dispatch = dispatch;
@@ -140,12 +141,25 @@ TEST_CASE(
     books.ledger.reopened(0);
     REQUIRE_FALSE(books.held(Check::kNothingLost));
   }
-  SECTION("level os") {
+  SECTION("level os, after a sync") {
     books.ledger.job(books.tag).plan.level = Level::kOs;
     books.ledger.process_ended(0, true);
     books.ledger.reopened(0);
-    REQUIRE(books.held(Check::kNothingLost));
+    REQUIRE_FALSE(books.held(Check::kNothingLost));
   }
+}
+
+TEST_CASE("a power cut may lose a job of level os that was never synced") {
+  Books books;
+  books.write_job(JobState::kQueued);
+  books.ledger.job(books.tag).plan.level = Level::kOs;
+  books.ledger.added(books.tag, books.id, Level::kOs);
+  books.ledger.process_ended(0, true);
+  WriteBatch gone;
+  gone.erase(keys::contents(kNumber));
+  books.shadow.write(gone);
+  books.ledger.reopened(0);
+  REQUIRE(books.held(Check::kNothingLost));
 }
 
 }  // namespace

@@ -21,7 +21,9 @@ TEST_CASE("jobs go home, move with their queue, and are handed over") {
 }
 
 TEST_CASE("a unique key that a hand-over loses is caught") {
-  CHECK(caught("hand-overs", Plant::kForgetsHandedKeys, Check::kUniqueKeys));
+  Scenario many_keys = *find_scenario("hand-overs");
+  many_keys.unique = 0.9;
+  CHECK(caught(many_keys, Plant::kForgetsHandedKeys, Check::kUniqueKeys));
 }
 
 TEST_CASE("a result with one wrong byte is caught") {

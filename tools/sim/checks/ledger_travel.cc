@@ -61,7 +61,7 @@ void Ledger::order_abandoned(MachineNumber machine, const std::string& warning) 
     if (tracked.plan.key.empty() || (says(" queue default") && is_shared(tracked)) ||
         (says(" queue shared") && !is_shared(tracked)))
       continue;
-    bool is_unfinished = false;
+    bool is_unfinished = tracked.call == AddState::kAsked;  // Its first write is under way.
     for (MachineNumber at = 0; at < shadows_.size(); ++at)
       is_unfinished |= is_unfinished_at(at, tracked);
     // The holder may have passed the job on, or the job may be on its way to the holder.
